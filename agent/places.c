@@ -21,7 +21,7 @@
 #include "runtime/base/program.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
-#include "runtime/fetch/protocol.h"
+#include "runtime/image/fetch_protocol.h"
 
 enum { LOOK_MS = 500, STATUS_MAX = 16 << 10 };
 

@@ -9,9 +9,9 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
+#include "proto/bus/renewal.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
-#include "proto/identity/renewal.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"

@@ -260,7 +260,8 @@ int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret) 
         return ARGS_HELP;
     }
     int r = parse(&p, argc, argv, ret);
-    if (!r) r = looks_set(&u, ansi, progress);
+    struct err err = {0};
+    if (!r && looks_set(ansi, progress, &err) < 0) r = args_wrong(&u, "%s", err.text);
     if (!r && old_names)
         fputs("orlop: --compatibility has no effect: names of containers have dashes\n", stderr);
     cli->unknown_option = p.unknown;

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "looks.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+#include "runtime/base/str.h"
 
 enum choice { AUTO, NEVER, ALWAYS };
 
@@ -11,12 +14,12 @@ static struct {
     bool quiet;
 } looks;
 
-int looks_set(const struct usage *u, const char *ansi, const char *progress) {
+int looks_set(const char *ansi, const char *progress, struct err *err) {
     if (ansi && !str_eq(ansi, "auto") && !str_eq(ansi, "never") && !str_eq(ansi, "always"))
-        return args_wrong(u, "--ansi: '%s' is not auto, never or always", ansi);
+        return err_say(err, -EINVAL, "--ansi: '%s' is not auto, never or always", ansi);
     if (progress && !str_eq(progress, "auto") && !str_eq(progress, "tty") &&
         !str_eq(progress, "plain") && !str_eq(progress, "quiet"))
-        return args_wrong(u, "--progress: '%s' is not auto, tty, plain or quiet", progress);
+        return err_say(err, -EINVAL, "--progress: '%s' is not auto, tty, plain or quiet", progress);
     if (ansi) looks.ansi = str_eq(ansi, "never") ? NEVER : str_eq(ansi, "always") ? ALWAYS : AUTO;
     if (progress) {
         looks.quiet = str_eq(progress, "quiet");

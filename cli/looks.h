@@ -8,10 +8,10 @@
 
 #include <stdbool.h>
 
-#include "args.h"
+#include "runtime/base/err.h"
 
-/* NULL: as the terminal is. 0 or EXIT_USAGE. */
-must_use int looks_set(const struct usage *u, const char *ansi, const char *progress);
+/* NULL: as the terminal is. -EINVAL: a word that is none of theirs. */
+must_use int looks_set(const char *ansi, const char *progress, struct err *err);
 bool looks_colored(int fd);
 bool looks_redrawn(int fd); /* progress is */
 bool looks_quiet(void);     /* there is none */

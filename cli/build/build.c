@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "build_internal.h"
-#include "cli/image_import.h"
-#include "cli/image_pull.h"
+#include "cli/images/image_import.h"
+#include "cli/images/image_pull.h"
 #include "files.h"
 #include "result.h"
 #include "room.h"

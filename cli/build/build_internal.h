@@ -9,7 +9,7 @@
 #include "base.h"
 #include "build.h"
 #include "call.h"
-#include "cli/image_import.h"
+#include "cli/images/image_import.h"
 #include "dockerfile.h"
 #include "runtime/base/program.h"
 

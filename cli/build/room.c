@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/dev/role.h"
+#include "cli/ip_batch.h"
 #include "dockerfile.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
@@ -68,7 +68,7 @@ static int connect_room(pid_t pid) {
     if (program_in_path("slirp4netns", path) < 0) {
         fputs("orlop: the steps of the build have no network: install the package slirp4netns\n",
               stderr);
-        return role_ip(pid, "link set lo up\n");
+        return ip_batch(pid, "link set lo up\n");
     }
     if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
     auto_fd int from = ends[0], to = ends[1];
@@ -91,7 +91,7 @@ static int connect_room(pid_t pid) {
 
 static int prepare(const char *network, pid_t pid) {
     if (str_eq(network, "host")) return 0;
-    return str_eq(network, "none") ? role_ip(pid, "link set lo up\n") : connect_room(pid);
+    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : connect_room(pid);
 }
 
 /* PID's status. Its end waits for what else was in its namespace, so that has to be taken in as it comes. */

@@ -12,9 +12,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/admission.h"
-#include "cli/anchor.h"
-#include "cli/cmd_token.h"
+#include "cli/ip_batch.h"
+#include "cli/link/admission.h"
+#include "cli/link/anchor.h"
+#include "cli/link/open.h"
+#include "cli/link/token_make.h"
 #include "cli/signals.h"
 #include "role.h"
 #include "runtime/base/clock.h"
@@ -240,7 +242,7 @@ int cluster_kill(const struct paths *p, const char *node) {
     pid_t init = machine_init(&m);
     if (init <= 0) return cli_fail(EXIT_FAILED, "%s has no power", node);
     /* First: the kernel takes its time with a namespace that nobody is in, and --revive needs the name. */
-    r = role_ip(init, "link delete eth0\n");
+    r = ip_batch(init, "link delete eth0\n");
     if (!r) r = machine_off(&m);
     if (!r) printf("%s has lost its power; 'orlop dev --revive %s' gives it back\n", node, node);
     return r;

@@ -8,7 +8,7 @@
 #ifndef ORLOP_CLI_DEV_CLUSTER_H
 #define ORLOP_CLI_DEV_CLUSTER_H
 
-#include "cli/pools.h"
+#include "cli/link/pools.h"
 #include "machine.h"
 
 /* There is one in RUN and STATE, or what is left of one. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "cli/ip_batch.h"
 #include "ports.h"
 #include "role.h"
 #include "runtime/base/fd.h"
@@ -67,7 +68,7 @@ static int make_switch(int *ret_host, int *ret_here) {
              "address add " LAN_ADDRESS "/%d dev " LAN_BRIDGE "\n"
              "link set " LAN_BRIDGE " up\n",
              LAN_SELF, LAN_PREFIX);
-    return role_ip(0, text);
+    return ip_batch(0, text);
 }
 
 int lan_main(const struct paths *p) {

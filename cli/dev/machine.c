@@ -15,7 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/anchor.h"
+#include "cli/ip_batch.h"
+#include "cli/link/anchor.h"
 #include "lan.h"
 #include "role.h"
 #include "runtime/base/fd.h"
@@ -59,7 +60,7 @@ static int plug_in(const struct machine *m, pid_t lan) {
              "link add %s type veth peer name eth0 netns %d\n"
              "link set %s master " LAN_BRIDGE " up\n",
              m->name, (int) init, m->name);
-    int r = role_ip(lan, text);
+    int r = ip_batch(lan, text);
     if (r) return r;
     snprintf(text, sizeof text,
              "link set lo up\n"
@@ -67,7 +68,7 @@ static int plug_in(const struct machine *m, pid_t lan) {
              "link set eth0 up\n"
              "route add default via " LAN_ADDRESS "\n",
              m->address, LAN_PREFIX, LAN_SELF);
-    return role_ip(init, text);
+    return ip_batch(init, text);
 }
 
 int machine_on(const struct machine *m, pid_t lan) {

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +12,6 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/program.h"
-
-enum { IP_MS = 30000, IP_OUTPUT = 1024 };
 
 int role_start(const struct paths *p, const char *role) {
     static char self[PROGRAM_PATH_MAX];
@@ -61,29 +58,4 @@ int role_ready(const struct paths *p, const char *role) {
         return cli_fail(EXIT_FAILED, "cannot write %s: %s", path, err_text(errno));
     int r = fd_write_all(STDOUT_FILENO, "+", 1);
     return r < 0 || dup2(log, STDOUT_FILENO) < 0 ? EXIT_FAILED : 0;
-}
-
-/* In a child, as the namespace is the whole process's. */
-static void run_ip(pid_t pid, const char *text) {
-    static const char program[] = "/sbin/ip";
-    char path[64], output[IP_OUTPUT];
-    char *argv[] = {(char[]){"ip"}, (char[]){"-batch"}, (char[]){"-"}, NULL};
-    snprintf(path, sizeof path, "/proc/%d/ns/net", (int) pid);
-    if (pid) {
-        auto_fd int ns = open(path, O_RDONLY | O_CLOEXEC);
-        if (ns < 0 || setns(ns, CLONE_NEWNET) < 0)
-            _exit(cli_fail(EXIT_FAILED, "cannot enter a network namespace: %s", err_text(errno)));
-    }
-    int r = program_run(program, argv, text, IP_MS, output, sizeof output);
-    if (r == -ENOENT) _exit(cli_fail(EXIT_FAILED, "%s is missing: install iproute2", program));
-    if (r) _exit(cli_fail(EXIT_FAILED, "%s failed: %s", program, r < 0 ? err_text(r) : output));
-    _exit(0);
-}
-
-int role_ip(pid_t pid, const char *text) {
-    fflush(NULL);
-    pid_t child = fork();
-    if (child < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
-    if (child == 0) run_ip(pid, text);
-    return program_wait(child) == 0 ? 0 : EXIT_FAILED;
 }

@@ -20,7 +20,4 @@ must_use int role_leave_parent(void);
  * RUN/logs/ROLE.log. */
 must_use int role_ready(const struct paths *p, const char *role);
 
-/* Text for `ip -batch`, run in the network namespace of the process PID (0: this one). */
-must_use int role_ip(pid_t pid, const char *text);
-
 #endif

@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "cli/anchor.h"
+#include "cli/link/anchor.h"
 #include "cli/signals.h"
 #include "cluster.h"
 #include "lan.h"

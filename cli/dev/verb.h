@@ -7,7 +7,7 @@
 #define ORLOP_CLI_DEV_VERB_H
 
 #include "cli/args.h"
-#include "cli/pools.h"
+#include "cli/link/pools.h"
 
 enum { DEV_ONE_MACHINE = UINT32_MAX };
 

@@ -2,8 +2,8 @@
 #include "event.h"
 
 #include "cli/cli.h"
-#include "cli/container.h"
 #include "cli/duration.h"
+#include "cli/link/container.h"
 #include "runtime/base/mem.h"
 
 enum { KILLED = 9 };

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/container.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
 #include "cli/duration.h"
-#include "cli/render.h"
+#include "cli/link/container.h"
+#include "cli/screen/render.h"
 #include "runtime/base/mem.h"
 
 static void set(json_t *to, const char *key, json_t *value) {

@@ -2,8 +2,8 @@
 #include "listed.h"
 
 #include "cli/cli.h"
-#include "cli/container.h"
-#include "cli/render.h"
+#include "cli/link/container.h"
+#include "cli/screen/render.h"
 #include "runtime/base/mem.h"
 
 enum { STATUS_MAX = 64 << 10 };

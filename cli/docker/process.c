@@ -4,7 +4,7 @@
 #include <time.h>
 
 #include "cli/cli.h"
-#include "cli/render.h"
+#include "cli/screen/render.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/render.h"
+#include "cli/screen/render.h"
 #include "inspect.h"
 #include "runtime/base/mem.h"
 

@@ -7,7 +7,7 @@
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/listed.h"
-#include "cli/render.h"
+#include "cli/screen/render.h"
 #include "docker.h"
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"

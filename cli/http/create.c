@@ -8,8 +8,8 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/container.h"
 #include "cli/docker/create.h"
+#include "cli/link/container.h"
 #include "docker.h"
 #include "proto/check.h"
 #include "runtime/base/mem.h"

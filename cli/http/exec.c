@@ -8,7 +8,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/container.h"
+#include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 

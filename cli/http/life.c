@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* What people do with a container. As with Docker it is done when they are answered: the rules are those of the command
  * line (life_rules.h). */
-#include "cli/life_rules.h"
+#include "cli/containers/life_rules.h"
 
 #include <stdio.h>
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/container.h"
 #include "cli/docker/create.h"
+#include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/words.h"

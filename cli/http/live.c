@@ -4,9 +4,9 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/container.h"
 #include "cli/docker/process.h"
 #include "cli/duration.h"
+#include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"

@@ -6,9 +6,9 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/container.h"
 #include "cli/duration.h"
-#include "cli/log_place.h"
+#include "cli/link/container.h"
+#include "cli/screen/log_place.h"
 #include "docker.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/map.h"

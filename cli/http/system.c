@@ -6,7 +6,7 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/render.h"
+#include "cli/screen/render.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 

@@ -4,9 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "cli/life_rules.h"
-#include "cli/logview.h"
-#include "cli/progress.h"
+#include "cli/containers/life_rules.h"
+#include "cli/link/open.h"
+#include "cli/screen/logview.h"
+#include "cli/screen/progress.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 

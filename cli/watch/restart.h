@@ -7,7 +7,7 @@
 #ifndef ORLOP_CLI_WATCH_RESTART_H
 #define ORLOP_CLI_WATCH_RESTART_H
 
-#include "cli/client.h"
+#include "cli/link/client.h"
 
 /* Restart, or start, the containers of SERVICE, without those that depend on it. One that has ended a moment
  * later is told with its exit code and its last line. 0, also then, or an exit code. */

@@ -9,7 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/console.h"
+#include "cli/link/open.h"
+#include "cli/screen/console.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/tree/tar.h"

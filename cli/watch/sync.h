@@ -7,7 +7,7 @@
 #ifndef ORLOP_CLI_WATCH_SYNC_H
 #define ORLOP_CLI_WATCH_SYNC_H
 
-#include "cli/client.h"
+#include "cli/link/client.h"
 #include "trigger.h"
 
 /* CHANGED: absolute paths; those that are gone here go there. CONTAINERS: ids; one that refuses them keeps them from

@@ -1,7 +1,3 @@
-# What the agent knows of it.
-add_library(orlop_fetch_protocol STATIC protocol.c)
-target_link_libraries(orlop_fetch_protocol PUBLIC orlop_base)
-
 # Everything but main: tests link it.
 add_library(orlop_fetch_core STATIC address.c auth.c blob.c cause.c certificate.c challenge.c endpoint.c http.c manifest.c
   proxy.c push.c registry.c retry.c serve.c settings.c trust.c)

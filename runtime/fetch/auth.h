@@ -12,7 +12,7 @@
 #include <pthread.h>
 
 #include "runtime/fetch/http.h"
-#include "runtime/fetch/protocol.h"
+#include "runtime/image/fetch_protocol.h"
 
 struct auth {
     pthread_mutex_t mutex;

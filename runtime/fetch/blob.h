@@ -8,8 +8,8 @@
 #ifndef ORLOP_FETCH_BLOB_H
 #define ORLOP_FETCH_BLOB_H
 
-#include "runtime/fetch/protocol.h"
 #include "runtime/fetch/registry.h"
+#include "runtime/image/fetch_protocol.h"
 
 /* SAY: so many bytes are there. -EBADMSG: it is not what its digest says, and must go. */
 must_use int fetch_blob(struct registry_line *l, const struct fetch_blob *b, int fd,

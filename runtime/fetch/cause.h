@@ -9,7 +9,7 @@
 #define ORLOP_FETCH_CAUSE_H
 
 #include "runtime/fetch/http.h"
-#include "runtime/fetch/protocol.h"
+#include "runtime/image/fetch_protocol.h"
 
 enum cause_login { CAUSE_NO_LOGIN, CAUSE_LOGIN, CAUSE_LOGIN_REFUSED };
 

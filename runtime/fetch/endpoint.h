@@ -19,7 +19,7 @@
 
 #include "runtime/base/err.h"
 #include "runtime/base/str.h"
-#include "runtime/fetch/protocol.h"
+#include "runtime/image/fetch_protocol.h"
 
 enum { FETCH_ENDPOINTS_MAX = 16, FETCH_HOST_MAX = 256 };
 

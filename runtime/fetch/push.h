@@ -4,8 +4,8 @@
 #ifndef ORLOP_FETCH_PUSH_H
 #define ORLOP_FETCH_PUSH_H
 
-#include "runtime/fetch/protocol.h"
 #include "runtime/fetch/registry.h"
+#include "runtime/image/fetch_protocol.h"
 
 /* SAY: so many bytes have gone. *ret_was_there: none had to. B's digest is another one behind a manifest of OCI that
  * the registry takes only with Docker's types. */

@@ -1,3 +1,7 @@
+# What is said to an orlop-fetch, and by it.
+add_library(orlop_fetch_protocol STATIC fetch_protocol.c)
+target_link_libraries(orlop_fetch_protocol PUBLIC orlop_base)
+
 # The store, and the way to the process that reads archives for it.
 add_library(orlop_image STATIC alias.c care.c config.c digest.c disk.c doc.c export.c fetcher.c garbage.c gc.c import.c index.c limits.c manifest.c
   parts.c platform.c platforms.c process.c pull.c pull_blob.c push.c query.c remove.c stage.c store.c worker.c)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/fetcher.h - an orlop-fetch at work, as the agent sees it (runtime/fetch/protocol.h).
+/* runtime/image/fetcher.h - an orlop-fetch at work, as the agent sees it (runtime/image/fetch_protocol.h).
  *
  * Role     what it says is checked here for its form; what it loads is believed by nobody.
  * Thread   the one that starts it also ends it: it dies with that thread.
@@ -9,7 +9,7 @@
 
 #include <sys/types.h>
 
-#include "runtime/fetch/protocol.h"
+#include "runtime/image/fetch_protocol.h"
 #include "runtime/image/image.h"
 
 struct image_fetcher {

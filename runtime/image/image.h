@@ -123,7 +123,8 @@ struct image_pull_request {
     const char *user, *password, *identity_token; /* optional; never in a log or error */
     bool all_platforms; /* keep those for others, too, unopened; push and save pass them on */
     bool unnamed;       /* the name only says where it is; else the image gets it */
-    const char *tenant; /* whose pull it is; NULL: no tenant's. runtime/fetch/protocol.h: foreign */
+    const char
+        *tenant; /* whose pull it is; NULL: no tenant's. runtime/image/fetch_protocol.h: foreign */
     /* On the calling thread. `stopped` is asked now and then: true ends it, -ECANCELED. */
     void (*say)(void *ctx, const struct image_pull_news *n);
     bool (*stopped)(void *ctx);

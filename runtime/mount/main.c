@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "runtime/base/fd.h"
-#include "runtime/fetch/protocol.h"
+#include "runtime/image/fetch_protocol.h"
 #include "runtime/mount/mount.h"
 
 int main(void) {

@@ -30,19 +30,6 @@ struct snapshot { /* of the kernel */
     size_t n_addresses, cap_addresses, n_neighbours, cap_neighbours;
 };
 
-void devices_gateway_name(uint32_t network, char ret[static IF_NAMESIZE]) {
-    snprintf(ret, IF_NAMESIZE, "olg%u", network & 0xffff);
-}
-
-bool devices_is_gateway(const char *name) {
-    uint32_t n;
-    return str_starts(name, "olg") && str_to_u32(name + 3, 0xffff, &n) == 0;
-}
-
-bool devices_is_task_link(const char *name) {
-    return str_starts(name, "olv");
-}
-
 /* Room for one more item of SIZE in *ARRAY. */
 static int grow(void *array, size_t n, size_t *cap, size_t size) {
     if (n < *cap) return 0;
@@ -154,14 +141,6 @@ static int link_set(struct devices *d, uint32_t index, uint32_t group) {
     return netlink_talk(&d->rt, h);
 }
 
-int devices_link_delete(struct netlink *rt, uint32_t index) {
-    _Alignas(struct nlmsghdr) char buf[256];
-    struct ifinfomsg *ifi;
-    struct nlmsghdr *h = netlink_begin(buf, RTM_DELLINK, 0, sizeof *ifi, &ifi);
-    ifi->ifi_index = (int) index;
-    return netlink_talk(rt, h);
-}
-
 /* All links of a group at once: one by one each waits for RCU, 20 to 30 ms. */
 static int group_delete(struct devices *d, uint32_t group) {
     _Alignas(struct nlmsghdr) char buf[256];
@@ -210,7 +189,7 @@ static int ensure_address(struct devices *d, const struct snapshot *s, uint32_t 
 static int ensure_gateway(struct devices *d, const struct snapshot *s, const struct net__network *n,
                           struct buf *log, struct err *err) {
     char name[IF_NAMESIZE];
-    devices_gateway_name(n->id, name);
+    names_of_gateway(n->id, name);
     const struct netlink_link *l = link_named(s, name);
     uint32_t index = l ? l->index : 0;
     int r = 0;
@@ -242,14 +221,14 @@ static int remove_gateway(struct devices *d, const struct snapshot *s,
 static bool wanted_gateway(const struct net__state *want, const struct netlink_link *l) {
     char name[IF_NAMESIZE];
     for (size_t i = 0; i < want->n_networks; i++) {
-        devices_gateway_name(want->networks[i].id, name);
+        names_of_gateway(want->networks[i].id, name);
         if (str_eq(name, l->name)) return true;
     }
     return false;
 }
 
 static bool our_gateway(const struct netlink_link *l) {
-    return devices_is_gateway(l->name) && (l->group & 0xffff0000) == NET__GROUP_BASE &&
+    return names_is_gateway(l->name) && (l->group & 0xffff0000) == NET__GROUP_BASE &&
            str_eq(l->kind, "bridge");
 }
 
@@ -261,7 +240,7 @@ static void ensure_task_routes(struct devices *d, const struct snapshot *s,
     for (size_t i = 0; i < s->n_neighbours; i++) {
         const struct netlink_address *a = &s->neighbours[i];
         const struct netlink_link *l = link_indexed(s, a->index);
-        if (!l || !devices_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE)
+        if (!l || !names_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE)
             continue;
         const struct net__network *n = net__state_network(want, l->group);
         uint32_t gateway = n && !n->refused ? n->gateway : 0;
@@ -275,7 +254,7 @@ static void ensure_task_routes(struct devices *d, const struct snapshot *s,
 static void ensure_task_links(const struct snapshot *s, struct buf *log) {
     for (size_t i = 0; i < s->n_links; i++) {
         const struct netlink_link *l = &s->links[i];
-        if (!devices_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE) continue;
+        if (!names_is_task_link(l->name) || (l->group & 0xffff0000) != NET__GROUP_BASE) continue;
         if (l->forwarding || !l->up) continue;
         if (uplink_set_forwarding(l->name, true) == 0) note(log, "forwarding of", l->name);
     }

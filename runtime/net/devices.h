@@ -10,6 +10,7 @@
 #ifndef ORLOP_NET_DEVICES_H
 #define ORLOP_NET_DEVICES_H
 
+#include "names.h"
 #include "netlink.h"
 #include "runtime/base/buf.h"
 #include "state.h"
@@ -32,10 +33,5 @@ must_use int devices_ensure(struct devices *d, const struct net__state *want, st
 
 /* Everything of ours goes; uplinks get their old value back. */
 must_use int devices_remove(struct devices *d, struct err *err);
-must_use int devices_link_delete(struct netlink *rt, uint32_t index);
-
-void devices_gateway_name(uint32_t network, char ret[static IF_NAMESIZE]);
-bool devices_is_gateway(const char *name);
-bool devices_is_task_link(const char *name);
 
 #endif

@@ -35,7 +35,7 @@ static void renew_ways(struct fastpath *f) {
 enum fastpath_link fastpath_kind(const struct netlink_link *l) {
     if (!l->up || l->group >> 16 != NET__GROUP_BASE >> 16) return 0;
     if (str_eq(l->name, OVERLAY_DEVICE)) return FASTPATH_OVERLAY;
-    if (!devices_is_task_link(l->name)) return 0;
+    if (!names_is_task_link(l->name)) return 0;
     return str_eq(l->kind, "veth") ? FASTPATH_VETH : str_eq(l->kind, "tun") ? FASTPATH_TAP : 0;
 }
 

@@ -2,16 +2,24 @@
 #include "link_remove.h"
 
 #include <errno.h>
+#include <linux/rtnetlink.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/socket.h>
 
-#include "devices.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 
 enum { LOOK_MS = 1 };
+
+int link_delete(struct netlink *rt, uint32_t index) {
+    _Alignas(struct nlmsghdr) char buf[256];
+    struct ifinfomsg *ifi;
+    struct nlmsghdr *h = netlink_begin(buf, RTM_DELLINK, 0, sizeof *ifi, &ifi);
+    ifi->ifi_index = (int) index;
+    return netlink_talk(rt, h);
+}
 
 struct removal {
     struct netlink rt; /* of the caller's namespace */
@@ -27,7 +35,7 @@ static void removal_free(struct removal *r) {
 
 static void *run(void *arg) {
     struct removal *r = arg;
-    int32_t status = devices_link_delete(&r->rt, r->index);
+    int32_t status = link_delete(&r->rt, r->index);
     (void) !send(r->answer, &status, sizeof status, MSG_NOSIGNAL); /* maybe nobody waits any more */
     removal_free(r);
     return NULL;

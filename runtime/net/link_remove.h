@@ -10,8 +10,10 @@
 
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "netlink.h"
 
+/* The request itself, which returns when the kernel is done with all of that. */
+must_use int link_delete(struct netlink *rt, uint32_t index);
 /* 0: nobody finds the link (any more), nor routes by it. Its addresses go a little later. */
 must_use int link_remove(uint32_t index);
 

@@ -384,7 +384,7 @@ static int refuse_taken(struct net *n, struct net__state *wanted, struct err *er
         struct net__network *w = &wanted->networks[i];
         char gateway[IF_NAMESIZE];
         if (w->refused) continue;
-        devices_gateway_name(w->id, gateway);
+        names_of_gateway(w->id, gateway);
         if (is_never_refused(n, w) || net_link_exists(gateway)) continue;
         int r = check_free(n, w, NULL);
         if (r < 0 && r != -EADDRINUSE) return err_set(err, r, "list the routes");

@@ -11,7 +11,8 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "devices.h"
+#include "link_remove.h"
+#include "names.h"
 #include "overlay_netlink.h"
 #include "proto/defaults.h"
 #include "runtime/base/fd.h"
@@ -23,19 +24,6 @@ enum {
     TRIES = 8,
     ETHERNET_MTU = 1500,
 };
-
-void overlay_mac(uint32_t number, uint8_t ret[static 6]) {
-    const uint8_t mac[] = {
-        0x02, 0x4f, 0x58, (uint8_t) (number >> 16), (uint8_t) (number >> 8), (uint8_t) number};
-    memcpy(ret, mac, sizeof mac);
-}
-
-void overlay_mac_text(uint32_t number, char ret[static OVERLAY_MAC_TEXT]) {
-    uint8_t m[6];
-    overlay_mac(number, m);
-    snprintf(ret, OVERLAY_MAC_TEXT, "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4],
-             m[5]);
-}
 
 static void note(struct buf *log, const char *what) {
     buf_printf(log, "%s%s", log->len ? "; " : "", what);
@@ -98,7 +86,7 @@ static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu,
     uint32_t wanted = (uint32_t) mtu - headers(own);
     int r = overlay__look(rt, &d);
     if (r == 0 && d.index && !fits(&d, own)) {
-        r = devices_link_delete(rt, d.index);
+        r = link_delete(rt, d.index);
         d.index = 0;
     }
     if (r == 0 && !d.index) {
@@ -333,7 +321,7 @@ int overlay_remove(struct netlink *rt, struct err *err) {
     static const struct net__state nothing;
     struct overlay__device d;
     int r = overlay__look(rt, &d);
-    if (r == 0 && d.index) r = gone(devices_link_delete(rt, d.index));
+    if (r == 0 && d.index) r = gone(link_delete(rt, d.index));
     if (r == 0) r = gone(wireguard_remove(rt));
     if (r == 0) r = remove_strays(rt, &nothing);
     return r < 0 ? err_set(err, r, "remove the device " OVERLAY_DEVICE) : 0;

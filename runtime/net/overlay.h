@@ -16,21 +16,11 @@
 #ifndef ORLOP_NET_OVERLAY_H
 #define ORLOP_NET_OVERLAY_H
 
+#include "names.h"
 #include "netlink.h"
 #include "runtime/base/buf.h"
 #include "state.h"
 #include "wireguard.h"
-
-#define OVERLAY_DEVICE "olx0"
-enum {
-    OVERLAY_VNI = 0x4f52,
-    OVERLAY_PROTOCOL = 80,
-    OVERLAY_MARK = 0x4f000000, /* and the number of the machine */
-    OVERLAY_TABLE = 0x4f000000,
-    OVERLAY_RULES = 200,   /* the first of ours; before everybody's but the local table's */
-    OVERLAY_HEADERS = 50,  /* of the underlay's MTU */
-    OVERLAY_HEADERS6 = 70, /* the same, where that is IPv6 */
-};
 
 /* Make the kernel what WANT says, whatever is there. What had to be made is appended to LOG. */
 must_use int overlay_ensure(struct netlink *rt, struct wireguard *wireguard,
@@ -40,10 +30,5 @@ must_use int overlay_change(struct netlink *rt, struct wireguard *wireguard,
                             const struct net__state *old, const struct net__state *want,
                             struct err *err);
 must_use int overlay_remove(struct netlink *rt, struct err *err);
-
-/* The hardware address of machine NUMBER. */
-enum { OVERLAY_MAC_TEXT = 18 };
-void overlay_mac(uint32_t number, uint8_t ret[static 6]);
-void overlay_mac_text(uint32_t number, char ret[static OVERLAY_MAC_TEXT]);
 
 #endif

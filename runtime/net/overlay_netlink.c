@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "overlay.h"
+#include "names.h"
 #include "proto/defaults.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"

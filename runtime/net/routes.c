@@ -6,8 +6,7 @@
 #include <linux/rtnetlink.h>
 #include <stdlib.h>
 
-#include "devices.h"
-#include "overlay.h"
+#include "names.h"
 #include "proto/value.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -259,7 +258,7 @@ static bool is_ours(const struct netlink_route *r) {
     char name[IF_NAMESIZE];
     if (r->protocol == ROUTES_PROTOCOL || r->protocol == OVERLAY_PROTOCOL) return true;
     return r->link && if_indextoname(r->link, name) &&
-           (devices_is_gateway(name) || devices_is_task_link(name));
+           (names_is_gateway(name) || names_is_task_link(name));
 }
 
 static int find_meeting(const struct nlmsghdr *h, void *arg) {

@@ -170,9 +170,9 @@ static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
     if ((str_eq(l.name, OVERLAY_DEVICE) || str_eq(l.name, WIREGUARD_DEVICE)) &&
         (h->nlmsg_type == RTM_DELLINK || !l.up))
         ev->overlay = true;
-    if (devices_is_gateway(l.name) || admit_is_device(l.name) || (ours && str_eq(l.kind, "bridge")))
+    if (names_is_gateway(l.name) || admit_is_device(l.name) || (ours && str_eq(l.kind, "bridge")))
         ev->devices = true;
-    if (!ours || !devices_is_task_link(l.name)) return;
+    if (!ours || !names_is_task_link(l.name)) return;
     if (h->nlmsg_type == RTM_DELLINK) ev->links = true;
     if (h->nlmsg_type == RTM_DELLINK || fastpath_kind(&l))
         note_link(ev, l.index, h->nlmsg_type == RTM_DELLINK ? 0 : fastpath_kind(&l));

@@ -13,6 +13,7 @@
 #include <sys/random.h>
 
 #include "devices.h"
+#include "link_remove.h"
 #include "overlay.h"
 #include "overlay_netlink.h"
 #include "proto/defaults.h"
@@ -252,7 +253,7 @@ int wireguard_remove(struct netlink *rt) {
     uint32_t link = if_nametoindex(WIREGUARD_DEVICE);
     if (!link) return 0;
     (void) !netlink_talk(rt, way_rule(buf, RTM_DELRULE, 0)); /* there may be none */
-    return devices_link_delete(rt, link);
+    return link_delete(rt, link);
 }
 
 /* --- */

@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cli/go_template.h"
+#include "cli/screen/go_template.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 

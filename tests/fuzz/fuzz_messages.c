@@ -9,7 +9,7 @@
 #include "agent.pb-c.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "cli/render.h"
+#include "cli/screen/render.h"
 #include "keeper.pb-c.h"
 #include "manifest.pb-c.h"
 #include "proto/arena.h"

@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "cli/registry_auth.h"
+#include "cli/images/registry_auth.h"
 #include "runtime/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -11,7 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "cli/client.h"
+#include "cli/link/client.h"
+#include "cli/link/open.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 

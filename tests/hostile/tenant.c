@@ -11,8 +11,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "cli/client.h"
-#include "cli/context.h"
+#include "cli/link/client.h"
+#include "cli/link/context.h"
 #include "rpc.pb-c.h"
 #include "runtime/base/mem.h"
 

@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/client.h"
+#include "cli/link/client.h"
+#include "cli/link/open.h"
 #include "runtime/base/clock.h"
 
 static int write_one(struct client *c, uint32_t method, const ProtobufCMessage *request, char sign,

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cli/admission.h"
+#include "cli/link/admission.h"
 #include "runtime/base/mem.h"
 
 static void test_addresses_have_a_port_and_ipv6_has_brackets(void **state) {

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "cli/anchor.h"
 #include "cli/args.h"
+#include "cli/link/anchor.h"
 #include "runtime/base/mem.h"
 
 struct got {

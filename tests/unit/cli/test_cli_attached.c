@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "cli/attached_rules.h"
-#include "cli/started.h"
+#include "cli/up/attached_rules.h"
+#include "cli/up/started.h"
 #include "runtime/base/mem.h"
 
 enum { TASKS = 2 };

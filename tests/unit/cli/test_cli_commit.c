@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cli/commit_config.h"
+#include "cli/containers/commit_config.h"
 #include "runtime/base/mem.h"
 
 /* What LINE makes of an image with PATH; "refused". */

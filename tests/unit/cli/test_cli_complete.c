@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "cli/args.h"
-#include "cli/complete.h"
-#include "cli/manual.h"
+#include "cli/verbs/complete.h"
+#include "cli/verbs/manual.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 

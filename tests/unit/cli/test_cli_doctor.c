@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/doctor.h"
+#include "cli/verbs/doctor.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 

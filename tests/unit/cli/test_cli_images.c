@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/image_filter.h"
+#include "cli/images/image_filter.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "cli/life_rules.h"
+#include "cli/containers/life_rules.h"
 #include "runtime/base/mem.h"
 
 #define VERB(name) ORLOP__LIFE_VERB__LIFE_##name

@@ -12,8 +12,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "cli/progress.h"
-#include "cli/render.h"
+#include "cli/screen/progress.h"
+#include "cli/screen/render.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "cli/docker/row.h"
-#include "cli/go_template.h"
+#include "cli/screen/go_template.h"
 #include "runtime/base/mem.h"
 
 static const char row_text[] =

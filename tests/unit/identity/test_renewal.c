@@ -14,7 +14,7 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "proto/arena.h"
-#include "proto/identity/renewal.h"
+#include "proto/bus/renewal.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"

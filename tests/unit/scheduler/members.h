@@ -9,7 +9,7 @@
 
 #include <sys/types.h>
 
-#include "cli/client.h"
+#include "cli/link/client.h"
 #include "proto/identity/identity.h"
 
 enum { MEMBERS_PATIENCE_MS = 60000 };

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "image_filter.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "cli/duration.h"
+#include "runtime/base/image_name.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+enum { NS_PER_MS = 1000000, DIGITS_MIN = 12 };
+
+/* What follows KEY= in TEXT; NULL: it is another one. */
+static const char *value_of(const char *text, const char *key) {
+    size_t n = strlen(key);
+    return strncmp(text, key, n) == 0 && text[n] == '=' ? text + n + 1 : NULL;
+}
+
+static bool is_true(const char *s) {
+    return str_eq(s, "true") || str_eq(s, "1");
+}
+
+int image_filter_check(const struct usage *u, const struct strv *texts, bool unnamed) {
+    static const char *const keys[] = {"label", "label!",    "until",   "before",
+                                       "since", "reference", "dangling"};
+    for (size_t i = 0; i < texts->n; i++) {
+        const char *text = texts->v[i], *value = NULL;
+        int64_t at;
+        for (size_t k = 0; k < (unnamed ? 3 : array_len(keys)) && !value; k++)
+            value = value_of(text, keys[k]);
+        if (str_empty(value))
+            return args_wrong(u, "--filter '%s': there are %s", text,
+                              unnamed ? "until=TIME, label=KEY and label=KEY=VALUE"
+                                      : IMAGE_FILTER_WORDS);
+        if (value_of(text, "until") && duration_parse_time(value, INT64_MAX, &at) < 0)
+            return args_wrong(u, "--filter '%s': '%s' is no time", text, value);
+        if (value_of(text, "dangling") && !is_true(value) && !str_eq(value, "false") &&
+            !str_eq(value, "0"))
+            return args_wrong(u, "--filter '%s': it is true or false", text);
+    }
+    return 0;
+}
+
+/* ---- one image ---- */
+
+static bool has_label(const Orlop__ImageInfo *m, const char *label) {
+    for (size_t i = 0; i < m->n_labels; i++)
+        if (strchr(label, '=') ? str_eq(m->labels[i], label)
+                               : value_of(m->labels[i], label) != NULL)
+            return true;
+    return false;
+}
+
+/* "nginx:1.27" by itself, or "nginx" for all of its tags. */
+static bool is_like(const char *name, const char *pattern) {
+    const char *tag = strrchr(name, ':');
+    if (fnmatch(pattern, name, FNM_PATHNAME) == 0) return true;
+    auto_free char *bare = need(mem_strndup(name, tag ? (size_t) (tag - name) : strlen(name)));
+    return fnmatch(pattern, bare, FNM_PATHNAME) == 0;
+}
+
+/* NAME NULL: it has none, and no pattern means it. */
+static bool is_referred(const struct strv *texts, const char *name) {
+    bool any = true;
+    for (size_t i = 0; i < texts->n; i++) {
+        const char *pattern = value_of(texts->v[i], "reference");
+        if (pattern && name && is_like(name, pattern)) return true;
+        if (pattern) any = false;
+    }
+    return any;
+}
+
+static void keep_names(const struct strv *texts, Orlop__ImageInfo *m) {
+    size_t n = 0;
+    for (size_t i = 0; i < m->n_names; i++)
+        if (is_referred(texts, m->names[i])) m->names[n++] = m->names[i];
+    m->n_names = n;
+}
+
+/* ---- the list ---- */
+
+static bool is_called(const Orlop__ImageInfo *m, const char *text) {
+    char hex[IMAGE_HEX_MAX];
+    auto_free char *full = NULL;
+    const char *digits = str_starts(text, "sha256:") ? text + sizeof "sha256:" - 1 : text;
+    size_t n = strlen(digits);
+    if (n >= DIGITS_MIN && image_is_hex(digits, n) &&
+        str_starts(m->digest + sizeof "sha256:" - 1, digits))
+        return true;
+    if (image_name_parse(text, &full, hex, NULL) < 0) return false;
+    for (size_t i = 0; i < m->n_names; i++)
+        if (str_eq(m->names[i], image_name_short(full))) return true;
+    return false;
+}
+
+/* When IMAGE was made. */
+static int time_of(const Orlop__ImageListAnswer *list, const char *image, int64_t *ret_ms) {
+    for (size_t i = 0; i < list->n_images; i++) {
+        if (!is_called(list->images[i], image)) continue;
+        *ret_ms = list->images[i]->created_unix_ms;
+        return 0;
+    }
+    return cli_fail(EXIT_NOT_FOUND, "there is no image '%s'", image);
+}
+
+/* What is true of an image made AT or not. */
+struct times {
+    int64_t before_ms, since_ms;
+};
+
+static int find_times(const struct strv *texts, int64_t now_ms, const Orlop__ImageListAnswer *list,
+                      struct times *ret) {
+    for (size_t i = 0; i < texts->n; i++) {
+        const char *before = value_of(texts->v[i], "before"),
+                   *since = value_of(texts->v[i], "since"), *until = value_of(texts->v[i], "until");
+        int64_t at = 0;
+        int r = before || since ? time_of(list, before ? before : since, &at) : 0;
+        if (r) return r;
+        if (until && duration_parse_time(until, now_ms * NS_PER_MS, &at) == 0) at /= NS_PER_MS;
+        if ((before || until) && at < ret->before_ms) ret->before_ms = at;
+        if (since && at > ret->since_ms) ret->since_ms = at;
+    }
+    return 0;
+}
+
+static bool is_meant(const struct strv *texts, const struct times *t, const Orlop__ImageInfo *m) {
+    bool is = m->created_unix_ms < t->before_ms && m->created_unix_ms > t->since_ms;
+    for (size_t i = 0; i < texts->n && is; i++) {
+        const char *with = value_of(texts->v[i], "label"),
+                   *without = value_of(texts->v[i], "label!"),
+                   *dangling = value_of(texts->v[i], "dangling");
+        if (with) is = has_label(m, with);
+        if (without) is = !has_label(m, without);
+        if (dangling) is = is_true(dangling) == !m->n_names;
+    }
+    return is;
+}
+
+int image_filter_apply(const struct strv *texts, int64_t now_unix_ms,
+                       Orlop__ImageListAnswer *list) {
+    struct times t = {INT64_MAX, INT64_MIN};
+    size_t n = 0;
+    int r = find_times(texts, now_unix_ms, list, &t);
+    for (size_t i = 0; !r && i < list->n_images; i++) {
+        Orlop__ImageInfo *m = list->images[i];
+        size_t names = m->n_names;
+        if (!is_meant(texts, &t, m)) continue;
+        keep_names(texts, m);
+        if (names ? m->n_names > 0 : is_referred(texts, NULL)) list->images[n++] = m;
+    }
+    if (!r) list->n_images = n;
+    return r;
+}

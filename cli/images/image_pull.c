@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "image_pull.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/screen/progress.h"
+#include "cli/screen/render.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/image_name.h"
+#include "runtime/base/mem.h"
+
+enum { SHOW_MS = 100, LAYERS_MAX = 256, ID_MAX = 16 };
+
+/* ---- logins ---- */
+
+Orlop__RegistryLogin *image_login(const struct registry_auths *auths, const char *image,
+                                  struct arena *a) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    struct err err = {0};
+    struct registry_login l = {0};
+    if (image_name_parse(image, &full, hex, NULL) < 0) return NULL; /* whoever pulls it says so */
+    int r = registry_auths_find(auths, full, &l, &err);
+    if (r < 0 && r != -ENOENT)
+        fprintf(stderr, "orlop: warning: %s: trying %s without a login\n", err.text, image);
+    if (r < 0) return NULL;
+    Orlop__RegistryLogin *m = need(arena_alloc(a, sizeof *m));
+    orlop__registry_login__init(m);
+    m->registry = need(arena_strndup(a, full, strcspn(full, "/")));
+    if (l.refresh)
+        m->identity_token = need(arena_strdup(a, l.secret));
+    else
+        m->password = need(arena_strdup(a, l.secret));
+    if (!l.refresh) m->user = need(arena_strdup(a, l.user));
+    registry_login_fini(&l);
+    return m;
+}
+
+/* ---- a pull ---- */
+
+struct layer {
+    char id[ID_MAX];
+    Orlop__ImagePullLayer__State state;
+    uint64_t bytes, total;
+};
+
+struct pull {
+    struct client *client;
+    struct arena *arena;
+    const struct image_pull *what;
+    struct progress progress;
+    struct layer layers[LAYERS_MAX];
+    size_t n;
+    char waiting[256];
+    int64_t shown_at, begun_at;
+    uint64_t begun_bytes; /* that were there before */
+    const Orlop__ImageInfo *image;
+    bool was_here;
+};
+
+static uint64_t loaded(const struct pull *p) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < p->n; i++) sum += p->layers[i].bytes;
+    return sum;
+}
+
+static const char *word_of(const struct pull *p, Orlop__ImagePullLayer__State state) {
+    static const char *const words[][2] = {
+        [ORLOP__IMAGE_PULL_LAYER__STATE__STATE_UNSET] = {"Pulling fs layer", "Preparing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__WAITING] = {"Pulling fs layer", "Preparing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__LOADING] = {"Downloading", "Pushing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__LOADED] = {"Download complete", "Pushed"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__UNPACKING] = {"Extracting", "Pushing"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__DONE] = {"Pull complete", "Pushed"},
+        [ORLOP__IMAGE_PULL_LAYER__STATE__WAS_HERE] = {"Already exists", "Layer already exists"},
+    };
+    return (size_t) state < array_len(words) ? words[state][p->what->push] : "Working";
+}
+
+/* On a terminal with its bytes; elsewhere a line is written for each change. */
+static void show_layer(struct pull *p, const struct layer *l) {
+    bool over = l->state == ORLOP__IMAGE_PULL_LAYER__STATE__DONE ||
+                l->state == ORLOP__IMAGE_PULL_LAYER__STATE__WAS_HERE;
+    const char *word = word_of(p, l->state);
+    char have[RENDER_BYTES_MAX], all[RENDER_BYTES_MAX];
+    if (p->progress.terminal && l->state == ORLOP__IMAGE_PULL_LAYER__STATE__LOADING)
+        progress_line(&p->progress, PROGRESS_BUSY, l->id, "%s  %s of %s", word,
+                      render_bytes(l->bytes, have), render_bytes(l->total, all));
+    else
+        progress_line(&p->progress, over ? PROGRESS_DONE : PROGRESS_BUSY, l->id, "%s", word);
+}
+
+static void show(struct pull *p, bool last) {
+    int64_t now = clock_mono_ms();
+    char speed[RENDER_BYTES_MAX];
+    if (p->what->quiet || (!last && p->progress.terminal && now - p->shown_at < SHOW_MS)) return;
+    p->shown_at = now;
+    uint64_t all = loaded(p); /* less than at first, when a layer begins again */
+    uint64_t own = all > p->begun_bytes ? all - p->begun_bytes : 0;
+    uint64_t per_s = own * 1000 / (uint64_t) (now - p->begun_at + 1);
+    if (last || !per_s)
+        progress_title(&p->progress, "%s", p->what->name);
+    else
+        progress_title(&p->progress, "%s  %s/s", p->what->name, render_bytes(per_s, speed));
+    for (size_t i = 0; i < p->n; i++) show_layer(p, &p->layers[i]);
+    if (*p->waiting) progress_line(&p->progress, PROGRESS_BUSY, "waiting", "%s", p->waiting);
+    progress_show(&p->progress);
+}
+
+static void note_layer(struct pull *p, const Orlop__ImagePullLayer *m) {
+    size_t i = 0;
+    while (i < p->n && !str_eq(p->layers[i].id, m->id)) i++;
+    if (i == LAYERS_MAX) return;
+    if (i == p->n) {
+        snprintf(p->layers[p->n++].id, ID_MAX, "%s", m->id);
+        p->begun_bytes += m->bytes;
+    }
+    p->layers[i].state = m->state;
+    p->layers[i].bytes = m->bytes;
+    p->layers[i].total = m->total;
+}
+
+static int on_answer(void *ctx, const uint8_t *body, size_t len) {
+    struct pull *p = ctx;
+    const Orlop__ImagePullAnswer *m =
+        arena_unpack(p->arena, &orlop__image_pull_answer__descriptor, body, len);
+    if (!m) return -EBADMSG;
+    *p->waiting = 0;
+    if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) note_layer(p, m->layer);
+    if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
+        snprintf(p->waiting, sizeof p->waiting, "%s", m->waiting);
+    if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
+        p->image = m->image;
+        p->was_here = m->was_here;
+    }
+    show(p, false);
+    return 0;
+}
+
+static int transfer(struct client *c, struct pull *p, Orlop__RegistryLogin *login,
+                    struct err *err) {
+    Orlop__ImagePullRequest pull = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    Orlop__ImagePushRequest push = ORLOP__IMAGE_PUSH_REQUEST__INIT;
+    push.name = pull.name = need(arena_strdup(p->arena, p->what->name));
+    push.login = pull.login = login;
+    pull.all_platforms = p->what->all_platforms;
+    pull.platform = need(arena_strdup(p->arena, p->what->platform ? p->what->platform : ""));
+    return p->what->push
+               ? client_stream(c, ORLOP__METHOD__IMAGE_PUSH, &push.base, on_answer, p, err)
+               : client_stream(c, ORLOP__METHOD__IMAGE_PULL, &pull.base, on_answer, p, err);
+}
+
+/* Who cannot be reached may be the registry, not Orlop. */
+static enum exit_code exit_of(struct client *c, int code) {
+    enum exit_code e = cli_exit_of(code);
+    return e == EXIT_NOT_RUNNING && bus_conn_is_up(client_conn(c)) ? EXIT_FAILED : e;
+}
+
+void image_say_platforms(const char *name, const Orlop__ImageInfo *m, const char *done) {
+    if (*m->platforms && !m->all_platforms)
+        fprintf(stderr, "orlop: %s: %s/%s alone was %s, all that is here of %s\n", name, m->os,
+                m->arch, done, m->platforms);
+}
+
+int image_pull_run(struct client *c, const struct image_pull *what, struct arena *a,
+                   const Orlop__ImageInfo **ret, bool *ret_fresh) {
+    static struct pull p; /* not for the stack */
+    struct registry_auths auths;
+    struct err err = {0};
+    if (what->authfile) (void) setenv("REGISTRY_AUTH_FILE", what->authfile, 1);
+    if (registry_auths_open(&auths, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    Orlop__RegistryLogin *login = image_login(&auths, what->name, a);
+    registry_auths_close(&auths);
+    p = (struct pull){.client = c, .arena = a, .what = what, .begun_at = clock_mono_ms()};
+    progress_begin(&p.progress);
+    int r = transfer(c, &p, login, &err);
+    show(&p, true);
+    progress_end(&p.progress);
+    if (r < 0)
+        return cli_fail(exit_of(c, r), "%s: %s", what->name, *err.text ? err.text : err_text(r));
+    if (!p.image) return cli_fail(EXIT_FAILED, "%s: the node's answer has no image", what->name);
+    if (what->all_platforms && !p.image->all_platforms)
+        return cli_fail(EXIT_FAILED, "%s: the node is of an older release: it has kept %s/%s alone",
+                        what->name, p.image->os, p.image->arch);
+    if (what->push) image_say_platforms(what->name, p.image, "pushed");
+    *ret = p.image;
+    *ret_fresh = !p.was_here;
+    return 0;
+}

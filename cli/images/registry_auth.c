@@ -1,0 +1,302 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "registry_auth.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "registry_helper.h"
+#include "runtime/base/mem.h"
+
+/* Docker Hub: what images are named by, and what its login is kept under since its first version. */
+#define HUB "docker.io"
+#define HUB_KEY "https://index.docker.io/v1/"
+
+void registry_login_fini(struct registry_login *l) {
+    if (l->secret) explicit_bzero(l->secret, strlen(l->secret));
+    mem_free(l->secret);
+    mem_free(l->user);
+    *l = (struct registry_login){0};
+}
+
+/* ---- names of registries ---- */
+
+/* KEY of the file without its scheme. With one, or with the path of an API, what follows the host says nothing;
+ * else it is Podman's: a login for all below "quay.io/team". Its length goes to *RET. */
+static const char *scope_of(const char *key, size_t *ret) {
+    const char *host = strstr(key, "://");
+    bool url = host != NULL;
+    host = url ? host + 3 : key;
+    size_t to_slash = strcspn(host, "/");
+    const char *path = host + to_slash;
+    bool api =
+        str_eq(path, "/v1/") || str_eq(path, "/v2/") || str_eq(path, "/v1") || str_eq(path, "/v2");
+    *ret = url || api ? to_slash : strlen(host);
+    while (*ret > to_slash && host[*ret - 1] == '/') --*ret;
+    static const char index[] = "index.docker.io";
+    if (*ret != sizeof index - 1 || strncmp(host, index, *ret) != 0) return host;
+    *ret = sizeof HUB - 1;
+    return HUB;
+}
+
+/* How much of REPOSITORY the login called KEY is for; 0: it is for another one. */
+static size_t match(const char *key, const char *repository) {
+    size_t n;
+    const char *scope = scope_of(key, &n);
+    bool fits = n && strncmp(scope, repository, n) == 0 &&
+                (!repository[n] || repository[n] == '/' || repository[n] == '@' ||
+                 (repository[n] == ':' && memchr(scope, '/', n)));
+    return fits ? n : 0;
+}
+
+char *registry_key(const char *server) {
+    size_t n;
+    const char *host = strstr(server, "://");
+    host = host ? host + 3 : server;
+    n = strcspn(host, "/");
+    auto_free char *name = need(mem_strndup(host, n));
+    const char *scope = scope_of(name, &n);
+    bool hub = !*name || (n == sizeof HUB - 1 && strncmp(scope, HUB, n) == 0);
+    return need(mem_strdup(hub ? HUB_KEY : name));
+}
+
+/* "docker.io" as KEY is called when one looks for it. */
+static const char *repository_of(const char *key) {
+    return str_eq(key, HUB_KEY) ? HUB : key;
+}
+
+/* The value of MAP for the longest part of REPOSITORY that has one. A registry may be there in several spellings: the
+ * one that a login writes is the newest. */
+static json_t *best(json_t *map, const char *repository, const char **ret_key) {
+    size_t longest = 0;
+    json_t *found = NULL, *value;
+    const char *key;
+    auto_free char *usual = registry_key(repository);
+    json_object_foreach(map, key, value) {
+        size_t n = match(key, repository);
+        if (n < longest || !n || (n == longest && !str_eq(key, usual))) continue;
+        longest = n;
+        found = value;
+        if (ret_key) *ret_key = key;
+    }
+    return found;
+}
+
+/* ---- the files ---- */
+
+static void read_named(struct registry_file *f, const char *path) {
+    if (str_empty(path)) return;
+    registry_file_read(f, need(mem_strdup(path)));
+    if (access(path, F_OK) < 0)
+        (void) err_say(&f->flaw, -ENODATA, "%s, which REGISTRY_AUTH_FILE names, is not there",
+                       path);
+}
+
+/* After `su` the environment may lead to somebody else's. */
+static void read_podmans(struct registry_file *f, char *path) {
+    registry_file_read(f, path);
+    if (f->flaw.code == -EACCES) f->flaw = (struct err){0};
+}
+
+int registry_auths_open(struct registry_auths *a, struct err *err) {
+    const char *docker = getenv("DOCKER_CONFIG"), *home = getenv("HOME"),
+               *run = getenv("XDG_RUNTIME_DIR"), *config = getenv("XDG_CONFIG_HOME"),
+               *text = getenv("DOCKER_AUTH_CONFIG");
+    (void) err;
+    if (str_empty(home)) home = "/root";
+    *a = (struct registry_auths){0};
+    if (!str_empty(text))
+        registry_file_parse(&a->files[REGISTRY_ENVIRONMENT], need(mem_strdup("DOCKER_AUTH_CONFIG")),
+                            need(mem_strdup(text)), strlen(text));
+    read_named(&a->files[REGISTRY_NAMED], getenv("REGISTRY_AUTH_FILE"));
+    registry_file_read(&a->files[REGISTRY_DOCKER],
+                       need(!str_empty(docker) ? mem_printf("%s/config.json", docker)
+                                               : mem_printf("%s/.docker/config.json", home)));
+    read_podmans(&a->files[REGISTRY_PODMAN],
+                 need(!str_empty(run) ? mem_printf("%s/containers/auth.json", run)
+                                      : mem_printf("/run/containers/%u/auth.json", geteuid())));
+    read_podmans(&a->files[REGISTRY_PODMAN_HOME],
+                 need(!str_empty(config) ? mem_printf("%s/containers/auth.json", config)
+                                         : mem_printf("%s/.config/containers/auth.json", home)));
+    return 0;
+}
+
+void registry_auths_close(struct registry_auths *a) {
+    for (size_t i = 0; i < REGISTRY__COUNT; i++) registry_file_fini(&a->files[i]);
+}
+
+static struct registry_file *home_of(struct registry_auths *a) {
+    return &a->files[a->files[REGISTRY_NAMED].path ? REGISTRY_NAMED : REGISTRY_DOCKER];
+}
+
+const struct registry_file *registry_auths_home(const struct registry_auths *a) {
+    return &a->files[a->files[REGISTRY_NAMED].path ? REGISTRY_NAMED : REGISTRY_DOCKER];
+}
+
+/* ---- logins in it ---- */
+
+/* base64 of "user:password"; the first colon divides. `base64` breaks its lines. */
+static int decode(const char *broken, struct registry_login *ret) {
+    const char *colon;
+    size_t n = 0;
+    auto_free char *text = need(mem_zalloc(strlen(broken) + 1));
+    for (const char *c = broken; *c; c++)
+        if (*c != '\r' && *c != '\n') text[n++] = *c;
+    if (n == 0 || n % 4) return -EBADMSG;
+    auto_free char *plain = need(mem_zalloc(n));
+    int len = EVP_DecodeBlock((unsigned char *) plain, (const unsigned char *) text, (int) n);
+    if (len < 0) return -EBADMSG;
+    for (size_t i = n; i > 0 && text[i - 1] == '=' && len > 0; i--) len--;
+    plain[len] = 0; /* len < n; some write NULs behind it, which end it, too */
+    colon = strchr(plain, ':');
+    if (colon)
+        *ret = (struct registry_login){.user = need(mem_strndup(plain, (size_t) (colon - plain))),
+                                       .secret = need(mem_strdup(colon + 1))};
+    explicit_bzero(plain, n);
+    explicit_bzero(text, n);
+    return colon ? 0 : -EBADMSG;
+}
+
+static int from_entry(const json_t *entry, const char *key, struct registry_login *ret,
+                      struct err *err) {
+    const char *token = json_string_value(registry_field(entry, "identitytoken")),
+               *auth = json_string_value(registry_field(entry, "auth")),
+               *user = json_string_value(registry_field(entry, "username")),
+               *password = json_string_value(registry_field(entry, "password"));
+    if (!str_empty(token)) {
+        *ret = (struct registry_login){need(mem_strdup("<token>")), need(mem_strdup(token)), true};
+        return 0;
+    }
+    if (!str_empty(auth) && decode(auth, ret) < 0)
+        return err_say(err, -EBADMSG,
+                       "the login for %.100s is damaged: 'orlop login' makes it anew", key);
+    if (!str_empty(auth)) return 0;
+    if (str_empty(user) || !password) return err_say(err, -ENOENT, "no login for %.100s", key);
+    *ret = (struct registry_login){need(mem_strdup(user)), need(mem_strdup(password)), false};
+    return 0;
+}
+
+static int from_file(const struct registry_file *f, const char *repository,
+                     struct registry_login *ret, struct err *err) {
+    const char *key = NULL;
+    const json_t *entry = best(registry_field(f->doc, "auths"), repository, &key);
+    if (!entry) return err_say(err, -ENOENT, "no login for %.100s", repository);
+    return from_entry(entry, key, ret, err);
+}
+
+/* Whoever keeps the logins of REPOSITORY; NULL: the file does. */
+static const char *helper_of(const struct registry_file *f, const char *repository) {
+    const char *name =
+        json_string_value(best(registry_field(f->doc, "credHelpers"), repository, NULL));
+    if (!name) name = json_string_value(registry_field(f->doc, "credsStore"));
+    return str_empty(name) ? NULL : name;
+}
+
+/* A helper that fails, or is not there, as in a file from another machine, has not the last word: a login may stand in the
+ * file. */
+static int find_in(const struct registry_file *f, bool helpers, const char *repository,
+                   struct registry_login *ret, struct err *err) {
+    const char *helper = helpers ? helper_of(f, repository) : NULL;
+    int asked = -ENOENT;
+    if (f->flaw.code < 0) {
+        *err = f->flaw;
+        return f->flaw.code;
+    }
+    if (helper) {
+        auto_free char *key = registry_key(repository);
+        asked = registry_helper_get(helper, key, ret, err);
+    }
+    struct err own = {0};
+    int r = asked == 0 ? 0 : from_file(f, repository, ret, &own);
+    if (r == 0 || asked != -ENOENT) return r == 0 ? 0 : asked;
+    *err = own;
+    return r;
+}
+
+/* The file that has it; NULL: none, ERR has the first thing that was wrong. */
+static const struct registry_file *look(const struct registry_auths *a, const char *repository,
+                                        struct registry_login *ret, struct err *err) {
+    repository = repository_of(repository);
+    *err = (struct err){0};
+    for (size_t i = 0; i < REGISTRY__COUNT; i++) {
+        const struct registry_file *f = &a->files[i];
+        struct err own = {0};
+        int r = f->path ? find_in(f, i != REGISTRY_ENVIRONMENT, repository, ret, &own) : -ENOENT;
+        if (r == 0) return f;
+        if (r != -ENOENT && !err->code) *err = own;
+    }
+    if (!err->code) (void) err_say(err, -ENOENT, "no login for %.100s", repository);
+    return NULL;
+}
+
+int registry_auths_find(const struct registry_auths *a, const char *repository,
+                        struct registry_login *ret, struct err *err) {
+    struct err own;
+    if (!err) err = &own;
+    return look(a, repository, ret, err) ? 0 : err->code;
+}
+
+const char *registry_auths_where(const struct registry_auths *a, const char *repository) {
+    struct registry_login l = {0};
+    struct err err;
+    const struct registry_file *f = look(a, repository, &l, &err);
+    registry_login_fini(&l);
+    return f ? f->path : NULL;
+}
+
+static json_t *encode(const struct registry_login *l) {
+    if (l->refresh) return need(json_pack("{s:s}", "identitytoken", l->secret));
+    auto_free char *plain = need(mem_printf("%s:%s", l->user, l->secret));
+    size_t n = strlen(plain);
+    auto_free char *text = need(mem_alloc(n / 3 * 4 + 5));
+    EVP_EncodeBlock((unsigned char *) text, (const unsigned char *) plain, (int) n);
+    json_t *entry = need(json_pack("{s:s}", "auth", text));
+    explicit_bzero(plain, n);
+    explicit_bzero(text, strlen(text));
+    return entry;
+}
+
+int registry_auths_store(struct registry_auths *a, const char *key, const struct registry_login *l,
+                         bool *ret_plain, struct err *err) {
+    struct registry_file *f = home_of(a);
+    if (!f->doc) return err_say(err, f->flaw.code, "%s", f->flaw.text);
+    const char *helper = helper_of(f, repository_of(key));
+    json_t *auths = registry_field(f->doc, "auths");
+    if (helper) {
+        int r = registry_helper_store(helper, key, l, err);
+        if (r < 0) return r;
+    }
+    if (!json_is_object(auths)) {
+        auths = need(json_object());
+        ensure(json_object_set_new(f->doc, "auths", auths) == 0);
+    }
+    /* An empty entry says that the helper has it. */
+    ensure(json_object_set_new(auths, key, helper ? need(json_object()) : encode(l)) == 0);
+    *ret_plain = !helper;
+    f->flaw = (struct err){0};
+    return registry_file_save(f, err);
+}
+
+int registry_auths_erase(struct registry_auths *a, const char *key, struct err *err) {
+    struct registry_file *f = home_of(a);
+    if (!f->doc) return err_say(err, f->flaw.code, "%s", f->flaw.text);
+    json_t *auths = registry_field(f->doc, "auths"), *entry;
+    const char *helper = helper_of(f, repository_of(key)), *at;
+    void *next;
+    bool found = false;
+    int r = helper ? registry_helper_erase(helper, key, err) : -ENOENT;
+    if (r < 0 && r != -ENOENT) return r;
+    json_object_foreach_safe(auths, next, at, entry) { /* in each spelling */
+        auto_free char *same = registry_key(at);
+        size_t n;
+        const char *scope = scope_of(at, &n);
+        if (!str_eq(same, key) || memchr(scope, '/', n)) continue; /* not Podman's for a path */
+        found = true;
+        ensure(json_object_del(auths, at) == 0);
+    }
+    if (!found) return r < 0 ? err_say(err, r, "no login for %s", key) : 0;
+    return registry_file_save(f, err);
+}

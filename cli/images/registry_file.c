@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "registry_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/part_file.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "runtime/base/text.h"
+
+void registry_file_fini(struct registry_file *f) {
+    json_decref(f->doc);
+    mem_free(f->path);
+    *f = (struct registry_file){0};
+}
+
+void registry_file_parse(struct registry_file *f, char *path, char *text, size_t n) {
+    json_error_t e;
+    *f = (struct registry_file){.path = path};
+    ensure(text_to_utf8(&text, &n) >= 0);
+    bool empty = strspn(text, " \t\r\n") == n;
+    json_t *doc = empty ? json_null() : json_loadb(text, n, JSON_DECODE_ANY, &e);
+    if (!doc)
+        (void) err_say(&f->flaw, -EBADMSG, "%s is no JSON: see line %d, column %d", path, e.line,
+                       e.column);
+    else if (json_is_null(doc))
+        f->doc = need(json_object());
+    else if (json_is_object(doc))
+        f->doc = json_incref(doc);
+    else
+        (void) err_say(&f->flaw, -EBADMSG, "%s is no JSON object", path);
+    json_decref(doc);
+    explicit_bzero(text, n);
+    mem_free(text);
+}
+
+void registry_file_read(struct registry_file *f, char *path) {
+    char *text = NULL;
+    size_t n = 0;
+    int r = fd_read_file(AT_FDCWD, path, REGISTRY_FILE_MAX, &text, &n);
+    if (r == 0) {
+        registry_file_parse(f, path, text, n);
+        return;
+    }
+    *f = (struct registry_file){.path = path};
+    if (r == -ENOENT || r == -ENOTDIR)
+        f->doc = need(json_object());
+    else
+        (void) err_set(&f->flaw, r, "read %s", path);
+}
+
+/* It is whose it was before it has its name: a name may lead elsewhere a moment later. */
+static int replace(const char *path, const char *text, size_t n, struct err *err) {
+    struct part_file f;
+    struct stat st;
+    bool others = stat(path, &st) == 0 && st.st_uid != geteuid();
+    int r = part_file_open(&f, path, 0600, err);
+    if (r < 0) return r;
+    r = fd_write_all(f.fd, text, n);
+    if (r == 0 && others && fchown(f.fd, st.st_uid, st.st_gid) < 0) r = -errno;
+    if (r < 0) (void) err_set(err, r, "write %s", path);
+    return part_file_end(&f, r, err);
+}
+
+int registry_file_save(const struct registry_file *f, struct err *err) {
+    char real[PATH_MAX];
+    auto_free char *dir = need(mem_strdup(f->path));
+    char *slash = strrchr(dir, '/');
+    if (slash) *slash = 0;
+    int r = slash && *dir ? fd_mkdirs(AT_FDCWD, dir, 0700) : 0;
+    if (r < 0) return err_set(err, r, "make %s", dir);
+    const char *path = realpath(f->path, real) ? real : f->path;
+    char *text = need(json_dumps(f->doc, JSON_INDENT(8)));
+    size_t n = strlen(text);
+    r = replace(path, text, n, err);
+    explicit_bzero(text, n);
+    mem_free(text);
+    return r;
+}
+
+json_t *registry_field(const json_t *object, const char *key) {
+    json_t *exact = json_object_get(object, key);
+    if (exact || !json_is_object(object)) return exact;
+    union {
+        const json_t *in;
+        json_t *out;
+    } o = {.in = object}; /* jansson iterates over what it may change */
+    for (void *i = json_object_iter(o.out); i; i = json_object_iter_next(o.out, i))
+        if (strcasecmp(json_object_iter_key(i), key) == 0) return json_object_iter_value(i);
+    return NULL;
+}

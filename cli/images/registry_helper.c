@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "registry_helper.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/program.h"
+
+enum { HELPER_MS = 120000, ANSWER_MAX = 64 << 10, NAME_MAX_ = 64 };
+
+/* The program's end and, in OUT, its answer. */
+static int ask(const char *name, const char *verb, const char *input, char out[static ANSWER_MAX],
+               struct err *err) {
+    char program[NAME_MAX_ + 32], path[PROGRAM_PATH_MAX];
+    if (!*name || strlen(name) > NAME_MAX_ || strchr(name, '/'))
+        return err_say(err, -EINVAL, "'%.64s' is no name of a credential helper", name);
+    snprintf(program, sizeof program, "docker-credential-%s", name);
+    int r = program_in_path(program, path);
+    if (r < 0)
+        return err_say(err, -ENOPKG,
+                       "%s, which Docker's config.json names for this registry, is not installed",
+                       program);
+    char *argv[] = {program, need(mem_strdup(verb)), NULL};
+    r = program_ask(path, argv, input, HELPER_MS, out, ANSWER_MAX);
+    mem_free(argv[1]);
+    if (r == -ENOENT) /* it is there: what its first line names is not */
+        return err_say(
+            err, -ENOEXEC,
+            "%s cannot be run: its interpreter is not there, or its lines end as on Windows", path);
+    return r < 0 ? err_set(err, r, "%s %s", program, verb) : r;
+}
+
+/* What a helper says when it fails is a sentence on its standard output. */
+static int refused(const char *name, const char *verb, char *out, struct err *err) {
+    out[strcspn(out, "\r\n")] = 0;
+    str_make_printable(out, "");
+    return err_say(err, -EIO, "docker-credential-%s %s: %.150s", name, verb,
+                   *out ? out : "it failed without a word");
+}
+
+static bool is_missing(const char *out) {
+    return strstr(out, "credentials not found") != NULL;
+}
+
+static int parse(const char *name, const char *out, struct registry_login *ret, struct err *err) {
+    json_t *doc = json_loads(out, 0, NULL);
+    const char *user = json_string_value(registry_field(doc, "Username")),
+               *secret = json_string_value(registry_field(doc, "Secret"));
+    int r = 0;
+    if (!user || !secret)
+        r = err_say(err, -EBADMSG, "docker-credential-%s get: the answer has no login", name);
+    else
+        *ret = (struct registry_login){.user = need(mem_strdup(user)),
+                                       .secret = need(mem_strdup(secret)),
+                                       .refresh = str_eq(user, "<token>")};
+    json_decref(doc);
+    return r;
+}
+
+int registry_helper_get(const char *name, const char *key, struct registry_login *ret,
+                        struct err *err) {
+    static char out[ANSWER_MAX]; /* not for the stack */
+    int r = ask(name, "get", key, out, err);
+    if (r > 0 && is_missing(out)) r = err_say(err, -ENOENT, "no login for %s", key);
+    if (r > 0) r = refused(name, "get", out, err);
+    if (r == 0) r = parse(name, out, ret, err);
+    explicit_bzero(out, sizeof out);
+    return r;
+}
+
+int registry_helper_store(const char *name, const char *key, const struct registry_login *l,
+                          struct err *err) {
+    static char out[ANSWER_MAX]; /* not for the stack */
+    json_t *doc = need(json_pack("{s:s, s:s, s:s}", "ServerURL", key, "Username",
+                                 l->refresh ? "<token>" : l->user, "Secret", l->secret));
+    char *text = need(json_dumps(doc, JSON_COMPACT));
+    int r = ask(name, "store", text, out, err);
+    explicit_bzero(text, strlen(text));
+    mem_free(text);
+    json_decref(doc);
+    return r > 0 ? refused(name, "store", out, err) : r;
+}
+
+int registry_helper_erase(const char *name, const char *key, struct err *err) {
+    static char out[ANSWER_MAX]; /* not for the stack */
+    int r = ask(name, "erase", key, out, err);
+    if (r > 0 && is_missing(out)) return err_say(err, -ENOENT, "no login for %s", key);
+    return r > 0 ? refused(name, "erase", out, err) : r;
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop compose pull` and `push`: images of the services of a Compose file. */
+#include "service_images.h"
+
+#include <stdio.h>
+
+#include "cli/args.h"
+#include "cli/link/client.h"
+#include "cli/link/dry_run.h"
+#include "cli/link/open.h"
+#include "cli/project.h"
+#include "image_pull.h"
+#include "runtime/base/mem.h"
+
+struct how {
+    struct image_pull image;
+    bool deps, lenient, leave_built, dry_run;
+    const char *policy;
+};
+
+static bool is_here(struct client *c, char *image, struct arena *a) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    void *answer;
+    q.name = image;
+    return client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, a,
+                      &answer, NULL) == 0;
+}
+
+/* What is built is pushed, and what is not is pulled. */
+static int move_one(struct client *c, struct how *h, const struct compose_project *p,
+                    const Orlop__Service *s, struct strv *done, struct arena *a) {
+    const Orlop__ImageInfo *m;
+    bool fresh, built = compose_pull_of(p, s->name).built;
+    if (strv_has(done, s->image) || (h->image.push && !built)) return 0;
+    if (!h->image.push && built && h->leave_built) return 0;
+    ensure(strv_add(done, s->image) == 0);
+    if (h->policy && str_eq(h->policy, "missing") && is_here(c, s->image, a)) return 0;
+    if (h->dry_run) {
+        dry_run_say("Image", s->image, h->image.push ? "Pushed" : "Pulled");
+        return 0;
+    }
+    h->image.name = s->image;
+    h->image.platform = compose_pull_of(p, s->name).platform;
+    int r = image_pull_run(c, &h->image, a, &m, &fresh);
+    if (r && (h->lenient || (!h->image.push && built))) {
+        fprintf(stderr, "orlop: %s: going on without %s\n", s->name, s->image);
+        return 0;
+    }
+    if (!r) fprintf(stderr, " %s %s\n", s->name, h->image.push ? "Pushed" : "Pulled");
+    return r;
+}
+
+static int move_all(struct cli *cli, struct how *h, const struct args *args,
+                    struct compose_project *p) {
+    const char *missing = NULL;
+    struct client *c = NULL;
+    h->dry_run = cli->dry_run;
+    struct strv done = {0};
+    struct arena a;
+    Orlop__App *app = NULL;
+    int r = args->n ? compose_select(p, args->operands, (size_t) args->n, &missing) : 0;
+    if (r < 0) return cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", missing ? missing : "");
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (compose_to_manifest(p, &a, &app) < 0) r = EXIT_MANIFEST;
+    compose_print_issues(p, stderr);
+    if (!r) r = client_open(cli, &c);
+    for (size_t i = 0; !r && i < app->n_services; i++) {
+        bool named = !args->n || h->deps;
+        for (int k = 0; k < args->n; k++)
+            named |= str_eq(args->operands[k], app->services[i]->name);
+        if (named) r = move_one(c, h, p, app->services[i], &done, &a);
+    }
+    strv_fini(&done);
+    client_close(c);
+    arena_fini(&a);
+    return r;
+}
+
+static int run(struct cli *cli, const struct usage *u, const struct opt *opts, struct how *h,
+               int argc, char **argv) {
+    struct compose_options extra = {0};
+    struct compose_project *p = NULL;
+    struct args args;
+    int r = args_parse(cli, u, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (h->policy && !str_eq(h->policy, "missing") && !str_eq(h->policy, "always"))
+        r = args_wrong(u, "--policy: '%s' is neither 'missing' nor 'always'", h->policy);
+    for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
+    extra.only = args.n > 0;
+    if (!r) r = project_load(cli, &extra, &p);
+    if (!r) r = move_all(cli, h, &args, p);
+    compose_project_free(p);
+    strv_fini(&extra.services);
+    mem_free(args.operands);
+    return r;
+}
+
+int service_images_pull(struct cli *cli, int argc, char **argv) {
+    static const struct usage usage = {.dry_run = true,
+                                       .line = "compose pull [OPTIONS] [SERVICE...]",
+                                       .summary =
+                                           "Get the images of services from their registries.",
+                                       .max = -1};
+    struct how h = {.image.platform = ""};
+    const struct opt opts[] = {
+        {'q', "quiet", NULL, OPT_FLAG, &h.image.quiet, "show no progress"},
+        {0, "include-deps", NULL, OPT_FLAG, &h.deps, "of what they depend on, too"},
+        {0, "ignore-buildable", NULL, OPT_FLAG, &h.leave_built, "leave out what is built"},
+        {0, "ignore-pull-failures", NULL, OPT_FLAG, &h.lenient, "go on behind what fails"},
+        {0, "policy", "missing|always", OPT_TEXT, &h.policy, "missing: only what is not here"},
+        {0}};
+    return run(cli, &usage, opts, &h, argc, argv);
+}
+
+int service_images_push(struct cli *cli, int argc, char **argv) {
+    static const struct usage usage = {
+        .dry_run = true,
+        .line = "compose push [OPTIONS] [SERVICE...]",
+        .summary =
+            "Send the images of services that are built to the registries that their names say.",
+        .max = -1};
+    struct how h = {.image = {.platform = "", .push = true}};
+    const struct opt opts[] = {
+        {'q', "quiet", NULL, OPT_FLAG, &h.image.quiet, "show no progress"},
+        {0, "include-deps", NULL, OPT_FLAG, &h.deps, "of what they depend on, too"},
+        {0, "ignore-push-failures", NULL, OPT_FLAG, &h.lenient, "go on behind what fails"},
+        {0}};
+    return run(cli, &usage, opts, &h, argc, argv);
+}

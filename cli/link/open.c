@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "open.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "anchor.h"
+#include "context.h"
+
+enum { REVIVED_MS = 1000 }; /* the socket of `dev --nodes` leads to another node within this */
+
+static void act_for(struct client *c, const struct cli *cli) {
+    const char *tenant = cli->tenant ? cli->tenant : getenv("ORLOP_TENANT");
+    client_act_for(c, tenant ? tenant : "");
+}
+
+static int open_any(struct cli *cli, struct client **ret) {
+    char context[CONTEXT_NAME_MAX];
+    struct err err = {0};
+    int r = cli_paths(cli);
+    if (r) return r;
+    if (context_current(cli, context)) {
+        r = context_open(context, ret, &err);
+        return r < 0 ? cli_fail(EXIT_NOT_RUNNING, "context %s: %s", context, err.text) : 0;
+    }
+    r = client_try_open(cli, 0, ret, &err);
+    if ((r == -ENOENT || r == -ECONNREFUSED) && anchor_holder(&cli->paths, "anchor") > 0)
+        r = client_try_open(cli, CLIENT_RESTART_MS, ret,
+                            &err); /* the scheduler is being started again */
+    bool of_nodes = r < 0 && anchor_holder(&cli->paths, "lan") > 0; /* of dev --nodes */
+    if (of_nodes) r = client_try_open(cli, REVIVED_MS, ret, &err);
+    if (r == 0) return 0;
+    char path[PATHS_FULL_MAX];
+    paths_run(&cli->paths, "api.sock", path);
+    if (r == -EACCES || r == -EPERM)
+        return cli_fail(EXIT_NOT_PERMITTED,
+                        "%s belongs to root: run orlop as root, or as a member of the group orlop, "
+                        "which is as good as root",
+                        path);
+    if (of_nodes && (r == -ENOENT || r == -ECONNREFUSED)) {
+        fprintf(stderr, "no node has power: 'orlop dev --revive node1' gives it back\n");
+        return EXIT_NOT_RUNNING;
+    }
+    if (r == -ENOENT || r == -ECONNREFUSED) {
+        fprintf(stderr, "orlop is not running (nobody listens at %s): start it with 'orlop dev'\n",
+                path);
+        return EXIT_NOT_RUNNING;
+    }
+    return cli_fail(EXIT_NOT_RUNNING, "%s does not answer: %s", path, err_text(r));
+}
+
+int client_open(struct cli *cli, struct client **ret) {
+    int r = open_any(cli, ret);
+    if (!r) act_for(*ret, cli);
+    return r;
+}
+
+static int reopen_any(struct cli *cli, struct client **ret) {
+    char context[CONTEXT_NAME_MAX];
+    struct err err = {0};
+    if (context_current(cli, context)) return context_open(context, ret, &err);
+    int r = client_try_open(cli, 0, ret, &err);
+    bool nobody = r == -ENOENT || r == -ECONNREFUSED;
+    return nobody && anchor_holder(&cli->paths, "anchor") <= 0 ? -ESHUTDOWN : r;
+}
+
+int client_reopen(struct cli *cli, struct client **ret) {
+    int r = reopen_any(cli, ret);
+    if (!r) act_for(*ret, cli);
+    return r;
+}

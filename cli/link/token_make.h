@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* cli/link/token_make.h - a new token to join with: `token create`, `init`, `dev --nodes`. [any] */
+#ifndef ORLOP_CLI_TOKEN_MAKE_H
+#define ORLOP_CLI_TOKEN_MAKE_H
+
+#include "client.h"
+#include "proto/identity/token.h"
+
+struct token_wish {
+    const char *role;
+    int64_t ttl_ms;
+    uint32_t uses; /* 0: any number */
+};
+
+/* Its secret is made here, and only its hash sent. An exit code with the reason printed. */
+must_use int token_make(struct client *c, const Orlop__Cluster *cluster,
+                        const struct token_wish *wish, char ret[static TOKEN_TEXT_MAX]);
+
+#endif

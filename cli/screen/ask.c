@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ask.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "term.h"
+
+enum { WORD_MAX = 4096 };
+
+void ask_forget(char *secret) {
+    if (secret) explicit_bzero(secret, strlen(secret));
+    mem_free(secret);
+}
+
+int ask_line(const char *question, bool secret, const char *otherwise, char **ret) {
+    char line[WORD_MAX];
+    if (!isatty(STDIN_FILENO))
+        return cli_fail(EXIT_USAGE, "the standard input is no terminal to ask for it: use %s",
+                        otherwise);
+    fputs(question, stderr);
+    if (secret && term_hide(STDIN_FILENO) < 0)
+        return cli_fail(EXIT_FAILED, "the terminal would show the password");
+    char *got = fgets(line, sizeof line, stdin);
+    if (secret) term_restore();
+    if (secret) fputc('\n', stderr);
+    if (!got) return cli_fail(EXIT_FAILED, "there was no answer");
+    line[strcspn(line, "\r\n")] = 0;
+    *ret = need(mem_strdup(line));
+    explicit_bzero(line, sizeof line);
+    return 0;
+}
+
+static int read_word(const char *file, char **ret) {
+    char text[WORD_MAX] = "";
+    bool standard = str_eq(file, "-");
+    auto_fd int own = standard ? -1 : open(file, O_RDONLY | O_CLOEXEC);
+    if (!standard && own < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(-errno));
+    ssize_t n = fd_read_full(standard ? STDIN_FILENO : own, text, sizeof text - 1);
+    if (n < 0) return cli_fail(EXIT_FAILED, "read %s: %s", file, err_text((int) n));
+    text[strcspn(text, "\r\n")] = 0;
+    *ret = need(mem_strdup(text));
+    explicit_bzero(text, sizeof text);
+    return 0;
+}
+
+int ask_passphrase(const char *file, bool twice, char **ret) {
+    static const char otherwise[] = "--passphrase-file";
+    char *again = NULL;
+    *ret = NULL;
+    int r = file ? read_word(file, ret) : ask_line("Passphrase: ", true, otherwise, ret);
+    if (!r && !**ret) r = cli_fail(EXIT_USAGE, "the passphrase is empty");
+    if (!r && !file && twice) r = ask_line("Once more: ", true, otherwise, &again);
+    if (!r && again && !str_eq(*ret, again)) r = cli_fail(EXIT_USAGE, "the two are not the same");
+    ask_forget(again);
+    if (r) {
+        ask_forget(*ret);
+        *ret = NULL;
+    }
+    return r;
+}

@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "app_revisions.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/args.h"
+#include "cli/link/client.h"
+#include "cli/link/open.h"
+#include "cli/project.h"
+#include "cli/screen/rows.h"
+#include "cli/up/deploy.h"
+#include "cli/up/up.h"
+#include "proto/arena.h"
+#include "runtime/base/mem.h"
+
+static const struct usage history_usage = {
+    .line = "app history [OPTIONS] [APP]",
+    .summary =
+        "List the revisions of an app that are kept, newest first, and what each one changed.",
+    .max = 1};
+static const struct usage rollback_usage = {
+    .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
+    .summary =
+        "Apply an older revision as a new one: the one that served before updates failed, else "
+        "the\n"
+        "newest that differs in more than numbers of replicas, or the one that --to names. With\n"
+        "SERVICEs: only what it says of those. Waits until it runs. Volumes and what is in them\n"
+        "stay as they are.",
+    .max = -1};
+
+/* REVISION 0: the newest. 0 or an exit code. */
+static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
+               const Orlop__AppSpecAnswer **ret) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    q.app = app;
+    q.revision = revision;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
+                        &answer);
+    if (!r) *ret = answer;
+    return r;
+}
+
+/* --- what differs ---------------------------------------------------------------------------- */
+
+static bool same_message(const ProtobufCMessage *a, const ProtobufCMessage *b) {
+    size_t n, m;
+    auto_free uint8_t *x = need(pb_pack(a, &n));
+    auto_free uint8_t *y = need(pb_pack(b, &m));
+    return n == m && memcmp(x, y, n) == 0;
+}
+
+static const Orlop__Service *service_of(const Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, name)) return app->services[i];
+    return NULL;
+}
+
+static bool same_service(const Orlop__Service *a, const Orlop__Service *b) {
+    if (!a || !b) return a == b;
+    Orlop__Service x = *a; /* shallow: packed and dropped */
+    x.replicas = b->replicas;
+    return same_message(&x.base, &b->base);
+}
+
+static bool same_rest(const Orlop__App *a, const Orlop__App *b) {
+    Orlop__App x = *a, y = *b;
+    x.n_services = y.n_services = 0;
+    return same_message(&x.base, &y.base);
+}
+
+/* Of the services named, or of all and what they use. */
+static bool differ(const Orlop__App *a, const Orlop__App *b, const struct args *names) {
+    for (int i = 0; i < names->n; i++)
+        if (!same_service(service_of(a, names->operands[i]), service_of(b, names->operands[i])))
+            return true;
+    if (names->n) return false;
+    for (size_t i = 0; i < a->n_services; i++)
+        if (!same_service(a->services[i], service_of(b, a->services[i]->name))) return true;
+    return a->n_services != b->n_services || !same_rest(a, b);
+}
+
+/* --- history --------------------------------------------------------------------------------- */
+
+/* "web changed, api=3, db new": from OLD (NULL: not known) to NEW. */
+static void describe(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
+    for (size_t i = 0; old && i < new->n_services; i++) {
+        const Orlop__Service *s = new->services[i], *was = service_of(old, s->name);
+        const char *comma = out->len ? ", " : "";
+        if (!was)
+            buf_printf(out, "%s%s new", comma, s->name);
+        else if (!same_service(was, s))
+            buf_printf(out, "%s%s changed", comma, s->name);
+        else if (was->replicas != s->replicas)
+            buf_printf(out, "%s%s=%u", comma, s->name, s->replicas);
+    }
+    for (size_t i = 0; old && i < old->n_services; i++)
+        if (!service_of(new, old->services[i]->name))
+            buf_printf(out, "%s%s removed", out->len ? ", " : "", old->services[i]->name);
+    if (old && !same_rest(old, new))
+        buf_printf(out, "%snetworks, volumes, secrets or configs", out->len ? ", " : "");
+}
+
+static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NULL},
+                                      {"Services", "services", NULL, COLUMN, NULL},
+                                      {"Changes", "changes", NULL, COLUMN, NULL},
+                                      {0}};
+
+static json_t *row(const Orlop__AppSpecAnswer *now, const Orlop__AppSpecAnswer *before) {
+    struct buf text;
+    buf_init(&text, 64 << 10);
+    describe(before ? before->app : NULL, now->app, &text);
+    if (!before) buf_puts(&text, "the oldest that is kept");
+    json_t *j = need(json_pack("{s:I, s:I, s:s}", "revision", (json_int_t) now->revision,
+                               "services", (json_int_t) now->app->n_services, "changes",
+                               text.len ? buf_str(&text) : "tried again"));
+    buf_fini(&text);
+    return j;
+}
+
+static int list(struct client *c, char *app, struct arena *a, json_t *ret) {
+    const Orlop__AppSpecAnswer *newest, *now, *before;
+    int r = get(c, app, 0, a, &newest);
+    if (r) return r;
+    now = newest;
+    for (size_t i = 1; i <= newest->n_kept && !r; i++) {
+        before = NULL;
+        if (i < newest->n_kept) r = get(c, app, newest->kept[i], a, &before);
+        if (!r) ensure(json_array_append_new(ret, row(now, before)) == 0);
+        now = before;
+    }
+    return r;
+}
+
+int app_history(struct cli *cli, int argc, char **argv) {
+    struct rows rows = {.usage = &history_usage, .fields = fields};
+    bool quiet = false;
+    struct args args;
+    const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "only their numbers"},
+                               ROWS_FORMAT(&rows.format),
+                               {0}};
+    int r = args_parse(cli, &history_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    auto_free char *app = args.n ? need(mem_strdup(args.operands[0])) : NULL;
+    struct client *c = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    json_t *all = need(json_array());
+    if (quiet) rows.only = "Revision";
+    r = rows_check(&history_usage, rows.format);
+    if (!r && !app) r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = list(c, app, &a, all);
+    if (!r) r = rows_print(&rows, json_incref(all));
+    json_decref(all);
+    client_close(c);
+    arena_fini(&a);
+    mem_free(args.operands);
+    return r;
+}
+
+/* --- rollback -------------------------------------------------------------------------------- */
+
+/* Of services whose update failed, the oldest revision that served before; 0: none did. Those in between have
+ * never come up. */
+static uint64_t good_revision(struct client *c, char *app, const struct args *names,
+                              struct arena *a) {
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    void *answer;
+    uint64_t good = 0;
+    q.app = app;
+    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, a,
+                   &answer, NULL) < 0)
+        return 0;
+    const Orlop__AppStatusAnswer *now = answer;
+    for (size_t i = 0; i < now->n_services; i++) {
+        const Orlop__ServiceStatus *s = now->services[i];
+        bool meant = !names->n || up_is_named(names, s->service);
+        if (s->good_revision && meant && (!good || s->good_revision < good))
+            good = s->good_revision;
+    }
+    return good;
+}
+
+static bool is_kept(const Orlop__AppSpecAnswer *newest, uint64_t revision) {
+    for (size_t i = 0; i < newest->n_kept; i++)
+        if (newest->kept[i] == revision) return true;
+    return false;
+}
+
+static int find(struct client *c, char *app, const struct args *names, struct arena *a,
+                const Orlop__AppSpecAnswer **ret) {
+    const Orlop__AppSpecAnswer *newest;
+    int r = get(c, app, 0, a, &newest);
+    uint64_t good = r ? 0 : good_revision(c, app, names, a);
+    if (good && is_kept(newest, good)) return get(c, app, good, a, ret);
+    for (size_t i = 1; !r && i < newest->n_kept; i++) {
+        r = get(c, app, newest->kept[i], a, ret);
+        if (!r && differ(newest->app, (*ret)->app, names)) return 0;
+    }
+    if (r) return r;
+    for (int i = 0; i < names->n; i++)
+        if (!service_of(newest->app, names->operands[i]))
+            return cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", names->operands[i]);
+    return cli_fail(
+        EXIT_NOT_FOUND,
+        "no revision of %s that is kept has %s other than now: 'orlop app history' lists "
+        "them",
+        app, names->n ? names->operands[0] : "anything");
+}
+
+static const Orlop__App *newest_of(struct client *c, char *app, struct arena *a) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    void *answer;
+    q.app = app;
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
+                       &answer, NULL);
+    return r < 0 ? NULL : ((const Orlop__AppSpecAnswer *) answer)->app;
+}
+
+/* The first of NAMES is the app's, unless the app at hand has a service that is called so. */
+static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
+                            struct arena *a) {
+    struct compose_project *p = NULL;
+    if (!names->n || !newest_of(c, names->operands[0], a)) return false;
+    bool there = cli->project.name || project_load_quietly(cli, NULL, &p) == 0;
+    const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
+    char *own = name ? need(arena_strdup(a, name)) : NULL;
+    compose_project_free(p);
+    const Orlop__App *here = own ? newest_of(c, own, a) : NULL;
+    return !here || !service_of(here, names->operands[0]);
+}
+
+static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
+                 struct arena *a, uint64_t *ret_revision) {
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id;
+    for (int i = 0; i < names->n; i++)
+        if (!service_of(old->app, names->operands[i]))
+            return cli_fail(EXIT_NOT_FOUND, "revision %llu has no service %s",
+                            (unsigned long long) old->revision, names->operands[i]);
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = old->app;
+    q.remove_orphans = names->n == 0;
+    q.only = names->operands;
+    q.n_only = (size_t) names->n;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+                        a, &answer);
+    if (r) return r;
+    const Orlop__AppApplyAnswer *done = answer;
+    *ret_revision = done->revision;
+    fprintf(stderr, "%s: revision %llu %s revision %llu\n", old->app->name,
+            (unsigned long long) done->revision, done->changed ? "is as" : "was already as",
+            (unsigned long long) old->revision);
+    return 0;
+}
+
+/* Until SERVICES, or all that it has, are as OLD says, which is revision REVISION now. */
+static int follow(struct client *c, char *app, const Orlop__App *old, const struct args *services,
+                  uint64_t revision, uint32_t timeout_s) {
+    struct strv all = {0};
+    for (size_t i = 0; i < old->n_services && !services->n; i++)
+        ensure(strv_add(&all, old->services[i]->name) == 0);
+    int r = deploy_follow(c, &(struct deploy){.app = app,
+                                              .only = services->n ? services->operands : all.v,
+                                              .n_only = services->n ? (size_t) services->n : all.n,
+                                              .timeout_s = timeout_s,
+                                              .updates = true,
+                                              .revision = revision});
+    strv_fini(&all);
+    return r;
+}
+
+int app_rollback(struct cli *cli, int argc, char **argv) {
+    bool detach = false;
+    uint32_t to = 0, timeout_s = 0;
+    uint64_t revision = 0;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "to", "REVISION", OPT_NUMBER, &to, "which one"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once it is written"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "wait at most so long"},
+        {0},
+    };
+    int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    const Orlop__AppSpecAnswer *old = NULL;
+    struct args services = args;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = client_open(cli, &c);
+    if (!r && begins_with_app(cli, c, &args, &a)) {
+        app = need(mem_strdup(args.operands[0]));
+        services = (struct args){.operands = args.operands + 1, .n = args.n - 1};
+    }
+    if (!r && !app) r = project_app(cli, false, &app);
+    if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
+    if (!r) r = apply(c, old, &services, &a, &revision);
+    if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
+    client_close(c);
+    arena_fini(&a);
+    mem_free(args.operands);
+    return r;
+}

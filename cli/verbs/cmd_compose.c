@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop compose [OPTIONS] VERB ...: the same verbs, called as Docker Compose calls them (mode.h). */
+#include <stdio.h>
+
+#include "cli/args.h"
+#include "cli/mode.h"
+#include "runtime/base/mem.h"
+
+static int help(FILE *out, enum exit_code code) {
+    fputs(
+        "usage: orlop compose [OPTIONS] VERB ...\n\n"
+        "Takes what 'docker compose' takes, and prints what it prints: for scripts. An executable\n"
+        "'docker-compose' that is a link to orlop does the same. Options and verbs are those of\n"
+        "'orlop --help'.\n",
+        out);
+    return (int) code;
+}
+
+int cmd_compose(struct cli *cli, int argc, char **argv) {
+    struct args args = {0};
+    if (cli->reader) {
+        cli->reader->group(cli->reader->ctx, cli_verbs);
+        return 0;
+    }
+    cli->called = CALLED_COMPOSE;
+    int r = args_parse_global(cli, argc, argv, &args);
+    if (r == ARGS_HELP) return help(stdout, EXIT_OK);
+    if (r) return r;
+    if (!args.n) {
+        r = help(stdout, EXIT_OK);
+    } else {
+        const struct verb *v = cli_verbs;
+        while (v->name && !str_eq(v->name, args.operands[0])) v++;
+        cli->unknown_option = !v->name;
+        const char *why = mode_missing_verb(args.operands[0]);
+        r = v->name ? v->run(cli, args.n, args.operands)
+                    : cli_fail(EXIT_USAGE, "there is no verb '%s'%s%s", args.operands[0],
+                               why ? ": " : "", why ? why : "");
+    }
+    mem_free(args.operands);
+    return r;
+}

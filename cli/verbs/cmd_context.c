@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/args.h"
+#include "cli/link/admission.h"
+#include "cli/link/context.h"
+#include "cli/screen/rows.h"
+#include "proto/identity/identity.h"
+#include "proto/identity/members.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+static const struct usage create_usage = {
+    .line = "context create NAME --host HOST[:PORT] --token TOKEN",
+    .summary = "Use a cluster from this machine. The token is for people: 'orlop token "
+               "create\n"
+               "--role admin' on a scheduler prints it, and '--tenant NAME' one of a tenant.",
+    .min = 1,
+    .max = 1};
+static const struct usage use_usage = {
+    .line = "context use NAME",
+    .summary = "Which cluster 'orlop' means when nothing else is said; 'default' is this machine.",
+    .min = 1,
+    .max = 1};
+static const struct usage ls_usage = {.line = "context ls [OPTIONS]", .summary = "List contexts."};
+static const struct usage show_usage = {.line = "context show", .summary = "Print the one in use."};
+static const struct usage rm_usage = {
+    .line = "context rm NAME...",
+    .summary = "Forget contexts. 'orlop ca revoke' on a scheduler ends their certificates too.",
+    .min = 1,
+    .max = -1};
+
+static int find_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
+    if (context_path(name, dir)) return 0;
+    return cli_fail(EXIT_FAILED, "there is no place for contexts: set HOME or ORLOP_CONFIG_DIR");
+}
+
+/* --- create ---------------------------------------------------------------------------------- */
+
+/* Whose it is, for those who see the list of certificates. */
+static void own_name(char ret[static CERT_NAME_MAX + 1]) {
+    char host[CERT_NAME_MAX + 1] = "";
+    const struct passwd *user = getpwuid(geteuid());
+    (void) gethostname(host, sizeof host - 1); /* "" then */
+    snprintf(ret, CERT_NAME_MAX + 1, "%.31s@%.32s", user ? user->pw_name : "somebody", host);
+}
+
+/* By HOST it was reached from here; the addresses that schedulers have among themselves may lead nowhere. */
+static int save_members(const char *dir, const char *host, const Orlop__Members *all,
+                        struct err *err) {
+    char address[ADDRESS_MAX];
+    Orlop__Members m = *all;
+    Orlop__Member first = ORLOP__MEMBER__INIT;
+    m.members = need(mem_array(all->n_members + 1, sizeof *m.members));
+    m.members[0] = &first;
+    m.n_members = 1;
+    first.address = (char *) (uintptr_t) address_full(host, address);
+    for (size_t i = 0; i < all->n_members; i++) {
+        if (str_eq(all->members[i]->address, address))
+            first = *all->members[i];
+        else
+            m.members[m.n_members++] = all->members[i];
+    }
+    int r = members_save(dir, &m, err);
+    mem_free(m.members);
+    return r;
+}
+
+static int save(const char *dir, const char *host, const struct admission *a) {
+    struct err err = {0};
+    enum role role = role_of_name(a->answer->role);
+    if (role == ROLE_NONE || role == ROLE_NODE || role == ROLE_SCHEDULER) {
+        admission_forget(dir);
+        return cli_fail(EXIT_FAILED,
+                        "this token is for machines (role %s): use it with 'orlop join'",
+                        a->answer->role);
+    }
+    if (!a->answer->members || save_members(dir, host, a->answer->members, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    return admission_save(dir, a);
+}
+
+static int create(const char *name, const char *host, const char *token) {
+    char dir[CONTEXT_PATH_MAX], who[CERT_NAME_MAX + 1], file[CONTEXT_PATH_MAX + 16];
+    struct admission a;
+    int r = context_check_name(name);
+    if (!r && str_eq(name, "default")) r = cli_fail(EXIT_USAGE, "'default' is this machine");
+    if (!r) r = find_dir(name, dir);
+    if (r) return r;
+    snprintf(file, sizeof file, "%s/node.pem", dir);
+    if (access(file, F_OK) == 0)
+        return cli_fail(EXIT_FAILED, "there is a context %s already: 'orlop context rm %s' first",
+                        name, name);
+    own_name(who);
+    r = admission_ask(dir, host, token, who, &a);
+    if (!r) r = save(dir, host, &a);
+    if (!r)
+        printf("%s: %s, as %s\n'orlop context use %s' makes it the one that is meant; "
+               "'--context %s' does for one command\n",
+               name, a.answer->role, a.answer->name, name, name);
+    admission_fini(&a);
+    return r;
+}
+
+static int context_create(struct cli *cli, int argc, char **argv) {
+    const char *host = NULL, *token = NULL;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler"},
+        {0, "token", "TOKEN", OPT_TEXT, &token, "of role admin or viewer, or of a tenant"},
+        {0}};
+    int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = host && token ? create(args.operands[0], host, token)
+                      : args_wrong(&create_usage, "--host and --token are needed");
+    mem_free(args.operands);
+    return r;
+}
+
+/* --- use, show ------------------------------------------------------------------------------- */
+
+static int use(const char *name) {
+    char dir[CONTEXT_PATH_MAX], file[CONTEXT_PATH_MAX];
+    struct identity *id;
+    struct err err = {0};
+    int r = context_check_name(name);
+    if (!r) r = find_dir(name, dir);
+    if (r) return r;
+    if (!str_eq(name, "default")) {
+        if (identity_load(dir, &id, &err) < 0)
+            return cli_fail(EXIT_NOT_FOUND, "there is no context %s: 'orlop context ls' lists them",
+                            name);
+        identity_free(id);
+    }
+    (void) context_chosen(file); /* there is a place: find_dir has said so */
+    *strrchr(file, '/') = 0;
+    r = fd_mkdirs(AT_FDCWD, file, 0700);
+    (void) context_chosen(file);
+    if (!r) r = fd_replace_file(AT_FDCWD, file, name, strlen(name), 0600);
+    return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", file, err_text(r)) : 0;
+}
+
+static int context_use(struct cli *cli, int argc, char **argv) {
+    struct args args;
+    int r = args_parse(cli, &use_usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = use(args.operands[0]);
+    if (!r) puts(args.operands[0]);
+    mem_free(args.operands);
+    return r;
+}
+
+static int context_show(struct cli *cli, int argc, char **argv) {
+    char name[CONTEXT_NAME_MAX];
+    struct args args;
+    int r = args_parse(cli, &show_usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    puts(context_current(cli, name) ? name : "default");
+    return 0;
+}
+
+/* --- ls, rm ---------------------------------------------------------------------------------- */
+
+static const struct field fields[] = {{"Name", "name", NULL, COLUMN_NONE, NULL},
+                                      {"Current", "current", NULL, COLUMN_NONE, ""},
+                                      {"Role", "role", NULL, COLUMN_NONE, NULL},
+                                      {"Scheduler", "scheduler", NULL, COLUMN_NONE, NULL},
+                                      {0}};
+
+static json_t *row(const char *name, bool current, const char *role, const char *scheduler) {
+    return need(json_pack("{s:s, s:b, s:s, s:s}", "name", name, "current", (int) current, "role",
+                          role, "scheduler", scheduler));
+}
+
+/* What is no context is left out. */
+static void add_context(json_t *list, const char *name, bool current) {
+    char dir[CONTEXT_PATH_MAX];
+    struct identity *id;
+    struct arena a;
+    const Orlop__Members *m;
+    if (!context_path(name, dir) || identity_load(dir, &id, NULL) < 0) return;
+    arena_init(&a, 1 << 20);
+    bool known = members_load(dir, &a, &m, NULL) == 0 && m->n_members > 0;
+    ensure(json_array_append_new(list, row(name, current, role_name(identity_info(id)->role),
+                                           known ? m->members[0]->address : "")) == 0);
+    arena_fini(&a);
+    identity_free(id);
+}
+
+static int context_ls(struct cli *cli, int argc, char **argv) {
+    struct rows rows = {.usage = &ls_usage,
+                        .fields = fields,
+                        .table =
+                            "table {{.Name}}{{if .Current}} *{{end}}\t{{.Role}}\t{{.Scheduler}}"};
+    char dir[CONTEXT_PATH_MAX], current[CONTEXT_NAME_MAX];
+    bool quiet = false;
+    struct args args;
+    const struct opt opts[] = {
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "names alone"}, ROWS_FORMAT(&rows.format), {0}};
+    int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    if (quiet) rows.only = "Name";
+    r = rows_check(&ls_usage, rows.format);
+    if (!r) r = find_dir("", dir);
+    if (r) return r;
+    bool other = context_current(cli, current);
+    json_t *list = need(json_array());
+    ensure(json_array_append_new(list, row("default", !other, "", "this machine")) == 0);
+    struct dirent **names = NULL;
+    int n = scandir(dir, &names, NULL, alphasort);
+    for (int i = 0; i < n; i++) {
+        if (*names[i]->d_name != '.')
+            add_context(list, names[i]->d_name, other && str_eq(names[i]->d_name, current));
+        mem_free(names[i]);
+    }
+    mem_free(names);
+    return rows_print(&rows, list);
+}
+
+/* Else each command would look for it from now on. */
+/* False: it was not in use. */
+static bool unuse(const char *name) {
+    char file[CONTEXT_PATH_MAX];
+    auto_free char *chosen = NULL;
+    if (!context_chosen(file) || fd_read_file(AT_FDCWD, file, CONTEXT_NAME_MAX, &chosen, NULL) < 0)
+        return false;
+    if (!str_eq(chosen, name) || unlink(file) < 0) return false;
+    fputs("orlop: it was in use; now this machine is\n", stderr);
+    return true;
+}
+
+static int forget(const char *name) {
+    char dir[CONTEXT_PATH_MAX], file[CONTEXT_PATH_MAX + 16];
+    int r = context_check_name(name);
+    if (!r) r = find_dir(name, dir);
+    if (r) return r;
+    snprintf(file, sizeof file, "%s/node.pem", dir);
+    bool there = access(file, F_OK) == 0; /* `create` leaves a key when nobody answers it */
+    r = access(dir, F_OK) == 0 ? fd_remove_tree(AT_FDCWD, dir) : 0;
+    if (r < 0) return cli_fail(EXIT_FAILED, "remove %s: %s", dir, err_text(r));
+    if (!unuse(name) && !there) return cli_fail(EXIT_NOT_FOUND, "there is no context %s", name);
+    puts(name);
+    return 0;
+}
+
+static int context_rm(struct cli *cli, int argc, char **argv) {
+    struct args args;
+    int r = args_parse(cli, &rm_usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    for (int i = 0; i < args.n; i++) {
+        int e = forget(args.operands[i]);
+        if (e) r = e;
+    }
+    mem_free(args.operands);
+    return r;
+}
+
+static const struct verb verbs[] = {{"create", "use a cluster from here", context_create},
+                                    {"use", "choose one", context_use},
+                                    {"ls", "list them", context_ls},
+                                    {"show", "print the one in use", context_show},
+                                    {"rm", "forget them", context_rm},
+                                    {0}};
+
+int cmd_context(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

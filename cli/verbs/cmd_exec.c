@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop exec: one EXEC stream, with a console at this end. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/args.h"
+#include "cli/link/open.h"
+#include "cli/project.h"
+#include "cli/screen/console.h"
+#include "cli/screen/term.h"
+#include "runtime/base/mem.h"
+
+static const struct usage usage = {
+    .line = "exec [OPTIONS] SERVICE|CONTAINER COMMAND [ARG...]",
+    .summary = "Run a command in a running container. Exits with the command's code.",
+    .min = 2,
+    .max = -1,
+    .stop_at_operand = true,
+};
+
+struct exec {
+    bool no_tty, want_tty, interactive, tty, detach, privileged;
+    uint32_t index;
+    const char *user, *cwd;
+    struct strv env;
+};
+
+/* A terminal's program wants to know what kind; Docker says xterm. */
+static void add_term(struct exec *x) {
+    if (!x->tty) return;
+    for (size_t i = 0; i < x->env.n; i++)
+        if (str_starts(x->env.v[i], "TERM=")) return;
+    ensure(strv_add(&x->env, "TERM=xterm") == 0);
+}
+
+/* "-e NAME" takes the value from here. */
+static int complete_env(struct exec *x) {
+    for (size_t i = 0; i < x->env.n; i++) {
+        char *entry = x->env.v[i];
+        if (entry[0] == '=' || !entry[0])
+            return args_wrong(&usage, "-e: '%s' is not NAME=VALUE", entry);
+        if (strchr(entry, '=')) continue;
+        const char *value = getenv(entry);
+        x->env.v[i] = need(mem_printf("%s=%s", entry, value ? value : ""));
+        mem_free(entry);
+    }
+    return 0;
+}
+
+static int connect_and_run(struct cli *cli, struct exec *x, const struct args *args) {
+    auto_free char *app = NULL;
+    struct client *c = NULL;
+    int r = project_app(cli, true, &app);
+    if (!r) r = client_open(cli, &c);
+    if (r) return r;
+    Orlop__ExecRequest q = ORLOP__EXEC_REQUEST__INIT;
+    if (app) q.app = app;
+    q.service = args->operands[0];
+    q.slot = x->index;
+    q.argv = args->operands + 1;
+    q.n_argv = (size_t) args->n - 1;
+    q.env = x->env.v;
+    q.n_env = x->env.n;
+    union {
+        const char *in;
+        char *out;
+    } user = {x->user}, cwd = {x->cwd};
+    if (x->user) q.user = user.out;
+    if (x->cwd) q.cwd = cwd.out;
+    q.tty = x->tty;
+    q.detach = x->detach;
+    q.privileged = x->privileged;
+    q.stdin_open = x->interactive;
+    if (x->tty) term_size(STDIN_FILENO, &q.rows, &q.cols);
+    const struct console console = {.tty = x->tty, .no_stdin = x->detach || !x->interactive};
+    enum console_end end = console_run(c, &console, ORLOP__METHOD__EXEC, &q.base, &r);
+    if (end == CONSOLE_CLOSED && !x->detach)
+        r = cli_fail(EXIT_FAILED, "the command's end was not reported");
+    cli->code_is_the_commands = end == CONSOLE_EXITED;
+    client_close(c);
+    return r;
+}
+
+int cmd_exec(struct cli *cli, int argc, char **argv) {
+    struct exec x = {.interactive = true};
+    struct args args;
+    const struct opt opts[] = {
+        {'T', "no-tty", NULL, OPT_FLAG, &x.no_tty, "no terminal: plain streams"},
+        {'t', "tty", NULL, OPT_FLAG, &x.want_tty, "a terminal (the default where there is one)"},
+        {'i', "interactive", NULL, OPT_FLAG, &x.interactive,
+         "pass the standard input on (the default); =false leaves it to others"},
+        {'u', "user", "USER[:GROUP]", OPT_TEXT, &x.user, "as this user"},
+        {'w', "workdir", "DIR", OPT_TEXT, &x.cwd, "in this directory"},
+        {'e', "env", "NAME[=VALUE]", OPT_LIST, &x.env, "set a variable; may be given again"},
+        {0, "index", "NUM", OPT_NUMBER, &x.index,
+         "in this replica, from 1 (default: the first that runs)"},
+        {0, "no-TTY", NULL, OPT_FLAG, &x.no_tty, NULL},
+        {'d', "detach", NULL, OPT_FLAG, &x.detach, "return once it runs; what it prints is lost"},
+        {0, "privileged", NULL, OPT_FLAG, &x.privileged, "with every capability"},
+        {0, "detach-keys", NULL, OPT_REFUSED, NULL, "all keys are for the command"},
+        {0, "dry-run", NULL, OPT_REFUSED, NULL, "'orlop ps' shows whether the container runs"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = console_choose_tty(x.want_tty, x.no_tty || x.detach, &x.tty);
+    if (!r) r = complete_env(&x);
+    add_term(&x);
+    if (!r) r = connect_and_run(cli, &x, &args);
+    strv_fini(&x.env);
+    mem_free(args.operands);
+    return r;
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Before anything is asked: this machine runs no apps of its own. Then the scheduler says who we are;
+ * then STATE/cluster; then scheduler and agent begin anew as that. Whatever is cut short, the next
+ * `orlop join` asks with the same key and goes on. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/args.h"
+#include "cli/link/admission.h"
+#include "cli/link/anchor.h"
+#include "cli/link/pools.h"
+#include "proto/identity/fresh.h"
+#include "proto/identity/identity.h"
+#include "proto/identity/members.h"
+#include "proto/identity/seal.h"
+#include "runtime/base/buf.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+enum { ANSWER_MS = 10000, RESTART_S = 30 };
+
+static const struct usage usage = {
+    .line = "join [OPTIONS] ADDRESS --token TOKEN",
+    .summary =
+        "Make this machine a part of the cluster whose scheduler is at ADDRESS. 'orlop init' and\n"
+        "'orlop token create' there print the whole command.",
+    .min = 1,
+    .max = 1};
+
+struct join {
+    const char *token, *name, *address;
+    bool again;
+    char dir[PATHS_FULL_MAX]; /* STATE/cluster */
+};
+
+/* --- what is here already -------------------------------------------------------------------- */
+
+static int check_identity(const struct join *j) {
+    struct identity *id;
+    if (j->again || identity_load(j->dir, &id, NULL) < 0) return 0;
+    int r = cli_fail(
+        EXIT_FAILED,
+        "this machine is %s %s of a cluster already. To leave that one, run 'orlop node rm "
+        "%s' there, and this with --again",
+        role_name(identity_info(id)->role), identity_info(id)->name, identity_info(id)->name);
+    identity_free(id);
+    return r;
+}
+
+static int say_apps(const Orlop__AppListAnswer *list) {
+    struct buf names;
+    buf_init(&names, 1000);
+    for (size_t i = 0; i < list->n_apps; i++)
+        buf_printf(&names, "%s%s", i ? ", " : "", list->apps[i]->name);
+    int r = cli_fail(
+        EXIT_FAILED,
+        "this machine runs apps of its own: %s. Remove them with 'orlop down', or run 'orlop "
+        "init' here and 'orlop join' on the other one",
+        buf_str(&names));
+    buf_fini(&names);
+    return r;
+}
+
+/* No list has a machine that is only a node, and a scheduler that its cluster has given up: the apps
+ * are the cluster's. */
+static int check_apps(struct cli *cli) {
+    struct client *c = NULL;
+    struct arena a;
+    struct err err = {0};
+    void *answer;
+    Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
+    q.everybody = true;
+    int r = client_try_open(cli, ANSWER_MS, &c, &err);
+    if (r < 0) return cli_fail(EXIT_FAILED, "orlop does not answer here: %s", err.text);
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = client_try(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor, &a,
+                   &answer, &err);
+    const Orlop__AppListAnswer *list = answer;
+    if (r == 0)
+        r = list->n_apps ? say_apps(list) : 0;
+    else
+        r = r == -ENOTCONN || r == -EKEYREVOKED ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+static int start_here(struct cli *cli) {
+    char *argv[] = {(char[]){"dev"}, (char[]){"--detach"}, NULL};
+    return cmd_dev(cli, 2, argv);
+}
+
+/* One that has never run has no apps, and is started when it knows who it is. */
+static int check_machine(struct cli *cli, const struct join *j, bool *ret_runs) {
+    char raft[PATHS_FULL_MAX];
+    int r = check_identity(j);
+    if (r) return r;
+    *ret_runs = anchor_holder(&cli->paths, "anchor") > 0;
+    if (!*ret_runs && access(paths_state(&cli->paths, "raft", raft), F_OK) < 0) return 0;
+    if (!*ret_runs) r = start_here(cli);
+    *ret_runs = true;
+    return r ? r : check_apps(cli);
+}
+
+/* --- who we are from now on ------------------------------------------------------------------ */
+
+/* A scheduler finds itself among the others, still without a number (scheduler/cluster). */
+static int save_members(const struct join *j, const struct admission *a, struct err *err) {
+    const Orlop__JoinAnswer *m = a->answer;
+    Orlop__Members all = ORLOP__MEMBERS__INIT;
+    Orlop__Member self = ORLOP__MEMBER__INIT;
+    char ip[HOST_IP_MAX], own[ADDRESS_MAX];
+    if (m->members) all = *m->members;
+    Orlop__Member **list = need(mem_array(all.n_members + 1, sizeof *list));
+    if (all.n_members) memcpy(list, all.members, all.n_members * sizeof *list);
+    all.members = list;
+    self.node = m->name;
+    self.address = (char *) (uintptr_t) address_full(
+        j->address ? j->address : host_from_ip(&a->own_address, ip), own);
+    if (m->key.len) list[all.n_members++] = &self;
+    int r = members_save(j->dir, &all, err);
+    mem_free(list);
+    return r;
+}
+
+static int take_up(const struct join *j, const struct admission *a) {
+    const Orlop__JoinAnswer *m = a->answer;
+    struct err err = {0};
+    enum role role = role_of_name(m->role);
+    if (role != ROLE_NODE && role != ROLE_SCHEDULER) {
+        admission_forget(j->dir);
+        return cli_fail(EXIT_FAILED,
+                        "this token is for people (role %s): use it with 'orlop context create'",
+                        m->role);
+    }
+    int r = fresh_mark(j->dir, &err);
+    if (!r) r = save_members(j, a, &err);
+    if (!r && m->key.len == SEAL_KEY_LEN) r = seal_save_key(j->dir, m->key.data, &err);
+    if (!r && m->key.len) r = seal_save_others(j->dir, m->more_keys.data, m->more_keys.len, &err);
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : admission_save(j->dir, a);
+}
+
+/* It was let in by the address that was typed; from then on it uses those that the cluster has. */
+static void say_members(const Orlop__Members *m) {
+    fprintf(stderr,
+            "orlop: this machine was let in. Does it reach the cluster's schedulers? They are:");
+    for (size_t i = 0; i < m->n_members; i++)
+        fprintf(stderr, "%s %s", i ? "," : "", m->members[i]->address);
+    fprintf(stderr, m->n_members == 1 ? ". If that is wrong, correct it there with 'orlop init "
+                                        "--address', then run this with --again\n"
+                                      : "\n");
+}
+
+static int join(struct cli *cli, struct join *j, const char *to) {
+    struct admission a;
+    bool runs;
+    char host[CERT_NAME_MAX + 1] = "";
+    int r = check_machine(cli, j, &runs);
+    if (r) return r;
+    if (!j->name && gethostname(host, sizeof host - 1) == 0) j->name = host;
+    r = anchor_make_dirs(&cli->paths);
+    if (r) return r;
+    r = admission_ask(j->dir, to, j->token, j->name, &a);
+    if (!r) r = take_up(j, &a);
+    if (!r) {
+        r = runs ? anchor_renew(&cli->paths, RESTART_S) : start_here(cli);
+        if (r && a.answer->members) say_members(a.answer->members);
+    }
+    if (!r) {
+        struct pools pools = pools_take(a.answer->pools);
+        printf("This machine is %s %s of the cluster now.\n", a.answer->role, a.answer->name);
+        fflush(stdout);
+        pools_warn(&pools);
+    }
+    admission_fini(&a);
+    return r;
+}
+
+int cmd_join(struct cli *cli, int argc, char **argv) {
+    struct join j = {0};
+    struct args args;
+    const struct opt opts[] = {
+        {0, "token", "TOKEN", OPT_TEXT, &j.token,
+         "as 'orlop init' or 'orlop token create' printed it"},
+        {0, "name", "NAME", OPT_TEXT, &j.name, "of this node (its host's)"},
+        {0, "address", "HOST[:PORT]", OPT_TEXT, &j.address,
+         "by which other machines reach this one, if it schedules"},
+        {0, "again", NULL, OPT_FLAG, &j.again, "although it is, or was, of a cluster already"},
+        {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    char own[ADDRESS_MAX];
+    if (!j.token)
+        r = args_wrong(&usage,
+                       "--token is missing: 'orlop token create' on a scheduler prints one");
+    else if (j.address && !*address_full(j.address, own))
+        r = args_wrong(&usage, "--address: '%s' is no HOST or HOST:PORT", j.address);
+    if (!r) r = cli_paths(cli);
+    if (!r && geteuid() != 0) r = cli_fail(EXIT_NOT_PERMITTED, "orlop join needs root");
+    cli->context = "default"; /* it is about this machine */
+    paths_state(&cli->paths, "cluster", j.dir);
+    if (!r) r = join(cli, &j, args.operands[0]);
+    mem_free(args.operands);
+    return r;
+}

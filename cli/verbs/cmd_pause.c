@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/up/life.h"
+#include "runtime/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "pause [OPTIONS] [SERVICE|CONTAINER...]",
+    .summary = "Freeze running containers (of the whole app, when none is named).",
+    .max = -1,
+};
+
+int cmd_pause(struct cli *cli, int argc, char **argv) {
+    struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_PAUSE};
+    struct args args;
+    const struct opt opts[] = {
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = life_run(cli, &usage, &l, &args);
+    mem_free(args.operands);
+    return r;
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/args.h"
+#include "cli/link/client.h"
+#include "cli/link/open.h"
+#include "cli/screen/ask.h"
+#include "proto/identity/age.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+enum { CHUNK = 256 << 10, FILE_MAX = 513 << 20, KEYS_FILE_MAX = 64 << 10 };
+
+static const struct usage usage = {
+    .line = "restore [OPTIONS] FILE",
+    .summary =
+        "Make all as the backup FILE says: apps run again as they did then, and what has come "
+        "since goes.\nThe schedulers of the cluster stay who they are. An encrypted one is checked "
+        "whole "
+        "before anything is done.",
+    .min = 1,
+    .max = 1};
+
+struct upload {
+    const char *data;
+    size_t len, at;
+    bool over;
+    struct err err;
+};
+
+static void pump(void *ctx, struct bus_stream *s) {
+    struct upload *u = ctx;
+    while (u->at < u->len) {
+        size_t n = u->len - u->at < CHUNK ? u->len - u->at : CHUNK;
+        if (bus_send(s, u->data + u->at, n) < 0) return; /* it comes again, or it is over */
+        u->at += n;
+    }
+    bus_end(s);
+}
+
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct upload *u = ctx;
+    (void) s;
+    u->over = true;
+    u->err = *err;
+}
+
+static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed};
+
+static int upload(struct client *c, struct upload *u, bool force) {
+    Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
+    struct bus_stream *s;
+    q.force = force;
+    int r = client_request(c, ORLOP__METHOD__RESTORE, &q.base, &ops, u, &s);
+    if (r < 0) return cli_fail(cli_exit_of(r), "send the backup: %s", err_text(r));
+    pump(u, s);
+    while (!u->over) client_turn(c);
+    if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
+    puts("restored: containers start as there is room for them; 'orlop ps' shows them");
+    return EXIT_OK;
+}
+
+/* --- what is encrypted ----------------------------------------------------------------------- */
+
+struct choice {
+    const char *passphrase_file, *identity;
+};
+
+/* The private keys in FILE, as 'age-keygen' writes it: one a line, beside comments. */
+static int read_keys(const char *file, struct age_who *ret) {
+    struct err err = {0};
+    char *text, *save = NULL;
+    int r = fd_read_file(AT_FDCWD, file, KEYS_FILE_MAX, &text, NULL);
+    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
+    for (char *l = strtok_r(text, "\r\n", &save); l && !r; l = strtok_r(NULL, "\r\n", &save))
+        if (*l != '#') r = age_add_private(ret, l, &err);
+    ask_forget(text);
+    return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
+}
+
+static int find_key(const char *file, enum age_lock lock, const struct choice *choice,
+                    struct age_who *ret, char **ret_passphrase) {
+    if (lock == AGE_KEY && !choice->identity)
+        return cli_fail(EXIT_USAGE, "%s is encrypted for a key: --identity names its file", file);
+    if (lock == AGE_KEY) return read_keys(choice->identity, ret);
+    int r = ask_passphrase(choice->passphrase_file, false, ret_passphrase);
+    ret->passphrase = *ret_passphrase;
+    return r;
+}
+
+/* U's data as the schedulers know it. One that is not encrypted proves nothing of who wrote it: whoever has a passphrase
+ * for it is not given another file in its place. */
+static int decrypt(const char *file, const struct choice *choice, struct upload *u, char **data) {
+    enum age_lock lock = age_look((const uint8_t *) *data, u->len);
+    struct age_who who = {0};
+    char *passphrase = NULL;
+    uint8_t *plain = NULL;
+    struct err err = {0};
+    if (lock == AGE_OPEN && !choice->passphrase_file && !choice->identity) return 0;
+    if (lock == AGE_OPEN)
+        return cli_fail(EXIT_FAILED,
+                        "%s is not encrypted, so nothing proves who wrote it; without "
+                        "--passphrase-file and --identity it is taken as it is",
+                        file);
+    int r = find_key(file, lock, choice, &who, &passphrase);
+    int e = r ? 0 : age_open((const uint8_t *) *data, u->len, &who, &plain, &u->len, &err);
+    ask_forget(passphrase);
+    explicit_bzero(&who, sizeof who);
+    if (e < 0) return cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
+    if (r) return r;
+    mem_free(*data);
+    *data = (char *) plain;
+    return 0;
+}
+
+static int restore(struct cli *cli, const char *file, const struct choice *choice, bool force) {
+    auto_free char *data = NULL;
+    struct upload u = {0};
+    struct client *c = NULL;
+    int r = fd_read_file(AT_FDCWD, file, FILE_MAX, &data, &u.len);
+    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
+    r = decrypt(file, choice, &u, &data);
+    if (r) return r;
+    u.data = data;
+    r = client_open(cli, &c);
+    if (!r) r = upload(c, &u, force);
+    client_close(c);
+    return r;
+}
+
+int cmd_restore(struct cli *cli, int argc, char **argv) {
+    bool force = false;
+    struct choice choice = {0};
+    const struct opt opts[] = {
+        {'f', "force", NULL, OPT_FLAG, &force, "although there are apps, which are replaced"},
+        {0, "passphrase-file", "FILE", OPT_TEXT, &choice.passphrase_file,
+         "it is encrypted, with the first line of FILE; -: of the standard input"},
+        {0, "identity", "FILE", OPT_TEXT, &choice.identity,
+         "it is encrypted, for a key that 'age-keygen' has written to FILE"},
+        {0}};
+    struct args args;
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = restore(cli, args.operands[0], &choice, force);
+    mem_free(args.operands);
+    return r;
+}

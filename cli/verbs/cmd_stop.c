@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/up/life.h"
+#include "runtime/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "stop [OPTIONS] [SERVICE|CONTAINER...]",
+    .summary = "Stop containers (of the whole app, when none is named). They keep their files, and "
+               "stay stopped\n"
+               "until 'start', 'restart' or an 'up' that includes them.",
+    .max = -1,
+};
+
+int cmd_stop(struct cli *cli, int argc, char **argv) {
+    struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_STOP};
+    struct args args;
+    const struct opt opts[] = {
+        {'t', "timeout", "SECONDS", OPT_TEXT, &l.timeout,
+         "until it is killed (default: its stop_grace_period)"},
+        {0, "time", NULL, OPT_TEXT, &l.timeout, NULL},
+        {'s', "signal", NULL, OPT_REFUSED, NULL, "say stop_signal in the Compose file"},
+        {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once it is written"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "wait at most so long"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = life_run(cli, &usage, &l, &args);
+    mem_free(args.operands);
+    return r;
+}

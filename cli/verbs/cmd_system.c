@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/args.h"
+#include "cli/build/build.h"
+#include "cli/link/client.h"
+#include "cli/link/open.h"
+#include "cli/screen/render.h"
+#include "runtime/base/mem.h"
+
+static const struct usage df_usage = {.line = "system df [OPTIONS]",
+                                      .summary = "Show what images take on the disk: what each has "
+                                                 "alone, which its removal frees, and what it\n"
+                                                 "shares with others."};
+
+struct totals {
+    uint64_t free_bytes;
+    size_t used;
+};
+
+static void print_images(const Orlop__ImageUsageAnswer *m, bool each, struct totals *t) {
+    static const char *const head[] = {"IMAGE", "DIGEST", "SHARED", "OWN", "IN USE"};
+    struct table_out out;
+    char shared[RENDER_BYTES_MAX], own[RENDER_BYTES_MAX];
+    if (each) table_begin(&out, head, array_len(head));
+    for (size_t i = 0; i < m->n_images; i++) {
+        const Orlop__ImageUsage *u = m->images[i];
+        t->used += u->in_use ? 1 : 0;
+        t->free_bytes += u->in_use ? 0 : u->own_bytes;
+        if (!each) continue;
+        table_cell(&out, "%s%s", u->n_names ? u->names[0] : "<none>",
+                   u->n_names > 1 ? ", ..." : "");
+        table_cell(&out, "%.19s", u->digest);
+        table_cell(&out, "%s", render_bytes(u->shared_bytes, shared));
+        table_cell(&out, "%s", render_bytes(u->own_bytes, own));
+        table_cell(&out, "%s", u->in_use ? "yes" : "no");
+    }
+    if (each) table_print(&out);
+    if (each) putchar('\n');
+}
+
+/* One that nothing uses frees what it has alone, and more when others go with it. */
+static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t builds) {
+    static const char *const head[] = {"TYPE", "TOTAL", "IN USE", "SIZE", "FREED BY"};
+    struct table_out t;
+    struct totals sum = {0};
+    char size[RENDER_BYTES_MAX], text[RENDER_BYTES_MAX];
+    print_images(m, each, &sum);
+    table_begin(&t, head, array_len(head));
+    table_cell(&t, "images");
+    table_cell(&t, "%zu", m->n_images);
+    table_cell(&t, "%zu", sum.used);
+    table_cell(&t, "%s", render_bytes(m->bytes, size));
+    table_cell(&t, "orlop image prune --all: %s or more", render_bytes(sum.free_bytes, text));
+    table_cell(&t, "builds");
+    table_cell(&t, "%s", "");
+    table_cell(&t, "%s", "");
+    table_cell(&t, "%s", render_bytes(builds, size));
+    table_cell(&t, "orlop image prune --builds");
+    table_print(&t);
+}
+
+static int print_json(const Orlop__ImageUsageAnswer *m, uint64_t builds) {
+    json_t *j = render_json_of(&m->base);
+    ensure(json_object_set_new(j, "builds_bytes", json_integer((json_int_t) builds)) == 0);
+    return render_json(j);
+}
+
+static int system_df(struct cli *cli, int argc, char **argv) {
+    const char *format = NULL;
+    bool each = false, json;
+    struct args args;
+    const struct opt opts[] = {{'v', "verbose", NULL, OPT_FLAG, &each, "each image"},
+                               {0, "format", "table|json", OPT_TEXT, &format, "how to print it"},
+                               {0}};
+    int r = args_parse(cli, &df_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct client *c = NULL;
+    struct arena a;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = args_format(&df_usage, format, &json);
+    if (!r) r = cli_paths(cli);
+    if (!r) r = client_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__METHOD__IMAGE_USAGE, &q.base,
+                        &orlop__image_usage_answer__descriptor, &a, &answer);
+    uint64_t builds = r ? 0 : build_cache_bytes(&cli->paths);
+    if (!r && json)
+        r = print_json(answer, builds);
+    else if (!r)
+        print_table(answer, each, builds);
+    client_close(c);
+    arena_fini(&a);
+    return r;
+}
+
+static const struct verb verbs[] = {{"df", "show what takes the disk", system_df}, {0}};
+
+int cmd_system(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/up/life.h"
+#include "runtime/base/mem.h"
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "unpause [OPTIONS] [SERVICE|CONTAINER...]",
+    .summary = "Let paused containers go on (all of the app, when none is named).",
+    .max = -1,
+};
+
+int cmd_unpause(struct cli *cli, int argc, char **argv) {
+    struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_UNPAUSE};
+    struct args args;
+    const struct opt opts[] = {
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = life_run(cli, &usage, &l, &args);
+    mem_free(args.operands);
+    return r;
+}

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "cli/args.h"
+#include "cli/docker/inspect.h"
+#include "cli/link/client.h"
+#include "cli/link/open.h"
+#include "cli/screen/inspect_print.h"
+#include "cli/screen/render.h"
+#include "runtime/base/mem.h"
+#include "verbs.h"
+
+static const struct usage create_usage = {
+    .line = "volume create [OPTIONS] [VOLUME]",
+    .summary = "Make a volume, which apps use as `external: true`. It stays until 'volume rm'.",
+    .max = 1};
+static const struct usage ls_usage = {.line = "volume ls [OPTIONS]",
+                                      .summary = "List the named volumes."};
+static const struct usage inspect_usage = {.line = "volume inspect [OPTIONS] VOLUME...",
+                                           .summary = "Show all about volumes, as JSON.",
+                                           .min = 1,
+                                           .max = -1};
+static const struct usage prune_usage = {
+    .line = "volume prune [OPTIONS]",
+    .summary = "Remove volumes that no app names, now or in a revision that it may go back to: "
+               "those made\nwithout a name, or all."};
+static const struct usage rm_usage = {
+    .line = "volume rm [OPTIONS] VOLUME...",
+    .summary = "Remove named volumes, with what is in them. One that is in use is refused.",
+    .min = 1,
+    .max = -1};
+
+static json_t *driver(json_t *value, const struct field_of *of) {
+    (void) value;
+    (void) of;
+    return need(json_string("local")); /* `volume create` has no other */
+}
+
+static const struct field fields[] = {
+    {"Name", "name", NULL, COLUMN, NULL},
+    {"App", "app", NULL, COLUMN, NULL},
+    {"Node", "node", NULL, COLUMN_OF_SEVERAL, NULL},
+    {"Driver", NULL, driver, COLUMN_NONE, NULL},
+    {"Mountpoint", "path", NULL, COLUMN_NONE, NULL},
+    {"InUse", "in_use", rows_yes, COLUMN, NULL},
+    {"Labels", "labels", rows_labels, COLUMN_NONE, NULL},
+    {"Label", "labels", rows_label, COLUMN_NONE, NULL},
+    {"CreatedAt", "created_unix_ms", rows_time, COLUMN_NONE, NULL},
+    {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+    {0}};
+
+static bool has_nodes(const void *answer) {
+    const Orlop__VolumeListAnswer *a = answer;
+    return a->n_volumes && *a->volumes[0]->node;
+}
+
+static int volume_ls(struct cli *cli, int argc, char **argv) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const struct list_verb verb = {
+        .usage = &ls_usage,
+        .method = ORLOP__METHOD__VOLUME_LIST,
+        .request = &q.base,
+        .answer = &orlop__volume_list_answer__descriptor,
+        .fields = fields,
+        .several = has_nodes,
+    };
+    return list_run(cli, &verb, argc, argv);
+}
+
+static int list(struct client *c, struct arena *a, Orlop__VolumeListAnswer **ret) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &q.base,
+                        &orlop__volume_list_answer__descriptor, a, &answer);
+    if (!r) *ret = answer;
+    return r;
+}
+
+static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    const char *const *format = ctx;
+    Orlop__VolumeListAnswer *m;
+    int r = list(c, a, &m);
+    if (r) return r;
+    for (size_t i = 0; i < m->n_volumes; i++)
+        if (str_eq(m->volumes[i]->name, name))
+            return inspect_print(&inspect_usage, *format, render_json_of(&m->volumes[i]->base),
+                                 docker_volume(m->volumes[i]));
+    return cli_fail(EXIT_NOT_FOUND, "there is no volume %s", name);
+}
+
+static int volume_inspect(struct cli *cli, int argc, char **argv) {
+    return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
+}
+
+/* --- create ---------------------------------------------------------------------------------- */
+
+/* As long as Docker's, which scripts may tell from names by that. */
+static char *made_up_name(struct arena *a) {
+    uint8_t random[32];
+    char *name = need(arena_alloc(a, 2 * sizeof random + 1));
+    (void) !getrandom(random, sizeof random, 0); /* so few bytes never come short */
+    for (size_t i = 0; i < sizeof random; i++) snprintf(name + 2 * i, 3, "%02x", random[i]);
+    return name;
+}
+
+static int create(struct cli *cli, const char *name, const struct strv *labels,
+                  const struct strv *options) {
+    struct client *c = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
+    q.unnamed = !name;
+    q.name = name ? need(arena_strdup(&a, name)) : made_up_name(&a);
+    q.labels = verb_pairs(labels, &a);
+    q.n_labels = labels->n;
+    q.options = verb_pairs(options, &a);
+    q.n_options = options->n;
+    void *answer;
+    int r = client_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &a,
+                        &answer);
+    if (!r) puts(q.name);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}
+
+static int volume_create(struct cli *cli, int argc, char **argv) {
+    const char *driver = "local", *name = NULL;
+    struct strv labels = {0}, options = {0};
+    struct args args;
+    const struct opt opts[] = {
+        {'d', "driver", "local", OPT_TEXT, &driver, "the only one"},
+        {'o', "opt", "KEY=VALUE", OPT_LIST, &options,
+         "type, device or o of files that lie elsewhere, as in a Compose file's driver_opts"},
+        {0, "label", "KEY=VALUE", OPT_LIST, &labels, "for people; may be given again"},
+        {0, "name", "VOLUME", OPT_TEXT, &name, NULL},
+        {0}};
+    int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
+    if (!r) {
+        if (args.n) name = args.operands[0];
+        r = str_eq(driver, "local")
+                ? create(cli, name, &labels, &options)
+                : cli_fail(EXIT_USAGE, "--driver %s is not there: local is", driver);
+        mem_free(args.operands);
+    }
+    strv_fini(&labels);
+    strv_fini(&options);
+    return args_exit(r);
+}
+
+/* --- rm, prune ------------------------------------------------------------------------------- */
+
+static int try_remove(struct client *c, char *name, bool unless_named, struct arena *a,
+                      struct err *err) {
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    q.name = name;
+    q.unless_named = unless_named;
+    void *answer;
+    int r = client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, a,
+                       &answer, err);
+    if (!r) puts(name);
+    return r;
+}
+
+static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    const bool *force = ctx;
+    struct err err = {0};
+    int r = try_remove(c, name, false, a, &err);
+    if (r == 0 || (r == -ENOENT && *force)) return 0;
+    return cli_fail(cli_exit_of(r), "%s", err.text);
+}
+
+static int volume_rm(struct cli *cli, int argc, char **argv) {
+    bool force = false;
+    const struct opt opts[] = {
+        {'f', "force", NULL, OPT_FLAG, &force, "one that is not there is no error"}, {0}};
+    return each_run(cli, &rm_usage, opts, remove_one, &force, argc, argv);
+}
+
+static int prune(struct cli *cli, bool all, struct arena *a) {
+    struct client *c = NULL;
+    Orlop__VolumeListAnswer *m = NULL;
+    int r = client_open(cli, &c);
+    if (!r) r = list(c, a, &m);
+    for (size_t i = 0; !r && i < m->n_volumes; i++) {
+        struct err err = {0};
+        if (m->volumes[i]->in_use || !(all || m->volumes[i]->unnamed)) continue;
+        int e = try_remove(c, m->volumes[i]->name, true, a, &err);
+        if (e < 0 && e != -EBUSY && e != -ENOENT) /* an app names it; removed meanwhile */
+            r = cli_fail(cli_exit_of(e), "%s", err.text);
+    }
+    client_close(c);
+    return r;
+}
+
+static int volume_prune(struct cli *cli, int argc, char **argv) {
+    bool force = false, all = false;
+    struct args args;
+    const struct opt opts[] = {
+        {'a', "all", NULL, OPT_FLAG, &all, "also those with a name, with what is in them"},
+        {'f', "force", NULL, OPT_FLAG, &force, "do not ask"},
+        {0}};
+    int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    if (!force && !verb_confirm(all ? "all volumes that no app names, with what is in them"
+                                    : "all volumes without a name that no app names"))
+        return 0;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = prune(cli, all, &a);
+    arena_fini(&a);
+    return r;
+}
+
+static const struct verb verbs[] = {
+    {"create", "make a volume for apps that name it as external", volume_create},
+    {"ls", "list the named volumes", volume_ls},
+    {"inspect", "show all about volumes", volume_inspect},
+    {"rm", "remove named volumes", volume_rm},
+    {"prune", "remove those that no app names", volume_prune},
+    {0}};
+
+int cmd_volume(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

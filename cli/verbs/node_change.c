@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node_change.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/link/open.h"
+#include "cli/screen/render.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+#include "verbs.h"
+
+enum {
+    LOOK_MS = 500,
+    DRAIN_S = 600,
+    STUCK_MS = 3000, /* only containers that cannot leave: nothing will change by itself */
+};
+
+static const struct usage activate_usage = {
+    .line = "node activate NODE...",
+    .summary = "Let a node that was drained or cordoned have containers again. What has left stays "
+               "where it is:\n'orlop node rebalance' moves containers to it.",
+    .min = 1,
+    .max = -1};
+static const struct usage cordon_usage = {.line = "node cordon NODE...",
+                                          .summary =
+                                              "Place nothing new on a node; what runs there stays.",
+                                          .min = 1,
+                                          .max = -1};
+static const struct usage drain_usage = {
+    .line = "node drain [OPTIONS] NODE...",
+    .summary = "Move all containers away from a node, each once its successor answers, and wait "
+               "until it is empty.",
+    .min = 1,
+    .max = -1};
+static const struct usage demote_usage = {
+    .line = "node demote NODE...",
+    .summary = "A node is no scheduler any more; what runs there stays.",
+    .min = 1,
+    .max = -1};
+static const struct usage rm_usage = {
+    .line = "node rm [OPTIONS] NODE...",
+    .summary = "Forget a node that does not come back. Its certificate is worth nothing any more.",
+    .min = 1,
+    .max = -1};
+static const struct usage rebalance_usage = {
+    .line = "node rebalance [OPTIONS]",
+    .summary = "Move containers to nodes that have joined or have come back: a few at a time, each "
+               "once its\nsuccessor answers."};
+
+/* --- modes ---------------------------------------------------------------------------------- */
+
+static int set_mode(struct client *c, char *name, Orlop__NodeMode mode, struct arena *a) {
+    Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
+    Orlop__RequestId id;
+    void *answer;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.node = name;
+    q.mode = mode;
+    return client_call(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor, a,
+                       &answer);
+}
+
+static int activate_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    (void) ctx;
+    return set_mode(c, name, ORLOP__NODE_MODE__NODE_ACTIVE, a);
+}
+
+int node_activate(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &activate_usage, NULL, activate_one, NULL, argc, argv);
+}
+
+static int cordon_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    (void) ctx;
+    return set_mode(c, name, ORLOP__NODE_MODE__NODE_CORDONED, a);
+}
+
+int node_cordon(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &cordon_usage, NULL, cordon_one, NULL, argc, argv);
+}
+
+/* --- drain ---------------------------------------------------------------------------------- */
+
+struct drain {
+    bool detach;
+    uint32_t timeout_s;
+    struct strv said; /* what does not leave yet, as last printed */
+    uint32_t tasks;   /* that are left */
+    int64_t since_ms; /* so many, and each says why it stays; 0: not all do */
+    bool down;        /* what it has is left there until it is back */
+};
+
+static void note_stuck(struct drain *d, const Orlop__NodeInfo *n) {
+    d->down = !n->connected;
+    bool all_stay = d->down || (n->n_stays && n->n_stays >= n->tasks);
+    if (!all_stay)
+        d->since_ms = 0;
+    else if (!d->since_ms || d->tasks != n->tasks)
+        d->since_ms = clock_mono_ms();
+    d->tasks = n->tasks;
+}
+
+static void say_stays(struct drain *d, const char *node, const Orlop__NodeInfo *n) {
+    for (size_t i = 0; i < n->n_stays; i++)
+        if (!strv_has(&d->said, n->stays[i])) fprintf(stderr, "%s: %s\n", node, n->stays[i]);
+    strv_fini(&d->said);
+    for (size_t i = 0; i < n->n_stays; i++) ensure(strv_add(&d->said, n->stays[i]) == 0);
+}
+
+/* -EAGAIN: it still has some; -EBUSY: those that stay. */
+static int look(struct drain *d, struct client *c, char *name) {
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
+    q.node = name;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &a,
+                        &answer);
+    if (!r) {
+        const Orlop__NodeInfo *n = answer;
+        say_stays(d, name, n);
+        note_stuck(d, n);
+        bool stuck = d->since_ms && clock_mono_ms() - d->since_ms > STUCK_MS;
+        r = !n->tasks ? 0 : stuck ? -EBUSY : -EAGAIN;
+    }
+    arena_fini(&a);
+    return r;
+}
+
+static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    struct drain *d = ctx;
+    int r = set_mode(c, name, ORLOP__NODE_MODE__NODE_DRAINING, a);
+    if (r || d->detach) return r;
+    d->since_ms = 0;
+    int64_t deadline_ms = clock_mono_ms() + (int64_t) d->timeout_s * 1000;
+    client_catch_interrupt(c);
+    while ((r = look(d, c, name)) == -EAGAIN && clock_mono_ms() < deadline_ms)
+        if (client_wait(c, LOOK_MS) < 0) break;
+    if (client_interrupted(c)) {
+        fprintf(
+            stderr,
+            "\norlop: no longer waiting; %s goes on draining. 'orlop node activate %s' ends it\n",
+            name, name);
+        return EXIT_INTERRUPTED;
+    }
+    if (r == -EBUSY && d->down)
+        return cli_fail(EXIT_FAILED,
+                        "%s is down: it goes on draining when it is back; what can run elsewhere "
+                        "does so already",
+                        name);
+    if (r == -EBUSY)
+        return cli_fail(EXIT_FAILED,
+                        "%s keeps %u container%s; it goes on draining, should they be "
+                        "able to leave",
+                        name, d->tasks, d->tasks == 1 ? "" : "s");
+    if (r == -EAGAIN)
+        return cli_fail(EXIT_FAILED, "%s is not empty after %u s; it goes on draining", name,
+                        d->timeout_s);
+    if (!r) printf("%s is empty\n", name);
+    return r;
+}
+
+int node_drain(struct cli *cli, int argc, char **argv) {
+    struct drain d = {.timeout_s = DRAIN_S};
+    const struct opt opts[] = {
+        {'d', "detach", NULL, OPT_FLAG, &d.detach, "do not wait"},
+        {'t', "timeout", "SECONDS", OPT_NUMBER, &d.timeout_s, "wait at most so long (600)"},
+        {0}};
+    int r = each_run(cli, &drain_usage, opts, drain_one, &d, argc, argv);
+    strv_fini(&d.said);
+    return r;
+}
+
+/* --- out ------------------------------------------------------------------------------------ */
+
+static int demote_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    (void) ctx;
+    Orlop__MemberRemoveRequest q = ORLOP__MEMBER_REMOVE_REQUEST__INIT;
+    void *answer;
+    q.node = name;
+    int r = client_call(c, ORLOP__METHOD__MEMBER_REMOVE, &q.base, &orlop__write_answer__descriptor,
+                        a, &answer);
+    if (!r) printf("%s is no scheduler any more\n", name);
+    return r;
+}
+
+int node_demote(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &demote_usage, NULL, demote_one, NULL, argc, argv);
+}
+
+static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    const bool *force = ctx;
+    Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    void *answer;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.node = name;
+    q.force = *force;
+    return client_call(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
+                       &answer);
+}
+
+int node_rm(struct cli *cli, int argc, char **argv) {
+    bool force = false;
+    const struct opt opts[] = {{'f', "force", NULL, OPT_FLAG, &force,
+                                "also one that is up, or has volumes that containers wait for"},
+                               {0}};
+    return each_run(cli, &rm_usage, opts, rm_one, &force, argc, argv);
+}
+
+/* --- rebalance ------------------------------------------------------------------------------ */
+
+static void print_moves(const Orlop__NodeRebalanceAnswer *a) {
+    static const char *const head[] = {"NAME", "FROM", "TO"};
+    struct table_out t;
+    if (!a->n_moves) {
+        puts("nothing to move");
+        return;
+    }
+    table_begin(&t, head, array_len(head));
+    for (size_t i = 0; i < a->n_moves; i++) {
+        table_cell(&t, "%s", a->moves[i]->name);
+        table_cell(&t, "%s", a->moves[i]->from);
+        table_cell(&t, "%s", a->moves[i]->to);
+    }
+    table_print(&t);
+}
+
+int node_rebalance(struct cli *cli, int argc, char **argv) {
+    Orlop__NodeRebalanceRequest q = ORLOP__NODE_REBALANCE_REQUEST__INIT;
+    bool dry_run = false;
+    const struct opt opts[] = {{0, "dry-run", NULL, OPT_FLAG, &dry_run, "only say what would move"},
+                               {0}};
+    struct args args;
+    int r = args_parse(cli, &rebalance_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    struct client *c = NULL;
+    struct arena a;
+    Orlop__RequestId id;
+    void *answer;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    r = client_open(cli, &c);
+    if (!r) {
+        client_request_id(c, &id);
+        q.request = &id;
+        q.dry_run = dry_run;
+        r = client_call(c, ORLOP__METHOD__NODE_REBALANCE, &q.base,
+                        &orlop__node_rebalance_answer__descriptor, &a, &answer);
+    }
+    if (!r) print_moves(answer);
+    arena_fini(&a);
+    client_close(c);
+    return r;
+}

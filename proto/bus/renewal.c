@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+/*   tick, up -> RENEW "I have one of CA x" -> "y signs now": the same, or -> RENEW with a request
+ *                                                          -> certificate -> files -> bus -> tick
+ *
+ * The last tick tells the scheduler that the new one is in use: then the old CA can go. */
+#include "renewal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
+#include "proto/arena.h"
+#include "proto/identity/identity.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/paths.h"
+#include "runtime/base/str.h"
+
+enum { ANSWER_BUDGET = 1 << 20, CAS_MAX = 64 << 10, SOON_MS = 5000 };
+
+enum step { ASK = 1, WANT, TELL }; /* what there is; a certificate; that we have it */
+
+struct renewal {
+    struct bus *bus;
+    const struct renewal_ops *ops;
+    void *ctx;
+    char dir[PATHS_FULL_MAX];
+    struct cert_info info;  /* of the present certificate */
+    struct bus_conn *conn;  /* NULL: no scheduler is up */
+    struct bus_stream *out; /* a question is under way */
+    char *key;              /* for the certificate that is asked for */
+    enum step step, next;   /* 0: none */
+    int refused;            /* how it ended the last time; each new cause is said once */
+    uv_timer_t timer;
+    bool closing, timer_closed;
+};
+
+static void ask(struct renewal *r, enum step step);
+static void on_timer(uv_timer_t *t);
+
+static void free_if_done(struct renewal *r) {
+    if (r->out || !r->timer_closed) return;
+    cert_forget_key(r->key);
+    mem_free(r);
+}
+
+/* --- files ----------------------------------------------------------------------------------- */
+
+/* What somebody has written to the files is taken up. */
+static int reload(struct renewal *r, struct err *err) {
+    struct identity *id;
+    int e = identity_load(r->dir, &id, err);
+    if (e < 0) return e;
+    const struct cert_info *now = identity_info(id);
+    bool same = now->id == r->info.id && now->until_s == r->info.until_s &&
+                str_eq(now->issuer, r->info.issuer);
+    if (!same) e = bus_set_identity(r->bus, id, err);
+    if (!same && e == 0) r->info = *now;
+    identity_free(id);
+    return e;
+}
+
+static bool trusts(const struct renewal *r, const char *cas) {
+    char path[PATHS_FULL_MAX + 8];
+    auto_free char *have = NULL;
+    snprintf(path, sizeof path, "%s/ca.pem", r->dir);
+    return fd_read_file(AT_FDCWD, path, CAS_MAX, &have, NULL) == 0 && str_eq(have, cas);
+}
+
+/* --- answers --------------------------------------------------------------------------------- */
+
+static bool is_old(const struct renewal *r) {
+    return clock_unix_ms() / 1000 > r->info.from_s + (r->info.until_s - r->info.from_s) / 2;
+}
+
+static void take(struct renewal *r, const Orlop__RenewAnswer *m) {
+    struct err err = {0};
+    bool expired = r->info.until_s <= clock_unix_ms() / 1000;
+    enum role was = r->info.role;
+    int e = identity_save(r->dir, m->cas, m->cert, r->key, &err);
+    if (e == 0) e = reload(r, &err);
+    if (e < 0) {
+        log_warn("identity.renew", "error=\"%s\" next=\"again later\"", err.text);
+        return;
+    }
+    r->next = TELL;
+    log_info("identity.renewed", "name=\"%s\" ca=\"%s\"", r->info.name, r->info.issuer);
+    if (r->ops->renewed) r->ops->renewed(r->ctx, expired, was != r->info.role);
+}
+
+static bool needs_another(const struct renewal *r, const Orlop__RenewAnswer *m) {
+    if (!str_eq(m->role, role_name(r->info.role))) return *m->role != 0; /* older ones say none */
+    if (r->info.role == ROLE_SCHEDULER) return false;
+    return is_old(r) || !str_eq(m->ca, r->info.issuer) || !trusts(r, m->cas);
+}
+
+static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct renewal *r = ctx;
+    struct arena a;
+    (void) s;
+    arena_init(&a, ANSWER_BUDGET);
+    const Orlop__RenewAnswer *m = arena_unpack(&a, &orlop__renew_answer__descriptor, body, len);
+    if (m && r->step == WANT && *m->cert)
+        take(r, m);
+    else if (m && r->step == ASK && needs_another(r, m))
+        r->next = WANT;
+    arena_fini(&a);
+}
+
+static uint64_t some_time(void) {
+    uint32_t n = 0;
+    (void) !getrandom(&n, sizeof n, GRND_NONBLOCK);
+    return SOON_MS + n % RENEWAL_ASK_MS;
+}
+
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct renewal *r = ctx;
+    (void) s;
+    r->out = NULL;
+    if (r->closing) {
+        free_if_done(r);
+        return;
+    }
+    if (err->code && err->code != -ECONNRESET && err->code != r->refused)
+        log_info("identity.renew", "error=\"%s\" next=\"again later\"", err->text);
+    if (err->code != -ECONNRESET) r->refused = err->code;
+    if (err->code == -EAGAIN) /* nobody leads: this one cannot sign now */
+        (void) uv_timer_start(&r->timer, on_timer, SOON_MS, RENEWAL_ASK_MS);
+    if (err->code == -EBUSY) /* all want one at once: each comes again at another time */
+        (void) uv_timer_start(&r->timer, on_timer, some_time(), RENEWAL_ASK_MS);
+    if (err->code == 0 && r->next) ask(r, r->next);
+}
+
+/* --- questions ------------------------------------------------------------------------------- */
+
+static int make_request(struct renewal *r, char **ret) {
+    cert_forget_key(r->key);
+    r->key = NULL;
+    int e = cert_new_key(&r->key, NULL);
+    return e < 0 ? e : cert_request(r->key, ret, NULL);
+}
+
+static void ask(struct renewal *r, enum step step) {
+    static const struct bus_stream_ops ops = {.data = on_data, .closed = on_closed};
+    Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
+    auto_free char *request = NULL;
+    if (!r->conn || r->out || r->closing) return;
+    if (step == WANT && make_request(r, &request) < 0) return; /* no memory: again later */
+    if (request) q.request = request;
+    q.ca = r->info.issuer;
+    r->step = step;
+    r->next = 0;
+    if (bus_request_pb(r->conn, ORLOP__METHOD__RENEW, &q.base, &ops, r, &r->out) < 0) r->out = NULL;
+}
+
+static void look(struct renewal *r) {
+    struct err err = {0};
+    if (reload(r, &err) < 0)
+        log_warn("identity.load", "error=\"%s\" next=\"the present one stays\"", err.text);
+    if (r->conn && bus_conn_peer(r->conn).role == ROLE_SCHEDULER) ask(r, ASK);
+}
+
+static void on_timer(uv_timer_t *t) {
+    look(t->data);
+}
+
+void renewal_up(struct renewal *r, struct bus_conn *conn) {
+    r->conn = conn;
+    look(r);
+}
+
+/* Maybe because it takes our certificate no more, and the next one is there. */
+void renewal_down(struct renewal *r, const struct bus_conn *conn) {
+    if (r->conn == conn) r->conn = NULL;
+    if (!r->closing) (void) reload(r, NULL); /* else the present one stays */
+}
+
+/* --- life ------------------------------------------------------------------------------------ */
+
+int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir, const struct renewal_ops *ops,
+                void *ctx, struct renewal **ret, struct err *err) {
+    struct renewal *r = mem_zalloc(sizeof *r);
+    if (!r) return err_set(err, -ENOMEM, "watch the certificate");
+    r->bus = bus;
+    r->ops = ops;
+    r->ctx = ctx;
+    snprintf(r->dir, sizeof r->dir, "%s", dir);
+    int e = reload(r, err);
+    if (e < 0) {
+        mem_free(r);
+        return e;
+    }
+    (void) uv_timer_init(loop, &r->timer); /* cannot fail */
+    r->timer.data = r;
+    (void) uv_timer_start(&r->timer, on_timer, RENEWAL_ASK_MS, RENEWAL_ASK_MS);
+    *ret = r;
+    return 0;
+}
+
+static void on_timer_closed(uv_handle_t *h) {
+    struct renewal *r = h->data;
+    r->timer_closed = true;
+    free_if_done(r);
+}
+
+void renewal_close(struct renewal *r) {
+    if (!r || r->closing) return;
+    r->closing = true;
+    if (r->out) bus_cancel(r->out);
+    uv_close((uv_handle_t *) &r->timer, on_timer_closed);
+}
