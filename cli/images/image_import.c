@@ -247,7 +247,11 @@ static int await_node(struct client *c) {
 
 int image_import_run(struct client *c, char *source, char *name, enum import_says says) {
     static struct import m; /* not for the stack */
-    m = (struct import){.source = source, .name = name, .client = c, .fd = -1};
+    memset(&m, 0, sizeof m);
+    m.source = source;
+    m.name = name;
+    m.client = c;
+    m.fd = -1;
     m.show = says == IMPORT_SAYS_ALL && isatty(STDERR_FILENO);
     buf_init(&m.answer, ANSWER_MAX);
     int r = open_source(&m);

@@ -276,7 +276,9 @@ static int begin(struct run *x, uint32_t method, const ProtobufCMessage *request
 enum console_end console_run(struct client *c, const struct console *how, uint32_t method,
                              const ProtobufCMessage *request, int *ret_code) {
     static struct run x; /* not for the stack */
-    x = (struct run){.how = how, .client = c};
+    memset(&x, 0, sizeof x);
+    x.how = how;
+    x.client = c;
     if (how->leave) ensure(console_keys(how->leave, x.keys, sizeof x.keys, &x.n_keys));
     enum console_end end = CONSOLE_FAILED;
     x.code = begin(&x, method, request);
