@@ -11,6 +11,7 @@
 
 #include "agents.h"
 #include "api/image_given.h"
+#include "api/methods.h"
 #include "api/requests.h"
 #include "events.h"
 #include "proto/identity/seal.h"
@@ -460,7 +461,7 @@ static void leading(void *ctx, bool now, uint64_t term) {
 const struct store_ops sched_store_ops = {apply, snapshot, restore, leading};
 
 int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, struct err *err) {
-    *s = (struct sched){.loop = loop, .paths = *paths, .restores = 1};
+    *s = (struct sched){.loop = loop, .paths = *paths, .methods = &api_methods, .restores = 1};
     list_init(&s->waiting);
     list_init(&s->held);
     list_init(&s->log_readers);

@@ -20,6 +20,7 @@
 struct agents;
 struct cluster;
 struct events;
+struct methods;
 struct seal;
 
 struct sched {
@@ -29,6 +30,7 @@ struct sched {
     struct store *store;
     struct bus *bus;
     struct bus_listener *listener;
+    const struct methods *methods; /* of the API: api/method.h */
     struct agents *agents;
     struct cluster *cluster;
     struct events *events;

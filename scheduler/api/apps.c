@@ -3,20 +3,21 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "api.h"
 #include "describe.h"
+#include "handlers.h"
 #include "image_given.h"
 #include "proto/tenant.h"
+#include "route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/agents.h"
-#include "scheduler/cluster/route.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/logins.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/tenants.h"
+#include "write.h"
 
 /* What the log does not ask again. */
 static int admit_app(const struct sched *s, const Orlop__App *app, char *const *only, size_t n_only,
@@ -24,30 +25,6 @@ static int admit_app(const struct sched *s, const Orlop__App *app, char *const *
     int e = app ? tenants_pin(app, only, n_only, why) : 0;
     if (app && e == 0) e = image_given_check(s, app, only, n_only, why);
     return app && e == 0 ? tenants_isolate(&s->state, app, why) : e;
-}
-
-void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    Orlop__AppApplyRequest r = *(const Orlop__AppApplyRequest *) (const void *) req;
-    const char *here = route_here(s, stream);
-    static const char nowhere[] = "";
-    struct err why = {0};
-    Orlop__App app;
-    int e = admit_app(s, r.app, r.only, r.n_only, &why);
-    if (r.app && e == 0) {
-        app = *r.app;
-        r.app = &app;
-        e = logins_set_apart(&s->state, &app, &r.logins, &r.n_logins, &why);
-    }
-    if (e < 0) {
-        bus_fail(stream, why.code, "%s", why.text);
-        return;
-    }
-    char key[TENANT_FULL_MAX];
-    const struct app *a =
-        r.app ? state_app(&s->state, tenants_app_key(&s->state, r.app, key)) : NULL;
-    if (a) order_as_before(&r, a->spec->app);
-    r.origin = (char *) (uintptr_t) (here ? here : nowhere);
-    api__write(s, stream, ORLOP__ENTRY__WHAT_APP_APPLY, &r.base, r.request);
 }
 
 /* The one replica of SVC that serves, if it is to be replaced. */
@@ -75,8 +52,10 @@ static char *gap_of(const struct state *s, const struct service *svc, struct are
     return arena_strdup(a, text);
 }
 
-bool api__apply_warns(const struct state *s, const char *app, const struct client *c,
-                      struct bus_stream *stream) {
+/* What C was answered for the write of APP, with a sentence for each service that is away while it is
+ * replaced, or cannot be: `up` says it before anything is stopped. False: there is none to say. */
+static bool answer_with_warnings(const struct state *s, const char *app, const struct client *c,
+                                 struct bus_stream *stream) {
     const struct app *of = state_app(s, app);
     struct arena a;
     void *value;
@@ -97,6 +76,30 @@ bool api__apply_warns(const struct state *s, const char *app, const struct clien
     }
     arena_fini(&a);
     return n > 0;
+}
+
+void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    Orlop__AppApplyRequest r = *(const Orlop__AppApplyRequest *) (const void *) req;
+    const char *here = route_here(s, stream);
+    static const char nowhere[] = "";
+    struct err why = {0};
+    Orlop__App app;
+    int e = admit_app(s, r.app, r.only, r.n_only, &why);
+    if (r.app && e == 0) {
+        app = *r.app;
+        r.app = &app;
+        e = logins_set_apart(&s->state, &app, &r.logins, &r.n_logins, &why);
+    }
+    if (e < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
+        return;
+    }
+    char key[TENANT_FULL_MAX];
+    const struct app *a =
+        r.app ? state_app(&s->state, tenants_app_key(&s->state, r.app, key)) : NULL;
+    if (a) order_as_before(&r, a->spec->app);
+    r.origin = (char *) (uintptr_t) (here ? here : nowhere);
+    api__write_app(s, stream, &r, answer_with_warnings);
 }
 
 void api__app_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -2,11 +2,12 @@
 /* Secrets and configs in the store. What is in them is never answered. */
 #include <errno.h>
 
-#include "api.h"
+#include "handlers.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/contents.h"
+#include "write.h"
 
 void api__content_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__ContentCreateRequest *r = (const void *) req;

@@ -8,12 +8,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "api.h"
+#include "handlers.h"
+#include "route.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/agents.h"
-#include "scheduler/cluster/route.h"
 #include "scheduler/plan/place.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"

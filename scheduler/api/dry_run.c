@@ -2,13 +2,13 @@
 /* DRY_RUN: each container as it is and as it would be. */
 #include <errno.h>
 
-#include "api.h"
 #include "describe.h"
+#include "handlers.h"
 #include "proto/tenant.h"
+#include "route.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/cluster/route.h"
 #include "scheduler/plan/foresee.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/order.h"

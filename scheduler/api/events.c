@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "api.h"
+#include "handlers.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"

@@ -2,11 +2,11 @@
 /* `orlop exec` and `attach`: which container is meant, and on which node it is. */
 #include <errno.h>
 
-#include "api.h"
+#include "handlers.h"
 #include "proto/tenant.h"
+#include "route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/cluster/route.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "told.h"

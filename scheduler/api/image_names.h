@@ -8,7 +8,7 @@
 #ifndef ORLOP_SCHEDULER_API_IMAGE_NAMES_H
 #define ORLOP_SCHEDULER_API_IMAGE_NAMES_H
 
-#include "scheduler/cluster/route.h"
+#include "route.h"
 
 /* REQ is about the image NAME. KIND NULL: one node answers, which has it. */
 void image_names_ask(struct sched *s, struct bus_stream *stream, const char *name, uint32_t method,

@@ -14,7 +14,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "api.h"
+#include "handlers.h"
 #include "proto/check.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"

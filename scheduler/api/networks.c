@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api.h"
+#include "handlers.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/net_standing.h"
+#include "write.h"
 
 void api__network_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__NetworkCreateRequest *r = (const void *) req;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 
-#include "api.h"
+#include "handlers.h"
 #include "runtime/base/mem.h"
 #include "scheduler/agents.h"
 #include "scheduler/cluster/cluster.h"
@@ -11,6 +11,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/stay.h"
+#include "write.h"
 
 enum { STAYS_MAX = 32 };
 

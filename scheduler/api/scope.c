@@ -5,37 +5,10 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
+#include "method.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/tenants.h"
-
-static bool has(const uint32_t *list, size_t n, uint32_t method) {
-    for (size_t i = 0; i < n; i++)
-        if (list[i] == method) return true;
-    return false;
-}
-
-bool scope_is_for_tenants(uint32_t method) {
-    static const uint32_t all[] = {
-        ORLOP__METHOD__VERSION,        ORLOP__METHOD__APP_APPLY,      ORLOP__METHOD__APP_REMOVE,
-        ORLOP__METHOD__APP_LIST,       ORLOP__METHOD__APP_STATUS,     ORLOP__METHOD__APP_SPEC,
-        ORLOP__METHOD__APP_SCALE,      ORLOP__METHOD__APP_RESTART,    ORLOP__METHOD__APP_LIFE,
-        ORLOP__METHOD__TASK_LIST,      ORLOP__METHOD__TASK_INSPECT,   ORLOP__METHOD__WHY,
-        ORLOP__METHOD__EVENTS,         ORLOP__METHOD__LOGS,           ORLOP__METHOD__EXEC,
-        ORLOP__METHOD__CONTENT_CREATE, ORLOP__METHOD__CONTENT_REMOVE, ORLOP__METHOD__CONTENT_LIST,
-        ORLOP__METHOD__NETWORK_CREATE, ORLOP__METHOD__NETWORK_REMOVE, ORLOP__METHOD__NETWORK_LIST,
-        ORLOP__METHOD__IMAGE_RESOLVE,  ORLOP__METHOD__IMAGE_PULL,     ORLOP__METHOD__VOLUME_LIST,
-        ORLOP__METHOD__VOLUME_REMOVE,  ORLOP__METHOD__REGISTRY_LOGIN, ORLOP__METHOD__DRY_RUN,
-        ORLOP__METHOD__TASK_USAGE,     ORLOP__METHOD__APP_RUN,        ORLOP__METHOD__ATTACH,
-        ORLOP__METHOD__COPY,           ORLOP__METHOD__TENANT_LIST,
-    };
-    return has(all, array_len(all), method);
-}
-
-/* What an administrator does for one. */
-static bool is_about_tenants(uint32_t method) {
-    return method == ORLOP__METHOD__TOKEN_CREATE || method == ORLOP__METHOD__CLUSTER_SHOW;
-}
 
 /* The tenant of who asks: what the log says of its certificate. *ret "": it is of none. */
 static int tenant_of(const struct sched *s, const struct bus_peer *peer, const char **ret,
@@ -72,11 +45,13 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
         snprintf(ret->tenant, sizeof ret->tenant, "%s", own);
         ret->own = true;
     }
-    if (ret->method == ORLOP__METHOD__RENEW) *ret->tenant = 0; /* of who asks, whoever that is */
+    const struct method *m = method_find(s->methods, ret->method);
+    enum method_tenants may = m ? m->tenants : TENANTS_NEVER;
+    if (may == TENANTS_IGNORED) *ret->tenant = 0;
     if (!*ret->tenant) return 0;
     if (s->ready && !tenants_find(&s->state, ret->tenant))
         return err_say(why, -ESRCH, "there is no tenant %s", ret->tenant);
-    if (scope_is_for_tenants(ret->method) || (!*own && is_about_tenants(ret->method))) return 0;
+    if (may == TENANTS_MAY || (!*own && may == TENANTS_BY_ADMIN)) return 0;
     return err_say(why, -EPERM,
                    *own ? "this is for the cluster's administrators; you are in as one of tenant %s"
                         : "this is of the whole cluster, not of tenant %s: leave out --tenant",

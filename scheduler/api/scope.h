@@ -32,7 +32,4 @@ must_use int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena 
 /* As it goes to the scheduler that leads. */
 must_use int scope_pass_on(struct arena *a, struct scope *ret);
 
-/* METHOD is about what there is of a tenant. All else is the cluster's, and its administrators'. */
-bool scope_is_for_tenants(uint32_t method);
-
 #endif

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "api.h"
 #include "describe.h"
+#include "handlers.h"
 #include "held.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"

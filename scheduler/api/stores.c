@@ -3,14 +3,14 @@
  * those that did it. */
 #include <errno.h>
 
-#include "api.h"
 #include "blank.h"
+#include "handlers.h"
 #include "image_given.h"
 #include "image_names.h"
 #include "proto/tenant.h"
+#include "route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/cluster/route.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/stay.h"
 

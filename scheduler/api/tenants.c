@@ -4,12 +4,13 @@
 
 #include <errno.h>
 
-#include "api.h"
+#include "handlers.h"
 #include "proto/defaults.h"
 #include "requests.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/quota.h"
+#include "write.h"
 
 void api__tenant_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__TenantSetRequest *r = (const void *) req;

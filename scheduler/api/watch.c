@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "api.h"
 #include "blank.h"
 #include "describe.h"
+#include "handlers.h"
 #include "held.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "api.h"
 #include "describe.h"
+#include "handlers.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"

@@ -7,7 +7,6 @@
 #include "internal.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
-#include "scheduler/api/api.h"
 #include "scheduler/raft/snapshot_frame.h"
 #include "scheduler/state/snapshot.h"
 

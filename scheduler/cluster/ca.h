@@ -19,7 +19,7 @@ must_use char *ca_trusted(const struct state *s);
  * CA that nobody needs any more. After entries were applied, and each minute. */
 void ca_turn(struct cluster *c);
 
-/* Of api.c's table. */
+/* Of api/methods.c. */
 void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void ca_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void ca_rotate(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -226,7 +226,9 @@ bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), 
 /* --- what schedulers ask each other ---------------------------------------------------------- */
 
 /* A number is believed only to whom the book has under the name of its certificate. */
-static void accept_raft(struct cluster *c, struct bus_stream *stream, const Orlop__RaftOpen *open) {
+void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__RaftOpen *open = (const void *) req;
+    const struct cluster *c = s->cluster;
     const char *name = bus_conn_peer(bus_stream_conn(stream)).name;
     const struct member *m = cluster__find(c, 0, name);
     if (!c->sched->store)
@@ -237,20 +239,4 @@ static void accept_raft(struct cluster *c, struct bus_stream *stream, const Orlo
         bus_fail(stream, -EKEYREVOKED, "%s is no scheduler of this cluster any more", name);
     else
         bus_fail(stream, -EAGAIN, "%s is not known here yet", name);
-}
-
-void cluster_request(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                     const uint8_t *body, size_t len) {
-    struct arena a;
-    arena_init(&a, BOOK_BUDGET);
-    bool raft = method == ORLOP__METHOD__RAFT;
-    const void *m = arena_unpack(
-        &a, raft ? &orlop__raft_open__descriptor : &orlop__member_hello__descriptor, body, len);
-    if (!m)
-        bus_fail(stream, -EBADMSG, "the request does not decode");
-    else if (raft)
-        accept_raft(c, stream, m);
-    else
-        members_hello(c, stream, m);
-    arena_fini(&a);
 }

@@ -30,11 +30,11 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
                      const uint8_t *body, size_t len);
 /* Nobody will lead soon: too few are heard. */
 bool cluster_lacks_leader(const struct cluster *c);
-/* What schedulers ask each other: RAFT, MEMBER_HELLO. */
-void cluster_request(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                     const uint8_t *body, size_t len);
 
-/* MEMBER_LIST, MEMBER_REMOVE, of api.c's table. */
+/* What schedulers ask each other: RAFT, MEMBER_HELLO. */
+void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void cluster_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+/* MEMBER_LIST, MEMBER_REMOVE, of api/methods.c. */
 void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 /* LOG_KEY: another scheduler's key, to read with. */
@@ -51,7 +51,7 @@ bool cluster_is_headless(const struct store_view *v);
 /* A sentence about who leads and what the number of votes means, in BUF; "" = all is well. */
 const char *cluster_note(const struct store_view *v, char *buf, size_t size);
 
-/* IMAGE_FETCH, of api.c's table: from a node that has the image. */
+/* IMAGE_FETCH, of api/methods.c: from a node that has the image. */
 void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* The image DIGEST is on one machine alone, and nobody else can give it: TEXT says so. */

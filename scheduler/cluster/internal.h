@@ -83,6 +83,5 @@ void members_turn(struct cluster *c); /* as leader: the next step */
 /* Say to OTHER who and where we are, or ask it for a number. */
 void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn);
 bool members_have_moved(const struct cluster *c); /* the book does not have our address */
-void members_hello(struct cluster *c, struct bus_stream *stream, const Orlop__MemberHello *m);
 
 #endif

@@ -12,7 +12,7 @@
 
 enum { JOIN_NAMES_MAX = 1000 };
 
-/* Of api.c's table. */
+/* Of api/methods.c. */
 void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* The name that WANTED becomes: what a host's name may have, and not taken by anybody yet. False: there

@@ -4,7 +4,8 @@
 
 #include "internal.h"
 #include "runtime/base/mem.h"
-#include "scheduler/api/api.h"
+
+enum { ANSWER_BYTES = 1 << 20 };
 
 static int fill(const struct cluster *c, const struct store_view *v, struct arena *a,
                 Orlop__MemberListAnswer *ret) {
@@ -32,7 +33,7 @@ void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     struct arena a;
     char text[256];
     (void) req;
-    arena_init(&a, API_BUDGET_BYTES);
+    arena_init(&a, ANSWER_BYTES);
     if (s->store) store_look(s->store, &v);
     m.note = (char *) (uintptr_t) cluster_note(&v, text, sizeof text);
     if (fill(s->cluster, &v, &a, &m) < 0)

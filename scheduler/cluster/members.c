@@ -196,7 +196,9 @@ static bool answers_elsewhere(const struct cluster *c, const char *node, const c
     return false;
 }
 
-void members_hello(struct cluster *c, struct bus_stream *stream, const Orlop__MemberHello *m) {
+void cluster_hello(struct sched *sched, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__MemberHello *m = (const void *) req;
+    struct cluster *c = sched->cluster;
     struct bus_peer who = bus_conn_peer(bus_stream_conn(stream));
     if (m->id && answers_elsewhere(c, who.name, m->address)) {
         bus_fail(stream, -EEXIST,

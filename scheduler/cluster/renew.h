@@ -12,7 +12,7 @@
 #include "proto/identity/cert.h"
 #include "scheduler/sched.h"
 
-/* Of api.c's table. */
+/* Of api/methods.c. */
 void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* P has a certificate of CA with KEY; on its way to the leader where we are not. What is lost here is said again

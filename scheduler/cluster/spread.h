@@ -19,7 +19,7 @@ struct spread {
 
 void spread_close(struct spread *s); /* before the bus */
 
-/* IMAGE_SOURCE, of api.c's table. */
+/* IMAGE_SOURCE, of api/methods.c. */
 void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

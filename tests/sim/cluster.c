@@ -18,11 +18,6 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
     bus_fail(stream, -EAGAIN, "this scheduler does not lead");
 }
 
-void cluster_request(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                     const uint8_t *body, size_t len) {
-    cluster_forward(c, stream, method, body, len);
-}
-
 bool cluster_lacks_leader(const struct cluster *c) {
     (void) c;
     return false;
@@ -48,6 +43,14 @@ void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMes
 }
 
 void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    cluster_list(s, stream, req);
+}
+
+void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    cluster_list(s, stream, req);
+}
+
+void cluster_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     cluster_list(s, stream, req);
 }
 

@@ -10,6 +10,7 @@ orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_t
 orlop_unit_test(test_bounds SOURCES test_bounds.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_tenants SOURCES test_tenants.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_identities SOURCES test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
+orlop_unit_test(test_methods SOURCES test_methods.c LIBS orlop_scheduler)
 orlop_unit_test(test_pace SOURCES test_pace.c LIBS orlop_scheduler)
 orlop_unit_test(test_group SOURCES test_group.c LIBS orlop_scheduler)
 orlop_unit_test(test_copies SOURCES test_copies.c LIBS orlop_scheduler)

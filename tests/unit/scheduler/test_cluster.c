@@ -271,12 +271,30 @@ static void test_cluster_goes_on_without_its_leader(void **state) {
     }
 }
 
+static int ask_logs(struct world *w, int i) {
+    struct arena a;
+    struct err err = {0};
+    void *answer;
+    char app[] = "shop";
+    Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
+    r.app = app;
+    arena_init(&a, 1 << 20);
+    int e = client_try(client_of(w, i), ORLOP__METHOD__LOGS, &r.base, &orlop__empty__descriptor, &a,
+                       &answer, &err);
+    arena_fini(&a);
+    return e;
+}
+
 static void test_cluster_without_a_majority_says_so(void **state) {
     struct world *w = *state;
     struct err err = {0};
     start_three(w);
+    assert_int_equal(ask_logs(w, 1), -ENOENT);
     end_scheduler(w, 2, SIGKILL);
     end_scheduler(w, 3, SIGKILL);
+    /* It may still take itself for the leader, while the others might have made that app. */
+    client_set_patience(client_of(w, 1), 500);
+    assert_int_equal(ask_logs(w, 1), -EAGAIN);
     client_set_patience(client_of(w, 1), 5000);
     assert_int_equal(write_one(w, 1, 7, &err), -EAGAIN);
     assert_non_null(strstr(err.text, "1 of 3 are heard"));

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "scheduler/agents.h"
-#include "scheduler/api/api.h"
 #include "scheduler/api/describe.h"
+#include "scheduler/api/handlers.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/state/tables.h"
 

@@ -4,14 +4,14 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "bus.pb-c.h"
+#include "method.h"
 #include "proto/check.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/agents.h"
-#include "scheduler/api/told.h"
 #include "scheduler/state/members.h"
+#include "told.h"
 
 enum { ANSWERS_BUDGET_BYTES = 128 << 20 };
 
@@ -26,18 +26,23 @@ const char *route_here(const struct sched *s, struct bus_stream *stream) {
     return p.role == ROLE_NONE ? agents_own_node(s->agents) : NULL;
 }
 
+static const struct method *row_of(const struct sched *s, uint32_t method) {
+    const struct method *m = method_find(s->methods, method);
+    ensure(m && m->node != NODE_NONE);
+    return m;
+}
+
 /* A node that is not there yet: we may have just started, or its agent has. Who asks tries again, but
  * for those whose input may be a pipe. */
-static int unheard(const struct node *n, uint32_t method) {
-    bool once = method == ORLOP__METHOD__IMAGE_IMPORT || method == ORLOP__METHOD__EXEC;
-    return n->up && !once ? -EAGAIN : -ENOTCONN;
+static int unheard(const struct sched *s, const struct node *n, uint32_t method) {
+    return n->up && row_of(s, method)->node != NODE_ONCE ? -EAGAIN : -ENOTCONN;
 }
 
 static void fail_unheard(const struct sched *s, struct bus_stream *stream, uint32_t method) {
     int code = -ENOTCONN;
     void *value;
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);)
-        if (unheard(value, method) == -EAGAIN) code = -EAGAIN;
+        if (unheard(s, value, method) == -EAGAIN) code = -EAGAIN;
     bus_fail(stream, code, "no node is connected: is an agent running?");
 }
 
@@ -46,12 +51,6 @@ static void fail_unheard(const struct sched *s, struct bus_stream *stream, uint3
 bool route_trusts(const struct sched *s, const char *node) {
     const char *own = agents_own_node(s->agents);
     return (own && str_eq(own, node)) || state_member_on(&s->state, node);
-}
-
-/* What is decided for the whole cluster, or has somebody's password. */
-static bool needs_trust(uint32_t method) {
-    return method == ORLOP__METHOD__IMAGE_RESOLVE || method == ORLOP__METHOD__IMAGE_PULL ||
-           method == ORLOP__METHOD__IMAGE_PUSH || method == ORLOP__METHOD__REGISTRY_LOGIN;
 }
 
 /* For who is on no machine of ours: the leader's own node, one on another scheduler's machine, or, where it does no
@@ -78,15 +77,16 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
         const struct node *n = state_node(&s->state, node);
         char down[TOLD_TEXT_MAX];
         if (n && told_down(n, clock_unix_ms(), down))
-            bus_fail(stream, unheard(n, method), "node %s: nobody reaches what is there", down);
+            bus_fail(stream, unheard(s, n, method), "node %s: nobody reaches what is there", down);
         else
-            bus_fail(stream, n ? unheard(n, method) : -ENOENT,
+            bus_fail(stream, n ? unheard(s, n, method) : -ENOENT,
                      n ? "node %s is not connected: is its agent running?" : "there is no node %s",
                      node);
         return NULL;
     }
     const char *own = route_here(s, stream);
-    if (!own || !agents_conn(s->agents, own)) own = any_node(s, needs_trust(method));
+    if (!own || !agents_conn(s->agents, own))
+        own = any_node(s, row_of(s, method)->by == BY_TRUSTED_NODE);
     if (!own) fail_unheard(s, stream, method);
     return own;
 }
@@ -297,13 +297,6 @@ static void look_for_silent(uv_timer_t *t) {
     }
 }
 
-/* From what the node has in memory or on a page of its disk. The others may take minutes. */
-static bool is_quick(uint32_t method) {
-    return method == ORLOP__METHOD__IMAGE_RESOLVE || method == ORLOP__METHOD__IMAGE_NAME ||
-           method == ORLOP__METHOD__IMAGE_INSPECT || method == ORLOP__METHOD__IMAGE_LIST ||
-           method == ORLOP__METHOD__TASK_USAGE || method == ORLOP__METHOD__VOLUME_LIST;
-}
-
 static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct ask *a = ctx;
     struct round *r = a->round;
@@ -388,7 +381,7 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     r->client = stream;
     r->look.data = r;
     (void) uv_timer_init(r->sched->loop, &r->look); /* cannot fail, nor can its start */
-    if (is_quick(r->method))
+    if (row_of(r->sched, r->method)->node == NODE_QUICK)
         (void) uv_timer_start(&r->look, look_for_silent, ROUTE_SILENT_MS, ROUTE_SILENT_MS / 10);
     bus_stream_accept(stream, &ops, r);
     go_on(r);

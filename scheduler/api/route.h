@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/route.h - which node answers what.
+/* scheduler/api/route.h - which node answers what.
  *
  * Role     requests that nodes answer (api.proto: "(node)") go to the one that is named, to the one
  *          where somebody asks, or to all of them, whose answers become one.
@@ -7,8 +7,8 @@
  * Limits   ROUTE_AT_ONCE nodes are asked at a time; one that does not answer is left out when its
  *          connection ends, and where the answer takes no work after ROUTE_SILENT_MS.
  */
-#ifndef ORLOP_SCHEDULER_CLUSTER_ROUTE_H
-#define ORLOP_SCHEDULER_CLUSTER_ROUTE_H
+#ifndef ORLOP_SCHEDULER_API_ROUTE_H
+#define ORLOP_SCHEDULER_API_ROUTE_H
 
 #include "scheduler/sched.h"
 

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tokens.h"
-
+/* Tokens to join with, and the end of certificates, as people ask for them. */
 #include <errno.h>
 
+#include "handlers.h"
 #include "proto/identity/token.h"
-#include "scheduler/api/api.h"
+#include "write.h"
 
-void tokens_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__token_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__TokenCreateRequest *r = (const void *) req;
     api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_CREATE, req, r->request);
 }
 
-void tokens_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__token_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__TokenRemoveRequest *r = (const void *) req;
     api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_REMOVE, req, r->request);
 }
 
-void tokens_revoke(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__principal_remove(struct sched *s, struct bus_stream *stream,
+                           const ProtobufCMessage *req) {
     const Orlop__PrincipalRemoveRequest *r = (const void *) req;
     api__write(s, stream, ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE, req, r->request);
 }
@@ -38,7 +39,7 @@ static Orlop__TokenInfo *describe(const struct state *s, struct arena *a,
     return m->id ? m : NULL;
 }
 
-void tokens_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const struct map *table = &s->state.identities.tokens;
     Orlop__TokenListAnswer m = ORLOP__TOKEN_LIST_ANSWER__INIT;
     const Orlop__StoredToken *t;

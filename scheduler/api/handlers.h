@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/api/handlers.h - the handlers of this folder, for the rows of methods.c (`method_handler`).
+ *
+ * Thread   [loop].
+ */
+#ifndef ORLOP_SCHEDULER_API_HANDLERS_H
+#define ORLOP_SCHEDULER_API_HANDLERS_H
+
+#include "api.h"
+
+void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_scale(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_restart(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_life(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__node_label(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__node_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__node_rebalance(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__node_mode(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__node_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__events(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+/* What NAME means to who is at APP: while a container is replaced, its name is that of two. */
+const struct task *api__container(const struct state *s, const char *app, const char *name);
+/* The same for who wants to hear of it: the newest one, but not an end while another of its name runs. */
+const struct task *api__spoken_of(const struct state *s, const char *app, const char *name);
+void api__image_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_pull(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_push(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__registry_login(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_tag(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_save(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__image_resolve(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__content_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__content_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__content_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__network_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__network_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__pools(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__network_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__tenant_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__tenant_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__tenant_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__token_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__token_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__principal_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+
+#endif

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "methods.h"
+
+#include <errno.h>
+
+#include "handlers.h"
+#include "images.pb-c.h"
+#include "rpc.pb-c.h"
+#include "scheduler/agents.h"
+#include "scheduler/cluster/ca.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/join.h"
+#include "scheduler/cluster/renew.h"
+#include "scheduler/cluster/spread.h"
+
+static void answer_version(struct sched *s, struct bus_stream *stream,
+                           const ProtobufCMessage *req) {
+    (void) s;
+    (void) req;
+    Orlop__VersionAnswer a = ORLOP__VERSION_ANSWER__INIT;
+    a.version = (char *) (uintptr_t) ORLOP_VERSION;
+    a.role = (char *) (uintptr_t) "scheduler";
+    bus_answer_pb(stream, &a.base);
+}
+
+static void open_session(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    (void) req;
+    agents_accept(s->agents, stream);
+}
+
+static void not_here(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    (void) s;
+    (void) req;
+    bus_fail(stream, -ENOSYS, "no scheduler answers this method");
+}
+
+/* Method, least role, effect, tenants, who answers, how a node is waited for; request, handler. */
+static const struct method rows[] = {
+    {ORLOP__METHOD__VERSION, NEED_READ, METHOD_LOOKS, TENANTS_MAY, BY_THIS, NODE_NONE,
+     &orlop__empty__descriptor, answer_version},
+
+    /* Apps and their containers. */
+    {ORLOP__METHOD__APP_APPLY, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_apply_request__descriptor, api__app_apply},
+    {ORLOP__METHOD__APP_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_remove_request__descriptor, api__app_remove},
+    {ORLOP__METHOD__APP_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_list_request__descriptor, api__app_list},
+    {ORLOP__METHOD__APP_STATUS, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_status_request__descriptor, api__app_status},
+    {ORLOP__METHOD__APP_SPEC, NEED_WRITE, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_spec_request__descriptor, api__app_spec},
+    {ORLOP__METHOD__APP_SCALE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_scale_request__descriptor, api__app_scale},
+    {ORLOP__METHOD__APP_RESTART, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_restart_request__descriptor, api__app_restart},
+    {ORLOP__METHOD__APP_LIFE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_life_request__descriptor, api__app_life},
+    {ORLOP__METHOD__APP_RUN, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_run_request__descriptor, api__app_run},
+    {ORLOP__METHOD__DRY_RUN, NEED_WRITE, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__dry_run_request__descriptor, api__dry_run},
+    {ORLOP__METHOD__TASK_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__task_list_request__descriptor, api__task_list},
+    {ORLOP__METHOD__TASK_INSPECT, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__task_inspect_request__descriptor, api__task_inspect},
+    {ORLOP__METHOD__TASK_USAGE, NEED_READ, METHOD_READS, TENANTS_MAY, BY_NODE, NODE_QUICK,
+     &orlop__task_usage_request__descriptor, api__task_usage},
+    {ORLOP__METHOD__WHY, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__why_request__descriptor, api__why},
+    {ORLOP__METHOD__EVENTS, NEED_READ, METHOD_LOOKS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__events_request__descriptor, api__events},
+    {ORLOP__METHOD__LOGS, NEED_READ, METHOD_READS, TENANTS_MAY, BY_NODE, NODE_SLOW,
+     &orlop__logs_request__descriptor, api__logs},
+
+    /* The client's input follows at once, so these do not wait for a majority. The node refuses a task that it does not have. */
+    {ORLOP__METHOD__EXEC, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_NODE, NODE_ONCE,
+     &orlop__exec_request__descriptor, api__exec},
+    {ORLOP__METHOD__ATTACH, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_NODE, NODE_SLOW,
+     &orlop__attach_request__descriptor, api__attach},
+    {ORLOP__METHOD__COPY, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_NODE, NODE_SLOW,
+     &orlop__copy_request__descriptor, api__copy},
+
+    /* Images. */
+    {ORLOP__METHOD__IMAGE_IMPORT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_ONCE,
+     &orlop__image_import_request__descriptor, api__image_import},
+    {ORLOP__METHOD__IMAGE_LIST, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_QUICK,
+     &orlop__empty__descriptor, api__image_list},
+    {ORLOP__METHOD__IMAGE_INSPECT, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_QUICK,
+     &orlop__image_ref__descriptor, api__image_inspect},
+    {ORLOP__METHOD__IMAGE_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_ref__descriptor, api__image_remove},
+    {ORLOP__METHOD__IMAGE_RESOLVE, NEED_WRITE, METHOD_LOOKS, TENANTS_MAY, BY_TRUSTED_NODE,
+     NODE_QUICK, &orlop__image_ref__descriptor, api__image_resolve},
+    {ORLOP__METHOD__IMAGE_PULL, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_TRUSTED_NODE, NODE_SLOW,
+     &orlop__image_pull_request__descriptor, api__image_pull},
+    {ORLOP__METHOD__IMAGE_PUSH, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_TRUSTED_NODE,
+     NODE_SLOW, &orlop__image_push_request__descriptor, api__image_push},
+    {ORLOP__METHOD__REGISTRY_LOGIN, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_TRUSTED_NODE,
+     NODE_SLOW, &orlop__registry_login__descriptor, api__registry_login},
+    {ORLOP__METHOD__IMAGE_TAG, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_tag_request__descriptor, api__image_tag},
+    {ORLOP__METHOD__IMAGE_SAVE, NEED_WRITE, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_save_request__descriptor, api__image_save},
+    {ORLOP__METHOD__IMAGE_PRUNE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_prune_request__descriptor, api__image_prune},
+    {ORLOP__METHOD__IMAGE_USAGE, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__empty__descriptor, api__image_usage},
+
+    /* Secrets and configs, networks, volumes. */
+    {ORLOP__METHOD__CONTENT_CREATE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__content_create_request__descriptor, api__content_create},
+    {ORLOP__METHOD__CONTENT_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__content_remove_request__descriptor, api__content_remove},
+    {ORLOP__METHOD__CONTENT_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__content_list_request__descriptor, api__content_list},
+    {ORLOP__METHOD__NETWORK_CREATE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__network_create_request__descriptor, api__network_create},
+    {ORLOP__METHOD__NETWORK_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__network_remove_request__descriptor, api__network_remove},
+    {ORLOP__METHOD__NETWORK_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__network_list_request__descriptor, api__network_list},
+    {ORLOP__METHOD__VOLUME_CREATE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__volume_create_request__descriptor, api__volume_create},
+    {ORLOP__METHOD__VOLUME_LIST, NEED_READ, METHOD_LOOKS, TENANTS_MAY, BY_NODE, NODE_QUICK,
+     &orlop__volume_list_request__descriptor, api__volume_list},
+    {ORLOP__METHOD__VOLUME_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_NODE, NODE_SLOW,
+     &orlop__volume_ref__descriptor, api__volume_remove},
+    {ORLOP__METHOD__POOLS, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__pools_request__descriptor, api__pools},
+
+    /* The cluster: its nodes, schedulers, members and tenants. */
+    {ORLOP__METHOD__NODE_LABEL, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__node_label_request__descriptor, api__node_label},
+    {ORLOP__METHOD__NODE_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__node_remove_request__descriptor, api__node_remove},
+    {ORLOP__METHOD__NODE_REBALANCE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__node_rebalance_request__descriptor, api__node_rebalance},
+    {ORLOP__METHOD__NODE_MODE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__node_mode_request__descriptor, api__node_mode},
+    {ORLOP__METHOD__NODE_LIST, NEED_READ, METHOD_READS, TENANTS_NEVER, BY_LEADER_OR_THIS, NODE_NONE,
+     &orlop__empty__descriptor, api__node_list},
+    {ORLOP__METHOD__NODE_INSPECT, NEED_READ, METHOD_READS, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__node_inspect_request__descriptor, api__node_inspect},
+    {ORLOP__METHOD__MEMBER_LIST, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__empty__descriptor, cluster_list},
+    {ORLOP__METHOD__MEMBER_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__member_remove_request__descriptor, cluster_remove},
+    {ORLOP__METHOD__CLUSTER_INIT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__cluster_init_request__descriptor, ca_init},
+    {ORLOP__METHOD__CLUSTER_SHOW, NEED_READ, METHOD_READS, TENANTS_BY_ADMIN, BY_LEADER, NODE_NONE,
+     &orlop__empty__descriptor, ca_show},
+    {ORLOP__METHOD__CA_ROTATE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__empty__descriptor, ca_rotate},
+    {ORLOP__METHOD__TOKEN_CREATE, NEED_WRITE, METHOD_WRITES, TENANTS_BY_ADMIN, BY_LEADER, NODE_NONE,
+     &orlop__token_create_request__descriptor, api__token_create},
+    {ORLOP__METHOD__TOKEN_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__token_remove_request__descriptor, api__token_remove},
+    {ORLOP__METHOD__TOKEN_LIST, NEED_WRITE, METHOD_READS, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__empty__descriptor, api__token_list},
+    {ORLOP__METHOD__PRINCIPAL_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER,
+     NODE_NONE, &orlop__principal_remove_request__descriptor, api__principal_remove},
+    {ORLOP__METHOD__TENANT_SET, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__tenant_set_request__descriptor, api__tenant_set},
+    {ORLOP__METHOD__TENANT_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__tenant_remove_request__descriptor, api__tenant_remove},
+    {ORLOP__METHOD__TENANT_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__tenant_list_request__descriptor, api__tenant_list},
+    {ORLOP__METHOD__MEMBER_RECOVER, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__member_recover_request__descriptor, cluster_recover},
+    {ORLOP__METHOD__BACKUP, NEED_WRITE, METHOD_READS, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__empty__descriptor, cluster_backup},
+    {ORLOP__METHOD__RESTORE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__restore_request__descriptor, cluster_restore},
+
+    /* What nodes and other schedulers ask. */
+    {ORLOP__METHOD__IMAGE_FETCH, NEED_NODE, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_ref__descriptor, cluster_fetch_image},
+    {ORLOP__IMAGES_METHOD__IMAGE_SOURCE, NEED_NODE, METHOD_LOOKS, TENANTS_NEVER, BY_LEADER,
+     NODE_NONE, &orlop__image_wanted__descriptor, spread_request},
+    {ORLOP__METHOD__JOIN, NEED_NOTHING, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__join_request__descriptor, join_request},
+    {ORLOP__METHOD__RENEW, NEED_NOTHING, METHOD_WRITES, TENANTS_IGNORED, BY_THIS, NODE_NONE,
+     &orlop__renew_request__descriptor, renew_request},
+    {ORLOP__METHOD__LOG_KEY, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__log_key__descriptor, rekey_request},
+    {ORLOP__METHOD__SESSION, NEED_NODE, METHOD_WRITES, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__empty__descriptor, open_session},
+    {ORLOP__METHOD__RAFT, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__raft_open__descriptor, cluster_raft},
+    {ORLOP__METHOD__MEMBER_HELLO, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__member_hello__descriptor, cluster_hello},
+
+    /* What is asked of nodes alone. */
+    {ORLOP__METHOD__IMAGE_NAME, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_QUICK,
+     &orlop__image_name__descriptor, not_here},
+    {ORLOP__IMAGES_METHOD__IMAGE_KEEP, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_ref__descriptor, not_here},
+    {ORLOP__IMAGES_METHOD__IMAGE_OFFER, NEED_PEER, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_offer__descriptor, not_here},
+    {ORLOP__IMAGES_METHOD__IMAGE_TAKE, NEED_NODE, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__image_take__descriptor, not_here},
+
+    /* Another request is in it, and the row of that one counts besides: scope.c takes it out. */
+    {ORLOP__METHOD__FOR_TENANT, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__for_tenant__descriptor, not_here},
+};
+
+const struct methods api_methods = {rows, array_len(rows)};

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "write.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/tenants.h"
+
+struct write_call {
+    struct sched *sched;
+    struct bus_stream *stream; /* NULL: the client is gone */
+    uint8_t client[16];
+    uint64_t number;
+    bool proposed;
+    write_amend amend;
+    char app[TENANT_FULL_MAX]; /* that is applied; "": it is another write */
+};
+
+static void write_free(struct write_call *w) {
+    if (!w->stream && !w->proposed) mem_free(w);
+}
+
+static void write_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct write_call *w = ctx;
+    (void) stream;
+    (void) err;
+    w->stream = NULL;
+    write_free(w);
+}
+
+/* What apply has stored for the client is the answer, also to a repeated request. */
+static void answer(struct write_call *w) {
+    const struct client *c = state_client(&w->sched->state, w->client);
+    if (!c || c->number != w->number) {
+        bus_fail(w->stream, -ESTALE, "the client has sent a newer request meanwhile");
+    } else if (c->err.code) {
+        bus_fail(w->stream, c->err.code, "%s", c->err.text);
+    } else if (!*w->app || !w->amend(&w->sched->state, w->app, c, w->stream)) {
+        int r = bus_send(w->stream, c->answer, c->answer_len);
+        if (r < 0)
+            bus_fail(w->stream, r, "the answer cannot be sent");
+        else
+            bus_end(w->stream);
+    }
+}
+
+/* By this proposal, or by an earlier one of the same request whose answer was lost. */
+static bool done(const struct write_call *w) {
+    const struct client *c = state_client(&w->sched->state, w->client);
+    return c && c->number == w->number;
+}
+
+static void write_applied(void *ctx, int status, uint64_t idx) {
+    struct write_call *w = ctx;
+    (void) idx;
+    w->proposed = false;
+    if (w->stream && (status == 0 || done(w)))
+        answer(w);
+    else if (w->stream && status == -ENOSPC)
+        bus_fail(w->stream, status, "the disk with the scheduler's log is full: nothing was done");
+    else if (w->stream) /* it is done once, whoever is asked again */
+        bus_fail(w->stream, -EAGAIN, "it is not known whether this was done: ask again");
+    write_free(w);
+}
+
+static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
+                  const ProtobufCMessage *req, const Orlop__RequestId *id, write_amend amend) {
+    static const struct bus_stream_ops ops = {.closed = write_closed};
+    if (!id || id->client.len != 16 || id->number == 0) {
+        bus_fail(stream, -EINVAL, "the request has no id of its client");
+        return;
+    }
+    struct write_call *w = mem_zalloc(sizeof *w);
+    if (!w) {
+        bus_fail(stream, -ENOMEM, "no memory");
+        return;
+    }
+    *w = (struct write_call){.sched = s, .stream = stream, .number = id->number, .amend = amend};
+    memcpy(w->client, id->client.data, 16);
+    const Orlop__AppApplyRequest *apply = (const void *) req;
+    if (amend && apply->app) (void) tenants_app_key(&s->state, apply->app, w->app);
+    bus_stream_accept(stream, &ops, w);
+    if (done(w)) { /* asked again: needs no entry, and no room for one */
+        answer(w);
+        return;
+    }
+    struct err why = {0};
+    int r = apply_admits(&s->state, what, req, &why);
+    if (r < 0) {
+        bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory" : why.text);
+        return;
+    }
+    w->proposed = true;
+    r = sched_propose_one(s, what, (void *) (uintptr_t) req, write_applied, w);
+    if (r == 0) return;
+    w->proposed = false;
+    bus_fail(stream, r, "the scheduler cannot take this now: nothing was done");
+}
+
+void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
+                const ProtobufCMessage *req, const Orlop__RequestId *id) {
+    begin(s, stream, what, req, id, NULL);
+}
+
+void api__write_app(struct sched *s, struct bus_stream *stream, const Orlop__AppApplyRequest *req,
+                    write_amend amend) {
+    begin(s, stream, ORLOP__ENTRY__WHAT_APP_APPLY, &req->base, req->request, amend);
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Each method has one row, and each row says everything. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "bus.pb-c.h"
+#include "images.pb-c.h"
+#include "scheduler/api/methods.h"
+#include "scheduler/api/scope.h"
+
+static const ProtobufCEnumDescriptor *const enums[] = {&orlop__method__descriptor,
+                                                       &orlop__images_method__descriptor};
+
+static const char *name_of(const struct method *m) {
+    for (size_t i = 0; m->number && i < array_len(enums); i++) {
+        const ProtobufCEnumValue *v =
+            protobuf_c_enum_descriptor_get_value(enums[i], (int) m->number);
+        if (v) return v->name;
+    }
+    return NULL;
+}
+
+static void test_each_method_has_one_row(void **state) {
+    size_t n = 0;
+    (void) state;
+    for (size_t i = 0; i < array_len(enums); i++)
+        for (unsigned k = 0; k < enums[i]->n_values; k++) {
+            const ProtobufCEnumValue *v = &enums[i]->values[k];
+            if (v->value && !method_find(&api_methods, (uint32_t) v->value))
+                fail_msg("%s has no row in scheduler/api/methods.c", v->name);
+            n += v->value != 0;
+        }
+    assert_int_equal(api_methods.n, n);
+    assert_null(method_find(&api_methods, 0));
+}
+
+static bool takes_a_tenant(const struct method *m) {
+    struct arena a;
+    arena_init(&a, 1 << 16);
+    ProtobufCMessage *req = arena_alloc(&a, m->request->sizeof_message);
+    assert_non_null(req);
+    protobuf_c_message_init(m->request, req);
+    int r = scope_fill("acme", req, &a, NULL);
+    arena_fini(&a);
+    return r == 0;
+}
+
+static const char *fault_of(const struct method *m) {
+    bool by_node = m->by == BY_NODE || m->by == BY_TRUSTED_NODE;
+    bool for_tenants = m->tenants == TENANTS_MAY || m->tenants == TENANTS_BY_ADMIN;
+    if (!m->need || !m->effect || !m->tenants || !m->by || !m->node || !m->request || !m->handler)
+        return "a column is not said";
+    if (by_node != (m->node != NODE_NONE))
+        return "NODE_NONE is for what no node answers, and for all of that";
+    if (m->effect == METHOD_WRITES && m->need == NEED_READ)
+        return "a viewer could change something";
+    if (m->effect == METHOD_READS && m->by == BY_THIS) return "only the leader can ask a majority";
+    if (m->effect == METHOD_READS && m->node == NODE_ONCE)
+        return "its input is lost while a majority is asked";
+    if (for_tenants && m->need != NEED_READ && m->need != NEED_WRITE)
+        return "tenants have people alone";
+    if (for_tenants && !takes_a_tenant(m)) return "its request has no field `tenant` or `app`";
+    return NULL;
+}
+
+static void test_each_row_says_everything_and_agrees_with_itself(void **state) {
+    (void) state;
+    for (size_t i = 0; i < api_methods.n; i++) {
+        const struct method *m = &api_methods.rows[i];
+        const char *name = name_of(m), *fault = name ? fault_of(m) : "it is of no method";
+        if (fault) fail_msg("row %zu (%s): %s", i, name ? name : "?", fault);
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_method_has_one_row),
+        cmocka_unit_test(test_each_row_says_everything_and_agrees_with_itself),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
