@@ -10,8 +10,8 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/words.h"
-#include "scheduler/api/shares.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/state/shares.h"
 
 struct event {
     uint64_t number;

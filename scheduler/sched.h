@@ -13,8 +13,8 @@
 
 #include "proto/bus/bus.h"
 #include "runtime/base/paths.h"
-#include "scheduler/api/shares.h"
 #include "scheduler/raft/store.h"
+#include "scheduler/state/shares.h"
 #include "scheduler/state/state.h"
 
 struct agents;

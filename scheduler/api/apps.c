@@ -13,6 +13,7 @@
 #include "scheduler/agents.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/logins.h"
+#include "scheduler/state/logins_apart.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/rules.h"

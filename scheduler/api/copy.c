@@ -125,7 +125,7 @@ static int choose(const struct state *s, const struct task *t, const struct node
     struct place p = {.s = s, .svc = t->service, .spec = t->spec, .def = t->def, .slot = t->slot};
     int r = rule_joined_node(t, &p.only, why);
     if (r < 0) return r;
-    if (rule_is_global(t->def)) p.only = state_node_numbered(s, t->slot);
+    if (spec_is_global(t->def)) p.only = state_node_numbered(s, t->slot);
     struct place here = p;
     here.only = own;
     if (own && !p.only && place_pick(&here, ret, NULL) == 0) return 0;

@@ -15,6 +15,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/tables.h"
@@ -82,7 +83,7 @@ static void trouble_of_node(const struct describe *d, const struct task *t, stru
     struct err why = {0};
     if (t->node->returning_idx)
         err_say(ret, -EHOSTDOWN, "its node %s is coming back", t->node->name);
-    else if (map_len(&d->s->nodes) > 1 && !rule_is_global(t->def) && stay_ties(t, what))
+    else if (map_len(&d->s->nodes) > 1 && !spec_is_global(t->def) && stay_ties(t, what))
         err_say(ret, -EHOSTDOWN, "its node %s is down, and %s is there", t->node->name, what);
     else if (map_len(&d->s->nodes) > 1 && plan_moves_to(d->s, t, &why) < 0 && why.code)
         err_say(ret, -EHOSTDOWN, "its node %s is down, and no other can take it: %s", t->node->name,
@@ -382,7 +383,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     const struct spec_service *wanted = rule_wanted(svc);
     if (update_is_under_way(svc)) c.hopeless = false; /* the update decides what follows */
     out->service = svc->name;
-    out->replicas = wanted && rule_is_global(wanted) ? rule_active(svc) : rule_replicas(svc);
+    out->replicas = wanted && spec_is_global(wanted) ? rule_active(svc) : rule_replicas(svc);
     out->running = c.running;
     out->ready = c.ready;
     out->outdated = c.outdated;

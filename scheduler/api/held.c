@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "api.h"
-#include "shares.h"
+#include "scheduler/state/shares.h"
 
 int held_enter(struct sched *s, struct held_place *p, const char *app, struct err *why) {
     size_t own = 0, tenants = 0, all = 0;

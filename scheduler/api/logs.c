@@ -22,7 +22,7 @@
 #include "scheduler/agents.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
-#include "shares.h"
+#include "scheduler/state/shares.h"
 
 enum { MERGE_MS = 100, SEND_LINES = 256, SEND_BYTES = 256 << 10, BATCH_BUDGET = 32 << 20 };
 enum { NAMES_SHOWN = 3 };

@@ -39,7 +39,7 @@ static int add_stays(const struct state *s, const struct node *n, struct arena *
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         struct err why;
-        if (m->n_stays == STAYS_MAX || !rule_lives(t) || rule_is_global(t->def)) continue;
+        if (m->n_stays == STAYS_MAX || !rule_lives(t) || spec_is_global(t->def)) continue;
         explain_stay(s, t, &why);
         if (why.code && !(m->stays[m->n_stays++] = arena_strdup(a, why.text))) return -ENOMEM;
     }

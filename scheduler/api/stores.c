@@ -13,6 +13,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/stay.h"
+#include "scheduler/state/volname.h"
 
 /* A list of N with one more at the end. */
 static void *append(struct arena *a, void *list, size_t n, void *item) {
@@ -338,7 +339,7 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
     Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
     char full[TENANT_FULL_MAX];
     if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
-    const struct app *user = r.unless_named ? state_volume_user(&s->state, r.name, NULL) : NULL;
+    const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
     if (user)
         bus_fail(stream, -EBUSY, "volume %s is kept: app %s uses it", tenant_bare(r.name),
                  tenant_bare(user->name));

@@ -43,7 +43,7 @@ bool told_unknown(const struct task *t, int64_t now_ms, char ret[static TOLD_TEX
 }
 
 bool told_ended(const struct task *t) {
-    return t->status.state == ORLOP__TASK_STATE__COMPLETE && !update_is_oneshot(t->service);
+    return t->status.state == ORLOP__TASK_STATE__COMPLETE && !rule_is_oneshot(t->service);
 }
 
 static bool has(const uint32_t *v, size_t n, uint32_t port) {

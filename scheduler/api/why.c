@@ -16,6 +16,7 @@
 #include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
 #include "told.h"
 

@@ -11,7 +11,7 @@
 #define ORLOP_SCHEDULER_CLUSTER_PACE_H
 
 #include "runtime/base/map.h"
-#include "scheduler/api/shares.h"
+#include "scheduler/state/shares.h"
 
 enum { PACE_ALL = 50, PACE_ONE = 2, PACE_ROWS_MAX = 4096 };
 

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 /* From PENDING to ASSIGNED: the slot is free, a node has room, each network has an address. */
+#include "assign.h"
+
 #include <errno.h>
 
 #include "address.h"
 #include "gate.h"
 #include "place.h"
-#include "plan_internal.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
 
 /* What still holds the slot of T besides T; NULL = nothing. */
@@ -55,7 +57,7 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
     struct place x = place_of(p, t);
     int r = rule_joined_node(t, &x.only, why);
     if (r < 0) return r;
-    if (rule_is_global(t->def)) x.only = state_node_numbered(p->s, t->slot);
+    if (spec_is_global(t->def)) x.only = state_node_numbered(p->s, t->slot);
     if (old && rule_displaced(old)) x.but = old->node;
     struct place back = x;
     back.only = home(t);
@@ -99,7 +101,7 @@ static int next_place(struct plan *p, const struct task *t, const struct node *o
     x.spec = state_spec_of(t->service);
     x.def = rule_wanted(t->service);
     int r = x.def ? rule_joined_node(t, &x.only, why) : -EAGAIN;
-    if (rule_is_global(t->def)) x.only = t->node;
+    if (spec_is_global(t->def)) x.only = t->node;
     if (!x.only) x.only = only;
     return r < 0 ? r : place_pick(&x, ret, why);
 }
@@ -140,7 +142,7 @@ void plan__elsewhere(struct plan *p, const struct task *t, const struct task *re
 /* What is true for it need not be for other replicas. */
 static bool has_a_place_of_its_own(const struct task *t) {
     const struct task *old = rule_beside(t->service, t->slot, t);
-    return rule_is_global(t->def) || (old && rule_displaced(old));
+    return spec_is_global(t->def) || (old && rule_displaced(old));
 }
 
 /* Node and addresses for T; the entry itself is the caller's. */

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "place_int.h"
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 #include "scheduler/state/rules.h"

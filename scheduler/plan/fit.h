@@ -12,7 +12,7 @@
 #ifndef ORLOP_SCHEDULER_PLAN_FIT_H
 #define ORLOP_SCHEDULER_PLAN_FIT_H
 
-#include "place.h"
+#include "place_node.h"
 
 struct fit;
 

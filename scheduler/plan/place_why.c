@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Why no node takes a task: asked when somebody wants to know. */
+#include "place_why.h"
+
 #include <errno.h>
 #include <stdio.h>
 
-#include "place_int.h"
 #include "runtime/base/buf.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
 
 /* The constraint that no node meets; NULL: there is not one that all lack. */
 static const char *nobody_has(const struct place *p, size_t *ret_nodes) {

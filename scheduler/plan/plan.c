@@ -4,7 +4,6 @@
 
 #include <errno.h>
 
-#include "plan_internal.h"
 #include "runtime/base/mem.h"
 #include "scheduler/state/rules.h"
 

@@ -60,4 +60,23 @@ must_use int plan_successor(const struct state *s, const struct task *t, struct 
 must_use int plan_waiting(const struct state *s, const struct task *t, uint64_t acked_idx,
                           struct err *why);
 
+/* For the planner's own files: the entries of a plan. */
+
+/* A new entry with a body as DESC says. NULL: full, or no memory (p->error). */
+void *plan__add(struct plan *p, Orlop__Entry__WhatCase what,
+                const ProtobufCMessageDescriptor *desc);
+void plan__create(struct plan *p, const struct service *svc, uint32_t slot,
+                  const struct task *replaces);
+void plan__drain(struct plan *p, const struct task *t);
+/* The same, though T serves and its successor could run beside it: no node has room for both. */
+void plan__drain_alone(struct plan *p, const struct task *t);
+void plan__stop(struct plan *p, const struct task *t, bool forced);
+/* NO_PLACE (may be NULL): why no node can have a new task. */
+void plan__update(struct plan *p, const struct service *svc, Orlop__UpdatePhase phase,
+                  const char *no_place);
+void plan__delete_app(struct plan *p, const struct app *a);
+void plan__remove_app(struct plan *p, const struct app *a);
+void plan__remove_oneoff(struct plan *p, const struct service *svc);
+void plan__wake(struct plan *p, int64_t at_ms);
+
 #endif

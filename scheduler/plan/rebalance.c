@@ -23,7 +23,7 @@ static bool is_joined(const struct service *svc) {
 
 static bool may_move(const struct task *t) {
     return rule_settled(t) && rule_serving(t) && rule_wants(t->service, t->slot) &&
-           !rule_is_global(t->def) && !stay_ties(t, NULL);
+           !spec_is_global(t->def) && !stay_ties(t, NULL);
 }
 
 static Orlop__NodeMove *describe(struct arena *a, const struct task *t, const struct node *to) {

@@ -12,10 +12,12 @@
  */
 #include <errno.h>
 
+#include "assign.h"
 #include "roll.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
 
 static bool on_down_node(const struct task *t) {

@@ -15,7 +15,9 @@
  */
 #include "roll.h"
 
+#include "assign.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
 
 bool plan__update_step(struct work *w) {
@@ -54,7 +56,7 @@ static const struct task *victim(const struct work *w, const struct slot *x) {
         t = (rule_out(t) && !plan__was_wanted(t)) || is_in_the_way(w, x) ? x->beside : NULL;
     if (!t || !rule_lives(t) || !t->node || rule_settled(t) || rule_is_left(t)) return NULL;
     bool waits = rules_are(w->svc, RULES_SERVING_STAYS) && rule_runs_well(t); /* and may serve */
-    if ((waits || rule_is_global(t->def)) && !t->node->up)
+    if ((waits || spec_is_global(t->def)) && !t->node->up)
         return NULL; /* there is nothing to do now */
     return rule_displaced(t) && !plan__has_room(w->p, t) ? NULL : t;
 }

@@ -7,8 +7,8 @@
 #ifndef ORLOP_SCHEDULER_PLAN_ROLL_H
 #define ORLOP_SCHEDULER_PLAN_ROLL_H
 
+#include "assign.h"
 #include "gate.h"
-#include "plan_internal.h"
 #include "scheduler/state/rules.h"
 
 struct slot {

@@ -21,6 +21,7 @@
 #include "runtime/base/str.h"
 #include "slots.h"
 #include "tenants.h"
+#include "update.h"
 #include "volname.h"
 
 enum { KEPT_TEXT_MAX = 4096 };
@@ -411,7 +412,7 @@ static bool keep_current(struct service *svc) {
 
 void apply__restart_service(struct state *s, struct app *a, struct service *svc, bool only_failed) {
     if (state_spec_of(svc) == a->spec && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED)
-        state__end_update(svc); /* it had nothing to go back to */
+        update_end(svc); /* it had nothing to go back to */
     bool all_stay = only_failed && keep_current(svc);
     svc->current_from = ++svc->generation;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
@@ -480,7 +481,7 @@ static const struct app *joined_app(const struct state *s, const struct app *a) 
 /* Addresses that the revision before had asked for are no longer kept for it. */
 static int forget_update(struct state *s, struct service *svc) {
     net_unreserve(s, svc);
-    state__end_update(svc);
+    update_end(svc);
     return svc->removed ? 0 : net_reserve(s, svc);
 }
 
@@ -520,7 +521,7 @@ int apply__app_remove(struct state *s, const Orlop__AppRemoveRequest *r, struct 
 
 /* What another app uses stays, and KEPT says so: a sentence each. */
 static int delete_volume(struct state *s, const struct app *a, const char *name, struct buf *kept) {
-    const struct app *user = state_volume_user(s, name, a);
+    const struct app *user = volname_user(s, name, a);
     if (!user) return state__volume_gone(s, name, s->applied_idx);
     buf_printf(kept, "%svolume %s is kept: app %s uses it", kept->len ? "; " : "",
                tenant_bare(name), tenant_bare(user->name));

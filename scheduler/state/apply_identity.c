@@ -8,7 +8,7 @@
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/api/shares.h"
+#include "shares.h"
 #include "state.h"
 #include "tables.h"
 #include "tenants.h"

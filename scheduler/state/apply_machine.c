@@ -48,7 +48,7 @@ int apply__node_mode(struct state *s, const Orlop__NodeModeRequest *r, struct er
 static const struct task *tied_to(const struct node *n, char what[static STAY_TEXT_MAX]) {
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (rule_lives(t) && !rule_is_global(t->def) && stay_ties(t, what)) return t;
+        if (rule_lives(t) && !spec_is_global(t->def) && stay_ties(t, what)) return t;
     }
     return NULL;
 }

@@ -10,6 +10,7 @@
 #include "proto/defaults.h"
 #include "proto/rules.h"
 #include "rules.h"
+#include "rules_place.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 

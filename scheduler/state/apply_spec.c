@@ -14,6 +14,7 @@
 #include "runtime/base/str.h"
 #include "tenants.h"
 #include "update.h"
+#include "volname.h"
 
 /* --- can it be taken in? --------------------------------------------------------------------- */
 
@@ -193,14 +194,14 @@ struct taken {
 /* True: its tasks are to be replaced. */
 static bool take_update(struct state *s, struct service *svc, struct spec *old,
                         const struct spec_service *def, bool edited, bool forced) {
-    if (svc->removed || svc->app->removing) state__end_update(svc);
+    if (svc->removed || svc->app->removing) update_end(svc);
     if (forced && !edited && svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK)
         update_begin(s, svc, NULL);
     if (edited && update_goes_home(svc, def)) return false;
     if (edited) update_begin(s, svc, old);
     if (edited || state_spec_of(svc) == svc->app->spec || update_can_return(s, svc, NULL))
         return edited;
-    state__end_update(svc); /* what the one before needs has gone with this revision */
+    update_end(svc); /* what the one before needs has gone with this revision */
     return true;
 }
 
@@ -233,7 +234,7 @@ static int drop_services(struct state *s, struct app *a) {
         if (svc->oneoff || spec_find(a->spec, svc->name)) continue;
         if (!svc->removed) state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
         svc->removed = true;
-        state__end_update(svc);
+        update_end(svc);
         state__touch_service(s, svc);
         int r = net_settle_vips(s, svc);
         if (r < 0) return r;
@@ -257,7 +258,7 @@ static void replace_more(struct state *s, struct app *a, const struct taken *tak
 static void keep_volumes(struct state *s, const struct app *a) {
     list_each_safe (it, &s->volumes_gone) {
         const struct tomb *t = list_entry(it, struct tomb, link);
-        if (spec_names_volume(a->spec, t->name)) state__volume_back(s, t->name);
+        if (volname_in(a->spec, t->name)) state__volume_back(s, t->name);
     }
 }
 

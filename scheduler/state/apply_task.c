@@ -5,6 +5,8 @@
 
 #include "apply_internal.h"
 #include "net.h"
+#include "rules_may.h"
+#include "rules_place.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "slots.h"
@@ -371,10 +373,10 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
         return err_say(why, -ECANCELED, "the update of %s has another next step", svc->name);
     int r = 0;
     if (e->phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
-        state__end_update(svc);
+        update_end(svc);
     } else {
         r = enter_phase(s, svc, e->phase);
-        if (!r && *c.reason) r = state__set_reason(svc, c.reason);
+        if (!r && *c.reason) r = update_set_reason(svc, c.reason);
     }
     if (r < 0) return r;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
+#include "changes.h"
 #include "runtime/base/mem.h"
-#include "tables.h"
 
 const struct block *blocks_of(const struct network *n, uint32_t address) {
     return index_get(&n->blocks, blocks_first(address));

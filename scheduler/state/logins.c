@@ -7,8 +7,6 @@
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "state.h"
-#include "tenants.h"
 
 /* Lists of one app, with tokens of the greatest length. */
 enum { BUDGET_BYTES = 2 * CHECK_LOGINS_MAX * 4 * CHECK_LOGIN_BYTES };
@@ -83,22 +81,4 @@ void logins_take(struct logins *l, struct logins *merged) {
 void logins_fini(struct logins *l) {
     arena_fini(&l->arena);
     *l = (struct logins){0};
-}
-
-int logins_set_apart(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
-                     size_t *ret_n, struct err *why) {
-    char key[TENANT_FULL_MAX];
-    int r = check_logins(app->logins, app->n_logins, why);
-    if (r < 0) return r;
-    for (size_t i = 0; i < app->n_logins; i++) {
-        pb_forget_unknown(&app->logins[i]->base);
-        app->logins[i]->tenant = (char *) (uintptr_t) protobuf_c_empty_string;
-    }
-    const struct app *a = state_app(s, tenants_app_key(s, app, key));
-    bool kept = a && !a->removing;
-    *ret = app->logins;
-    *ret_n = app->n_logins;
-    app->logins = kept ? a->spec->app->logins : NULL;
-    app->n_logins = kept ? a->spec->app->n_logins : 0;
-    return 0;
 }

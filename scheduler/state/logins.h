@@ -15,8 +15,6 @@
 #include "proto/arena.h"
 #include "runtime/base/err.h"
 
-struct state;
-
 struct logins {
     struct arena arena;
     Orlop__RegistryLogin **v; /* the newest last */
@@ -36,10 +34,5 @@ const Orlop__RegistryLogin *logins_find(Orlop__RegistryLogin *const *v, size_t n
 
 /* A task of S may need L to pull its images. */
 bool logins_serve(const Orlop__RegistryLogin *l, const Orlop__Service *s);
-
-/* Before the log has it: *RET, of APP (shallow), is to go beside it. APP is left with those that its present
- * revision has, when that is of a release that had them there: so they are no difference. */
-must_use int logins_set_apart(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
-                              size_t *ret_n, struct err *why);
 
 #endif

@@ -5,39 +5,13 @@
 #include <stdio.h>
 
 #include "blocks.h"
-#include "net_standing.h"
+#include "changes.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "tables.h"
 
 /* --- lookups -------------------------------------------------------------------------------------
  */
-
-struct network *state_network(const struct state *s, uint32_t id) {
-    return index_get(&s->networks, id);
-}
-
-const struct holding *state_holding(const struct state *s, uint32_t network, uint32_t address) {
-    return index_get(&s->addresses, index_pair(network, address));
-}
-
-enum { FULL_NAME_MAX = 600 };
-
-static const char *full_name(const char *tenant, const char *name, char buf[static FULL_NAME_MAX]) {
-    snprintf(buf, FULL_NAME_MAX, "%s/%s", tenant, name);
-    return buf;
-}
-
-struct network *net_named(const struct state *s, const char *tenant, const char *name) {
-    char full[FULL_NAME_MAX];
-    return map_get(&s->network_names, full_name(tenant, name, full));
-}
-
-struct network *state_network_of(const struct state *s, const struct spec *spec, const char *key) {
-    const Orlop__Network *def = spec_network(spec, key);
-    return def ? net_named(s, spec->app->tenant, def->name) : NULL;
-}
 
 /* --- holdings ------------------------------------------------------------------------------------
  */
@@ -246,7 +220,7 @@ int apply__pools_set(struct state *s, const Orlop__PoolsRequest *r, struct err *
     return e < 0 ? e : apply__pools(s, &p, why);
 }
 
-void state__free_network(struct network *n) {
+void net_free(struct network *n) {
     list_del(&n->app_link);
     list_del(&n->changed);
     index_fini(&n->reserved);
@@ -303,12 +277,19 @@ int net_create(struct state *s, struct app *a, const char *tenant, const Orlop__
     n->id = free_id(s);
     n->created_ms = s->now_ms;
     fill(n, def);
-    char name[FULL_NAME_MAX];
+    char name[STATE_NETWORK_KEY_MAX];
     if (add(s, a, n, tenant, def->key, def->name) < 0 ||
-        map_set(&s->network_names, full_name(tenant, def->name, name), n) < 0)
+        map_set(&s->network_names, state__network_key(tenant, def->name, name), n) < 0)
         return -ENOMEM;
     *ret = n;
     return hold(s, 0, subnet);
+}
+
+int net_define(struct network *n, const Orlop__Network *def, const char *left_by) {
+    arena_init(&n->arena, SPEC_BUDGET_BYTES);
+    n->def = arena_copy(&n->arena, &def->base);
+    n->left_by = *left_by ? mem_strdup(left_by) : NULL;
+    return n->def && !n->left_by == !*left_by ? 0 : -ENOMEM;
 }
 
 int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m) {
@@ -325,8 +306,8 @@ int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m)
     n->internal = m->internal;
     n->next_host = m->next_host;
     n->retired = m->retired;
-    char name[FULL_NAME_MAX];
-    full_name(tenant, n->name, name);
+    char name[STATE_NETWORK_KEY_MAX];
+    state__network_key(tenant, n->name, name);
     struct network *other = map_get(&s->network_names, name);
     if (other && !other->retired && !n->retired) return -EINVAL;
     if ((!other || other->retired) && map_set(&s->network_names, name, n) < 0) return -ENOMEM;
@@ -370,13 +351,13 @@ int net_reserve(struct state *s, struct service *svc) {
 }
 
 static int delete_network(struct state *s, struct network *n) {
-    char name[FULL_NAME_MAX];
-    full_name(n->tenant, n->name, name);
+    char name[STATE_NETWORK_KEY_MAX];
+    state__network_key(n->tenant, n->name, name);
     if (map_get(&s->network_names, name) == n) map_del(&s->network_names, name);
     index_del(&s->networks, n->id);
     let_rest(s, 0, n->subnet, s->applied_idx, n->tenant);
     int r = state__tomb(s, TOMB_NETWORK, n->id, NULL, NULL);
-    state__free_network(n);
+    net_free(n);
     return r;
 }
 

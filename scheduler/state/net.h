@@ -22,8 +22,6 @@ static inline bool net_contains(const struct network *n, uint32_t address) {
     return ((address ^ n->subnet) & net_mask(n->prefix_len)) == 0;
 }
 
-struct network *net_named(const struct state *s, const char *tenant, const char *name);
-
 /* May a network ask for this subnet, wherever others are? -EINVAL: it meets a pool as it must not. */
 must_use int net_check_pools(const struct state *s, uint32_t subnet, uint32_t prefix_len,
                              struct err *why);
@@ -47,6 +45,10 @@ must_use int apply__pools_set(struct state *s, const Orlop__PoolsRequest *r, str
  * used up. */
 must_use int net_create(struct state *s, struct app *a, const char *tenant,
                         const Orlop__Network *def, struct network **ret, struct err *why);
+/* N is without an app from now on. DEF is copied; LEFT_BY: the one that had it, "" = made by hand.
+ */
+must_use int net_define(struct network *n, const Orlop__Network *def, const char *left_by);
+void net_free(struct network *n);
 /* It is in no spec any more: deleted at once or with its last user. */
 must_use int net_retire(struct state *s, struct network *n);
 /* Make SVC's VIPs match its spec and its living tasks. */

@@ -15,13 +15,6 @@ const Orlop__Network *net_definition(const struct network *n) {
     return n->app ? spec_network(n->app->spec, n->key) : n->def;
 }
 
-int net_define(struct network *n, const Orlop__Network *def, const char *left_by) {
-    arena_init(&n->arena, SPEC_BUDGET_BYTES);
-    n->def = arena_copy(&n->arena, &def->base);
-    n->left_by = *left_by ? mem_strdup(left_by) : NULL;
-    return n->def && !n->left_by == !*left_by ? 0 : -ENOMEM;
-}
-
 /* --- who uses it ----------------------------------------------------------------------------- */
 
 static bool joins(const struct spec *p, const struct network *n) {
@@ -85,7 +78,7 @@ static int check_new(const struct state *s, const char *tenant, const Orlop__Net
                        def->name, NET_DEFINITION_BYTES >> 10);
     if (*tenant && *def->subnet)
         return err_say(why, -EPERM, "tenant %s must not choose a subnet: leave it out", tenant);
-    const struct network *n = net_named(s, tenant, def->name);
+    const struct network *n = state_network_named(s, tenant, def->name);
     if (n && !n->retired)
         return err_say(why, -EEXIST, "network with name %s already exists%s%s", n->name,
                        n->app ? ": it belongs to app " : "",
@@ -122,7 +115,7 @@ static struct network *find(const struct state *s, const char *tenant, const cha
 
 int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r, struct err *why) {
     const struct network *n = find(s, r->tenant, r->name);
-    const struct network *other = n ? NULL : net_named(s, r->tenant, r->name);
+    const struct network *other = n ? NULL : state_network_named(s, r->tenant, r->name);
     if (other && other->app)
         return err_say(why, -EBUSY, "network %s belongs to app %s, and goes with it", other->name,
                        tenant_bare(other->app->name));
@@ -156,7 +149,7 @@ int net_leave(struct state *s, struct network *n) {
 }
 
 struct network *net_left(const struct state *s, const Orlop__App *a, const Orlop__Network *def) {
-    struct network *n = net_named(s, a->tenant, def->name);
+    struct network *n = state_network_named(s, a->tenant, def->name);
     bool its = n && !n->app && n->left_by && str_eq(n->left_by, a->name);
     return its && str_eq(n->key, def->key) ? n : NULL;
 }

@@ -27,9 +27,6 @@ must_use int net_may_remove(const struct state *s, const Orlop__NetworkRemoveReq
 
 /* How N was asked for: by its app's newest revision, or by hand. NULL: that revision lacks it. */
 const Orlop__Network *net_definition(const struct network *n);
-/* N is without an app from now on. DEF is copied; LEFT_BY: the one that had it, "" = made by hand.
- */
-must_use int net_define(struct network *n, const Orlop__Network *def, const char *left_by);
 
 /* Does A use N: has it tasks there, or names it, now or in a revision that it may go back to? */
 bool net_is_used(const struct network *n, const struct app *a);

@@ -5,7 +5,7 @@
 
 #include "net.h"
 #include "runtime/base/str.h"
-#include "scheduler/api/shares.h"
+#include "shares.h"
 
 static struct net_use use_of(const struct spec *p, const char *oneoff) {
     struct net_use u = {0};

@@ -33,7 +33,7 @@ static struct told told_of(const struct state *s, const struct quota_nodes *q,
                            const struct spec_service *svc) {
     const struct logins *old = q->app ? &q->app->logins : NULL;
     uint64_t n = svc->def->replicas;
-    if (n && rule_is_global(svc)) n = map_len(&s->nodes);
+    if (n && spec_is_global(svc)) n = map_len(&s->nodes);
     uint64_t logins = bytes_of_logins(svc->def, q->logins, q->n_logins, NULL, 0);
     if (old) logins += bytes_of_logins(svc->def, old->v, old->n, q->logins, q->n_logins);
     return (struct told){

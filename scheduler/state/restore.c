@@ -16,6 +16,7 @@
 #include "stay.h"
 #include "tables.h"
 #include "tenants.h"
+#include "update.h"
 
 #define BAD(err, ...) err_say((err), -EBADMSG, "snapshot: " __VA_ARGS__)
 
@@ -115,7 +116,7 @@ static int get_update(struct service *svc, const Orlop__SnapshotUpdate *m, struc
     svc->update.good = good ? spec_ref(good) : NULL;
     svc->update.good_from = m->good_from;
     svc->update.since_ms = m->since_unix_ms;
-    return *m->reason ? state__set_reason(svc, m->reason) : 0;
+    return *m->reason ? update_set_reason(svc, m->reason) : 0;
 }
 
 static int get_service(struct state *s, const Orlop__SnapshotService *m, struct err *err) {

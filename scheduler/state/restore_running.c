@@ -124,7 +124,7 @@ static int go_on(struct running *r, Orlop__SnapshotTask *m) {
     struct service *svc = serves(m) ? state_service(r->s, m->app, m->service) : NULL;
     const struct spec_service *wanted = svc && !svc->oneoff ? rule_wanted(svc) : NULL;
     if (!wanted || state_task(r->s, m->task) || !state_node(r->s, m->node) ||
-        !rule_wants(svc, m->slot) || update_is_oneshot(svc))
+        !rule_wants(svc, m->slot) || rule_is_oneshot(svc))
         return 0;
     struct spec *p;
     int e = find_spec(r, m, &p);

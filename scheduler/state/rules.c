@@ -4,13 +4,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "net.h"
+#include "proto/constraint.h"
 #include "proto/join.h"
+#include "proto/microvm.h"
 #include "runtime/base/str.h"
 #include "slots.h"
 #include "stay.h"
-#include "tables.h"
-#include "update.h"
 
 const struct spec_service *rule_wanted(const struct service *svc) {
     if (svc->removed || svc->app->removing) return NULL;
@@ -25,13 +24,40 @@ bool rule_oneoff_over(const struct service *svc) {
 uint32_t rule_replicas(const struct service *svc) {
     const struct spec_service *w =
         rule_wanted(svc) ? spec_find(state_newest_spec(svc), svc->name) : NULL;
-    if (!w || !w->def->replicas || !rule_is_global(w)) return w ? w->def->replicas : 0;
+    if (!w || !w->def->replicas || !spec_is_global(w)) return w ? w->def->replicas : 0;
     uint32_t last = 0;
     list_each (it, &svc->app->state->nodes_changed) {
         const struct node *n = list_entry(it, struct node, changed);
         if (n->number > last) last = n->number;
     }
     return last;
+}
+
+static struct constraint_node seen_as(const struct node *n) {
+    return (struct constraint_node){n->name, n->inventory->hostname, n->inventory->arch,
+                                    &n->labels};
+}
+
+bool rule_meets(const struct node *n, const char *constraint) {
+    const struct constraint_node is = seen_as(n);
+    struct constraint c;
+    return constraint_parse(constraint, &c, NULL) == 0 && constraint_holds(&c, &is);
+}
+
+int rule_allows(const struct node *n, const struct spec_service *def, struct err *why) {
+    const Orlop__Placement *p = def->def->placement;
+    const struct constraint_node is = seen_as(n);
+    if (microvm_wanted(def->def) && str_empty(n->inventory->microvms))
+        return err_say(why, -ENOSPC, "%s wants micro-VMs; node %s runs none: %s", def->def->name,
+                       n->name, n->inventory->no_microvms);
+    for (size_t i = 0; p && i < p->n_constraints; i++) {
+        struct constraint c;
+        if (constraint_parse(p->constraints[i], &c, why) < 0) return -EINVAL;
+        if (!constraint_holds(&c, &is))
+            return err_say(why, -ENOSPC, "%s wants a node with %s; node %s is none", def->def->name,
+                           p->constraints[i], n->name);
+    }
+    return 0;
 }
 
 /* A node that is not there, or takes nothing new, keeps what it has. */
@@ -47,14 +73,14 @@ static bool wants_on(const struct service *svc, const struct spec_service *def, 
 struct wish rule_wish(const struct service *svc) {
     const struct spec_service *w = rule_wanted(svc),
                               *newest = w ? spec_find(state_newest_spec(svc), svc->name) : NULL;
-    bool global = newest && newest->def->replicas && rule_is_global(newest) && rule_is_global(w);
+    bool global = newest && newest->def->replicas && spec_is_global(newest) && spec_is_global(w);
     return (struct wish){svc, w, global ? UINT32_MAX : rule_replicas(svc)};
 }
 
 bool rule_wishes(const struct wish *w, uint32_t slot) {
     if (!w->def || slot < 1 || slot > w->last_slot || slots_has(&w->svc->resting, slot))
         return false;
-    return !rule_is_global(w->def) || wants_on(w->svc, w->def, slot);
+    return !spec_is_global(w->def) || wants_on(w->svc, w->def, slot);
 }
 
 bool rule_wants(const struct service *svc, uint32_t slot) {
@@ -74,7 +100,7 @@ static uint32_t active_nodes(const struct service *svc) {
 
 uint32_t rule_active(const struct service *svc) {
     const struct spec_service *w = rule_wanted(svc);
-    if (w && rule_is_global(w)) return active_nodes(svc);
+    if (w && spec_is_global(w)) return active_nodes(svc);
     uint32_t replicas = rule_replicas(svc);
     return replicas > svc->n_resting ? replicas - svc->n_resting : 0;
 }
@@ -119,10 +145,15 @@ bool rule_current(const struct task *t) {
            str_eq(w->hash, t->def->hash) && !left_behind(t);
 }
 
+bool rule_is_oneshot(const struct service *svc) {
+    const struct spec_service *now = spec_find(svc->app->spec, svc->name);
+    return svc->oneoff || (now && now->once);
+}
+
 bool rule_displaced(const struct task *t) {
-    return t->node && t->node->up && rule_lives(t) && !rule_is_global(t->def) &&
+    return t->node && t->node->up && rule_lives(t) && !spec_is_global(t->def) &&
            (t->move || t->node->mode == ORLOP__NODE_MODE__NODE_DRAINING) &&
-           !update_is_oneshot(t->service) && !stay_ties(t, NULL);
+           !rule_is_oneshot(t->service) && !stay_ties(t, NULL);
 }
 
 /* Nothing of T runs on its node, which is down, if it must not run twice (I14). */
@@ -132,7 +163,7 @@ static bool is_fenced(const struct task *t) {
 
 bool rule_abandoned(const struct task *t) {
     return t->node && !t->node->up && !t->node->returning_idx && rule_lives(t) &&
-           !rule_is_global(t->def) && !t->service->oneoff && is_fenced(t) && !stay_ties(t, NULL);
+           !spec_is_global(t->def) && !t->service->oneoff && is_fenced(t) && !stay_ties(t, NULL);
 }
 
 bool rule_paused(const struct task *t) {
@@ -167,7 +198,7 @@ static bool ended_with_0(const struct task *t) {
 }
 
 static bool may_complete(const struct task *t) {
-    return !rules_are(t->service, RULES_SERVING_STAYS) || update_is_oneshot(t->service);
+    return !rules_are(t->service, RULES_SERVING_STAYS) || rule_is_oneshot(t->service);
 }
 
 bool rule_ready(const struct task *t) {
@@ -205,24 +236,6 @@ const struct task *rule_beside(const struct service *svc, uint32_t slot, const s
     return o;
 }
 
-/* It may take requests, though its node is not heard. */
-static bool may_serve(const struct task *t) {
-    return rule_ready(t) || (rules_are(t->service, RULES_SERVING_STAYS) && rule_runs_well(t));
-}
-
-const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
-                              int64_t *wake_ms) {
-    if (rule_abandoned(newer) && rule_settled(old)) return old;
-    if (rule_settled(newer))
-        return update_stands(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
-    if (rule_settled(old)) return rule_ready(old) || !rule_ready(newer) ? old : NULL;
-    return rule_ready(newer) ? newer : old;
-}
-
-bool rule_blocks(const struct task *old) {
-    return !rule_slot_free(old) && !update_starts_first(old);
-}
-
 bool rule_slot_free(const struct task *t) {
     bool left = t->want == ORLOP__WANT__WANT_STOP || t->status.state == ORLOP__TASK_STATE__ORPHANED;
     return !t->holds || (t->node && !t->node->up && left && is_fenced(t));
@@ -256,120 +269,4 @@ int64_t rule_backoff_ms(const struct task *t) {
     uint32_t doublings = t->tries < 6 ? t->tries : 6;
     int64_t ms = INT64_C(1000) << doublings;
     return ms < 60000 ? ms : 60000;
-}
-
-/* Slots with two tasks that live. */
-static uint32_t doubled(const struct service *svc) {
-    struct slots seen = {0};
-    uint32_t n = 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_lives(t) && !slots_add(&seen, t->slot)) n++;
-    }
-    return n;
-}
-
-/* Start first: a second task in the slot of SERVES, which goes on until that one stands. */
-static int may_create_beside(const struct state *s, const struct task *serves,
-                             const struct task *newest, struct err *why) {
-    const struct service *svc = serves->service;
-    bool alone = newest == serves || rule_out(newest);
-    if (!alone || rule_settled(serves) || !rule_ready(serves) || !update_starts_first(serves))
-        return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", serves->slot, svc->name,
-                       serves->id);
-    if (doubled(svc) >= update_budget(s, svc, newest == serves ? NULL : newest))
-        return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
-    if (s->now_ms < rule_update_at_ms(svc))
-        return err_say(why, -EAGAIN, "the update of %s pauses", svc->name);
-    return 0;
-}
-
-int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
-                    const char *replaces, struct err *why) {
-    if (!rule_wants(svc, slot))
-        return err_say(why, -ECANCELED, "slot %u of %s is not wanted", slot, svc->name);
-    const struct task *t = rule_newest(s, svc, slot);
-    if (!str_eq(replaces, t ? t->id : ""))
-        return err_say(why, -ESTALE, "slot %u of %s has another task now", slot, svc->name);
-    if (!t) return 0;
-    const struct task *older = rule_beside(svc, slot, t);
-    if (rule_abandoned(t) && !(older && rule_settled(older))) return 0;
-    const struct task *serves = rule_beside(svc, slot, NULL);
-    int r = serves ? may_create_beside(s, serves, t, why) : 0;
-    if (r < 0) return r;
-    if (!serves && !rule_out(t))
-        return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", slot, svc->name, t->id);
-    if (rule_over(t)) return err_say(why, -ECANCELED, "task %s has ended for good", t->id);
-    if (rule_final(t) && s->now_ms - t->ended_ms < rule_backoff_ms(t))
-        return err_say(why, -EAGAIN, "task %s is replaced later", t->id);
-    return 0;
-}
-
-int64_t rule_update_at_ms(const struct service *svc) {
-    int64_t last = 0, delay = (int64_t) update_config(svc)->delay_ms;
-    if (!delay) return 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_current(t) && t->status.started_unix_ms > last) last = t->status.started_unix_ms;
-    }
-    return last ? last + delay : 0;
-}
-
-bool rule_is_left(const struct task *t) {
-    const struct service *svc = t->service;
-    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED && rule_ready(t) &&
-           !rule_displaced(t) && (!svc->update.good || t->generation >= svc->current_from);
-}
-
-/* Stop first, as many slots at a time as the update says (one): never more of the service away at
- * once. What does not serve anyway costs nothing. */
-static bool within_budget(const struct state *s, const struct task *victim) {
-    if (!rule_ready(victim)) return true;
-    uint32_t ready = 0;
-    struct slots seen = {0};
-    list_each (it, &victim->service->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (t != victim && rule_wants(t->service, t->slot) && update_counts(t, s->now_ms) &&
-            slots_add(&seen, t->slot))
-            ready++;
-    }
-    return ready + update_budget(s, victim->service, NULL) >= rule_active(victim->service);
-}
-
-static int may_replace(const struct state *s, const struct task *t, bool alone, struct err *why) {
-    if (rule_settled(t)) return err_say(why, -ECANCELED, "task %s is wanted", t->id);
-    if (rule_is_left(t))
-        return err_say(why, -ECANCELED, "the update of %s is paused", t->service->name);
-    if (rule_ready(t) && !alone && update_starts_first(t))
-        return err_say(why, -EBUSY, "task %s serves until its replacement does", t->id);
-    if (!within_budget(s, t))
-        return err_say(why, -EBUSY, "another replica of %s is not ready", t->service->name);
-    if (rule_ready(t) && s->now_ms < rule_update_at_ms(t->service))
-        return err_say(why, -EAGAIN, "the update of %s pauses", t->service->name);
-    return 0;
-}
-
-int rule_may_drain(const struct state *s, const struct task *t, bool alone, struct err *why) {
-    if (!rule_lives(t) || !t->node)
-        return err_say(why, -ECANCELED, "task %s is not running, or leaves already", t->id);
-    if (!rule_wants(t->service, t->slot)) return 0;
-    const struct task *newest = rule_newest(s, t->service, t->slot);
-    bool older = newest != t;
-    const struct task *o =
-        older && rule_has_slot(newest) ? newest : rule_beside(t->service, t->slot, t);
-    if (!o || (alone && !o->node)) return may_replace(s, t, alone, why);
-    const struct task *stays = rule_stays(older ? t : o, older ? o : t, s->now_ms, NULL);
-    return stays == o ? 0 : err_say(why, -EBUSY, "task %s is to stay for now", t->id);
-}
-
-int rule_may_stop(const struct state *s, const struct task *t, struct err *why) {
-    (void) s;
-    if (t->want == ORLOP__WANT__WANT_STOP)
-        return err_say(why, -ECANCELED, "task %s is stopping", t->id);
-    if (rule_final(t) && !t->holds) return err_say(why, -ECANCELED, "task %s has ended", t->id);
-    if (t->want == ORLOP__WANT__WANT_DRAIN) return 0;
-    if (rule_wants(t->service, t->slot) && rule_current(t))
-        return err_say(why, -ECANCELED, "task %s is wanted", t->id);
-    if (rule_final(t) || !t->node || !t->node->up) return 0;
-    return err_say(why, -EBUSY, "task %s is not drained", t->id);
 }

@@ -31,14 +31,10 @@ static inline bool rule_started(const struct task *t) {
            t->status.state == ORLOP__TASK_STATE__COMPLETE;
 }
 
-/* One task for each node, in the slot of its number. */
-static inline bool rule_is_global(const struct spec_service *def) {
-    return def->def->mode == ORLOP__SERVICE__MODE__GLOBAL ||
-           def->def->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
-}
-
 /* What the newest revision says of SVC; NULL when it is removed, or its app is. */
 const struct spec_service *rule_wanted(const struct service *svc);
+/* Runs once and is done: to run an older one again is no way back, and it is never moved. */
+bool rule_is_oneshot(const struct service *svc);
 /* A one-off that has ended: it publishes nothing any more. */
 bool rule_oneoff_over(const struct service *svc);
 uint32_t rule_replicas(const struct service *svc); /* the last slot; 0 when removed */
@@ -98,17 +94,9 @@ bool rule_replaceable(const struct task *t);
 bool rule_over(const struct task *t);
 /* Nothing of it holds its slot any more: gone, or its node is down. */
 bool rule_slot_free(const struct task *t);
-/* The same for a task that comes after T in its slot: start first, it need not wait. */
-bool rule_blocks(const struct task *t);
 /* Another task than T that lives in SLOT; NULL = none. There are two while an update that starts
  * first replaces one. */
 const struct task *rule_beside(const struct service *svc, uint32_t slot, const struct task *t);
-/* Which of the two stays; NULL = not decided yet, *WAKE_MS (may be NULL) falls to when it may
- * be. */
-const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
-                              int64_t *wake_ms);
-/* T is of the revision whose update is paused, and serves: it is left as it is. */
-bool rule_is_left(const struct task *t);
 /* Where T must run: on the node of those whose namespaces it shares. NULL: it shares none. -EAGAIN:
  * one of them does not run yet. */
 must_use int rule_joined_node(const struct task *t, const struct node **ret, struct err *why);
@@ -120,33 +108,11 @@ const struct task *rule_container(const struct state *s, const struct service *s
 /* Milliseconds that a replacement of T waits after T's end. */
 int64_t rule_backoff_ms(const struct task *t);
 
-must_use int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
-                             const char *replaces, struct err *why);
-/* ALONE: no node has room for its successor beside it. */
-must_use int rule_may_drain(const struct state *s, const struct task *t, bool alone,
-                            struct err *why);
-must_use int rule_may_stop(const struct state *s, const struct task *t, struct err *why);
-/* When the next replica may be replaced: the update's pause after the last one began. */
-int64_t rule_update_at_ms(const struct service *svc);
 /* One constraint of a service holds for N. */
 bool rule_meets(const struct node *n, const char *constraint);
 /* Its constraints hold for N. */
 must_use int rule_allows(const struct node *n, const struct spec_service *def, struct err *why);
 /* What SVC publishes is its own now. With App.ports_at_run not while all of it is at rest, or has ended for good. */
 bool rule_has_ports(const struct service *svc);
-/* One address and port of the host. */
-bool rule_ports_meet(const Orlop__Port *a, const Orlop__Port *b);
-/* The same, N takes new ones, and has not too many of its replicas, nor one that has the port of N
- * that it wants. MORE: replicas that N is about to get. */
-must_use int rule_belongs(const struct node *n, const struct service *svc,
-                          const struct spec_service *def, uint32_t more, struct err *why);
-/* What a task of S is counted with. */
-uint64_t rule_memory(const Orlop__Service *s);
-must_use int rule_fits(const struct node *n, const struct spec_service *def, struct err *why);
-/* Does N take what a task of DEF brings along, beside what it is told already? The planner's alone. */
-must_use int rule_hears(const struct node *n, const struct spec_service *def, struct err *why);
-must_use int rule_may_assign(const struct state *s, const struct task *t, const struct node *n,
-                             Orlop__TaskAddress *const *addresses, size_t n_addresses,
-                             struct err *why);
 
 #endif

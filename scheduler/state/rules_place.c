@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Where a task may be: what nodes offer, and what ties it to one. */
+#include "rules_place.h"
+
 #include <errno.h>
 #include <stdio.h>
 
 #include "net.h"
-#include "proto/constraint.h"
 #include "proto/microvm.h"
 #include "proto/tenant.h"
-#include "rules.h"
 #include "runtime/base/str.h"
 #include "stay.h"
 #include "update.h"
@@ -50,33 +49,6 @@ int rule_hears(const struct node *n, const struct spec_service *def, struct err 
         "has %lu",
         def->def->name, (unsigned long) (def->task_bytes >> 10), n->name,
         (unsigned long) (most >> 20), (unsigned long) (n->told_bytes >> 20));
-}
-
-static struct constraint_node seen_as(const struct node *n) {
-    return (struct constraint_node){n->name, n->inventory->hostname, n->inventory->arch,
-                                    &n->labels};
-}
-
-bool rule_meets(const struct node *n, const char *constraint) {
-    const struct constraint_node is = seen_as(n);
-    struct constraint c;
-    return constraint_parse(constraint, &c, NULL) == 0 && constraint_holds(&c, &is);
-}
-
-int rule_allows(const struct node *n, const struct spec_service *def, struct err *why) {
-    const Orlop__Placement *p = def->def->placement;
-    const struct constraint_node is = seen_as(n);
-    if (microvm_wanted(def->def) && str_empty(n->inventory->microvms))
-        return err_say(why, -ENOSPC, "%s wants micro-VMs; node %s runs none: %s", def->def->name,
-                       n->name, n->inventory->no_microvms);
-    for (size_t i = 0; p && i < p->n_constraints; i++) {
-        struct constraint c;
-        if (constraint_parse(p->constraints[i], &c, why) < 0) return -EINVAL;
-        if (!constraint_holds(&c, &is))
-            return err_say(why, -ENOSPC, "%s wants a node with %s; node %s is none", def->def->name,
-                           p->constraints[i], n->name);
-    }
-    return 0;
 }
 
 /* How many tasks of SVC node N has, without those that leave when the next one is there. */
@@ -166,7 +138,7 @@ static int is_where_it_must(const struct state *s, const struct task *t, const s
     const struct node *home = stay_home(s, t->service, t->spec, t->def, t->slot, what);
     if (home && home != n)
         return err_say(why, -ESTALE, "%s is on node %s, not on %s", what, home->name, n->name);
-    if (rule_is_global(t->def) && n->number != t->slot)
+    if (spec_is_global(t->def) && n->number != t->slot)
         return err_say(why, -ESTALE, "replica %u is not that of node %s", t->slot, n->name);
     return 0;
 }

@@ -7,7 +7,6 @@
 #include "proto/join.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "volname.h"
 
 enum { VIEW_HEAD_BYTES = 64 }; /* ids, an address, what is known of it in short */
 
@@ -47,12 +46,6 @@ const Orlop__Network *spec_network(const struct spec *p, const char *key) {
     for (size_t i = 0; i < p->app->n_networks; i++)
         if (str_eq(p->app->networks[i]->key, key)) return p->app->networks[i];
     return NULL;
-}
-
-bool spec_names_volume(const struct spec *p, const char *name) {
-    for (size_t i = 0; i < p->app->n_volumes; i++)
-        if (volname_is(p, p->app->volumes[i], name)) return true;
-    return false;
 }
 
 const Orlop__Volume *spec_volume(const struct spec *p, const char *key) {

@@ -48,8 +48,13 @@ void spec_unref(struct spec *p); /* NULL allowed */
 const struct spec_service *spec_find(const struct spec *p, const char *service);
 const Orlop__Network *spec_network(const struct spec *p, const char *key);
 const Orlop__Volume *spec_volume(const struct spec *p, const char *key);
-bool spec_names_volume(const struct spec *p, const char *name); /* its full name */
 const Orlop__Content *spec_secret(const struct spec *p, const char *name);
 const Orlop__Content *spec_config(const struct spec *p, const char *name);
+
+/* One task for each node, in the slot of its number. */
+static inline bool spec_is_global(const struct spec_service *def) {
+    return def->def->mode == ORLOP__SERVICE__MODE__GLOBAL ||
+           def->def->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+}
 
 #endif

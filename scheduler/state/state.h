@@ -319,7 +319,7 @@ struct state {
 };
 
 void state_init(struct state *s);
-void state_fini(struct state *s);
+void state_fini(struct state *s); /* tables.c, which knows how each row is freed */
 void state_observe(struct state *s, state_observer fn, void *ctx);
 
 struct app *state_app(const struct state *s, const char *name);
@@ -329,10 +329,8 @@ struct task *state_task(const struct state *s, const char *id);
 struct task *state_task_named(const struct state *s, const char *name);
 struct node *state_node(const struct state *s, const char *name);
 struct node *state_node_numbered(const struct state *s, uint32_t number);
-/* An app, not BUT (may be NULL), that names the volume of this full name; NULL = none. */
-const struct app *state_volume_user(const struct state *s, const char *volume,
-                                    const struct app *but);
 struct network *state_network(const struct state *s, uint32_t id);
+struct network *state_network_named(const struct state *s, const char *tenant, const char *name);
 const struct client *state_client(const struct state *s, const uint8_t id[static 16]);
 /* The network that KEY means in the app of SPEC: its own, or the external one of that name. */
 struct network *state_network_of(const struct state *s, const struct spec *spec, const char *key);
@@ -357,5 +355,12 @@ static inline uint64_t state_view_id(const struct service *svc, uint32_t network
 /* "<app>-<service>-<slot>", as people of its tenant see it */
 enum { STATE_NAME_MAX = 160 };
 const char *state_task_name(const struct task *t, char buf[static STATE_NAME_MAX]);
+
+/* The keys of state.slots and state.network_names. */
+enum { STATE_SLOT_KEY_MAX = 224, STATE_NETWORK_KEY_MAX = 600 };
+const char *state__slot_key(const struct service *svc, uint32_t slot,
+                            char buf[static STATE_SLOT_KEY_MAX]);
+const char *state__network_key(const char *tenant, const char *name,
+                               char buf[static STATE_NETWORK_KEY_MAX]);
 
 #endif

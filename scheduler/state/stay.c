@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/rules.h"
 #include "proto/tenant.h"
-#include "rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "volname.h"
@@ -104,7 +104,7 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
                              char what[static STAY_TEXT_MAX]) {
     char buf[TEMPLATE_VOLUME_MAX];
     *what = '\0';
-    if (rule_is_global(def)) return NULL; /* each node has its own */
+    if (spec_is_global(def)) return NULL; /* each node has its own */
     for (size_t i = 0; i < def->def->n_mounts; i++) {
         const char *volume = local_volume(spec, def->def, slot, i, buf);
         const char *node = volume ? stay_node(s, volume) : NULL;
@@ -178,7 +178,7 @@ static uint64_t size_of(const struct state *s, const struct spec *spec, const ch
 int stay_settle(struct state *s, const struct task *t) {
     char buf[TEMPLATE_VOLUME_MAX];
     int r = 0;
-    for (size_t i = 0; i < t->def->def->n_mounts && !r && !rule_is_global(t->def); i++) {
+    for (size_t i = 0; i < t->def->def->n_mounts && !r && !spec_is_global(t->def); i++) {
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
         if (volume)
             r = stay_remember(s, volume, t->node->name,

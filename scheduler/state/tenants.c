@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "changes.h"
 #include "contents.h"
 #include "identities.h"
 #include "proto/check.h"
@@ -10,7 +11,6 @@
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "tables.h"
 
 struct tenant {
     Orlop__Tenant m; /* its texts are below */

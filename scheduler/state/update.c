@@ -10,7 +10,6 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "slots.h"
-#include "tables.h"
 
 /* --- how ------------------------------------------------------------------------------------- */
 
@@ -165,7 +164,7 @@ bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms)
     bool disturbed = false;
     for (size_t i = 0; i < def->n_depends_on; i++) {
         const struct service *d = map_get(&t->service->app->services, def->depends_on[i]->service);
-        if (!d || !rule_wanted(d) || update_is_oneshot(d)) continue;
+        if (!d || !rule_wanted(d) || rule_is_oneshot(d)) continue;
         int64_t since = whole_since(d), until = since == INT64_MAX ? since : since + check_ms(def);
         if (until <= now_ms) continue;
         disturbed = true;
@@ -177,7 +176,7 @@ bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms)
 static bool ended_badly(const struct task *t) {
     const Orlop__TaskStatus *st = &t->status;
     if (st->state == ORLOP__TASK_STATE__COMPLETE)
-        return rules_are(t->service, RULES_SERVING_STAYS) && !update_is_oneshot(t->service);
+        return rules_are(t->service, RULES_SERVING_STAYS) && !rule_is_oneshot(t->service);
     return st->state == ORLOP__TASK_STATE__FAILED || st->state == ORLOP__TASK_STATE__REJECTED;
 }
 
@@ -236,7 +235,7 @@ static void count_away(const struct service *svc, struct slots *away, struct upd
         if (!rule_wants(svc, t->slot) || !slots_add(&seen, t->slot)) continue;
         if (!rule_lives(t) || !t->node || t->node->up) continue;
         slots_add(away, t->slot);
-        ret->away += !rule_is_global(t->def); /* rule_active has not counted those */
+        ret->away += !spec_is_global(t->def); /* rule_active has not counted those */
     }
 }
 
@@ -345,11 +344,6 @@ bool update_can_return(const struct state *s, const struct service *svc, struct 
     return true;
 }
 
-bool update_is_oneshot(const struct service *svc) {
-    const struct spec_service *now = spec_find(svc->app->spec, svc->name);
-    return svc->oneoff || (now && now->once);
-}
-
 static bool served(const struct service *svc, const struct spec *old) {
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
     list_each (it, &svc->tasks) {
@@ -365,7 +359,7 @@ bool update_goes_home(struct service *svc, const struct spec_service *def) {
     if (!good || !str_eq(good->hash, def->hash)) return false;
     if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         svc->current_from = svc->update.good_from;
-    state__end_update(svc);
+    update_end(svc);
     return true;
 }
 
@@ -381,8 +375,8 @@ void update_begin(struct state *s, struct service *svc, struct spec *old) {
         good = old;
     }
     if (good) spec_ref(good);
-    state__end_update(svc);
-    if (!good || update_is_oneshot(svc)) {
+    update_end(svc);
+    if (!good || rule_is_oneshot(svc)) {
         spec_unref(good);
         return;
     }
@@ -390,4 +384,18 @@ void update_begin(struct state *s, struct service *svc, struct spec *old) {
     svc->update.good = good;
     svc->update.good_from = from;
     svc->update.since_ms = s->now_ms;
+}
+
+int update_set_reason(struct service *svc, const char *reason) {
+    char *copy = mem_strdup(reason);
+    if (!copy) return -ENOMEM;
+    mem_free(svc->update.reason);
+    svc->update.reason = copy;
+    return 0;
+}
+
+void update_end(struct service *svc) {
+    spec_unref(svc->update.good);
+    mem_free(svc->update.reason);
+    svc->update = (struct update){0};
 }

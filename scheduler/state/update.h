@@ -26,9 +26,6 @@ enum {
     UPDATE_REASON_MAX = 400,
 };
 
-/* Runs once and is done: to run an older one again is no way back, and it is never moved. */
-bool update_is_oneshot(const struct service *svc);
-
 static inline bool update_is_under_way(const struct service *svc) {
     return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
            svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
@@ -84,5 +81,8 @@ bool update_goes_home(struct service *svc, const struct spec_service *def);
 /* A revision comes that says something else of SVC than OLD, the one it had (NULL: the same is
  * tried again): remember what served. */
 void update_begin(struct state *s, struct service *svc, struct spec *old);
+
+must_use int update_set_reason(struct service *svc, const char *reason); /* what failed */
+void update_end(struct service *svc); /* done, or of no interest any more */
 
 #endif

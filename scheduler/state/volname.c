@@ -66,3 +66,28 @@ int volname_list(const struct state *s, const struct app *a, const Orlop__Volume
     if (ret->n) qsort(ret->v, ret->n, sizeof *ret->v, by_name);
     return r;
 }
+
+bool volname_in(const struct spec *p, const char *name) {
+    for (size_t i = 0; i < p->app->n_volumes; i++)
+        if (volname_is(p, p->app->volumes[i], name)) return true;
+    return false;
+}
+
+/* True: it may run with VOLUME, now or when its update fails. */
+static bool names_volume(const struct app *a, const char *volume) {
+    if (volname_in(a->spec, volume)) return true;
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->update.good && volname_in(svc->update.good, volume)) return true;
+        if (svc->oneoff && volname_in(svc->oneoff, volume)) return true;
+    }
+    return false;
+}
+
+const struct app *volname_user(const struct state *s, const char *volume, const struct app *but) {
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
+        if (value != but && names_volume(value, volume)) return value;
+    return NULL;
+}

@@ -18,6 +18,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
 #include "tests/lib/made.h"
 
 enum { APP_SERVICES = 20, APP_REPLICAS = 10000, LINE = 200, SINGLES_MAX = 20000, LOOK_EVERY = 16 };

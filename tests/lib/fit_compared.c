@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "scheduler/plan/fit.h"
+#include "scheduler/plan/place.h"
 
 int __real_fit_pick(const struct place *p, const struct node **ret);
 int __wrap_fit_pick(const struct place *p, const struct node **ret);

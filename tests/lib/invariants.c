@@ -10,6 +10,8 @@
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/update.h"

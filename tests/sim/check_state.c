@@ -11,6 +11,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/update.h"

@@ -16,7 +16,9 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/contents.h"
 #include "scheduler/state/images.h"
+#include "scheduler/state/logins_apart.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/stay.h"
 
 enum { MANY = 200000 };

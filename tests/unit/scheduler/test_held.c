@@ -12,7 +12,7 @@
 #include "scheduler/agents.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
-#include "scheduler/api/shares.h"
+#include "scheduler/state/shares.h"
 #include "scheduler/state/tables.h"
 
 struct bus_stream {

@@ -17,6 +17,7 @@
 #include "scheduler/state/contents.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/index.h"
+#include "scheduler/state/logins_apart.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/snapshot.h"
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/shares.h - how much of what all clients share may tenants take?
+/* scheduler/state/shares.h - how much of what all clients share may tenants take?
  *
  * Role     the decisions alone, without the tables. One tenant leaves room to the others, and all of them together
  *          leave some to the administrators.
  * Thread   [any]. Pure.
  */
-#ifndef ORLOP_SCHEDULER_API_SHARES_H
-#define ORLOP_SCHEDULER_API_SHARES_H
+#ifndef ORLOP_SCHEDULER_STATE_SHARES_H
+#define ORLOP_SCHEDULER_STATE_SHARES_H
 
 #include <stdbool.h>
 #include <stddef.h>

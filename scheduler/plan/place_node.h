@@ -1,11 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/plan/place_int.h - what a node is to a task: asked by the plain search and by the index. */
-#ifndef ORLOP_SCHEDULER_PLAN_PLACE_INT_H
-#define ORLOP_SCHEDULER_PLAN_PLACE_INT_H
+/* scheduler/plan/place_node.h - what a node is to a task: asked by the plain search and by the index. */
+#ifndef ORLOP_SCHEDULER_PLAN_PLACE_NODE_H
+#define ORLOP_SCHEDULER_PLAN_PLACE_NODE_H
 
-#include "place.h"
+#include "scheduler/state/state.h"
+
+struct fit;
+
+/* What a plan has given to nodes beyond the state. */
+struct loads {
+    struct index nodes; /* number -> what it has got */
+    struct index mates; /* (node's number, service) -> how many */
+    struct fit *fit;    /* fit.h; NULL: not needed yet */
+};
+
+/* For a task of SVC as DEF of SPEC says. */
+struct place {
+    const struct state *s;
+    const struct service *svc;
+    const struct spec *spec;
+    const struct spec_service *def;
+    uint32_t slot;
+    const struct node *only, *but; /* NULL: any, none */
+    struct loads *loads;           /* NULL: none */
+};
 
 enum { SPREADS_MAX = 2 };
+
+/* BY more replicas of SVC (may be NULL) on N. -ENOMEM. */
+must_use int place__load(struct loads *l, const struct node *n, const struct service *svc,
+                         const struct spec_service *def, int by);
 
 /* What N has, and gets by the plan. */
 struct filling {
@@ -33,11 +57,5 @@ const struct node *place__home(const struct place *p, bool joined);
 /* Every rule; WHY may be NULL. */
 must_use int place__takes(const struct place *p, const struct node *n, bool joined,
                           struct err *why);
-
-/* place_why.c: no node takes the task. LAST: why one of them does not. */
-must_use int place__refuse(const struct place *p, const struct node *home, const char *what,
-                           const struct err *last, struct err *why);
-/* WHY: how many nodes each rule has taken out, and the least that would make room. */
-void place__sum_up(const struct place *p, struct err *why);
 
 #endif

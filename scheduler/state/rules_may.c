@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rules_may.h"
+
+#include <errno.h>
+
+#include "runtime/base/str.h"
+#include "slots.h"
+#include "update.h"
+
+/* It may take requests, though its node is not heard. */
+static bool may_serve(const struct task *t) {
+    return rule_ready(t) || (rules_are(t->service, RULES_SERVING_STAYS) && rule_runs_well(t));
+}
+
+const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
+                              int64_t *wake_ms) {
+    if (rule_abandoned(newer) && rule_settled(old)) return old;
+    if (rule_settled(newer))
+        return update_stands(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
+    if (rule_settled(old)) return rule_ready(old) || !rule_ready(newer) ? old : NULL;
+    return rule_ready(newer) ? newer : old;
+}
+
+bool rule_blocks(const struct task *old) {
+    return !rule_slot_free(old) && !update_starts_first(old);
+}
+
+/* Slots with two tasks that live. */
+static uint32_t doubled(const struct service *svc) {
+    struct slots seen = {0};
+    uint32_t n = 0;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (rule_lives(t) && !slots_add(&seen, t->slot)) n++;
+    }
+    return n;
+}
+
+/* Start first: a second task in the slot of SERVES, which goes on until that one stands. */
+static int may_create_beside(const struct state *s, const struct task *serves,
+                             const struct task *newest, struct err *why) {
+    const struct service *svc = serves->service;
+    bool alone = newest == serves || rule_out(newest);
+    if (!alone || rule_settled(serves) || !rule_ready(serves) || !update_starts_first(serves))
+        return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", serves->slot, svc->name,
+                       serves->id);
+    if (doubled(svc) >= update_budget(s, svc, newest == serves ? NULL : newest))
+        return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
+    if (s->now_ms < rule_update_at_ms(svc))
+        return err_say(why, -EAGAIN, "the update of %s pauses", svc->name);
+    return 0;
+}
+
+int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
+                    const char *replaces, struct err *why) {
+    if (!rule_wants(svc, slot))
+        return err_say(why, -ECANCELED, "slot %u of %s is not wanted", slot, svc->name);
+    const struct task *t = rule_newest(s, svc, slot);
+    if (!str_eq(replaces, t ? t->id : ""))
+        return err_say(why, -ESTALE, "slot %u of %s has another task now", slot, svc->name);
+    if (!t) return 0;
+    const struct task *older = rule_beside(svc, slot, t);
+    if (rule_abandoned(t) && !(older && rule_settled(older))) return 0;
+    const struct task *serves = rule_beside(svc, slot, NULL);
+    int r = serves ? may_create_beside(s, serves, t, why) : 0;
+    if (r < 0) return r;
+    if (!serves && !rule_out(t))
+        return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", slot, svc->name, t->id);
+    if (rule_over(t)) return err_say(why, -ECANCELED, "task %s has ended for good", t->id);
+    if (rule_final(t) && s->now_ms - t->ended_ms < rule_backoff_ms(t))
+        return err_say(why, -EAGAIN, "task %s is replaced later", t->id);
+    return 0;
+}
+
+int64_t rule_update_at_ms(const struct service *svc) {
+    int64_t last = 0, delay = (int64_t) update_config(svc)->delay_ms;
+    if (!delay) return 0;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (rule_current(t) && t->status.started_unix_ms > last) last = t->status.started_unix_ms;
+    }
+    return last ? last + delay : 0;
+}
+
+bool rule_is_left(const struct task *t) {
+    const struct service *svc = t->service;
+    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED && rule_ready(t) &&
+           !rule_displaced(t) && (!svc->update.good || t->generation >= svc->current_from);
+}
+
+/* Stop first, as many slots at a time as the update says (one): never more of the service away at
+ * once. What does not serve anyway costs nothing. */
+static bool within_budget(const struct state *s, const struct task *victim) {
+    if (!rule_ready(victim)) return true;
+    uint32_t ready = 0;
+    struct slots seen = {0};
+    list_each (it, &victim->service->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t != victim && rule_wants(t->service, t->slot) && update_counts(t, s->now_ms) &&
+            slots_add(&seen, t->slot))
+            ready++;
+    }
+    return ready + update_budget(s, victim->service, NULL) >= rule_active(victim->service);
+}
+
+static int may_replace(const struct state *s, const struct task *t, bool alone, struct err *why) {
+    if (rule_settled(t)) return err_say(why, -ECANCELED, "task %s is wanted", t->id);
+    if (rule_is_left(t))
+        return err_say(why, -ECANCELED, "the update of %s is paused", t->service->name);
+    if (rule_ready(t) && !alone && update_starts_first(t))
+        return err_say(why, -EBUSY, "task %s serves until its replacement does", t->id);
+    if (!within_budget(s, t))
+        return err_say(why, -EBUSY, "another replica of %s is not ready", t->service->name);
+    if (rule_ready(t) && s->now_ms < rule_update_at_ms(t->service))
+        return err_say(why, -EAGAIN, "the update of %s pauses", t->service->name);
+    return 0;
+}
+
+int rule_may_drain(const struct state *s, const struct task *t, bool alone, struct err *why) {
+    if (!rule_lives(t) || !t->node)
+        return err_say(why, -ECANCELED, "task %s is not running, or leaves already", t->id);
+    if (!rule_wants(t->service, t->slot)) return 0;
+    const struct task *newest = rule_newest(s, t->service, t->slot);
+    bool older = newest != t;
+    const struct task *o =
+        older && rule_has_slot(newest) ? newest : rule_beside(t->service, t->slot, t);
+    if (!o || (alone && !o->node)) return may_replace(s, t, alone, why);
+    const struct task *stays = rule_stays(older ? t : o, older ? o : t, s->now_ms, NULL);
+    return stays == o ? 0 : err_say(why, -EBUSY, "task %s is to stay for now", t->id);
+}
+
+int rule_may_stop(const struct state *s, const struct task *t, struct err *why) {
+    (void) s;
+    if (t->want == ORLOP__WANT__WANT_STOP)
+        return err_say(why, -ECANCELED, "task %s is stopping", t->id);
+    if (rule_final(t) && !t->holds) return err_say(why, -ECANCELED, "task %s has ended", t->id);
+    if (t->want == ORLOP__WANT__WANT_DRAIN) return 0;
+    if (rule_wants(t->service, t->slot) && rule_current(t))
+        return err_say(why, -ECANCELED, "task %s is wanted", t->id);
+    if (rule_final(t) || !t->node || !t->node->up) return 0;
+    return err_say(why, -EBUSY, "task %s is not drained", t->id);
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/state/rules_may.h - what may be done with a task now: the conditions of rules.h that depend on how its service
+ * is updated.
+ *
+ * Thread   [loop]. Pure. WHY may be NULL.
+ */
+#ifndef ORLOP_SCHEDULER_STATE_RULES_MAY_H
+#define ORLOP_SCHEDULER_STATE_RULES_MAY_H
+
+#include "rules.h"
+
+/* T holds its slot against a task that comes after it: start first, it need not wait. */
+bool rule_blocks(const struct task *t);
+/* Which of the two stays; NULL = not decided yet, *WAKE_MS (may be NULL) falls to when it may
+ * be. */
+const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
+                              int64_t *wake_ms);
+/* T is of the revision whose update is paused, and serves: it is left as it is. */
+bool rule_is_left(const struct task *t);
+/* When the next replica may be replaced: the update's pause after the last one began. */
+int64_t rule_update_at_ms(const struct service *svc);
+
+must_use int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
+                             const char *replaces, struct err *why);
+/* ALONE: no node has room for its successor beside it. */
+must_use int rule_may_drain(const struct state *s, const struct task *t, bool alone,
+                            struct err *why);
+must_use int rule_may_stop(const struct state *s, const struct task *t, struct err *why);
+
+#endif

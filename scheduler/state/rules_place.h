@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/state/rules_place.h - where a task may be: what nodes offer, and what ties it to one. Shared by planner and
+ * apply, as rules.h.
+ *
+ * Thread   [loop]. Pure. WHY may be NULL.
+ */
+#ifndef ORLOP_SCHEDULER_STATE_RULES_PLACE_H
+#define ORLOP_SCHEDULER_STATE_RULES_PLACE_H
+
+#include "rules.h"
+
+/* One address and port of the host. */
+bool rule_ports_meet(const Orlop__Port *a, const Orlop__Port *b);
+/* Its constraints hold, N takes new ones, and has not too many of its replicas, nor one that has the port of N
+ * that it wants. MORE: replicas that N is about to get. */
+must_use int rule_belongs(const struct node *n, const struct service *svc,
+                          const struct spec_service *def, uint32_t more, struct err *why);
+/* What a task of S is counted with. */
+uint64_t rule_memory(const Orlop__Service *s);
+must_use int rule_fits(const struct node *n, const struct spec_service *def, struct err *why);
+/* Does N take what a task of DEF brings along, beside what it is told already? The planner's alone. */
+must_use int rule_hears(const struct node *n, const struct spec_service *def, struct err *why);
+must_use int rule_may_assign(const struct state *s, const struct task *t, const struct node *n,
+                             Orlop__TaskAddress *const *addresses, size_t n_addresses,
+                             struct err *why);
+
+#endif

@@ -1,0 +1,385 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tables.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "contents.h"
+#include "images.h"
+#include "net.h"
+#include "rules_place.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "tenants.h"
+#include "update.h"
+
+static void free_task(struct task *t);
+
+static void free_service(struct service *svc) {
+    list_each_safe (it, &svc->tasks) free_task(list_entry(it, struct task, service_link));
+    list_del(&svc->changed);
+    update_end(svc);
+    spec_unref(svc->oneoff);
+    mem_free(svc->vips);
+    mem_free(svc->name);
+    mem_free(svc);
+}
+
+static void free_node(struct node *n) {
+    void *label;
+    for (size_t i = 0; map_next(&n->labels, &i, NULL, &label);) mem_free(label);
+    map_fini(&n->labels);
+    arena_fini(&n->arena);
+    list_del(&n->changed);
+    mem_free(n->name);
+    mem_free(n);
+}
+
+void state_fini(struct state *s) {
+    void *value;
+    for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free(value);
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        struct app *a = value;
+        void *svc;
+        for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);) free_service(svc);
+        state__free_app(a);
+    }
+    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) free_node(value);
+    for (size_t i = 0; (value = index_next(&s->addresses, &i));) mem_free(value);
+    list_each_safe (it, &s->clients_by_age)
+        state__delete_client(s, list_entry(it, struct client, age));
+    list_each_safe (it, &s->tombs) state__free_tomb(list_entry(it, struct tomb, link));
+    list_each_safe (it, &s->volumes_gone) state__free_tomb(list_entry(it, struct tomb, link));
+    for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) contents_free(value);
+    for (size_t i = 0; map_next(&s->homes, &i, NULL, &value);) mem_free(value);
+    map_fini(&s->homes);
+    images_fini(s);
+    tenants_fini(s);
+    index_fini(&s->numbers);
+    map_fini(&s->contents);
+    identities_fini(&s->identities);
+    map_fini(&s->apps);
+    map_fini(&s->nodes);
+    map_fini(&s->tasks);
+    map_fini(&s->clients);
+    map_fini(&s->slots);
+    map_fini(&s->network_names);
+    index_fini(&s->networks);
+    index_fini(&s->addresses);
+    state_init(s);
+}
+
+/* --- rows ------------------------------------------------------------------------------------- */
+
+int state__add_app(struct state *s, const char *name, struct app **ret) {
+    struct app *a = mem_zalloc(sizeof *a);
+    if (!a) return -ENOMEM;
+    list_init(&a->networks);
+    a->state = s;
+    a->name = mem_strdup(name);
+    if (!a->name || map_set(&s->apps, name, a) < 0) {
+        state__free_app(a);
+        return -ENOMEM;
+    }
+    *ret = a;
+    return 0;
+}
+
+void state__free_app(struct app *a) {
+    spec_unref(a->spec);
+    for (size_t i = 0; i < a->n_history; i++) spec_unref(a->history[i]);
+    mem_free(a->history);
+    logins_fini(&a->logins);
+    map_fini(&a->services);
+    mem_free(a->origin);
+    mem_free(a->files);
+    mem_free(a->name);
+    mem_free(a);
+}
+
+int state__push_history(struct app *a, struct spec *old) {
+    struct spec **v = mem_resize(a->history, a->n_history + 1, sizeof *v);
+    if (!v) return -ENOMEM;
+    memmove(v + 1, v, a->n_history * sizeof *v);
+    v[0] = old;
+    a->history = v;
+    a->n_history++;
+    return 0;
+}
+
+/* One that a task runs, or that a service may go back to, has a reference of theirs and is kept
+ * beyond STATE_HISTORY. */
+void state__trim_history(struct app *a) {
+    size_t kept = a->n_history < STATE_HISTORY ? a->n_history : STATE_HISTORY;
+    for (size_t i = kept; i < a->n_history; i++) {
+        if (a->history[i]->refs == 1)
+            spec_unref(a->history[i]);
+        else
+            a->history[kept++] = a->history[i];
+    }
+    a->n_history = kept;
+}
+
+int state__add_service(struct state *s, struct app *a, const char *name, struct service **ret) {
+    struct service *svc = mem_zalloc(sizeof *svc);
+    if (!svc) return -ENOMEM;
+    list_init(&svc->tasks);
+    svc->app = a;
+    svc->name = mem_strdup(name);
+    if (!svc->name || map_set(&a->services, name, svc) < 0) {
+        mem_free(svc->name);
+        mem_free(svc);
+        return -ENOMEM;
+    }
+    list_add_tail(&s->services_changed, &svc->changed);
+    svc->ver = s->applied_idx;
+    *ret = svc;
+    return 0;
+}
+
+int state__delete_service(struct state *s, struct service *svc) {
+    ensure(list_empty(&svc->tasks));
+    net_unreserve(s, svc);
+    int r = net_drop_vips(s, svc, NULL);
+    if (r < 0) return r;
+    map_del(&svc->app->services, svc->name);
+    free_service(svc);
+    return 0;
+}
+
+bool state__has_fact(const struct service *svc, const char *hash) {
+    for (size_t i = 0; i < svc->n_facts; i++)
+        if (str_eq(svc->facts[i], hash)) return true;
+    return false;
+}
+
+void state__add_fact(struct service *svc, const char *hash) {
+    if (state__has_fact(svc, hash)) return;
+    if (svc->n_facts == STATE_FACTS_MAX) svc->n_facts--;
+    memmove(svc->facts + 1, svc->facts, svc->n_facts * sizeof svc->facts[0]);
+    snprintf(svc->facts[0], SPEC_HASH_MAX, "%s", hash);
+    svc->n_facts++;
+}
+
+/* In a circle: that of a node that was removed comes last. */
+static uint32_t free_number(struct state *s) {
+    uint32_t number;
+    do number = s->next_node++ % STATE_NODES_MAX + 1;
+    while (state_node_numbered(s, number));
+    return number;
+}
+
+int state__add_node(struct state *s, const char *name, struct node **ret) {
+    struct node *n = mem_zalloc(sizeof *n);
+    if (!n) return -ENOMEM;
+    list_init(&n->tasks);
+    arena_init(&n->arena, 0);
+    n->name = mem_strdup(name);
+    if (!n->name || map_set(&s->nodes, name, n) < 0) {
+        free_node(n);
+        return -ENOMEM;
+    }
+    n->number = free_number(s);
+    if (index_set(&s->numbers, n->number, n) < 0) return -ENOMEM;
+    state__touch_node(s, n);
+    *ret = n;
+    return 0;
+}
+
+void state__delete_node(struct state *s, struct node *n) {
+    ensure(list_empty(&n->tasks));
+    map_del(&s->nodes, n->name);
+    index_del(&s->numbers, n->number);
+    free_node(n);
+}
+
+int state__add_client(struct state *s, const char *key, struct client **ret) {
+    struct client *c = mem_zalloc(sizeof *c);
+    if (!c) return -ENOMEM;
+    c->key = mem_strdup(key);
+    if (!c->key || map_set(&s->clients, key, c) < 0) {
+        mem_free(c->key);
+        mem_free(c);
+        return -ENOMEM;
+    }
+    list_add_tail(&s->clients_by_age, &c->age);
+    *ret = c;
+    return 0;
+}
+
+void state__delete_client(struct state *s, struct client *c) {
+    map_del(&s->clients, c->key);
+    list_del(&c->age);
+    mem_free(c->answer);
+    mem_free(c->key);
+    mem_free(c);
+}
+
+/* --- tasks ------------------------------------------------------------------------------------ */
+
+static char empty_text[] = "";
+
+int state__set_text(char **at, const char *text) {
+    char *copy = NULL;
+    if (!str_empty(text)) {
+        copy = mem_strdup(text);
+        if (!copy) return -ENOMEM;
+    }
+    state__free_text(at);
+    *at = copy ? copy : empty_text;
+    return 0;
+}
+
+void state__free_text(char **at) {
+    if (*at && **at) mem_free(*at);
+    *at = empty_text;
+}
+
+static size_t copy_ports(uint32_t to[static LIMIT_STATUS_PORTS], const uint32_t *from, size_t n) {
+    n = n < LIMIT_STATUS_PORTS ? n : LIMIT_STATUS_PORTS;
+    if (n) memcpy(to, from, n * sizeof *to);
+    return n;
+}
+
+void state__set_ports(struct task *t, const Orlop__TaskStatus *from) {
+    Orlop__TaskStatus *to = &t->status;
+    to->n_silent_ports = copy_ports(t->silent_ports, from->silent_ports, from->n_silent_ports);
+    to->n_heard_ports = copy_ports(t->heard_ports, from->heard_ports, from->n_heard_ports);
+    to->silent_ports = t->silent_ports;
+    to->heard_ports = t->heard_ports;
+}
+
+void state__set_root(struct task *t, const char *root) {
+    unsigned char digest[(STATE_CONTAINER_MAX - 1) / 2];
+    snprintf(t->root, sizeof t->root, "%s", root);
+    ensure(EVP_Digest(root, strlen(root), digest, NULL, EVP_sha256(), NULL) == 1);
+    for (size_t i = 0; i < 2 * sizeof digest; i++)
+        t->container[i] = "0123456789abcdef"[digest[i / 2] >> (i % 2 ? 0 : 4) & 15];
+    t->container[2 * sizeof digest] = '\0';
+}
+
+int state__add_task(struct state *s, struct service *svc, const char *id, uint32_t slot,
+                    struct spec *spec, struct task **ret) {
+    struct task *t = mem_zalloc(sizeof *t);
+    if (!t) return -ENOMEM;
+    orlop__task_status__init(&t->status);
+    orlop__task_orders__init(&t->orders);
+    t->status.reason = t->status.health_output = t->status.last_end = t->status.command =
+        empty_text;
+    t->service = svc;
+    t->slot = slot;
+    t->spec = spec_ref(spec);
+    t->def = spec_find(spec, svc->name);
+    t->id = mem_strdup(id);
+    state__set_root(t, id);
+    char key[STATE_SLOT_KEY_MAX];
+    t->older = map_get(&s->slots, state__slot_key(svc, slot, key));
+    if (!t->id || !t->def || map_set(&s->tasks, id, t) < 0 || map_set(&s->slots, key, t) < 0)
+        return -ENOMEM;
+    if (t->older) t->older->newer = t;
+    t->status.task = t->id;
+    list_add_tail(&svc->tasks, &t->service_link);
+    svc->app->n_tasks++;
+    *ret = t;
+    return 0;
+}
+
+static void free_task(struct task *t) {
+    if (t->older) t->older->newer = t->newer;
+    if (t->newer) t->newer->older = t->older;
+    list_del(&t->service_link);
+    list_del(&t->node_link);
+    state__free_text(&t->status.reason);
+    state__free_text(&t->status.health_output);
+    state__free_text(&t->status.last_end);
+    state__free_text(&t->status.command);
+    spec_unref(t->spec);
+    mem_free(t->addresses);
+    mem_free(t->id);
+    mem_free(t);
+}
+
+/* The name means the newest task of the slot that is left. */
+static int rename_slot(struct state *s, const struct task *t) {
+    char name[STATE_SLOT_KEY_MAX];
+    state__slot_key(t->service, t->slot, name);
+    if (map_get(&s->slots, name) != t) return 0;
+    if (t->older) return map_set(&s->slots, name, t->older);
+    map_del(&s->slots, name);
+    return 0;
+}
+
+int state__delete_task(struct state *s, struct task *t) {
+    int r = state__release(s, t);
+    if (!r && t->node) r = state__tomb(s, TOMB_TASK, 0, t->id, t->node->name);
+    if (!r) r = rename_slot(s, t);
+    if (r < 0) return r;
+    state__emit(s, CHANGE_TASK_DELETED, t->service->app, t->service, t, NULL);
+    map_del(&s->tasks, t->id);
+    t->service->app->n_tasks--;
+    struct app *a = t->service->app;
+    free_task(t);
+    state__trim_history(a);
+    return 0;
+}
+
+static void account(struct node *n, const struct task *t, int sign) {
+    const Orlop__Resources *r = t->def->def->resources;
+    uint64_t cpu = r ? r->cpu_reservation_millis : 0;
+    uint64_t memory = rule_memory(t->def->def);
+    if (sign > 0) {
+        n->n_tasks++;
+        n->cpu_reserved_millis += cpu;
+        n->memory_reserved_bytes += memory;
+        n->told_bytes += t->def->task_bytes;
+    } else {
+        n->n_tasks--;
+        n->cpu_reserved_millis -= cpu;
+        n->memory_reserved_bytes -= memory;
+        n->told_bytes -= t->def->task_bytes;
+    }
+}
+
+void state__place(struct task *t, struct node *n, bool holds) {
+    t->node = n;
+    t->holds = holds;
+    list_add_tail(&n->tasks, &t->node_link);
+    if (holds) account(n, t, +1);
+}
+
+/* What check_hello lets through (64 KiB packed) always fits, also when it is all unknown fields. */
+enum { INVENTORY_BUDGET_BYTES = 16 << 20 };
+
+int state__take_inventory(struct node *n, const Orlop__Inventory *inv) {
+    static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
+    arena_fini(&n->arena);
+    arena_init(&n->arena, INVENTORY_BUDGET_BYTES);
+    n->inventory = arena_copy(&n->arena, inv ? &inv->base : &none.base);
+    return n->inventory ? 0 : -ENOMEM;
+}
+
+int state__set_label(struct node *n, const char *name, const char *value) {
+    char *copy = value ? mem_strdup(value) : NULL;
+    if (value && !copy) return -ENOMEM;
+    mem_free(map_get(&n->labels, name));
+    if (copy) return map_set(&n->labels, name, copy);
+    map_del(&n->labels, name);
+    return 0;
+}
+
+void state__respec(struct task *t, struct spec *p) {
+    if (t->holds) account(t->node, t, -1);
+    spec_unref(t->spec);
+    t->spec = spec_ref(p);
+    t->def = spec_find(p, t->service->name);
+    if (t->holds) account(t->node, t, +1);
+}
+
+int state__release(struct state *s, struct task *t) {
+    if (!t->holds) return 0;
+    t->holds = false;
+    account(t->node, t, -1);
+    return net_release_task(s, t);
+}
