@@ -5,66 +5,28 @@
  * turn): sessions get their deltas, waiters look again, dirty apps are planned -> proposal -> ...
  *
  * One plan is in the log at a time: the next one starts from its result. */
+#include "loop.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "agents.h"
-#include "api/image_given.h"
-#include "api/methods.h"
-#include "api/requests.h"
-#include "events.h"
 #include "proto/identity/seal.h"
 #include "proto/rules.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
-#include "sched.h"
-#include "scheduler/cluster/roles.h"
+#include "scheduler/api/image_given.h"
+#include "scheduler/api/methods.h"
+#include "scheduler/api/requests.h"
+#include "scheduler/core/events.h"
+#include "scheduler/core/roles.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/snapshot.h"
 
 enum { PLAN_RETRY_MS = 1000, START_RETRY_MS = 1000 };
-
-struct app_work {
-    bool dirty;
-    bool planned;    /* has entries in the plan that is in the log */
-    int64_t wake_ms; /* INT64_MAX = only when something changes */
-};
-
-_Noreturn void sched_die(const char *why) {
-    log_error("scheduler.die", "why=\"%s\"", why);
-    exit(1);
-}
-
-/* Runs with CLOCK_MONOTONIC; follows the wall clock when that is ahead (it was set), never back. */
-int64_t sched_now_ms(struct sched *s) {
-    int64_t mono = clock_mono_ms(), unix_ms = clock_unix_ms();
-    if (mono + s->clock_offset_ms < unix_ms) s->clock_offset_ms = unix_ms - mono;
-    if (mono + s->clock_offset_ms < s->state.now_ms) s->clock_offset_ms = s->state.now_ms - mono;
-    return mono + s->clock_offset_ms;
-}
-
-/* --- proposals ------------------------------------------------------------------------------- */
-
-/* Without these no scheduler answers and no node is connected, however full the disk is. */
-static bool is_vital(const Orlop__Entry *e) {
-    return e->what_case == ORLOP__ENTRY__WHAT_LEADER_START ||
-           e->what_case == ORLOP__ENTRY__WHAT_INCARNATION ||
-           e->what_case == ORLOP__ENTRY__WHAT_NODE_REGISTER ||
-           e->what_case == ORLOP__ENTRY__WHAT_NODE_SYNC ||
-           e->what_case == ORLOP__ENTRY__WHAT_NODE_UP;
-}
-
-/* What the log gets is readable only with STATE/cluster/key. Where the disk has no room for that file,
- * as at the first start after an upgrade, starting matters more. */
-static int sealed(struct sched *s, uint8_t **data, size_t *len) {
-    struct err err = {0};
-    int r = s->seal ? seal_close(s->seal, data, len, &err) : 0;
-    if (r < 0) log_warn("log.seal", "error=\"%s\" next=\"it is written as it is\"", err.text);
-    return r == -ENOMEM ? r : 0;
-}
 
 /* *DATA and *LEN as they were before; what is to be freed then. */
 static int opened(struct sched *s, const uint8_t **data, size_t *len, uint8_t **ret,
@@ -75,50 +37,7 @@ static int opened(struct sched *s, const uint8_t **data, size_t *len, uint8_t **
     return r;
 }
 
-int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb, void *ctx) {
-    Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
-    b.time_unix_ms = sched_now_ms(s);
-    b.entries = (Orlop__Entry **) (uintptr_t) entries;
-    b.n_entries = n;
-    size_t len;
-    auto_free uint8_t *data = pb_pack(&b.base, &len);
-    if (!data) return -ENOMEM;
-    int r = sealed(s, &data, &len);
-    if (r < 0) return r;
-    return is_vital(entries[0]) ? store_propose_vital(s->store, data, len, cb, ctx)
-                                : store_propose(s->store, data, len, cb, ctx);
-}
-
-int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
-                      void *ctx) {
-    Orlop__Entry e = ORLOP__ENTRY__INIT, *list[] = {&e};
-    e.what_case = what;
-    e.leader_start = body; /* all members of the union are pointers to messages */
-    return sched_propose(s, list, 1, cb, ctx);
-}
-
 /* --- plans ----------------------------------------------------------------------------------- */
-
-static void soon(struct sched *s);
-
-static struct app_work *work_of(struct sched *s, const char *app) {
-    struct app_work *w = map_get(&s->apps, app);
-    if (w) return w;
-    w = mem_zalloc(sizeof *w);
-    if (!w || map_set(&s->apps, app, w) < 0) sched_die("no memory");
-    w->wake_ms = INT64_MAX;
-    return w;
-}
-
-void sched_plan_all(struct sched *s) {
-    const char *name;
-    for (size_t i = 0; map_next(&s->state.apps, &i, &name, NULL);) work_of(s, name)->dirty = true;
-    soon(s);
-}
-
-void sched_acks_changed(struct sched *s) {
-    soon(s);
-}
 
 static void look_at_acks(struct sched *s) {
     uint64_t acked = agents_acked_idx(s->agents);
@@ -148,7 +67,7 @@ static void plan_all_later(struct sched *s) {
     int64_t at = sched_now_ms(s) + PLAN_RETRY_MS;
     const char *name;
     for (size_t i = 0; map_next(&s->state.apps, &i, &name, NULL);) {
-        struct app_work *w = work_of(s, name);
+        struct app_work *w = sched__work_of(s, name);
         if (w->wake_ms > at) w->wake_ms = at;
     }
 }
@@ -159,7 +78,7 @@ static void planned(void *ctx, int status, uint64_t idx) {
     s->planning = false;
     plan_refused_again(s);
     if (status < 0) plan_all_later(s);
-    soon(s);
+    sched__soon(s);
 }
 
 static int64_t earliest_wake(const struct sched *s) {
@@ -180,7 +99,7 @@ static void on_plan_timer(uv_timer_t *t) {
         struct app_work *w = value;
         if (w->wake_ms <= now) w->dirty = true;
     }
-    soon(s);
+    sched__soon(s);
 }
 
 static void set_timer(struct sched *s, int64_t now) {
@@ -250,18 +169,6 @@ static void on_turn(uv_timer_t *t) {
     plan(s);
 }
 
-static void soon(struct sched *s) {
-    if (!s->closing) ensure(uv_timer_start(&s->turn_timer, on_turn, 0, 0) == 0);
-}
-
-void sched_add_waiter(struct sched *s, struct sched_waiter *w) {
-    list_add_tail(&s->waiting, &w->link);
-}
-
-void sched_drop_waiter(struct sched_waiter *w) {
-    list_del(&w->link);
-}
-
 enum { DELETED_MAX = 1024 };
 
 static void forget_deleted(struct sched *s) {
@@ -282,10 +189,6 @@ static void note_deleted(struct sched *s, const struct change *c) {
     memcpy(d->volumes_kept, c->text, len);
 }
 
-const struct sched_deleted *sched_deleted(const struct sched *s, const char *app) {
-    return map_get(&s->deleted, app);
-}
-
 static bool stays(void *ctx, const struct bus_peer *p) {
     return !*p->name || p->expired || roles_is_member(ctx, p); /* strangers go by themselves */
 }
@@ -297,7 +200,7 @@ static void hang_up_removed(struct sched *s) {
 
 static void observe(void *ctx, const struct change *c) {
     struct sched *s = ctx;
-    if (c->app) work_of(s, c->app->name)->dirty = true;
+    if (c->app) sched__work_of(s, c->app->name)->dirty = true;
     if (c->kind == CHANGE_NODE_UP || c->kind == CHANGE_NODE_DOWN || c->kind == CHANGE_NODE_LABELS ||
         c->kind == CHANGE_NODE_MODE)
         sched_plan_all(s);
@@ -322,13 +225,13 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
         sched_die("an entry of the log cannot be read");
     }
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("no memory while applying an entry");
-    soon(s);
+    sched__soon(s);
 }
 
 static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
     struct sched *s = ctx;
     int r = snapshot_encode(&s->state, ret, ret_len);
-    if (r < 0 || (r = sealed(s, ret, ret_len)) == 0) return r;
+    if (r < 0 || (r = sched__seal(s, ret, ret_len)) == 0) return r;
     mem_free(*ret);
     return r;
 }
@@ -451,7 +354,7 @@ static void leading(void *ctx, bool now, uint64_t term) {
     if (s->closing) return;
     if (!now) {
         agents_follow(s->agents);
-        soon(s); /* who waits here asks the next one */
+        sched__soon(s); /* who waits here asks the next one */
         return;
     }
     s->term = term;
@@ -461,7 +364,8 @@ static void leading(void *ctx, bool now, uint64_t term) {
 const struct store_ops sched_store_ops = {apply, snapshot, restore, leading};
 
 int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, struct err *err) {
-    *s = (struct sched){.loop = loop, .paths = *paths, .methods = &api_methods, .restores = 1};
+    *s = (struct sched){
+        .loop = loop, .paths = *paths, .methods = &api_methods, .turn = on_turn, .restores = 1};
     list_init(&s->waiting);
     list_init(&s->held);
     list_init(&s->log_readers);

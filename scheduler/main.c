@@ -11,15 +11,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/api.h"
-#include "cluster/bystander.h"
-#include "cluster/cluster.h"
-#include "cluster/group.h"
+#include "loop.h"
 #include "proto/identity/fresh.h"
 #include "proto/identity/seal.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
-#include "sched.h"
+#include "scheduler/api/api.h"
+#include "scheduler/cluster/bystander.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/core/group.h"
 
 struct program {
     struct sched sched;
@@ -79,7 +79,7 @@ static int open_or_join(struct program *p, struct err *err) {
     paths_state(&p->sched.paths, "raft", path);
     int r = bus_new(&p->loop, &p->sched.bus);
     if (r < 0) return err_set(err, r, "start the bus");
-    r = cluster_new(&p->sched, &p->sched.cluster, err);
+    r = cluster_new(&p->sched, &api_conn_ops, &p->sched.cluster, err);
     if (r < 0 || cluster_joins(p->sched.cluster, path, on_joined, p)) return r;
     return open_log(p, err);
 }

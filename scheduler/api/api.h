@@ -13,7 +13,7 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 enum {
     API_BUDGET_BYTES = 128 << 20,

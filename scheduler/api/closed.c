@@ -7,7 +7,7 @@
 
 #include "describe.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/tables.h"
 

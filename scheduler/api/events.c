@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* EVENTS: what is kept, then, on follow, what comes. A reader that is too slow for it is told of the gap. */
-#include "scheduler/events.h"
+#include "scheduler/core/events.h"
 
 #include <errno.h>
 #include <stdio.h>

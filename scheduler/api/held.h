@@ -9,7 +9,7 @@
 #define ORLOP_SCHEDULER_API_HELD_H
 
 #include "proto/tenant.h"
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 struct held_place {
     struct list link;

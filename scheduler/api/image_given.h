@@ -13,7 +13,7 @@
 #ifndef ORLOP_SCHEDULER_API_IMAGE_GIVEN_H
 #define ORLOP_SCHEDULER_API_IMAGE_GIVEN_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 enum { IMAGE_GIVEN_MAX = 1000 };
 

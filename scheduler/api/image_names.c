@@ -20,7 +20,7 @@
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/images.h"
 
 enum { HEARD_BYTES = 16 << 20 }; /* an image's config is in it */

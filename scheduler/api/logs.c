@@ -19,7 +19,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"

@@ -9,7 +9,7 @@
 #ifndef ORLOP_SCHEDULER_API_METHOD_H
 #define ORLOP_SCHEDULER_API_METHOD_H
 
-#include "scheduler/cluster/roles.h"
+#include "scheduler/core/roles.h"
 
 enum method_effect {
     /* It answers from the state, or looks names up there: the leader first asks a majority whether it still leads, so that

@@ -6,12 +6,14 @@
 #include "handlers.h"
 #include "images.pb-c.h"
 #include "rpc.pb-c.h"
-#include "scheduler/agents.h"
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/join.h"
+#include "scheduler/cluster/members.h"
+#include "scheduler/cluster/rekey.h"
 #include "scheduler/cluster/renew.h"
 #include "scheduler/cluster/spread.h"
+#include "scheduler/session/agents.h"
 
 static void answer_version(struct sched *s, struct bus_stream *stream,
                            const ProtobufCMessage *req) {
@@ -189,7 +191,7 @@ static const struct method rows[] = {
     {ORLOP__METHOD__RAFT, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_THIS, NODE_NONE,
      &orlop__raft_open__descriptor, cluster_raft},
     {ORLOP__METHOD__MEMBER_HELLO, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_THIS, NODE_NONE,
-     &orlop__member_hello__descriptor, cluster_hello},
+     &orlop__member_hello__descriptor, members_hello},
 
     /* What is asked of nodes alone. */
     {ORLOP__METHOD__IMAGE_NAME, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_QUICK,

@@ -3,10 +3,10 @@
 
 #include "handlers.h"
 #include "runtime/base/mem.h"
-#include "scheduler/agents.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/rebalance.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/snapshot.h"

@@ -7,7 +7,7 @@
 #include "proto/defaults.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
-#include "scheduler/events.h"
+#include "scheduler/core/events.h"
 #include "scheduler/state/tenants.h"
 
 struct asker {

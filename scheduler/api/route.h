@@ -10,7 +10,7 @@
 #ifndef ORLOP_SCHEDULER_API_ROUTE_H
 #define ORLOP_SCHEDULER_API_ROUTE_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 enum { ROUTE_AT_ONCE = 16, ROUTE_SILENT_MS = BUS_DEAD_MS };
 

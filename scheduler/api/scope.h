@@ -12,7 +12,7 @@
 
 #include "proto/arena.h"
 #include "proto/tenant.h"
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 struct scope {
     char tenant[TENANT_NAME_MAX]; /* "": of none */

@@ -9,7 +9,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 
 struct asker {
     bool without_values;

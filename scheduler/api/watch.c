@@ -9,7 +9,7 @@
 #include "held.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
 
 enum { ABSENT = 1 }; /* seen_mark of who waits for it to come */

@@ -8,7 +8,7 @@
 #ifndef ORLOP_SCHEDULER_API_WRITE_H
 #define ORLOP_SCHEDULER_API_WRITE_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
                 const ProtobufCMessage *req, const Orlop__RequestId *id);

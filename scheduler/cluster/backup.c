@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cluster.h"
 #include "internal.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"

@@ -7,13 +7,13 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
-#include "group.h"
 #include "proto/bus/bus.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "scheduler/core/group.h"
 
 struct bystander {
     char dir[PATHS_FULL_MAX]; /* STATE/cluster */

@@ -9,47 +9,21 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "book.h"
 #include "internal.h"
+#include "load.h"
 #include "proto/identity/members.h"
 #include "proto/identity/role.h"
 #include "proto/rules.h"
+#include "rekey.h"
 #include "renew.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
-
-enum { TRUSTED_MAX = IDENTITIES_CAS_MAX * CERT_PEM_MAX };
-
-/* --- signing --------------------------------------------------------------------------------- */
-
-/* The state's own time stands still while nothing is written: what it dates is old after quiet months,
- * and without new certificates nothing can be written. */
-int ca_issue(const struct state *s, const Orlop__StoredPrincipal *p, const char *request,
-             char **ret, struct err *err) {
-    const Orlop__StoredCa *ca = identities_ca(s);
-    if (!ca) return err_say(err, -ENOENT, "this cluster has no CA");
-    struct cert_grant grant = {.role = role_of_name(p->role),
-                               .name = p->name,
-                               .id = p->id,
-                               .now_s = clock_unix_ms() / 1000,
-                               .days = CERT_DAYS};
-    auto_free char *cert = NULL;
-    int r = cert_issue(ca->cert, ca->key, request, &grant, &cert, err);
-    if (r < 0) return r;
-    *ret = mem_printf("%s%s", cert, ca->joined);
-    return *ret ? 0 : err_set(err, -ENOMEM, "sign a certificate");
-}
-
-char *ca_trusted(const struct state *s) {
-    struct buf b;
-    const Orlop__StoredCa *ca;
-    buf_init(&b, TRUSTED_MAX);
-    for (size_t i = 0; (ca = identities_next(&s->identities.cas, &i));) buf_puts(&b, ca->cert);
-    return buf_take(&b);
-}
+#include "scheduler/session/agents.h"
+#include "sign.h"
 
 /* --- what people see ------------------------------------------------------------------------- */
 
@@ -104,7 +78,7 @@ static void answer_cluster(struct sched *s, struct bus_stream *stream, bool was_
     int r = cert_pin(identities_ca(&s->state)->cert, pin, &err);
     m.pin = (ProtobufCBinaryData){sizeof pin, pin};
     m.was_there = was_there;
-    const Orlop__Members *members = cluster_members(s->cluster, &a);
+    const Orlop__Members *members = book_members(s->cluster, &a);
     if (!r && !members) r = -ENOMEM;
     if (!r) r = fill_cas(&s->state, &a, &m);
     if (!r) r = fill_principals(&s->state, &a, &m);
@@ -208,12 +182,12 @@ static int save_members(const struct init_call *c, const char *dir, struct err *
  * certificates had run out, nobody can write another one there before they are signed. */
 static int sign_own(const struct cluster *c, const Orlop__StoredPrincipal *self, struct err *err) {
     const struct state *s = &c->sched->state;
-    auto_free char *cas = ca_trusted(s), *request = NULL, *cert = NULL;
+    auto_free char *cas = sign_trusted(s), *request = NULL, *cert = NULL;
     if (!cas) return err_set(err, -ENOMEM, "write STATE/cluster");
     char *key = NULL;
     int r = c->identity ? identity_key(c->identity, &key, err) : cert_new_key(&key, err);
     if (!r) r = cert_request(key, &request, err);
-    if (!r) r = ca_issue(s, self, request, &cert, err);
+    if (!r) r = sign_issue(s, self, request, &cert, err);
     if (!r) r = identity_save(c->dir, cas, cert, key, err);
     cert_forget_key(key);
     return r;

@@ -7,13 +7,7 @@
 #ifndef ORLOP_SCHEDULER_CLUSTER_CA_H
 #define ORLOP_SCHEDULER_CLUSTER_CA_H
 
-#include "scheduler/sched.h"
-
-/* A certificate for P, and behind it what joins our CA to an older one. *ret: mem_free. */
-must_use int ca_issue(const struct state *s, const Orlop__StoredPrincipal *p, const char *request,
-                      char **ret, struct err *err);
-/* All CAs that are trusted, PEM. NULL: no memory. */
-must_use char *ca_trusted(const struct state *s);
+#include "scheduler/core/sched.h"
 
 /* Our own certificate, signed by ourselves when it is old or another CA is there; as leader, the end of a
  * CA that nobody needs any more. After entries were applied, and each minute. */

@@ -1,115 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Who we are and who there is. The book of members is the replicated table; while the log has none,
- * as on a machine that has just joined, it is STATE/cluster/members, which follows the table. */
 #include "cluster.h"
 
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
+#include "book.h"
 #include "bystander.h"
 #include "ca.h"
-#include "internal.h"
-#include "proto/defaults.h"
-#include "proto/identity/members.h"
+#include "load.h"
+#include "members.h"
+#include "peers.h"
 #include "proto/identity/seal.h"
 #include "rpc.pb-c.h"
-#include "runtime/base/host.h"
-#include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
-#include "scheduler/api/api.h"
-
-enum { BOOK_BUDGET = 1 << 20, MINUTE_MS = 60 * 1000 };
-
-const char *cluster__name(const struct cluster *c) {
-    return c->identity ? identity_info(c->identity)->name : "";
-}
-
-const struct member *cluster__find(const struct cluster *c, uint64_t id, const char *node) {
-    for (size_t i = 0; i < c->n_book; i++)
-        if ((id && c->book[i].id == id) || (node && str_eq(c->book[i].node, node)))
-            return &c->book[i];
-    return NULL;
-}
-
-bool cluster__is_joining(const struct cluster *c) {
-    return *c->log_dir != 0;
-}
-
-/* --- the book -------------------------------------------------------------------------------- */
-
-const Orlop__Members *cluster_members(const struct cluster *c, struct arena *a) {
-    Orlop__Members *m = arena_alloc(a, sizeof *m);
-    Orlop__Member *all = arena_alloc(a, (c->n_book + 1) * sizeof *all);
-    Orlop__Member **list = arena_alloc(a, (c->n_book + 1) * sizeof *list);
-    if (!m || !all || !list) return NULL;
-    orlop__members__init(m);
-    for (size_t i = 0; i < c->n_book; i++) {
-        orlop__member__init(&all[i]);
-        all[i].id = c->book[i].id;
-        all[i].node = (char *) (uintptr_t) c->book[i].node;
-        all[i].address = (char *) (uintptr_t) c->book[i].address;
-        list[i] = &all[i];
-    }
-    m->idx = c->book_idx;
-    m->members = list;
-    m->n_members = c->n_book;
-    struct store_view v = {0};
-    if (c->sched->store) store_look(c->sched->store, &v);
-    const struct member *leader = v.leader ? cluster__find(c, v.leader, NULL) : NULL;
-    if (leader) m->leader = (char *) (uintptr_t) leader->node;
-    return m;
-}
-
-static void save_book(const struct cluster *c) {
-    struct arena a;
-    struct err err = {0};
-    arena_init(&a, BOOK_BUDGET);
-    const Orlop__Members *m = cluster_members(c, &a);
-    if (!m || members_save(c->dir, m, &err) < 0)
-        log_warn("cluster.members", "error=\"%s\"", m ? err.text : "no memory");
-    arena_fini(&a);
-}
-
-static void add_to_book(struct cluster *c, const Orlop__Member *m) {
-    if (c->n_book == STATE_MEMBERS_MAX) return;
-    struct member *b = &c->book[c->n_book++];
-    *b = (struct member){.id = m->id};
-    snprintf(b->node, sizeof b->node, "%s", m->node);
-    snprintf(b->address, sizeof b->address, "%s", m->address);
-}
-
-void cluster__take_members(struct cluster *c, const Orlop__Members *m) {
-    c->n_book = 0;
-    c->book_idx = m->idx;
-    for (size_t i = 0; i < m->n_members; i++) add_to_book(c, m->members[i]);
-}
-
-static void load_book(struct cluster *c) {
-    struct arena a;
-    const Orlop__Members *m;
-    struct err err = {0};
-    arena_init(&a, BOOK_BUDGET);
-    int r = members_load(c->dir, &a, &m, &err);
-    if (r == 0 && m->idx >= c->book_idx) cluster__take_members(c, m);
-    if (r < 0 && r != -ENOENT) log_warn("cluster.members", "error=\"%s\"", err.text);
-    arena_fini(&a);
-}
-
-void cluster__follow_table(struct cluster *c) {
-    const struct state *s = &c->sched->state;
-    if (!s->n_members || s->members_idx <= c->book_idx) return;
-    memcpy(c->book, s->members, sizeof c->book);
-    c->n_book = s->n_members;
-    c->book_idx = s->members_idx;
-    save_book(c);
-    peers_sync(c);
-    agents_tell_members(c->sched->agents);
-}
+#include "scheduler/session/agents.h"
+#include "spread.h"
 
 static void on_turn(struct sched_waiter *w) {
     struct cluster *c = container_of(w, struct cluster, waiter);
@@ -130,45 +38,22 @@ static void on_minute(uv_timer_t *t) {
         ca_turn(c);
 }
 
+static void on_peer_beat(struct cluster *c, const struct member *other, struct bus_conn *conn) {
+    if (book_is_joining(c) || members_have_moved(c)) members_greet(c, other, conn);
+}
+
+static const struct cluster_ops ops = {
+    .peer_up = members_greet, .peer_beat = on_peer_beat, .beat = members_turn, .minute = on_minute};
+
+static const Orlop__Members *members_for_agents(void *ctx, struct arena *a) {
+    return book_members(ctx, a);
+}
+
 bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static ERR_TEXT_MAX]) {
     return copies_lack(&c->copies, digest, text);
 }
 
 /* --- life ------------------------------------------------------------------------------------ */
-
-static int open_port(struct cluster *c, struct err *err) {
-    char url[32];
-    const struct member *self = cluster__find(c, 0, cluster__name(c));
-    if (!self || !*self->address) return 0;
-    snprintf(c->address, sizeof c->address, "%s", self->address);
-    if (c->listener) return 0;
-    char host[HOST_MAX];
-    const char *colon;
-    uint32_t port = DEFAULT_PORT;
-    struct host_ip ip;
-    host_of(self->address, host, &colon);
-    if (*colon && str_to_u32(colon + 1, 65535, &port) < 0)
-        return err_say(err, -EINVAL, "%s is no address of a scheduler", self->address);
-    bool v6 = host_to_ip(host, &ip) && host_is_v6(&ip);
-    snprintf(url, sizeof url, "tls://%s:%u", v6 ? "[::]" : "0.0.0.0", port);
-    return bus_listen(c->sched->bus, url, &api_conn_ops, c->sched, &c->listener, err);
-}
-
-int cluster_load(struct cluster *c, struct err *err) {
-    struct identity *id;
-    int r = identity_load(c->dir, &id, err);
-    if (r == -ENOENT) return 0;
-    if (r == 0) r = bus_set_identity(c->sched->bus, id, err);
-    if (r < 0) return r;
-    identity_free(c->identity);
-    c->identity = id;
-    if (identity_info(id)->role != ROLE_SCHEDULER) return 0;
-    (void) uv_timer_start(&c->minute, on_minute, MINUTE_MS, MINUTE_MS); /* has a callback */
-    load_book(c);
-    r = open_port(c, err);
-    if (r == 0) peers_sync(c);
-    return r;
-}
 
 /* A member of several reads its log only once another one leads: who has lost the key is to know before. */
 static int expect_key(const struct cluster *c, struct err *err) {
@@ -177,10 +62,14 @@ static int expect_key(const struct cluster *c, struct err *err) {
     return r < 0 ? err_wrap(err, r, "read the log") : 0;
 }
 
-int cluster_new(struct sched *s, struct cluster **ret, struct err *err) {
+int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct cluster **ret,
+                struct err *err) {
     struct cluster *c = mem_zalloc(sizeof *c);
     if (!c) return err_set(err, -ENOMEM, "look at the cluster");
     c->sched = s;
+    c->ops = &ops;
+    c->port_ops = port_ops;
+    agents_know_members(s->agents, members_for_agents, c);
     paths_state(&s->paths, "cluster", c->dir);
     uv_timer_init(s->loop, &c->beat);
     uv_timer_init(s->loop, &c->minute);
@@ -198,7 +87,7 @@ void cluster_close(struct cluster *c) {
     c->closing = true;
     sched_drop_waiter(&c->waiter);
     copies_close(&c->copies);
-    spread_close(&c->spread);
+    spread_close(c);
     peers_close(c);
     uv_close((uv_handle_t *) &c->beat, NULL);
     uv_close((uv_handle_t *) &c->minute, NULL);
@@ -213,7 +102,7 @@ void cluster_free(struct cluster *c) {
 }
 
 bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), void *ctx) {
-    const struct member *self = cluster__find(c, 0, cluster__name(c));
+    const struct member *self = book_find(c, 0, book_name(c));
     bool scheduler = c->identity && identity_info(c->identity)->role == ROLE_SCHEDULER;
     if (!scheduler || !self || self->id || c->n_book < 2) return false;
     snprintf(c->log_dir, sizeof c->log_dir, "%s", dir);
@@ -230,7 +119,7 @@ void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     const Orlop__RaftOpen *open = (const void *) req;
     const struct cluster *c = s->cluster;
     const char *name = bus_conn_peer(bus_stream_conn(stream)).name;
-    const struct member *m = cluster__find(c, 0, name);
+    const struct member *m = book_find(c, 0, name);
     if (!c->sched->store)
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
     else if (m && m->id == open->from)

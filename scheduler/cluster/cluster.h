@@ -11,13 +11,13 @@
 #ifndef ORLOP_SCHEDULER_CLUSTER_H
 #define ORLOP_SCHEDULER_CLUSTER_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 struct cluster;
 
-must_use int cluster_new(struct sched *s, struct cluster **ret, struct err *err);
-/* STATE/cluster has changed: take up identity and address from there. Without one: nothing to do. */
-must_use int cluster_load(struct cluster *c, struct err *err);
+/* PORT_OPS, with S, serve those who come by the cluster's port. */
+must_use int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct cluster **ret,
+                         struct err *err);
 void cluster_close(struct cluster *c); /* before the bus */
 void cluster_free(struct cluster *c);  /* after the loop has run out; NULL allowed */
 
@@ -31,14 +31,11 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
 /* Nobody will lead soon: too few are heard. */
 bool cluster_lacks_leader(const struct cluster *c);
 
-/* What schedulers ask each other: RAFT, MEMBER_HELLO. */
+/* RAFT: another scheduler opens its way to our log. */
 void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
-void cluster_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 /* MEMBER_LIST, MEMBER_REMOVE, of api/methods.c. */
 void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
-/* LOG_KEY: another scheduler's key, to read with. */
-void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 /* MEMBER_RECOVER, BACKUP, RESTORE */
 void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_backup(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
@@ -56,10 +53,6 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
 
 /* The image DIGEST is on one machine alone, and nobody else can give it: TEXT says so. */
 bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static ERR_TEXT_MAX]);
-
-/* All that is known of the schedulers: the table, or what the file says as long as the log has none. A's.
- * NULL: no memory. */
-must_use const Orlop__Members *cluster_members(const struct cluster *c, struct arena *a);
 
 /* Let another one lead before we end; DONE at once when there is none. */
 void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx);

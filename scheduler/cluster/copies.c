@@ -18,7 +18,7 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/spec.h"
 

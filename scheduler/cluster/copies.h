@@ -10,7 +10,7 @@
 #ifndef ORLOP_SCHEDULER_COPIES_H
 #define ORLOP_SCHEDULER_COPIES_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 enum {
     COPIES_AT_ONCE = 2,

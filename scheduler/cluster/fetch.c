@@ -17,7 +17,7 @@
 #include "needs.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
 
 struct search {

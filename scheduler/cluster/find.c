@@ -7,7 +7,7 @@
 
 #include "bus.pb-c.h"
 #include "runtime/base/mem.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 
 enum { NODE_MAX = 65 };
 

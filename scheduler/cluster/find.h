@@ -8,7 +8,7 @@
 #ifndef ORLOP_SCHEDULER_FIND_H
 #define ORLOP_SCHEDULER_FIND_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 enum { FIND_AT_ONCE = 16, FIND_DIGEST_MAX = 72 };
 

@@ -3,7 +3,9 @@
  * by the same way: exec, logs and events too. */
 #include <errno.h>
 
+#include "cluster.h"
 #include "internal.h"
+#include "peers.h"
 
 static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
                              const struct store_view *v) {

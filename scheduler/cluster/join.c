@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "ca.h"
+#include "book.h"
 #include "internal.h"
 #include "proto/identity/seal.h"
 #include "proto/identity/token.h"
@@ -15,6 +15,7 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "sign.h"
 
 enum { SUFFIX_MAX = 5 /* "-1000" */, TRIES_MAX = 20 };
 
@@ -77,10 +78,10 @@ static void welcome(struct join_call *c, const Orlop__StoredPrincipal *p) {
     struct arena a;
     struct err err = {0};
     arena_init(&a, 1 << 20);
-    auto_free char *cert = NULL, *cas = ca_trusted(&s->state);
-    m.members = (Orlop__Members *) (uintptr_t) cluster_members(s->cluster, &a);
+    auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
+    m.members = (Orlop__Members *) (uintptr_t) book_members(s->cluster, &a);
     int r = cas && m.members ? 0 : err_set(&err, -ENOMEM, "answer a join");
-    if (!r) r = ca_issue(&s->state, p, c->request, &cert, &err);
+    if (!r) r = sign_issue(&s->state, p, c->request, &cert, &err);
     if (!r && role_of_name(p->role) == ROLE_SCHEDULER) {
         r = seal_key(s->seal, key, &err);
         m.key = (ProtobufCBinaryData){sizeof key, key};

@@ -8,7 +8,7 @@
 #ifndef ORLOP_SCHEDULER_CLUSTER_JOIN_H
 #define ORLOP_SCHEDULER_CLUSTER_JOIN_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 enum { JOIN_NAMES_MAX = 1000 };
 

@@ -2,6 +2,8 @@
 /* The schedulers as people see them, and the end of one. */
 #include <errno.h>
 
+#include "book.h"
+#include "cluster.h"
 #include "internal.h"
 #include "runtime/base/mem.h"
 
@@ -9,7 +11,7 @@ enum { ANSWER_BYTES = 1 << 20 };
 
 static int fill(const struct cluster *c, const struct store_view *v, struct arena *a,
                 Orlop__MemberListAnswer *ret) {
-    const Orlop__Members *m = cluster_members(c, a);
+    const Orlop__Members *m = book_members(c, a);
     Orlop__MemberInfo *infos = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *infos);
     ret->members = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *ret->members);
     if (!m || !infos || !ret->members) return -ENOMEM;

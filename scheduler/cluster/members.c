@@ -6,11 +6,14 @@
  *
  * The leader takes one step at a time; the next turn, or the next beat, looks for the next one. What
  * fails is tried again. A leader that is to go lets another lead first, which takes it out. */
+#include "members.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "internal.h"
+#include "book.h"
+#include "peers.h"
 #include "proto/identity/members.h"
 #include "runtime/base/host.h"
 #include "runtime/base/log.h"
@@ -89,7 +92,7 @@ static void propose_self(struct cluster *c) {
     Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
     if (c->proposing || !*c->address) return;
     m.id = store_id(c->sched->store);
-    m.node = (char *) (uintptr_t) cluster__name(c);
+    m.node = (char *) (uintptr_t) book_name(c);
     m.address = c->address;
     e.member = &m;
     c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_MEMBER, &e, on_proposed, c) == 0;
@@ -134,7 +137,7 @@ static void welcome(struct cluster *c, struct bus_stream *stream, const struct m
     Orlop__MemberWelcome w = ORLOP__MEMBER_WELCOME__INIT;
     arena_init(&a, 1 << 20);
     w.id = m->id;
-    w.members = (Orlop__Members *) (uintptr_t) cluster_members(c, &a);
+    w.members = (Orlop__Members *) (uintptr_t) book_members(c, &a);
     bus_answer_pb(stream, &w.base);
     arena_fini(&a);
 }
@@ -196,7 +199,7 @@ static bool answers_elsewhere(const struct cluster *c, const char *node, const c
     return false;
 }
 
-void cluster_hello(struct sched *sched, struct bus_stream *stream, const ProtobufCMessage *req) {
+void members_hello(struct sched *sched, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__MemberHello *m = (const void *) req;
     struct cluster *c = sched->cluster;
     struct bus_peer who = bus_conn_peer(bus_stream_conn(stream));
@@ -234,7 +237,7 @@ static void take_number(struct cluster *c, const Orlop__MemberWelcome *w) {
     }
     log_info("cluster.join", "member=%lu", (unsigned long) w->id);
     *c->log_dir = 0;
-    cluster__take_members(c, w->members);
+    book_take(c, w->members);
     peers_sync(c);
     c->joined(c->joined_ctx);
     peers_connect(c);
@@ -246,7 +249,7 @@ static void greeted(void *ctx, struct bus_stream *stream, const uint8_t *data, s
     (void) stream;
     arena_init(&a, 1 << 20);
     const Orlop__MemberWelcome *w = arena_unpack(&a, &orlop__member_welcome__descriptor, data, len);
-    if (w && w->id && w->members && cluster__is_joining(c) && !c->closing) take_number(c, w);
+    if (w && w->id && w->members && book_is_joining(c) && !c->closing) take_number(c, w);
     arena_fini(&a);
 }
 
@@ -297,7 +300,7 @@ static void look_where_we_are(struct cluster *c, const struct member *other) {
 }
 
 bool members_have_moved(const struct cluster *c) {
-    const struct member *self = cluster__find(c, 0, cluster__name(c));
+    const struct member *self = book_find(c, 0, book_name(c));
     return self && !str_eq(self->address, c->address);
 }
 
@@ -305,7 +308,7 @@ void members_greet(struct cluster *c, const struct member *other, struct bus_con
     static const struct bus_stream_ops ops = {.data = greeted, .closed = greeting_closed};
     Orlop__MemberHello m = ORLOP__MEMBER_HELLO__INIT;
     struct bus_stream *stream;
-    bool joins = cluster__is_joining(c);
+    bool joins = book_is_joining(c);
     if (joins ? c->asking : !c->sched->store) return; /* a number comes from one of them */
     look_where_we_are(c, other);
     m.id = joins ? 0 : store_id(c->sched->store);

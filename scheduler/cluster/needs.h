@@ -7,7 +7,7 @@
 #ifndef ORLOP_SCHEDULER_NEEDS_H
 #define ORLOP_SCHEDULER_NEEDS_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 bool needs_image(const struct sched *s, const char *node, const char *digest);
 /* The same of who is at the other end. Who is on this machine needs no leave. */

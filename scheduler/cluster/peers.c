@@ -2,10 +2,12 @@
 /* A connection to each other scheduler. The bus dials for ever, but TCP's own patience is too long for
  * us: after a cut it tries again only after seconds. So what does not come up, or is silent, is begun
  * anew each second. */
+#include "peers.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "internal.h"
+#include "book.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/str.h"
@@ -34,7 +36,7 @@ static void on_up(void *ctx, struct bus_conn *conn) {
     p->since_ms = clock_mono_ms();
     log_info("cluster.peer", "node=\"%s\" up=1", p->member.node);
     connect_store(c, p, conn);
-    members_greet(c, &p->member, conn);
+    c->ops->peer_up(c, &p->member, conn);
 }
 
 static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
@@ -82,18 +84,17 @@ static void on_beat(uv_timer_t *t) {
         struct peer *p = &c->peers[i];
         if (!*p->member.node) continue;
         int64_t patience = p->up ? PEERS_DIAL_MS + STORE_SILENT_MS : PEERS_DIAL_MS;
-        if (p->up && (cluster__is_joining(c) || members_have_moved(c)))
-            members_greet(c, &p->member, p->conn);
+        if (p->up) c->ops->peer_beat(c, &p->member, p->conn);
         if (p->conn && now - p->since_ms < patience) continue;
         if (p->conn && p->up && is_heard(&v, p->member.id)) continue;
         hang_up(c, p);
         dial(c, p);
     }
-    members_turn(c);
+    c->ops->beat(c);
 }
 
 static bool is_wanted(const struct cluster *c, const struct peer *p) {
-    const struct member *m = cluster__find(c, 0, p->member.node);
+    const struct member *m = book_find(c, 0, p->member.node);
     return m && m->id == p->member.id && str_eq(m->address, p->member.address);
 }
 
@@ -116,7 +117,7 @@ void peers_sync(struct cluster *c) {
     }
     for (size_t i = 0; i < c->n_book; i++) {
         const struct member *m = &c->book[i];
-        if (!*m->address || str_eq(m->node, cluster__name(c))) continue;
+        if (!*m->address || str_eq(m->node, book_name(c))) continue;
         any = true;
         struct peer *p = free_place(c, m);
         if (!p) continue;

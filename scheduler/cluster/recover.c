@@ -5,6 +5,8 @@
 #include <signal.h>
 #include <string.h>
 
+#include "book.h"
+#include "cluster.h"
 #include "internal.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/log.h"
@@ -27,7 +29,7 @@ static void list_unnamed(const struct cluster *c, const Orlop__MemberRecoverRequ
                          struct buf *ret) {
     for (size_t i = 0; i < c->n_book; i++) {
         const char *node = c->book[i].node;
-        if (str_eq(node, cluster__name(c)) || is_named(q, node)) continue;
+        if (str_eq(node, book_name(c)) || is_named(q, node)) continue;
         buf_printf(ret, "%s%s", ret->len ? ", " : "", node);
     }
 }
@@ -42,7 +44,7 @@ static int check(const struct cluster *c, const struct store_view *v,
             return err_say(why, -EBUSY, "%s is heard, so it is not lost: end it for good first",
                            c->book[i].node);
     for (size_t i = 0; i < q->n_lost; i++)
-        if (!cluster__find(c, 0, q->lost[i]) || str_eq(q->lost[i], cluster__name(c)))
+        if (!book_find(c, 0, q->lost[i]) || str_eq(q->lost[i], book_name(c)))
             return err_say(why, -ENOENT, "%s is no other scheduler", q->lost[i]);
     struct buf names;
     buf_init(&names, ERR_TEXT_MAX);

@@ -5,12 +5,15 @@
  *               ──► EntryCa says its name ──► each seals with it from there on
  *
  * It is never in the log itself. While one of the schedulers is away the old key stays, and this is tried again. */
+#include "rekey.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 
-#include "internal.h"
+#include "book.h"
+#include "peers.h"
 #include "proto/identity/role.h"
 #include "proto/identity/seal.h"
 #include "runtime/base/log.h"
@@ -36,7 +39,7 @@ static void on_told(void *ctx, struct bus_stream *stream, const struct err *err)
 }
 
 static struct bus_conn *conn_of(const struct cluster *c, const char *node) {
-    const struct member *m = cluster__find(c, 0, node);
+    const struct member *m = book_find(c, 0, node);
     return m ? peers_conn(c, m->id) : NULL;
 }
 
@@ -45,7 +48,7 @@ static const Orlop__StoredPrincipal *next_other(const struct cluster *c, size_t 
     const Orlop__StoredPrincipal *p;
     while ((p = identities_next(&c->sched->state.identities.principals, i)))
         if (!p->removed_unix_ms && role_of_name(p->role) == ROLE_SCHEDULER &&
-            !str_eq(p->name, cluster__name(c)))
+            !str_eq(p->name, book_name(c)))
             return p;
     return NULL;
 }

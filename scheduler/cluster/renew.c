@@ -9,15 +9,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "ca.h"
 #include "internal.h"
+#include "peers.h"
 #include "proto/rules.h"
 #include "proto/tenant.h"
-#include "roles.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/roles.h"
+#include "sign.h"
 
 enum { KEYS_SAID_MAX = 2 }; /* that who asks has, and that it gets */
 
@@ -85,9 +86,9 @@ static void answer(const struct sched *s, struct bus_stream *stream,
                    const Orlop__StoredPrincipal *p, const char *request) {
     Orlop__RenewAnswer m = ORLOP__RENEW_ANSWER__INIT;
     struct err err = {0};
-    auto_free char *cert = NULL, *cas = ca_trusted(&s->state);
+    auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
     int r = cas ? 0 : err_set(&err, -ENOMEM, "renew a certificate");
-    if (!r && *request) r = ca_issue(&s->state, p, request, &cert, &err);
+    if (!r && *request) r = sign_issue(&s->state, p, request, &cert, &err);
     if (r < 0) {
         bus_fail(stream, r, "%s", err.text);
         return;

@@ -10,7 +10,7 @@
 #define ORLOP_SCHEDULER_CLUSTER_RENEW_H
 
 #include "proto/identity/cert.h"
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 /* Of api/methods.c. */
 void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

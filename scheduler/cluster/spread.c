@@ -22,11 +22,11 @@
 #include "internal.h"
 #include "needs.h"
 #include "proto/arena.h"
-#include "roles.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
+#include "scheduler/core/roles.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
 
 enum { TICKET_LEN = 16, ANSWER_BUDGET = 1024, FOUND_MAX = 4 };
@@ -56,17 +56,17 @@ static const struct bus_stream_ops nobody = {0};
 /* ---- images ---- */
 
 static void image_free(struct spread_image *i) {
-    (void) map_del(&i->sched->cluster->spread.images, i->digest);
+    (void) map_del(&i->sched->cluster->spreading, i->digest);
     find_stop(i->find);
     holders_fini(&i->holders);
     mem_free(i);
 }
 
 /* What is known of it is worth nothing, or old. */
-static void forget_old(struct spread *s) {
+static void forget_old(struct cluster *c) {
     int64_t now = clock_mono_ms();
     void *value;
-    for (size_t k = 0; map_next(&s->images, &k, NULL, &value);) {
+    for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
         struct spread_image *i = value;
         if (list_empty(&i->takers) && now - i->used_ms > SPREAD_KEEP_MS) image_free(i);
     }
@@ -84,7 +84,7 @@ static void add_runs(struct spread_image *i) {
 }
 
 static struct spread_image *image_of(struct sched *s, const char *digest) {
-    struct map *all = &s->cluster->spread.images;
+    struct map *all = &s->cluster->spreading;
     struct spread_image *i = map_get(all, digest);
     if (i) return i;
     i = strlen(digest) < FIND_DIGEST_MAX ? mem_zalloc(sizeof *i) : NULL;
@@ -292,7 +292,7 @@ void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCM
     static const struct bus_stream_ops ops = {.end = on_whole, .closed = on_gone};
     const Orlop__ImageWanted *m = (const void *) req;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
-    forget_old(&s->cluster->spread);
+    forget_old(s->cluster);
     if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= HOLDERS_NODE_MAX) {
         bus_fail(stream, -EAGAIN, "another scheduler leads now: ask again");
         return;
@@ -316,9 +316,9 @@ void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCM
     serve(t);
 }
 
-void spread_close(struct spread *s) {
+void spread_close(struct cluster *c) {
     void *value;
-    for (size_t k = 0; map_next(&s->images, &k, NULL, &value);) {
+    for (size_t k = 0; map_next(&c->spreading, &k, NULL, &value);) {
         struct spread_image *i = value;
         list_each_safe (it, &i->takers) {
             struct taker *t = list_entry(it, struct taker, link);
@@ -327,5 +327,5 @@ void spread_close(struct spread *s) {
         }
         image_free(i);
     }
-    map_fini(&s->images);
+    map_fini(&c->spreading);
 }

@@ -9,15 +9,11 @@
 #ifndef ORLOP_SCHEDULER_SPREAD_H
 #define ORLOP_SCHEDULER_SPREAD_H
 
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 enum { SPREAD_KEEP_MS = 60000 };
 
-struct spread {
-    struct map images; /* digest -> struct spread_image: of those that nodes have asked for */
-};
-
-void spread_close(struct spread *s); /* before the bus */
+void spread_close(struct cluster *c); /* before the bus */
 
 /* IMAGE_SOURCE, of api/methods.c. */
 void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "scheduler/sched.h" /* before check.h */
+#include "scheduler/core/sched.h" /* before check.h */
 
 #include "check.h"
 #include "runtime/base/mem.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "scheduler/sched.h" /* before check.h */
+#include "scheduler/core/sched.h" /* before check.h */
 
 #include "check.h"
 #include "runtime/base/mem.h"

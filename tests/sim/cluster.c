@@ -7,6 +7,8 @@
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/join.h"
+#include "scheduler/cluster/members.h"
+#include "scheduler/cluster/rekey.h"
 #include "scheduler/cluster/renew.h"
 
 void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
@@ -31,12 +33,6 @@ bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static 
     return false;
 }
 
-const Orlop__Members *cluster_members(const struct cluster *c, struct arena *a) {
-    (void) c;
-    (void) a;
-    return NULL;
-}
-
 void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     (void) req;
     cluster_forward(s->cluster, stream, 0, NULL, 0);
@@ -50,7 +46,7 @@ void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     cluster_list(s, stream, req);
 }
 
-void cluster_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void members_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     cluster_list(s, stream, req);
 }
 

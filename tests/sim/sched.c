@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The scheduler's process: scheduler/main.c without signals, lock and socket. */
-#include "scheduler/sched.h"
+#include "scheduler/core/sched.h"
 
 #include "check.h"
 #include "runtime/base/mem.h"
+#include "scheduler/loop.h"
 #include "sim.h"
 
 struct sched *sim_scheds[SIM_MACHINES];

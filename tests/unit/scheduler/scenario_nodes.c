@@ -6,7 +6,7 @@
 #include "scenario_int.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/rebalance.h"
-#include "scheduler/view.h"
+#include "scheduler/session/view.h"
 
 void scenario__sync(struct scenario *sc, char **w, size_t n) {
     Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;

@@ -12,9 +12,9 @@
 #include "bus.pb-c.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/agents.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/needs.h"
+#include "scheduler/session/agents.h"
 
 enum { STREAMS = 8 };
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "scheduler/cluster/group.h"
+#include "scheduler/core/group.h"
 
 static void test_members(void **state) {
     static const char group[] = "root:x:0:\norlopx:x:7:eve\norlop:x:990:ann,bob\nlast:x:8:eve\n";

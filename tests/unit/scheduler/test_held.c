@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "scheduler/agents.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/tables.h"
 

@@ -15,6 +15,7 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "scheduler/cluster/ca.h"
+#include "scheduler/cluster/sign.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/snapshot.h"
@@ -380,7 +381,7 @@ static void test_certificate_is_of_today_in_a_quiet_cluster(void **state) {
     assert_int_equal(cert_request(key, &request, &err), 0);
     assert_int_equal(put_ca(f, "CA 1", ca, key, "").code, 0);
     assert_int_equal(join(f, 0, "alpha", 1, 'a', "CA 1").code, 0);
-    if (ca_issue(&f->state, identities_find(&f->state, "alpha"), request, &cert, &err) < 0)
+    if (sign_issue(&f->state, identities_find(&f->state, "alpha"), request, &cert, &err) < 0)
         fail_msg("%s", err.text);
     assert_int_equal(cert_look(cert, &got, &err), 0);
     assert_string_equal(got.name, "alpha");

@@ -15,7 +15,7 @@
 
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
-#include "scheduler/agents.h"
+#include "scheduler/session/agents.h"
 #include "shop.h"
 #include "tests/lib/manifest_text.h"
 

@@ -12,12 +12,13 @@
 
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
-#include "scheduler/address.h"
-#include "scheduler/cluster/cluster.h"
-#include "scheduler/events.h"
-#include "scheduler/session.h"
+#include "scheduler/core/events.h"
+#include "scheduler/session/address.h"
+#include "scheduler/session/dispatch.h"
+#include "scheduler/session/hello.h"
+#include "scheduler/session/session.h"
+#include "scheduler/session/view.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/view.h"
 
 struct bus_conn {
     struct bus_peer peer;
@@ -90,10 +91,7 @@ int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx)
     (void) s, (void) cb, (void) ctx;
     return -EAGAIN;
 }
-void agents_follow(struct agents *a) {
-    (void) a;
-}
-void agents_lead(struct agents *a) {
+void agents__renew_all(struct agents *a) {
     (void) a;
 }
 struct agent *agents__agent(struct agents *a, const char *node) {
@@ -103,10 +101,6 @@ struct agent *agents__agent(struct agents *a, const char *node) {
 bool agents__keeps_lease(const struct agent *g, int64_t now) {
     (void) g, (void) now;
     return true;
-}
-const Orlop__Members *cluster_members(const struct cluster *c, struct arena *a) {
-    (void) c, (void) a;
-    return NULL;
 }
 void address_check(struct session *s) {
     (void) s;
@@ -177,7 +171,7 @@ static void hello(struct bus_stream *s, char *node, Orlop__Version *acked) {
     m.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
     m.hello = &h;
     auto_free uint8_t *data = pb_pack(&m.base, &len);
-    session_new(&f.agents, s);
+    session_new(&f.agents, s, session_dispatch);
     s->ops->data(s->ctx, s, data, len);
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/events.h - what happened, for people: the last changes.
+/* scheduler/core/events.h - what happened, for people: the last changes.
  *
  * Role     whoever causes many pushes out the oldest ones; a tenant that has its share (api/shares.h) its own.
  * Thread   [loop].
  * Limits   EVENTS_MAX events; texts are cut at EVENTS_TEXT_MAX. Not durable: begins anew with the
  *          process (what the log brings back after a start is in it, too).
  */
-#ifndef ORLOP_SCHEDULER_EVENTS_H
-#define ORLOP_SCHEDULER_EVENTS_H
+#ifndef ORLOP_SCHEDULER_CORE_EVENTS_H
+#define ORLOP_SCHEDULER_CORE_EVENTS_H
 
 #include "api.pb-c.h"
 #include "scheduler/state/state.h"

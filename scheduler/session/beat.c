@@ -1,45 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-/* In sync: what it has applied, its heartbeats, and when it counts as up again. */
+/* In sync: what it has applied, and its heartbeats. */
+#include "beat.h"
+
 #include <errno.h>
 #include <stdio.h>
 
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
-#include "scheduler/events.h"
+#include "scheduler/core/events.h"
 #include "scheduler/state/tenants.h"
-#include "session_int.h"
+#include "status.h"
+#include "up.h"
 
 enum { OUT_SOFT_MAX = 64 }; /* messages waiting: above it heartbeats stay unanswered */
-
-static void up_applied(void *ctx, int status, uint64_t idx) {
-    struct session *s = ctx;
-    (void) idx;
-    if (status < 0) s->up_proposed = false;
-    session_unref(s);
-}
-
-/* Something runs there that was replaced while nothing was heard of it. It ends before the node
- * counts as up, unless it does not end at all. */
-static bool is_superseded(const struct session *s, const struct node *n) {
-    if (clock_mono_ms() - s->synced_ms > AGENTS_RETURN_MS) return false;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
-        if (t->status.state == ORLOP__TASK_STATE__ORPHANED && t->holds) return true;
-    }
-    return false;
-}
-
-/* Looked at again with each heartbeat: the disk may have been full. */
-void session_propose_up(struct session *s) {
-    const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
-    if (!n || n->up || s->up_proposed || s->acked_idx < s->sync_idx || is_superseded(s, n)) return;
-    Orlop__EntryNodeUp e = ORLOP__ENTRY_NODE_UP__INIT;
-    e.node = s->agent->name;
-    e.acked_idx = s->acked_idx;
-    s->up_proposed =
-        sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e, up_applied, s) == 0;
-    if (s->up_proposed) s->refs++;
-}
 
 void session_applied(struct session *s, const Orlop__Applied *a) {
     if (s->stage != SESSION_SYNCED) return;

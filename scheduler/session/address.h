@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/address.h - by which address others reach a node: it says so itself, and must not take another's.
+/* scheduler/session/address.h - by which address others reach a node: it says so itself, and must not take another's.
  *
  * Role     what a node says may differ from where its connection comes from, as where a machine has several ways to
  *          others; but then it is no address of a node that is there. Two nodes with one address would be two verdicts
  *          for one key in the rules of all, and what is meant for one would go to the other.
  * Thread   [loop].
  */
-#ifndef ORLOP_SCHEDULER_ADDRESS_H
-#define ORLOP_SCHEDULER_ADDRESS_H
+#ifndef ORLOP_SCHEDULER_SESSION_ADDRESS_H
+#define ORLOP_SCHEDULER_SESSION_ADDRESS_H
 
 #include "session.h"
 

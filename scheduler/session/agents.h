@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/agents.h - the nodes' sessions, on the scheduler's side.
+/* scheduler/session/agents.h - the nodes' sessions, on the scheduler's side.
  *
  * Role     Hello -> [NodeRegister] -> Welcome -> Report -> NodeSync -> Wanted full -> deltas;
  *          statuses into the log, batched; heartbeats, lease, NodeDown. Soft state only: a new
@@ -9,19 +9,10 @@
  *          time: what comes meanwhile is the next one.
  * See      tests/unit/scheduler/test_sched.c
  */
-#ifndef ORLOP_SCHEDULER_AGENTS_H
-#define ORLOP_SCHEDULER_AGENTS_H
+#ifndef ORLOP_SCHEDULER_SESSION_AGENTS_H
+#define ORLOP_SCHEDULER_SESSION_AGENTS_H
 
-#include "sched.h"
-
-enum {
-    AGENTS_LEASE_MS = 5000,
-    AGENTS_COLD_MS = 30000, /* power is back: not all machines boot as fast */
-    AGENTS_TICK_MS = 1000,
-    AGENTS_VIEW_LAG_MS = 30000, /* heartbeats, but applies nothing: made down */
-    AGENTS_HOLD_MS = 30000,     /* many silent at once may be our own silence */
-    AGENTS_RETURN_MS = 30000,   /* for a node that comes back to end what runs elsewhere now */
-};
+#include "heard.h"
 
 /* Soft numbers of a node. */
 struct agents_info {
@@ -29,30 +20,6 @@ struct agents_info {
     uint64_t acked_idx, memory_used_bytes;
     uint32_t cpu_permille;
 };
-
-/* What closes a node's published ports to other machines. */
-struct agents_firewall {
-    char name[16];     /* "" = nothing does */
-    char command[192]; /* opens PORT/PROTOCOL */
-    uint32_t open[256];
-    size_t n_open;
-};
-
-/* Published ports that programs of a node's machine have. */
-struct agents_taken {
-    struct {
-        uint32_t protocol, port;
-    } ports[32];
-    size_t n;
-};
-
-/* How long a node has had something to apply and applied none of it. One that always has more to do
- * is busy, not stuck. */
-struct agents_lag {
-    int64_t since_ms; /* 0: nothing to apply */
-    uint64_t acked_idx;
-};
-bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t sent_idx, int64_t now_ms);
 
 must_use int agents_new(struct sched *s, struct agents **ret);
 void agents_close(struct agents *a); /* stops timers and sessions */
@@ -64,7 +31,9 @@ void agents_accept(struct agents *a, struct bus_stream *stream);
 void agents_lead(struct agents *a);
 /* We lead no more: its nodes go to who does. */
 void agents_follow(struct agents *a);
-/* Who the schedulers are has changed. */
+/* MEMBERS says who the schedulers are, whenever a node is to be told. */
+void agents_know_members(struct agents *a, agents_members_cb members, void *ctx);
+/* That has changed. */
 void agents_tell_members(struct agents *a);
 /* Send what has changed since. */
 void agents_push(struct agents *a);

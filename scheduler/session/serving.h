@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/serving.h - which tasks of a service get its requests.
+/* scheduler/session/serving.h - which tasks of a service get its requests.
  *
  * Role     a function of the state alone: `view` tells nodes, by Endpoint.
  * Thread   [any]. Pure.
  */
-#ifndef ORLOP_SCHEDULER_SERVING_H
-#define ORLOP_SCHEDULER_SERVING_H
+#ifndef ORLOP_SCHEDULER_SESSION_SERVING_H
+#define ORLOP_SCHEDULER_SESSION_SERVING_H
 
 #include "scheduler/state/state.h"
 

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session.h - one agent's session; used by agents.c only.
+/* scheduler/session/session.h - one agent's session: its life, and messages on their way. What the agent says goes by
+ * dispatch.c to hello.c, status.c and beat.c.
  *
  *   HELLO --Hello--> (not leading: waits) REGISTER --NodeRegister applied--> WELCOMED --Report-->
  *   SYNCING --NodeSync applied--> SYNCED: Wanted full, then deltas
  *   any state --stream closed, newer session, bad message--> over; freed when no proposal refers
  *   to it
  */
-#ifndef ORLOP_SCHEDULER_SESSION_H
-#define ORLOP_SCHEDULER_SESSION_H
+#ifndef ORLOP_SCHEDULER_SESSION_SESSION_H
+#define ORLOP_SCHEDULER_SESSION_SESSION_H
 
-#include "agents.h"
+#include "heard.h"
 #include "runtime/base/list.h"
+
+enum { SESSION_BATCH_BYTES = 32 << 20 }; /* of statuses */
 
 enum session_stage {
     SESSION_HELLO = 1,
@@ -28,8 +31,12 @@ struct session_batch {
     size_t n, cap;
 };
 
+/* The agent has said M, which is borrowed. */
+typedef void (*session_said_cb)(struct session *s, const Orlop__AgentUp *m);
+
 struct session {
     struct list link;
+    session_said_cb said;
     struct agents *agents;
     struct agent *agent;       /* NULL before Hello */
     struct bus_stream *stream; /* NULL: over */
@@ -53,40 +60,16 @@ struct session {
     bool batch_in_flight;
 };
 
-struct agent { /* a node as far as we hear of it */
-    char name[64];
-    struct session *session;
-    int64_t heard_ms; /* monotonic */
-    bool seen;        /* it has said Hello since this process began */
-    struct agents_lag lag;
-    uint64_t acked_idx;
-    uint32_t cpu_permille;
-    uint64_t memory_used_bytes;
-    struct agents_firewall firewall;
-    struct agents_taken taken;
-    bool down_proposed;
-    unsigned raised_after; /* so many restores the incarnation was raised for it */
-};
-
-struct agents {
-    struct sched *sched;
-    struct map by_node; /* name -> struct agent */
-    struct list sessions;
-    uint64_t counter;
-    uv_timer_t tick;
-    int64_t began_ms, tick_due_ms;
-    int64_t held_ms; /* since when too many are silent; 0: they are not */
-    bool closing;
-};
-
-void session_new(struct agents *a, struct bus_stream *stream);
-void session_lead(struct session *s);
+void session_new(struct agents *a, struct bus_stream *stream, session_said_cb said);
 void session_push(struct session *s);
 void session_tell_members(struct session *s); /* who the schedulers are */
 /* End it: ERROR to the agent, which comes back. */
 void session_fail(struct session *s, int code, const char *why);
-struct agent *agents__agent(struct agents *a, const char *node); /* made if new */
-/* False: it has applied nothing for so long that it may be called down once a lease given now is over. */
-bool agents__keeps_lease(const struct agent *g, int64_t now);
+
+void session_fail_all(struct agents *a); /* each says Hello anew, to whoever leads */
+void session_unref(struct session *s);
+bool session_over(const struct session *s);
+void session_send(struct session *s, Orlop__AgentDown *m);
+void session_batch_fini(struct session_batch *b);
 
 #endif

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Hello: who it is, and whether it may be that. Then the log has the node, and it is welcome. */
+#include "hello.h"
+
 #include <errno.h>
 
 #include "address.h"
@@ -8,8 +10,7 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/cluster/roles.h"
-#include "session_int.h"
+#include "scheduler/core/roles.h"
 
 enum { RAISE_MAX = 64 }; /* incarnations at once: each is a restore, or a recovery, by hand */
 
@@ -94,8 +95,8 @@ static void raised(void *ctx, int status, uint64_t idx) {
     (void) idx;
     if (g && status == 0) g->raised_after = a->sched->restores;
     if (status == 0) { /* all say Hello to the new one */
-        agents_follow(a);
-        agents_lead(a);
+        session_fail_all(a);
+        agents__renew_all(a);
     } else {
         session_fail(s, status, "the incarnation cannot be raised now");
     }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/roles.h - what a peer may ask, by the role in its certificate (README.md has the
+/* scheduler/core/roles.h - what a peer may ask, by the role in its certificate (README.md has the
  * table) and by the row that it has in the state: one that was removed has no role any more.
  *
  * Thread   [loop].
  */
-#ifndef ORLOP_SCHEDULER_CLUSTER_ROLES_H
-#define ORLOP_SCHEDULER_CLUSTER_ROLES_H
+#ifndef ORLOP_SCHEDULER_CORE_ROLES_H
+#define ORLOP_SCHEDULER_CORE_ROLES_H
 
-#include "scheduler/sched.h"
+#include "sched.h"
 
 /* What a request needs. Root and our own user, on api.sock, have all but PEER. */
 enum roles_need {

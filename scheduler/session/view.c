@@ -5,12 +5,12 @@
 
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/serving.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/tenants.h"
 #include "scheduler/state/volname.h"
+#include "serving.h"
 
 enum { PART_BUDGET = 64 << 20, PART_ITEMS = 4096 };
 

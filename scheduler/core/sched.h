@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/sched.h - the struct that ties the scheduler's parts together, and what each may call.
+/* scheduler/core/sched.h - the struct that ties the scheduler's parts together, and what each may call.
  *
  * Role     one loop thread owns all of it. Entries go to the log by sched_propose; what comes back
  *          changes the state; changes wake the planner, the agents' sessions and those who wait.
  * Thread   [loop].
  * See      README.md: the way of a write
  */
-#ifndef ORLOP_SCHEDULER_SCHED_H
-#define ORLOP_SCHEDULER_SCHED_H
+#ifndef ORLOP_SCHEDULER_CORE_SCHED_H
+#define ORLOP_SCHEDULER_CORE_SCHED_H
 
 #include <uv.h>
 
@@ -44,6 +44,7 @@ struct sched {
 
     uv_timer_t plan_timer; /* the earliest wake of the plans */
     uv_timer_t turn_timer; /* after applied entries: once per loop turn */
+    uv_timer_cb turn;      /* loop.c: what is done then */
     bool planning;         /* a plan's entries are in the log and not applied yet */
     struct map apps;       /* name -> struct app_work */
     uint64_t acked_idx;    /* as of the last look */
@@ -99,11 +100,14 @@ void sched_drop_waiter(struct sched_waiter *w);
 /* Our memory is not what the log says any more: end, the next start reads the log again. */
 _Noreturn void sched_die(const char *why);
 
-/* The parts of start and end, main.c. */
-must_use int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths,
-                        struct err *err);
-void sched_close(struct sched *s); /* ends all handles; the loop runs out */
-void sched_fini(struct sched *s);  /* after the loop has run out */
-extern const struct store_ops sched_store_ops;
+/* For loop.c. */
+struct app_work {
+    bool dirty;
+    bool planned;    /* has entries in the plan that is in the log */
+    int64_t wake_ms; /* INT64_MAX = only when something changes */
+};
+struct app_work *sched__work_of(struct sched *s, const char *app); /* made if new */
+void sched__soon(struct sched *s);                                 /* a turn follows */
+must_use int sched__seal(struct sched *s, uint8_t **data, size_t *len);
 
 #endif

@@ -5,8 +5,6 @@
 
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
-#include "scheduler/cluster/cluster.h"
-#include "session_int.h"
 #include "view.h"
 
 enum { UP_BUDGET_BYTES = 32 << 20 }; /* one decoded AgentUp */
@@ -52,6 +50,11 @@ static void closed(void *ctx, struct bus_stream *stream, const struct err *err) 
 void session_fail(struct session *s, int code, const char *why) {
     detach(s);
     if (s->stream) bus_fail(s->stream, code, "%s", why);
+}
+
+void session_fail_all(struct agents *a) {
+    list_each_safe (it, &a->sessions)
+        session_fail(list_entry(it, struct session, link), -EAGAIN, "another scheduler leads");
 }
 
 bool session_over(const struct session *s) {
@@ -101,13 +104,13 @@ void session_send(struct session *s, Orlop__AgentDown *m) {
 
 /* Also by who does not lead: an agent that knows them all finds the next leader. */
 void session_tell_members(struct session *s) {
-    const struct sched *sched = s->agents->sched;
-    if (!s->stream || !s->hello) return;
+    const struct agents *all = s->agents;
+    if (!s->stream || !s->hello || !all->members) return;
     struct arena a;
     arena_init(&a, UP_BUDGET_BYTES);
     Orlop__AgentDown m = ORLOP__AGENT_DOWN__INIT;
     m.what_case = ORLOP__AGENT_DOWN__WHAT_MEMBERS;
-    m.members = (Orlop__Members *) (uintptr_t) cluster_members(sched->cluster, &a);
+    m.members = (Orlop__Members *) (uintptr_t) all->members(all->members_ctx, &a);
     if (m.members && m.members->n_members) session_send(s, &m);
     arena_fini(&a);
 }
@@ -148,37 +151,6 @@ void session_push(struct session *s) {
 
 /* --- messages -------------------------------------------------------------------------------- */
 
-static void dispatch(struct session *s, const Orlop__AgentUp *m) {
-    if (m->what_case == ORLOP__AGENT_UP__WHAT_HELLO) {
-        session_hello(s, m->hello);
-        return;
-    }
-    /* Of another session, or before Hello: dropped. */
-    if (session_over(s) || m->session != s->number || m->inc != s->agents->sched->state.inc) return;
-    switch (m->what_case) {
-    case ORLOP__AGENT_UP__WHAT_REPORT:
-        session_report(s, m->report);
-        break;
-    case ORLOP__AGENT_UP__WHAT_APPLIED:
-        session_applied(s, m->applied);
-        break;
-    case ORLOP__AGENT_UP__WHAT_HEARTBEAT:
-        session_heartbeat(s, m->heartbeat);
-        break;
-    case ORLOP__AGENT_UP__WHAT_STATUS:
-        session_statuses(s, m->status);
-        break;
-    case ORLOP__AGENT_UP__WHAT_RESYNC:
-        s->want_full = true;
-        session_push(s);
-        break;
-    case ORLOP__AGENT_UP__WHAT_HELLO:
-    case ORLOP__AGENT_UP__WHAT__NOT_SET:
-    case _ORLOP__AGENT_UP__WHAT__CASE_IS_INT_SIZE:
-        break; /* of a newer version: passed over */
-    }
-}
-
 static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct session *s = ctx;
     (void) stream;
@@ -186,7 +158,7 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, s
     arena_init(&a, UP_BUDGET_BYTES);
     const Orlop__AgentUp *m = arena_unpack(&a, &orlop__agent_up__descriptor, body, len);
     if (m)
-        dispatch(s, m);
+        s->said(s, m);
     else
         session_fail(s, -EBADMSG, "a message that does not decode");
     arena_fini(&a);
@@ -198,7 +170,7 @@ static void on_end(void *ctx, struct bus_stream *stream) {
     bus_end(stream);
 }
 
-void session_new(struct agents *a, struct bus_stream *stream) {
+void session_new(struct agents *a, struct bus_stream *stream, session_said_cb said) {
     static const struct bus_stream_ops ops = {on_data, on_end, writable, closed};
     struct session *s = mem_zalloc(sizeof *s);
     if (!s || a->closing) {
@@ -207,6 +179,7 @@ void session_new(struct agents *a, struct bus_stream *stream) {
         return;
     }
     s->agents = a;
+    s->said = said;
     s->stream = stream;
     s->stage = SESSION_HELLO;
     s->refs = 1;

@@ -4,11 +4,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agents.h"
 #include "runtime/base/host.h"
 #include "runtime/base/log.h"
 #include "runtime/base/str.h"
-#include "sched.h"
+#include "scheduler/core/sched.h"
 
 static bool has_v6(const Orlop__Inventory *inv) {
     return inv->address6.len == sizeof((struct host_ip *) 0)->v6;

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* What becomes of its tasks: all of them in the Report, then what changes. Each is in the log before the agent hears
  * that it may forget it. */
+#include "status.h"
+
 #include <errno.h>
 
 #include "proto/check.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
-#include "session_int.h"
+#include "up.h"
 
 static void send_committed(struct session *s, Orlop__TaskStatus *const *tasks, size_t n) {
     auto_free Orlop__TaskStatus *bare = mem_array(n + 1, sizeof *bare);

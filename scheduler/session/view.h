@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/view.h - what a node is sent: its tasks, and networks, services and facts of the
+/* scheduler/session/view.h - what a node is sent: its tasks, and networks, services and facts of the
  * cluster.
  *
  * Role     full sets, and deltas made by comparing the idx of each object's last change with what
@@ -8,8 +8,8 @@
  * Limits   VIEW_PART_BYTES a message unless one object alone is larger; more: several, see
  *          Wanted.more.
  */
-#ifndef ORLOP_SCHEDULER_VIEW_H
-#define ORLOP_SCHEDULER_VIEW_H
+#ifndef ORLOP_SCHEDULER_SESSION_VIEW_H
+#define ORLOP_SCHEDULER_SESSION_VIEW_H
 
 #include "scheduler/state/state.h"
 

@@ -4,24 +4,13 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "events.h"
+#include "dispatch.h"
+#include "hello.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "scheduler/core/events.h"
 #include "session.h"
-
-struct agent *agents__agent(struct agents *a, const char *node) {
-    struct agent *g = map_get(&a->by_node, node);
-    if (g) return g;
-    g = mem_zalloc(sizeof *g);
-    if (!g || map_set(&a->by_node, node, g) < 0) {
-        mem_free(g);
-        return NULL;
-    }
-    snprintf(g->name, sizeof g->name, "%s", node);
-    g->heard_ms = clock_mono_ms();
-    return g;
-}
 
 /* --- lease ----------------------------------------------------------------------------------- */
 
@@ -65,19 +54,6 @@ static void forgive_gap(struct agents *a, int64_t now) {
     void *value;
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);)
         ((struct agent *) value)->heard_ms += gap;
-}
-
-bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t sent_idx,
-                     int64_t now_ms) {
-    if (acked_idx >= sent_idx)
-        lag->since_ms = 0;
-    else if (!lag->since_ms || lag->acked_idx != acked_idx)
-        *lag = (struct agents_lag){now_ms, acked_idx};
-    return lag->since_ms && now_ms - lag->since_ms > AGENTS_VIEW_LAG_MS;
-}
-
-bool agents__keeps_lease(const struct agent *g, int64_t now) {
-    return !g->lag.since_ms || now - g->lag.since_ms <= AGENTS_VIEW_LAG_MS - AGENTS_LEASE_MS;
 }
 
 static bool is_stuck(struct agent *g, int64_t now) {
@@ -202,27 +178,21 @@ void agents_free(struct agents *a) {
 }
 
 void agents_accept(struct agents *a, struct bus_stream *stream) {
-    session_new(a, stream);
+    session_new(a, stream, session_dispatch);
 }
 
 void agents_lead(struct agents *a) {
-    int64_t now = clock_mono_ms();
-    void *value;
-    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
-        struct agent *g = value;
-        g->heard_ms = now;
-        g->lag = (struct agents_lag){0}; /* others have led, and given leases, since */
-    }
-    for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
-        struct agent *g = agents__agent(a, ((const struct node *) value)->name);
-        if (g) g->heard_ms = now;
-    }
+    agents__renew_all(a);
     list_each_safe (it, &a->sessions) session_lead(list_entry(it, struct session, link));
 }
 
 void agents_follow(struct agents *a) {
-    list_each_safe (it, &a->sessions)
-        session_fail(list_entry(it, struct session, link), -EAGAIN, "another scheduler leads");
+    session_fail_all(a);
+}
+
+void agents_know_members(struct agents *a, agents_members_cb members, void *ctx) {
+    a->members = members;
+    a->members_ctx = ctx;
 }
 
 void agents_tell_members(struct agents *a) {

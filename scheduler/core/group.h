@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/group.h - the group `orlop`: its members use this machine's api.sock without sudo.
+/* scheduler/core/group.h - the group `orlop`: its members use this machine's api.sock without sudo.
  *
  * Role     whoever may start containers may start one that has the whole machine: being in it is as good as being
  *          root, as with Docker's group. Without the group there is root alone.
  * Thread   [loop]: reads /etc/group and /etc/passwd; groups from elsewhere (LDAP) do not count.
  */
-#ifndef ORLOP_SCHEDULER_CLUSTER_GROUP_H
-#define ORLOP_SCHEDULER_CLUSTER_GROUP_H
+#ifndef ORLOP_SCHEDULER_CORE_GROUP_H
+#define ORLOP_SCHEDULER_CORE_GROUP_H
 
 #include <stdbool.h>
 #include <sys/types.h>

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sign.h"
+
+#include <errno.h>
+
+#include "proto/identity/role.h"
+#include "runtime/base/buf.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+
+enum { TRUSTED_MAX = IDENTITIES_CAS_MAX * CERT_PEM_MAX };
+
+/* The state's own time stands still while nothing is written: what it dates is old after quiet months,
+ * and without new certificates nothing can be written. */
+int sign_issue(const struct state *s, const Orlop__StoredPrincipal *p, const char *request,
+               char **ret, struct err *err) {
+    const Orlop__StoredCa *ca = identities_ca(s);
+    if (!ca) return err_say(err, -ENOENT, "this cluster has no CA");
+    struct cert_grant grant = {.role = role_of_name(p->role),
+                               .name = p->name,
+                               .id = p->id,
+                               .now_s = clock_unix_ms() / 1000,
+                               .days = CERT_DAYS};
+    auto_free char *cert = NULL;
+    int r = cert_issue(ca->cert, ca->key, request, &grant, &cert, err);
+    if (r < 0) return r;
+    *ret = mem_printf("%s%s", cert, ca->joined);
+    return *ret ? 0 : err_set(err, -ENOMEM, "sign a certificate");
+}
+
+char *sign_trusted(const struct state *s) {
+    struct buf b;
+    const Orlop__StoredCa *ca;
+    buf_init(&b, TRUSTED_MAX);
+    for (size_t i = 0; (ca = identities_next(&s->identities.cas, &i));) buf_puts(&b, ca->cert);
+    return buf_take(&b);
+}

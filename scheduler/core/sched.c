@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sched.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/identity/seal.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+
+_Noreturn void sched_die(const char *why) {
+    log_error("scheduler.die", "why=\"%s\"", why);
+    exit(1);
+}
+
+/* Runs with CLOCK_MONOTONIC; follows the wall clock when that is ahead (it was set), never back. */
+int64_t sched_now_ms(struct sched *s) {
+    int64_t mono = clock_mono_ms(), unix_ms = clock_unix_ms();
+    if (mono + s->clock_offset_ms < unix_ms) s->clock_offset_ms = unix_ms - mono;
+    if (mono + s->clock_offset_ms < s->state.now_ms) s->clock_offset_ms = s->state.now_ms - mono;
+    return mono + s->clock_offset_ms;
+}
+
+/* --- proposals ------------------------------------------------------------------------------- */
+
+/* Without these no scheduler answers and no node is connected, however full the disk is. */
+static bool is_vital(const Orlop__Entry *e) {
+    return e->what_case == ORLOP__ENTRY__WHAT_LEADER_START ||
+           e->what_case == ORLOP__ENTRY__WHAT_INCARNATION ||
+           e->what_case == ORLOP__ENTRY__WHAT_NODE_REGISTER ||
+           e->what_case == ORLOP__ENTRY__WHAT_NODE_SYNC ||
+           e->what_case == ORLOP__ENTRY__WHAT_NODE_UP;
+}
+
+/* What the log gets is readable only with STATE/cluster/key. Where the disk has no room for that file,
+ * as at the first start after an upgrade, starting matters more. */
+int sched__seal(struct sched *s, uint8_t **data, size_t *len) {
+    struct err err = {0};
+    int r = s->seal ? seal_close(s->seal, data, len, &err) : 0;
+    if (r < 0) log_warn("log.seal", "error=\"%s\" next=\"it is written as it is\"", err.text);
+    return r == -ENOMEM ? r : 0;
+}
+
+int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb, void *ctx) {
+    Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
+    b.time_unix_ms = sched_now_ms(s);
+    b.entries = (Orlop__Entry **) (uintptr_t) entries;
+    b.n_entries = n;
+    size_t len;
+    auto_free uint8_t *data = pb_pack(&b.base, &len);
+    if (!data) return -ENOMEM;
+    int r = sched__seal(s, &data, &len);
+    if (r < 0) return r;
+    return is_vital(entries[0]) ? store_propose_vital(s->store, data, len, cb, ctx)
+                                : store_propose(s->store, data, len, cb, ctx);
+}
+
+int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
+                      void *ctx) {
+    Orlop__Entry e = ORLOP__ENTRY__INIT, *list[] = {&e};
+    e.what_case = what;
+    e.leader_start = body; /* all members of the union are pointers to messages */
+    return sched_propose(s, list, 1, cb, ctx);
+}
+
+/* --- the next turn --------------------------------------------------------------------------- */
+
+void sched__soon(struct sched *s) {
+    if (!s->closing) ensure(uv_timer_start(&s->turn_timer, s->turn, 0, 0) == 0);
+}
+
+struct app_work *sched__work_of(struct sched *s, const char *app) {
+    struct app_work *w = map_get(&s->apps, app);
+    if (w) return w;
+    w = mem_zalloc(sizeof *w);
+    if (!w || map_set(&s->apps, app, w) < 0) sched_die("no memory");
+    w->wake_ms = INT64_MAX;
+    return w;
+}
+
+void sched_plan_all(struct sched *s) {
+    const char *name;
+    for (size_t i = 0; map_next(&s->state.apps, &i, &name, NULL);)
+        sched__work_of(s, name)->dirty = true;
+    sched__soon(s);
+}
+
+void sched_acks_changed(struct sched *s) {
+    sched__soon(s);
+}
+
+void sched_add_waiter(struct sched *s, struct sched_waiter *w) {
+    list_add_tail(&s->waiting, &w->link);
+}
+
+void sched_drop_waiter(struct sched_waiter *w) {
+    list_del(&w->link);
+}
+
+const struct sched_deleted *sched_deleted(const struct sched *s, const char *app) {
+    return map_get(&s->deleted, app);
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/session/beat.h - what a node has applied, and its heartbeats.
+ *
+ * Thread   [loop].
+ */
+#ifndef ORLOP_SCHEDULER_SESSION_BEAT_H
+#define ORLOP_SCHEDULER_SESSION_BEAT_H
+
+#include "session.h"
+
+void session_applied(struct session *s, const Orlop__Applied *a);
+void session_heartbeat(struct session *s, const Orlop__Heartbeat *h);
+
+#endif

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "dispatch.h"
+
+#include "beat.h"
+#include "hello.h"
+#include "status.h"
+
+void session_dispatch(struct session *s, const Orlop__AgentUp *m) {
+    if (m->what_case == ORLOP__AGENT_UP__WHAT_HELLO) {
+        session_hello(s, m->hello);
+        return;
+    }
+    /* Of another session, or before Hello: dropped. */
+    if (session_over(s) || m->session != s->number || m->inc != s->agents->sched->state.inc) return;
+    switch (m->what_case) {
+    case ORLOP__AGENT_UP__WHAT_REPORT:
+        session_report(s, m->report);
+        break;
+    case ORLOP__AGENT_UP__WHAT_APPLIED:
+        session_applied(s, m->applied);
+        break;
+    case ORLOP__AGENT_UP__WHAT_HEARTBEAT:
+        session_heartbeat(s, m->heartbeat);
+        break;
+    case ORLOP__AGENT_UP__WHAT_STATUS:
+        session_statuses(s, m->status);
+        break;
+    case ORLOP__AGENT_UP__WHAT_RESYNC:
+        s->want_full = true;
+        session_push(s);
+        break;
+    case ORLOP__AGENT_UP__WHAT_HELLO:
+    case ORLOP__AGENT_UP__WHAT__NOT_SET:
+    case _ORLOP__AGENT_UP__WHAT__CASE_IS_INT_SIZE:
+        break; /* of a newer version: passed over */
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "heard.h"
+
+#include <stdio.h>
+
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+
+struct agent *agents__agent(struct agents *a, const char *node) {
+    struct agent *g = map_get(&a->by_node, node);
+    if (g) return g;
+    g = mem_zalloc(sizeof *g);
+    if (!g || map_set(&a->by_node, node, g) < 0) {
+        mem_free(g);
+        return NULL;
+    }
+    snprintf(g->name, sizeof g->name, "%s", node);
+    g->heard_ms = clock_mono_ms();
+    return g;
+}
+
+bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t sent_idx,
+                     int64_t now_ms) {
+    if (acked_idx >= sent_idx)
+        lag->since_ms = 0;
+    else if (!lag->since_ms || lag->acked_idx != acked_idx)
+        *lag = (struct agents_lag){now_ms, acked_idx};
+    return lag->since_ms && now_ms - lag->since_ms > AGENTS_VIEW_LAG_MS;
+}
+
+bool agents__keeps_lease(const struct agent *g, int64_t now) {
+    return !g->lag.since_ms || now - g->lag.since_ms <= AGENTS_VIEW_LAG_MS - AGENTS_LEASE_MS;
+}
+
+void agents__renew_all(struct agents *a) {
+    int64_t now = clock_mono_ms();
+    void *value;
+    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
+        struct agent *g = value;
+        g->heard_ms = now;
+        g->lag = (struct agents_lag){0}; /* others have led, and given leases, since */
+    }
+    for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
+        struct agent *g = agents__agent(a, ((const struct node *) value)->name);
+        if (g) g->heard_ms = now;
+    }
+}

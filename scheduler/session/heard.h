@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/session/heard.h - what this process has heard of each node, and its lease. Nothing of it is in the log.
+ *
+ * Thread   [loop].
+ */
+#ifndef ORLOP_SCHEDULER_SESSION_HEARD_H
+#define ORLOP_SCHEDULER_SESSION_HEARD_H
+
+#include "scheduler/core/sched.h"
+
+struct session;
+
+enum {
+    AGENTS_LEASE_MS = 5000,
+    AGENTS_COLD_MS = 30000, /* power is back: not all machines boot as fast */
+    AGENTS_TICK_MS = 1000,
+    AGENTS_VIEW_LAG_MS = 30000, /* heartbeats, but applies nothing: made down */
+    AGENTS_HOLD_MS = 30000,     /* many silent at once may be our own silence */
+    AGENTS_RETURN_MS = 30000,   /* for a node that comes back to end what runs elsewhere now */
+};
+
+/* What closes a node's published ports to other machines. */
+struct agents_firewall {
+    char name[16];     /* "" = nothing does */
+    char command[192]; /* opens PORT/PROTOCOL */
+    uint32_t open[256];
+    size_t n_open;
+};
+
+/* Published ports that programs of a node's machine have. */
+struct agents_taken {
+    struct {
+        uint32_t protocol, port;
+    } ports[32];
+    size_t n;
+};
+
+/* How long a node has had something to apply and applied none of it. One that always has more to do
+ * is busy, not stuck. */
+struct agents_lag {
+    int64_t since_ms; /* 0: nothing to apply */
+    uint64_t acked_idx;
+};
+bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t sent_idx, int64_t now_ms);
+
+struct agent { /* a node as far as we hear of it */
+    char name[64];
+    struct session *session;
+    int64_t heard_ms; /* monotonic */
+    bool seen;        /* it has said Hello since this process began */
+    struct agents_lag lag;
+    uint64_t acked_idx;
+    uint32_t cpu_permille;
+    uint64_t memory_used_bytes;
+    struct agents_firewall firewall;
+    struct agents_taken taken;
+    bool down_proposed;
+    unsigned raised_after; /* so many restores the incarnation was raised for it */
+};
+
+/* Who the schedulers are, in A. NULL: no memory. */
+typedef const Orlop__Members *(*agents_members_cb)(void *ctx, struct arena *a);
+
+struct agents {
+    struct sched *sched;
+    agents_members_cb members; /* NULL: nobody knows of any */
+    void *members_ctx;
+    struct map by_node; /* name -> struct agent */
+    struct list sessions;
+    uint64_t counter;
+    uv_timer_t tick;
+    int64_t began_ms, tick_due_ms;
+    int64_t held_ms; /* since when too many are silent; 0: they are not */
+    bool closing;
+};
+
+struct agent *agents__agent(struct agents *a, const char *node); /* made if new */
+/* False: it has applied nothing for so long that it may be called down once a lease given now is over. */
+bool agents__keeps_lease(const struct agent *g, int64_t now);
+/* All leases begin now. */
+void agents__renew_all(struct agents *a);
+
+#endif
