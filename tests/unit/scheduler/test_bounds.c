@@ -190,7 +190,9 @@ struct large {
 static void make_large(struct large *l, char *name, uint32_t replicas, size_t configs) {
     static char text[2][4] = {"one", "two"};
     static uint8_t data[CHECK_CONTENT_BYTES];
-    *l = (struct large){.app = ORLOP__APP__INIT, .web = ORLOP__SERVICE__INIT};
+    memset(l, 0, sizeof *l); /* a literal would be made on the stack first */
+    orlop__app__init(&l->app);
+    orlop__service__init(&l->web);
     l->services = &l->web;
     l->app.name = name;
     l->app.services = &l->services;
