@@ -1,4 +1,4 @@
-add_library(orlop_scheduler_testlib STATIC scenario.c scenario_nodes.c)
+add_library(orlop_scheduler_testlib STATIC scenario.c scenario_nodes.c tenancy.c)
 target_link_libraries(orlop_scheduler_testlib PUBLIC orlop_options orlop_test_state orlop_scheduler)
 
 orlop_unit_test(test_scheduler_scenarios SOURCES test_scenarios.c LIBS orlop_scheduler_testlib orlop_test_fit)
@@ -8,7 +8,9 @@ orlop_unit_test(test_scheduler_random SOURCES test_random.c LIBS orlop_scheduler
 orlop_unit_test(test_place SOURCES test_place.c LIBS orlop_test_state)
 orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_bounds SOURCES test_bounds.c LIBS orlop_scheduler_testlib)
-orlop_unit_test(test_tenants SOURCES test_tenants.c LIBS orlop_scheduler_testlib)
+foreach(name test_tenants test_quota test_shares)
+  orlop_unit_test(${name} SOURCES ${name}.c LIBS orlop_scheduler_testlib)
+endforeach()
 orlop_unit_test(test_identities SOURCES test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
 orlop_unit_test(test_methods SOURCES test_methods.c LIBS orlop_scheduler)
 orlop_unit_test(test_pace SOURCES test_pace.c LIBS orlop_scheduler)
@@ -36,7 +38,7 @@ foreach(name test_sched test_sched_logs test_sched_nodes)
 endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
-set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c test_tenants.c rig.c test_identities.c
+set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_tenants.c test_quota.c test_shares.c rig.c test_identities.c
   shop.c test_sched.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)

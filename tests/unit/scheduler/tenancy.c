@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tenancy.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/tables.h"
+
+int tenancy_setup(void **state) {
+    struct fixture *f = mem_zalloc(sizeof *f);
+    state_init(&f->state);
+    f->state.rules = RULES_NEWEST;
+    f->client[0] = 1;
+    *state = f;
+    return 0;
+}
+
+int tenancy_teardown(void **state) {
+    struct fixture *f = *state;
+    state_fini(&f->state);
+    mem_free(f);
+    return 0;
+}
+
+struct err tenancy_apply_one(struct fixture *f, Orlop__Entry *e) {
+    Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
+    struct err result = {0};
+    b.time_unix_ms = 1700000000000;
+    b.entries = &e;
+    b.n_entries = 1;
+    assert_int_equal(apply_batch(&f->state, f->state.applied_idx + 1, &b, &result), 0);
+    return result;
+}
+
+Orlop__RequestId *tenancy_request(struct fixture *f) {
+    static Orlop__RequestId id;
+    orlop__request_id__init(&id);
+    id.client = (ProtobufCBinaryData){sizeof f->client, f->client};
+    id.number = ++f->requests;
+    return &id;
+}
+
+struct err tenancy_set(struct fixture *f, Orlop__Tenant t, bool create) {
+    Orlop__TenantSetRequest r = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    r.request = tenancy_request(f);
+    r.wanted = &t;
+    r.create = create;
+    e.what_case = ORLOP__ENTRY__WHAT_TENANT_SET;
+    e.tenant_set = &r;
+    return tenancy_apply_one(f, &e);
+}
+
+Orlop__Tenant tenancy_tenant(char *name) {
+    Orlop__Tenant t = ORLOP__TENANT__INIT;
+    t.name = name;
+    return t;
+}
+
+void tenancy_shop_init(struct shop *s, char *tenant_name) {
+    orlop__resources__init(&s->resources);
+    orlop__port__init(&s->port);
+    orlop__mount__init(&s->mount);
+    orlop__service_network__init(&s->joined);
+    orlop__service__init(&s->web);
+    orlop__volume__init(&s->volume);
+    orlop__network__init(&s->network);
+    orlop__app__init(&s->app);
+    s->remove_orphans = false;
+    s->ports[0] = &s->port;
+    s->mounts[0] = &s->mount;
+    s->joins[0] = &s->joined;
+    s->services[0] = &s->web;
+    s->volumes[0] = &s->volume;
+    s->networks[0] = &s->network;
+    s->port.protocol = ORLOP__PORT__PROTOCOL__TCP;
+    s->port.target = 80;
+    s->mount.kind = ORLOP__MOUNT__KIND__VOLUME;
+    s->mount.source = s->volume.key = "data";
+    s->mount.target = "/data";
+    s->volume.name = "shop_data";
+    s->joined.network = s->network.key = "default";
+    s->network.name = "shop_default";
+    s->web.name = "web";
+    s->web.image = "image:1";
+    s->web.replicas = 2;
+    s->web.resources = &s->resources;
+    s->resources.cpu_limit_millis = 500;
+    s->resources.memory_limit_bytes = 64 << 20;
+    s->web.mounts = s->mounts;
+    s->web.networks = s->joins;
+    s->web.n_mounts = s->web.n_networks = 1;
+    s->app.name = "shop";
+    s->app.tenant = tenant_name;
+    s->app.services = s->services;
+    s->app.volumes = s->volumes;
+    s->app.networks = s->networks;
+    s->app.n_services = s->app.n_volumes = s->app.n_networks = 1;
+}
+
+struct err tenancy_up(struct fixture *f, struct shop *s) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    struct err why = {0};
+    r.request = tenancy_request(f);
+    r.app = &s->app;
+    r.tenant = s->app.tenant;
+    r.remove_orphans = s->remove_orphans;
+    if (apply_admits_app(&f->state, &r, &why) < 0) return why;
+    e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
+    e.app_apply = &r;
+    return tenancy_apply_one(f, &e);
+}
+
+int tenancy_create_task(struct fixture *f, char *app) {
+    Orlop__EntryTaskCreate t = ORLOP__ENTRY_TASK_CREATE__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    t.app = app;
+    t.service = "web";
+    t.slot = 1;
+    t.revision = 1;
+    t.mod = state_service(&f->state, app, "web")->mod;
+    e.what_case = ORLOP__ENTRY__WHAT_TASK_CREATE;
+    e.task_create = &t;
+    return tenancy_apply_one(f, &e).code;
+}
+
+struct task *tenancy_run_task(struct fixture *f, char *app, uint32_t slot) {
+    struct node *n = state_node(&f->state, "node");
+    struct service *svc = state_service(&f->state, app, "web");
+    struct task *t;
+    if (!n) {
+        assert_int_equal(state__add_node(&f->state, "node", &n), 0);
+        assert_int_equal(state__take_inventory(n, NULL), 0);
+    }
+    n->up = true;
+    char id[32];
+    snprintf(id, sizeof id, "1.%u.%u", (unsigned) map_len(&f->state.tasks) + 1, slot);
+    assert_int_equal(state__add_task(&f->state, svc, id, slot, state_newest_spec(svc), &t), 0);
+    t->status.state = ORLOP__TASK_STATE__RUNNING;
+    t->want = ORLOP__WANT__WANT_RUN;
+    state__place(t, n, true);
+    return t;
+}
+
+struct err tenancy_scale(struct fixture *f, char *app, uint32_t replicas) {
+    Orlop__ScaleTo one = ORLOP__SCALE_TO__INIT, *list[] = {&one};
+    Orlop__AppScaleRequest r = ORLOP__APP_SCALE_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    r.request = tenancy_request(f);
+    r.app = app;
+    one.service = "web";
+    one.replicas = replicas;
+    r.services = list;
+    r.n_services = 1;
+    e.what_case = ORLOP__ENTRY__WHAT_APP_SCALE;
+    e.app_scale = &r;
+    return tenancy_apply_one(f, &e);
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+/* tests/unit/scheduler/tenancy.h - a state with tenants, and an app of theirs, for the tests of tenants, quotas and shares. */
+#ifndef ORLOP_TESTS_UNIT_SCHEDULER_TENANCY_H
+#define ORLOP_TESTS_UNIT_SCHEDULER_TENANCY_H
+
+#include "proto/rules.h"
+#include "scheduler/state/state.h"
+
+struct fixture {
+    struct state state;
+    uint64_t requests;
+    uint8_t client[16];
+};
+
+/* An app "shop" with a service "web", a volume and a network, as `orlop up` of TENANT sends it. */
+struct shop {
+    Orlop__Resources resources;
+    Orlop__Port port;
+    Orlop__Port *ports[1];
+    Orlop__Mount mount;
+    Orlop__Mount *mounts[1];
+    Orlop__ServiceNetwork joined;
+    Orlop__ServiceNetwork *joins[1];
+    Orlop__Service web;
+    Orlop__Service *services[1];
+    Orlop__Volume volume;
+    Orlop__Volume *volumes[1];
+    Orlop__Network network;
+    Orlop__Network *networks[1];
+    Orlop__App app;
+    bool remove_orphans;
+};
+
+int tenancy_setup(void **state);
+int tenancy_teardown(void **state);
+struct err tenancy_apply_one(struct fixture *f, Orlop__Entry *e);
+Orlop__RequestId *tenancy_request(struct fixture *f);
+struct err tenancy_set(struct fixture *f, Orlop__Tenant t, bool create);
+Orlop__Tenant tenancy_tenant(char *name);
+void tenancy_shop_init(struct shop *s, char *tenant_name);
+struct err tenancy_up(struct fixture *f, struct shop *s);
+int tenancy_create_task(struct fixture *f, char *app);
+/* The newest container of web runs on a node. */
+struct task *tenancy_run_task(struct fixture *f, char *app, uint32_t slot);
+struct err tenancy_scale(struct fixture *f, char *app, uint32_t replicas);
+
+#endif

@@ -1,0 +1,419 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Quotas of tenants: what counts, also while it ends, and what the refusals say. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/quota.h"
+#include "scheduler/state/snapshot.h"
+#include "scheduler/state/stay.h"
+#include "scheduler/state/tables.h"
+#include "tenancy.h"
+
+static void test_quotas_are_told_by_what_is_exceeded(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.cpu_millis = 1000;
+    t.memory_bytes = 128 << 20;
+    t.tasks = 2;
+    t.volumes = 1;
+    t.ports = 1;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0); /* exactly what it may */
+    s.web.working_dir = "/";
+    assert_int_equal(tenancy_up(f, &s).code, 0); /* what is replaced counts no more */
+
+    static const char *const words[] = {"quota of cpus", "quota of memory", "quota of tasks",
+                                        "quota of volumes"};
+    for (size_t i = 0; i < array_len(words); i++) {
+        struct shop more;
+        tenancy_shop_init(&more, "acme");
+        Orlop__Volume second = ORLOP__VOLUME__INIT, *two[] = {&more.volume, &second};
+        second.key = "more";
+        second.name = "shop_more";
+        if (i == 0) more.resources.cpu_limit_millis = 501;
+        if (i == 1) more.resources.memory_limit_bytes = 65 << 20;
+        if (i == 2)
+            more.web.replicas = 3, more.resources.cpu_limit_millis = 1,
+            more.resources.memory_limit_bytes = 1 << 20;
+        if (i == 3) more.app.volumes = two, more.app.n_volumes = 2;
+        struct err why = tenancy_up(f, &more);
+        assert_int_equal(why.code, -EDQUOT);
+        if (!strstr(why.text, words[i])) fail_msg("%s: %s", words[i], why.text);
+    }
+    s.web.resources = NULL;
+    assert_non_null(strstr(tenancy_up(f, &s).text, "service web has no limit of its cpus"));
+    s.web.resources = &s.resources;
+    s.app.name = "second";
+    s.network.name = "second_default";
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT); /* its apps count together */
+    s.app.tenant = "";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+/* Told to end, as by `down` or an update; its program does not care. */
+static void tell_to_end(struct task *t) {
+    t->want = ORLOP__WANT__WANT_STOP;
+}
+
+static void end(struct fixture *f, struct task *t) {
+    t->status.state = ORLOP__TASK_STATE__SHUTDOWN;
+    t->status.gone = true;
+    assert_int_equal(state__release(&f->state, t), 0);
+}
+
+static struct err down(struct fixture *f, char *app) {
+    Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    r.request = tenancy_request(f);
+    r.app = app;
+    e.what_case = ORLOP__ENTRY__WHAT_APP_REMOVE;
+    e.app_remove = &r;
+    return tenancy_apply_one(f, &e);
+}
+
+/* As a tenant that publishes the range 8000 to 8001, of which an administrator has all. */
+static void test_ports_are_looked_for_within_the_quota(void **state) {
+    struct fixture *f = *state;
+    struct shop admins, s;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    Orlop__Port taken[2], wanted[2], *list[2];
+    t.ports = 1;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    for (uint32_t i = 0; i < 2; i++) {
+        orlop__port__init(&taken[i]);
+        taken[i].protocol = ORLOP__PORT__PROTOCOL__TCP;
+        taken[i].target = taken[i].published = 8000 + i;
+        wanted[i] = taken[i];
+        wanted[i].published = 0;
+        wanted[i].slot = i + 1;
+        wanted[i].first = 8000;
+        wanted[i].last = 8001;
+    }
+    tenancy_shop_init(&admins, "");
+    list[0] = &taken[0];
+    list[1] = &taken[1];
+    admins.web.ports = list;
+    admins.web.n_ports = 2;
+    assert_int_equal(tenancy_up(f, &admins).code, 0);
+    tenancy_shop_init(&s, "acme");
+    list[0] = &wanted[0];
+    list[1] = &wanted[1];
+    s.web.ports = list;
+    s.web.n_ports = 2;
+    s.web.replicas = 2;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    t.ports = 2;
+    assert_int_equal(tenancy_set(f, t, false).code, 0);
+    assert_int_equal(tenancy_up(f, &s).code, -EADDRINUSE);
+}
+
+static void test_no_port_of_a_range_is_the_machines_own(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.ports = s.ports;
+    s.web.n_ports = s.web.replicas = s.port.slot = 1;
+    s.port.first = 443;
+    s.port.last = 8080;
+    struct err err = tenancy_up(f, &s);
+    assert_int_equal(err.code, -EINVAL);
+    assert_non_null(strstr(err.text, "must not have a port below 1024"));
+    s.port.first = 1024;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+
+    enum { MANY = 20 }; /* ranges, each of 65,535 - 1,024 numbers and more */
+    Orlop__Port ports[MANY], *list[MANY];
+    for (uint32_t i = 0; i < MANY; i++) {
+        ports[i] = s.port;
+        ports[i].last = 65535;
+        ports[i].target = 80 + i;
+        list[i] = &ports[i];
+    }
+    s.web.ports = list;
+    s.web.n_ports = MANY;
+    err = tenancy_up(f, &s);
+    assert_int_equal(err.code, -EINVAL);
+    assert_non_null(strstr(err.text, "ranges of published ports"));
+    s.web.n_ports = MANY / 2;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+static void call_it(struct shop *s, char *app, char *network, char *volume) {
+    s->app.name = app;
+    s->network.name = network;
+    s->volume.name = volume;
+}
+
+/* acme may have two tasks, one CPU; its shop has them. */
+static void fill_quota(struct fixture *f, struct shop *s) {
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.tasks = 2;
+    t.cpu_millis = 1000;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(s, "acme");
+    assert_int_equal(tenancy_up(f, s).code, 0);
+}
+
+static void test_what_is_ending_counts(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    fill_quota(f, &s);
+    struct task *first = tenancy_run_task(f, "acme@shop", 1),
+                *second = tenancy_run_task(f, "acme@shop", 2);
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    tell_to_end(first);
+    tell_to_end(second);
+    call_it(&s, "second", "second_default", "second_data");
+    struct err why = tenancy_up(f, &s);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_string_equal(why.text,
+                        "this would exceed the quota of cpus of tenant acme: 2 of 1; 1 in use, "
+                        "also by shop-web-1 and 1 more, not gone yet");
+    struct quota_use u;
+    quota_all(&f->state, "acme", &u);
+    assert_int_equal(u.tasks, 2);
+    end(f, first);
+    s.web.replicas = 1;
+    assert_int_equal(tenancy_up(f, &s).code, 0); /* as much as is free by now */
+    s.web.replicas = 2;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    state_node(&f->state, "node")->up = false; /* what is there takes nothing from anybody */
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+/* What has no node yet is told to end by the planner, a moment later. */
+static void test_what_waits_for_a_node_counts(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    fill_quota(f, &s);
+    assert_int_equal(tenancy_create_task(f, "acme@shop"), 0);
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    call_it(&s, "second", "second_default", "second_data");
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+}
+
+static void test_what_was_scaled_down_counts(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    fill_quota(f, &s);
+    struct task *t = tenancy_run_task(f, "acme@shop", 2);
+    assert_int_equal(tenancy_scale(f, "acme@shop", 1).code, 0);
+    tell_to_end(t);
+    call_it(&s, "second", "second_default", "second_data");
+    s.web.replicas = 1;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    assert_int_equal(tenancy_scale(f, "acme@shop", 2).code, 0); /* in its own place */
+    assert_int_equal(tenancy_scale(f, "acme@shop", 1).code, 0);
+    end(f, t);
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+/* With all that it may have, a tenant updates, mends that at once, and gives its services other names. What it
+ * cannot do is to leave more and more behind. */
+static void test_who_is_at_the_limit_updates(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    fill_quota(f, &s);
+    struct task *t[4];
+    t[0] = tenancy_run_task(f, "acme@shop", 1);
+    s.web.working_dir = "/1";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    t[1] = tenancy_run_task(f, "acme@shop", 1); /* beside the first, which serves until it stands */
+    s.web.working_dir = "/2";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tell_to_end(t[0]);
+    s.web.working_dir = "/3";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    t[2] = tenancy_run_task(f, "acme@shop", 1);
+    tell_to_end(t[1]);
+    s.web.working_dir = "/4";
+    struct err why = tenancy_up(f, &s);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(strstr(why.text, "also by shop-web-1, not gone yet"));
+    end(f, t[0]);
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    end(f, t[1]);
+    s.web.name = "site";
+    assert_int_equal(tenancy_up(f, &s).code,
+                     -EDQUOT); /* web is no orphan to remove yet: both are wanted */
+    s.remove_orphans = true;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tell_to_end(t[2]);
+    s.web.working_dir = "/5";
+    assert_int_equal(tenancy_up(f, &s).code, 0); /* not more than before */
+    s.web.name = "web2";
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    end(f, t[2]);
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+/* An update to less that never comes to run leaves the larger one to serve. */
+static void test_an_older_revision_that_serves_counts_as_it_is(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    fill_quota(f, &s);
+    tenancy_run_task(f, "acme@shop", 1);
+    s.resources.cpu_limit_millis = 100;
+    s.web.replicas = 1;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tenancy_run_task(f, "acme@shop", 1);
+    struct shop more;
+    tenancy_shop_init(&more, "acme");
+    call_it(&more, "second", "second_default", "second_data");
+    more.web.replicas = 1;
+    more.resources.cpu_limit_millis = 900;
+    struct err why = tenancy_up(f, &more);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(strstr(why.text, "quota of cpus of tenant acme: 1.4 of 1; 0.5 in use"));
+    more.resources.cpu_limit_millis = 500;
+    assert_int_equal(tenancy_up(f, &more).code, 0);
+}
+
+/* `down` leaves volumes: they count until somebody removes them. */
+static void test_volumes_count_without_their_app(void **state) {
+    struct fixture *f = *state;
+    struct shop s, other;
+    struct quota_use u;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.volumes = 1;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *one = tenancy_run_task(f, "acme@shop", 1);
+    assert_int_equal(stay_settle(&f->state, one), 0);
+    quota_all(&f->state, "acme", &u);
+    assert_int_equal(u.volumes, 1);
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    end(f, one);
+    quota_all(&f->state, "acme", &u);
+    assert_int_equal(u.volumes, 1);
+
+    tenancy_shop_init(&other, "acme");
+    call_it(&other, "second", "second_default", "second_data");
+    struct err why = tenancy_up(f, &other);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_string_equal(why.text,
+                        "this would exceed the quota of volumes of tenant acme: 2 of 1; 1 "
+                        "in use, also by volume shop_data, which no app has");
+    f->state.rules = RULES_VOLUMES_LEFT - 1; /* a scheduler of before would let it */
+    assert_int_equal(tenancy_up(f, &other).code, 0);
+    f->state.rules = RULES_NEWEST;
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_up(f, &other).code, 0); /* too many: but no more than there are */
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    s.volume.name = "shop_new"; /* the old one would stay */
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+}
+
+static void test_disk_is_the_sum_of_limits(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    const uint64_t gib = UINT64_C(1) << 30, logs = 3 * UINT64_C(10) << 20;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    t.disk_bytes = 4 * gib;
+    assert_int_equal(tenancy_set(f, t, false).code, 0);
+    struct err why = tenancy_scale(f, "acme@shop", 1);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(strstr(why.text, "service web is older than the quota of disk"));
+
+    /* Two roots and a volume of the usual size, and their logs. */
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    const struct app *a = state_app(&f->state, "acme@shop");
+    assert_int_equal(a->spec->app->services[0]->resources->root_bytes, gib);
+    assert_int_equal(a->spec->app->volumes[0]->size_bytes, gib);
+    struct quota_use u;
+    quota_all(&f->state, "acme", &u);
+    assert_int_equal(u.disk_bytes, 3 * gib + 2 * logs);
+    why = tenancy_scale(f, "acme@shop", 3);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(
+        strstr(why.text, "quota of disk of tenant acme: 4186 of 4096 MiB; 3132 MiB in use"));
+    Orlop__Logging logging = ORLOP__LOGGING__INIT;
+    s.web.logging = &logging;
+    logging.max_size_bytes = gib;
+    logging.max_files = 1;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    s.web.logging = NULL;
+
+    /* `down` leaves the volume, which has its room until somebody removes it. */
+    struct task *one = tenancy_run_task(f, "acme@shop", 1);
+    assert_int_equal(stay_settle(&f->state, one), 0);
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    end(f, one);
+    quota_all(&f->state, "acme", &u);
+    assert_int_equal(u.disk_bytes, gib);
+    call_it(&s, "second", "second_default", "second_data");
+    s.volume.size_bytes = 2 * gib;
+    s.web.replicas = 1;
+    why = tenancy_up(f, &s);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(
+        strstr(why.text, "1024 MiB in use, also by volume shop_data, which no app has"));
+
+    uint8_t *bytes;
+    size_t len;
+    struct state restored;
+    state_init(&restored);
+    assert_int_equal(snapshot_encode(&f->state, &bytes, &len), 0);
+    why = (struct err){0};
+    if (snapshot_decode(&restored, bytes, len, &why) < 0) fail_msg("%s", why.text);
+    quota_all(&restored, "acme", &u);
+    assert_int_equal(u.disk_bytes, gib);
+    mem_free(bytes);
+    state_fini(&restored);
+    stay_forget(&f->state, "acme@shop_data");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+/* A log, or another scheduler, of an older release. */
+static void test_by_older_rules_it_does_not_count(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    fill_quota(f, &s);
+    f->state.rules = RULES_SERVING_STAYS;
+    tell_to_end(tenancy_run_task(f, "acme@shop", 1));
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    call_it(&s, "second", "second_default", "second_data");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_quotas_are_told_by_what_is_exceeded, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_ports_are_looked_for_within_the_quota, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_no_port_of_a_range_is_the_machines_own, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_what_is_ending_counts, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_what_waits_for_a_node_counts, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_what_was_scaled_down_counts, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_who_is_at_the_limit_updates, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_an_older_revision_that_serves_counts_as_it_is,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_volumes_count_without_their_app, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_disk_is_the_sum_of_limits, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_by_older_rules_it_does_not_count, tenancy_setup,
+                                        tenancy_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
