@@ -220,7 +220,7 @@ int apply__pools_set(struct state *s, const Orlop__PoolsRequest *r, struct err *
     return e < 0 ? e : apply__pools(s, &p, why);
 }
 
-void net_free(struct network *n) {
+void net_free_network(struct network *n) {
     list_del(&n->app_link);
     list_del(&n->changed);
     index_fini(&n->reserved);
@@ -357,7 +357,7 @@ static int delete_network(struct state *s, struct network *n) {
     index_del(&s->networks, n->id);
     let_rest(s, 0, n->subnet, s->applied_idx, n->tenant);
     int r = state__tomb(s, TOMB_NETWORK, n->id, NULL, NULL);
-    net_free(n);
+    net_free_network(n);
     return r;
 }
 

@@ -48,7 +48,7 @@ must_use int net_create(struct state *s, struct app *a, const char *tenant,
 /* N is without an app from now on. DEF is copied; LEFT_BY: the one that had it, "" = made by hand.
  */
 must_use int net_define(struct network *n, const Orlop__Network *def, const char *left_by);
-void net_free(struct network *n);
+void net_free_network(struct network *n);
 /* It is in no spec any more: deleted at once or with its last user. */
 must_use int net_retire(struct state *s, struct network *n);
 /* Make SVC's VIPs match its spec and its living tasks. */

@@ -39,7 +39,7 @@ static void free_node(struct node *n) {
 
 void state_fini(struct state *s) {
     void *value;
-    for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free(value);
+    for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free_network(value);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         struct app *a = value;
         void *svc;
