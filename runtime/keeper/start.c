@@ -7,7 +7,8 @@
  * Refused      the task is closed; an attempt of it lives; a later attempt is known.
  * Repeated     the id is known: its entry (or its failure) is the answer, nothing is cloned.
  * Failure      before the clone: nothing is left. After it (no record could be written, a phase
- *              of the child failed): `failed` once the child has ended, and no `exited` event.
+ *              of the child failed): `failed` once the child has ended, and no `exited` event;
+ *              that event instead, if who asked has gone meanwhile.
  */
 #include <errno.h>
 #include <signal.h>

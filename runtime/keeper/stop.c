@@ -40,7 +40,6 @@ static void answer_closers(struct task *t) {
 }
 
 static void announce(struct keeper *k, const struct attempt *a) {
-    if (a->failure) return; /* `failed` has said it */
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__SandboxEntry e;
     keeper__entry(a, &e);
@@ -62,8 +61,10 @@ void keeper__attempt_ended(struct keeper *k, struct attempt *a, const struct rec
     fd_close(&a->pidfd_awaiting);
     keeper__hold_drop_process(k, a);
     keeper__streams_finish(k, a); /* before the event: who follows the log ends with it */
+    /* Where who asked for the start is gone, its successor may have listed it as living. */
+    bool said = a->failure && a->starter.peer;
     keeper__answer_starter(a);
-    announce(k, a);
+    if (!said) announce(k, a);
     if (!keeper__attempt_living(a->task)) answer_closers(a->task);
 }
 

@@ -227,8 +227,9 @@ static void reaped(struct sandbox *s) {
     s->ended_ns = clock_unix_ns();
     check_reaped(s);
     if (!HERE->up) return;
+    bool said = s->failure && s->starter && kpeer_listens(s->starter);
     answer_starter(s);
-    if (!s->failure) {
+    if (!said) {
         Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
         Orlop__SandboxEntry e;
         entry_of(s, &e);
@@ -431,7 +432,7 @@ static void on_list(struct kpeer *p, const Orlop__KeeperRequest *r) {
     auto_free Orlop__SandboxEntry **list = mem_array(max + 1, sizeof *list);
     list_each (it, &HERE->sandboxes) {
         struct sandbox *s = list_entry(it, struct sandbox, node);
-        if (s->forgotten || s->failure) continue;
+        if (s->forgotten) continue;
         entry_of(s, &v[n]);
         list[n] = &v[n];
         n++;

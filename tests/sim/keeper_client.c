@@ -100,13 +100,13 @@ void sim_poll_detach(uv_poll_t *poll) {
     }
 }
 
-static bool agent_listens(const struct kpeer *p) {
+bool kpeer_listens(const struct kpeer *p) {
     return !p->agent_gone && p->agent_life == SIM_PROCESS(SIM_AGENT)->life;
 }
 
 static void reaches_keeper(void *arg) {
     struct packet *x = arg;
-    bool old = !agent_listens(x->peer) && !sim_is_naive("old-socket");
+    bool old = !kpeer_listens(x->peer) && !sim_is_naive("old-socket");
     if (!x->peer->keeper_gone && !old) {
         Orlop__KeeperRequest *r = orlop__keeper_request__unpack(NULL, x->len, x->data);
         ensure(r);
@@ -193,7 +193,7 @@ static void wake(void *arg) {
 static void reaches_agent(void *arg) {
     struct packet *x = arg;
     struct kpeer *p = x->peer;
-    if (!agent_listens(p)) {
+    if (!kpeer_listens(p)) {
         mem_free(x);
         return;
     }
@@ -202,7 +202,7 @@ static void reaches_agent(void *arg) {
 }
 
 void kpeer_send(struct kpeer *p, const Orlop__KeeperMessage *m) {
-    if (!agent_listens(p)) return;
+    if (!kpeer_listens(p)) return;
     enum sim_role was = sim_as(SIM_WORLD);
     struct packet *x = pack(p, &m->base);
     int64_t at = sim.now_us + sim_delay_us(20, 150000);
@@ -222,7 +222,7 @@ void kpeer_send_all(const Orlop__KeeperMessage *m) {
 static void hangs_up(void *arg) {
     struct kpeer *p = arg;
     p->told = true;
-    if (agent_listens(p)) wake(p);
+    if (kpeer_listens(p)) wake(p);
 }
 
 void kpeer_keeper_died(void) {

@@ -33,6 +33,7 @@ struct sandbox {
 
 void sim_keeper_request(struct kpeer *p, const Orlop__KeeperRequest *r);
 void sim_keeper_peer_gone(const struct kpeer *p);
+bool kpeer_listens(const struct kpeer *p); /* its agent lives, and has not hung up */
 void sim_sandbox_record_late(struct sandbox *s);
 /* Those of this machine that were exec'ed and have not ended; of all machines. */
 void sim_sandboxes_each(void (*fn)(const struct sandbox *s, void *ctx), void *ctx);

@@ -38,6 +38,8 @@ _Noreturn static void child(char **argv, char **envp, const int stdio[3], int st
         _exit(127);
     }
     if (argv[2] && strcmp(argv[2], FAKE_CONTAINER_SILENT) == 0) _exit(127);
+    if (argv[2] && strcmp(argv[2], FAKE_CONTAINER_SLOW) == 0 && raise(SIGSTOP) == 0)
+        fail(status, EIO, "mounts");
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);

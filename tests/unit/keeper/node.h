@@ -50,6 +50,8 @@ bool node_pump(struct node *n, int timeout_ms); /* collect events; false: the co
 /* Start `/bin/sh -c SCRIPT`. A child that is to run this one ends instead, after its go byte and
  * without a word. */
 #define FAKE_CONTAINER_SILENT "never becomes a program"
+/* And this one stops itself there, and fails when it may go on. */
+#define FAKE_CONTAINER_SLOW "fails after SIGCONT"
 Orlop__KeeperMessage *node_sh(struct node *n, const char *task, uint32_t attempt,
                               const char *script);
 Orlop__KeeperMessage *node_task(struct node *n, Orlop__KeeperRequest__WhatCase what,

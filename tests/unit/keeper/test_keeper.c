@@ -128,7 +128,39 @@ static void test_start_of_a_missing_command_fails_with_its_phase(void **state) {
     node_stop(&n);
 }
 
-/* The log is opened while the child already works: it must not live on, nor leave anything. */
+/* The next agent has found it in the list, and would call it running for ever. */
+static void test_start_that_fails_after_its_agent_has_gone_is_an_exit(void **state) {
+    (void) state;
+    need_node();
+    struct node n;
+    node_start(&n);
+    char task[] = T1, cgroup[] = "none";
+    char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char[]){FAKE_CONTAINER_SLOW}};
+    Orlop__SandboxSpec s = ORLOP__SANDBOX_SPEC__INIT;
+    Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
+    s.task = task;
+    s.boot = s.attempt = 1;
+    s.argv = argv;
+    s.n_argv = array_len(argv);
+    s.fd_seccomp = -1;
+    s.cgroup = cgroup;
+    r.id = ++n.next_id;
+    r.what_case = ORLOP__KEEPER_REQUEST__WHAT_START;
+    r.start = &s;
+    auto_fd int root = open("/", O_PATH | O_CLOEXEC);
+    assert_int_equal(keeper_client_send(n.client, &r, &root, 1, NULL), 0);
+    Orlop__KeeperMessage *m = node_list(&n);
+    assert_int_equal(m->listed->n_entries, 1);
+    assert_false(m->listed->entries[0]->ended);
+    pid_t child = m->listed->entries[0]->pid;
+    keeper_message_free(m);
+    wait_state(child, 'T');
+    node_connect(&n);
+    assert_int_equal(kill(child, SIGCONT), 0);
+    assert_int_equal(n.exits[node_exit(&n, T1, 1)].wait_status, 127 << 8);
+    node_stop(&n);
+}
+
 /* "Never ran" is for what a dead keeper cut off: the agent starts it again without asking the restart
  * policy. This one had its chance. */
 static void test_start_that_ends_without_a_word_is_an_end(void **state) {
@@ -146,6 +178,7 @@ static void test_start_that_ends_without_a_word_is_an_end(void **state) {
     node_stop(&n);
 }
 
+/* The log is opened while the child already works: it must not live on, nor leave anything. */
 static void test_start_without_a_log_fails_and_leaves_nothing(void **state) {
     (void) state;
     need_node();
@@ -321,6 +354,7 @@ int main(void) {
         cmocka_unit_test(test_start_after_close_is_refused),
         cmocka_unit_test(test_what_a_dead_agent_left_unread_is_void),
         cmocka_unit_test(test_start_of_a_missing_command_fails_with_its_phase),
+        cmocka_unit_test(test_start_that_fails_after_its_agent_has_gone_is_an_exit),
         cmocka_unit_test(test_start_that_ends_without_a_word_is_an_end),
         cmocka_unit_test(test_start_without_a_log_fails_and_leaves_nothing),
         cmocka_unit_test(test_forget_needs_a_closed_task),
