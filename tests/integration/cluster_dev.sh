@@ -97,7 +97,8 @@ expect_code 1 orlop node drain "$node"
 expect_match "a drain without power" "$node is down: it goes on draining" "$out"
 "$ORLOP_BUILD/cli/orlop" node drain "$node" >out 2>&1 &
 drain=$!
-catches() { awk '/^SigCgt/ {exit !match($2, /[2367abef]$/)}' "/proc/$drain/status"; } # SIGINT: it waits
+# SIGINT: it waits. The shell that becomes it catches that, too.
+catches() { awk '/^Name/ && $2 != "orlop" {exit 1} /^SigCgt/ {exit !match($2, /[2367abef]$/)}' "/proc/$drain/status"; }
 wait_until 30 catches || fail "a drain does not wait: $(cat out)"
 kill -INT $drain
 wait $drain
