@@ -394,7 +394,7 @@ static void describe_done(uv_work_t *w, int status) {
         describe_failed(j);
         return;
     }
-    if (t && shell->watch_due && shell->prepared && t->state == TASK_RUNNING && !t->freezing)
+    if (t && shell->watch_due && shell->prepared && t->state == TASK_RUNNING && !t->run.freezing)
         health_watch(a->health, t, shell->prepared);
     describe_end(j);
 }
@@ -442,9 +442,9 @@ static void note_attempt(struct agent *a, const struct task *t) {
                                 .attempt = t->attempt,
                                 .restarts = t->restarts,
                                 .failures = t->failures,
-                                .health = t->health,
-                                .halted = t->halted,
-                                .frozen = t->freezing,
+                                .health = t->run.health,
+                                .halted = t->run.halted,
+                                .frozen = t->run.freezing,
                                 .signals = t->signals};
     int r = t->st ? astore_note_attempt(a->core.store, t->id, &at, &err) : 0;
     if (r < 0)

@@ -39,8 +39,8 @@ struct clean_job {
 void actions__watch_sockets(struct agent *a, const struct task *t) {
     char path[48];
     struct core_task *shell = core_task(&a->core, t->id);
-    if (t->pid <= 0 || shell->sockets >= 0) return;
-    snprintf(path, sizeof path, "/proc/%d/net/sockstat", t->pid);
+    if (t->run.pid <= 0 || shell->sockets >= 0) return;
+    snprintf(path, sizeof path, "/proc/%d/net/sockstat", t->run.pid);
     shell->sockets = open(path, O_RDONLY | O_CLOEXEC);
 }
 
@@ -79,7 +79,7 @@ static bool is_shared(const struct clean_job *j) {
     void *value;
     for (size_t i = 0; map_next(&j->agent->core.rec.tasks, &i, NULL, &value);) {
         const struct task *o = value;
-        if (!o->st || o->state < TASK_RUNNING || o->state > TASK_CLOSING || o->exited) continue;
+        if (!o->st || o->state < TASK_RUNNING || o->state > TASK_CLOSING || o->run.exited) continue;
         const Orlop__TaskSpec *s = o->st->spec;
         if (s->slot == j->spec->slot && str_eq(s->app, j->spec->app) &&
             str_eq(s->spec->network_of, j->spec->service))

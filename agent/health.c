@@ -215,11 +215,12 @@ void health_watch(struct health *h, const struct task *t, const struct prepared 
     struct watch *w = watch_new(h, t, p);
     if (!w || map_set(&h->watches, t->id, w) < 0)
         core_fatal("no memory for a health check", -ENOMEM);
-    Orlop__Health known_health =
-        t->health == ORLOP__HEALTH__HEALTH_NONE ? ORLOP__HEALTH__HEALTH_STARTING : t->health;
+    Orlop__Health known_health = t->run.health == ORLOP__HEALTH__HEALTH_NONE
+                                     ? ORLOP__HEALTH__HEALTH_STARTING
+                                     : t->run.health;
     health_state_init(&w->state, &w->spec, known_health, t->was_healthy, clock_mono_ms());
     uv_timer_init(h->core->loop, &w->timer);
-    if (known_health != t->health) post(w, "");
+    if (known_health != t->run.health) post(w, "");
     schedule(w);
 }
 

@@ -35,7 +35,7 @@ static void look_at(struct core *core, const struct task *t) {
     struct cgroup_usage usage;
     task_sandbox_name(t->id, t->boot, t->attempt, name);
     if (cgroup_read_usage(core->paths.cgroup, name, &usage) < 0) return; /* it is just ending */
-    if (usage.oom_kills == t->oom_kills) return;
+    if (usage.oom_kills == t->run.oom_kills) return;
     log_warn("task.oom", "task=%s kills=%" PRIu64, t->id, usage.oom_kills);
     core_event(core, &(struct rec_event){.kind = REC_EV_OOM,
                                          .task = t->id,

@@ -313,14 +313,14 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
         return err_say(err, -ESRCH,
                        "%s is not running: the files of a micro-VM are read and written by itself",
                        spec_known_name(t->st->spec, name));
-    if (ret->machine && (t->freezing || t->paused))
+    if (ret->machine && (t->run.freezing || t->run.paused))
         return err_say(err, -EBUSY,
                        "%s is paused: the files of a micro-VM are read and written by itself",
                        spec_known_name(t->st->spec, name));
     if (ret->machine) return 0;
-    if (t->state >= TASK_RUNNING && t->state <= TASK_STOPPING && t->pid > 0) {
+    if (t->state >= TASK_RUNNING && t->state <= TASK_STOPPING && t->run.pid > 0) {
         task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-        auto_fd int proc = process_open(t->pid, sandbox);
+        auto_fd int proc = process_open(t->run.pid, sandbox);
         if (proc >= 0) ret->root = openat(proc, "root", O_PATH | O_DIRECTORY | O_CLOEXEC);
         if (ret->root >= 0) return 0;
         return proc < 0 || errno == ENOENT || errno == ESRCH
@@ -334,7 +334,7 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
                        spec_known_name(t->st->spec, name));
     ret->paths = &a->core.paths;
     ret->images = a->images;
-    ret->is_new = !t->started_unix_ms;
+    ret->is_new = !t->run.started_unix_ms;
     snprintf(ret->task, sizeof ret->task, "%s", id);
     snprintf(ret->digest, sizeof ret->digest, "%s", t->st->spec->spec->image_digest);
     return check_volumes(t->st->spec->spec, path, err);

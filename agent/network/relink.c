@@ -97,7 +97,7 @@ static void done(uv_work_t *w, int status) {
 
 static void look(struct core *core, const struct aview *view, const struct task *t) {
     bool lives = t->state == TASK_RUNNING || t->state == TASK_DRAINING || t->state == TASK_STOPPING;
-    if (!lives || t->pid <= 0 || !t->st || t->st->spec->n_addresses == 0) return;
+    if (!lives || t->run.pid <= 0 || !t->st || t->st->spec->n_addresses == 0) return;
     if (microvm_wanted(t->st->spec->spec)) return; /* its link is a descriptor that only it has */
     char sandbox[TASK_SANDBOX_MAX];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
@@ -105,7 +105,7 @@ static void look(struct core *core, const struct aview *view, const struct task 
     if (shell->relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
     struct relink_job *j = core_must(mem_zalloc(sizeof *j));
     j->core = core;
-    j->pid = t->pid;
+    j->pid = t->run.pid;
     memcpy(j->id, t->id, sizeof j->id);
     memcpy(j->sandbox, sandbox, sizeof sandbox);
     j->n_networks = aview_task_networks(view, t->st->spec, j->networks);

@@ -61,7 +61,7 @@ static int look(struct watch *w, const struct task *t, struct err *err) {
     struct task_ports now = w->ports;
     memset(now.heard, 0, sizeof now.heard);
     now.n_heard = 0;
-    snprintf(path, sizeof path, "/proc/%d/ns/net", t->pid);
+    snprintf(path, sizeof path, "/proc/%d/ns/net", t->run.pid);
     auto_fd int netns = open(path, O_RDONLY | O_CLOEXEC);
     if (netns < 0) return 0;
     int r = listeners_look(netns, on_listener, &now, err);

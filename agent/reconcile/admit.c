@@ -7,13 +7,13 @@ static void admit_end(struct rec *r, struct task *t) {
     t->boot = e->boot;
     t->attempt = e->attempt;
     t->end = e->state;
-    t->exited = true;
-    t->exit_known = e->exit_known;
-    t->exit_code = e->exit_code;
-    t->signal = e->signal;
-    t->oom = e->oom;
-    t->started_unix_ms = e->started_unix_ms;
-    t->ended_unix_ms = e->ended_unix_ms;
+    t->run.exited = true;
+    t->run.exit_known = e->exit_known;
+    t->run.exit_code = e->exit_code;
+    t->run.signal = e->signal;
+    t->run.oom = e->oom;
+    t->run.started_unix_ms = e->started_unix_ms;
+    t->run.ended_unix_ms = e->ended_unix_ms;
     t->restarts = e->restarts;
     rec__say(t, "%s", e->reason);
     t->dirty = e->gone ? 0 : e->attempt;
@@ -22,7 +22,6 @@ static void admit_end(struct rec *r, struct task *t) {
 
 static void admit_after_reboot(struct rec *r, struct task *t) {
     t->restarts = t->st->last.restarts + (t->st->last.boot != 0);
-    t->first = false;
     if (t->st->in_set && t->st->want != ORLOP__WANT__WANT_STOP && rec__never_again(t)) {
         t->attempt = 0;
         rec__say(t, "ended by reboot, exit unknown");
@@ -43,22 +42,22 @@ static void admit_attempt(struct rec *r, struct task *t, const struct rec_entry 
     t->restarts = last->restarts;
     t->failures = last->failures;
     t->dirty = t->attempt;
-    t->halted = noted && last->halted && t->attempt == last->attempt;
-    if (t->halted && (!e || e->ended)) {
+    t->run.halted = noted && last->halted && t->attempt == last->attempt;
+    if (t->run.halted && (!e || e->ended)) {
         t->was_healthy = last->health == ORLOP__HEALTH__HEALTH_HEALTHY;
         rec__note_exit(t, e);
         rec__halted_exit(r, t);
     } else if (e && e->attempt == t->attempt) {
-        t->health = noted ? last->health : ORLOP__HEALTH__HEALTH_NONE;
+        t->run.health = noted ? last->health : ORLOP__HEALTH__HEALTH_NONE;
         t->signals = noted ? last->signals : t->st->orders.signals;
-        t->freezing = noted && last->frozen && last->attempt == t->attempt;
+        t->run.freezing = noted && last->frozen && last->attempt == t->attempt;
         rec__take_start(r, t, e);
         if (e->ended) {
-            t->running_since_ms = r->now_ms - (e->ended_unix_ms - e->started_unix_ms);
+            t->run.running_since_ms = r->now_ms - (e->ended_unix_ms - e->started_unix_ms);
             rec__take_exit(r, t, e);
         }
     } else {
-        t->first = t->attempt <= 1 && t->st->accept_boot == r->in.boot;
+        t->run.first = t->attempt <= 1 && t->st->accept_boot == r->in.boot;
         if (!t->attempt) t->attempt = 1;
         rec__move(r, t, TASK_WAITING, "");
     }

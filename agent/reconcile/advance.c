@@ -24,18 +24,18 @@ static void say_waiting(struct rec *r, struct task *t, const char *text) {
 /* Leftovers of the attempt. True: none (any more). */
 static bool clean(struct rec *r, struct task *t) {
     if (!t->dirty && !(t->pending & TASK_PENDING_CLEAN)) return true;
-    if (t->pending & TASK_PENDING_CLEAN || r->now_ms < t->clean_after_ms) return false;
+    if (t->pending & TASK_PENDING_CLEAN || r->now_ms < t->run.clean_after_ms) return false;
     t->pending |= TASK_PENDING_CLEAN;
     rec__act(r, REC_CLEAN, t, (int) t->dirty);
     return false;
 }
 
 static bool dependencies_hold_back(struct rec *r, struct task *t) {
-    const Orlop__Dependency *d = t->first ? NULL : rec__missing_dependency(r, t);
+    const Orlop__Dependency *d = t->run.first ? NULL : rec__missing_dependency(r, t);
     if (!d) return false;
     char text[ERR_TEXT_MAX];
-    if (!t->deps_deadline_ms) t->deps_deadline_ms = r->now_ms + REC_DEPENDS_MS;
-    if (r->now_ms >= t->deps_deadline_ms) {
+    if (!t->run.deps_deadline_ms) t->run.deps_deadline_ms = r->now_ms + REC_DEPENDS_MS;
+    if (r->now_ms >= t->run.deps_deadline_ms) {
         snprintf(text, sizeof text, "starts although service %s is not ready: waited %d s",
                  d->service, REC_DEPENDS_MS / 1000);
         say_waiting(r, t, text);
@@ -79,9 +79,9 @@ static bool held_back(struct rec *r, struct task *t) {
 /* How it ended last is how it has ended. */
 static void stop_between(struct task *t) {
     rec__say(t, "stopped while it waited to start again");
-    t->exit_known = t->last.exit_known;
-    t->exit_code = t->last.exit_code;
-    t->ended_unix_ms = t->last.ended_unix_ms;
+    t->run.exit_known = t->run.last.exit_known;
+    t->run.exit_code = t->run.last.exit_code;
+    t->run.ended_unix_ms = t->run.last.ended_unix_ms;
 }
 
 static bool advance_waiting(struct rec *r, struct task *t) {
@@ -98,9 +98,9 @@ static bool advance_waiting(struct rec *r, struct task *t) {
         rec__move(r, t, TASK_HALTED, "node stops");
         return true;
     }
-    if (r->now_ms < t->not_before_ms || held_back(r, t)) return false;
-    t->deps_deadline_ms = 0;
-    if (!t->prepare_until_ms) t->prepare_until_ms = r->now_ms + REC_PREPARE_MS;
+    if (r->now_ms < t->run.not_before_ms || held_back(r, t)) return false;
+    t->run.deps_deadline_ms = 0;
+    if (!t->run.prepare_until_ms) t->run.prepare_until_ms = r->now_ms + REC_PREPARE_MS;
     t->dirty = t->attempt;
     t->pending |= TASK_PENDING_PREPARE;
     rec__act(r, REC_PREPARE, t, 0);
@@ -109,8 +109,8 @@ static bool advance_waiting(struct rec *r, struct task *t) {
 }
 
 static void discard(struct rec *r, struct task *t) {
-    if (t->prepared) rec__act(r, REC_DISCARD, t, 0);
-    t->prepared = false;
+    if (t->run.prepared) rec__act(r, REC_DISCARD, t, 0);
+    t->run.prepared = false;
 }
 
 /* While it was prepared: another machine may run it by now. */
@@ -133,7 +133,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
                     TASK_SAVING);
         return true;
     }
-    if (!t->prepared) return false;
+    if (!t->run.prepared) return false;
     if (r->halting) {
         discard(r, t);
         rec__move(r, t, TASK_WAITING, "node stops");
@@ -209,10 +209,10 @@ static void follow_pause(struct rec *r, struct task *t) {
         rec__thaw(r, t);
         return;
     }
-    if (!t->freezing) rec__act(r, REC_NOTE, t, 0);
-    t->freezing = true;
-    if (t->paused || r->now_ms < t->freeze_check_ms) return;
-    t->freeze_check_ms = r->now_ms + REC_FREEZE_CHECK_MS;
+    if (!t->run.freezing) rec__act(r, REC_NOTE, t, 0);
+    t->run.freezing = true;
+    if (t->run.paused || r->now_ms < t->run.freeze_check_ms) return;
+    t->run.freeze_check_ms = r->now_ms + REC_FREEZE_CHECK_MS;
     rec__act(r, REC_FREEZE, t, 1);
 }
 
@@ -225,17 +225,17 @@ static bool advance_running(struct rec *r, struct task *t) {
         rec__act(r, REC_FORGET, t, 0);
     }
     if (r->halting && !rec__dependants_live(r, t)) {
-        t->halted = true;
+        t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* before the signal: the next agent may see how it ends */
         rec__move(r, t, TASK_STOPPING, "node stops");
         return true;
     }
-    if (t->hook_failed && r->keeper_up && !(t->pending & TASK_PENDING_SIGNAL)) {
-        t->pending |= TASK_PENDING_SIGNAL;
+    if (t->run.hook_failed && r->keeper_up && !t->run.signalled) {
+        t->run.signalled = true;
         rec__act(r, REC_SIGNAL, t, 9);
     }
     if (!r->halting && rec__is_fenced(r, t)) {
-        t->fenced = t->halted = true;
+        t->run.fenced = t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* as above: what it ends with is no verdict */
         rec__say(t, "no scheduler is heard: `on_partition: stop` ends it");
         rec__move(r, t, TASK_STOPPING, "fenced");
@@ -265,8 +265,8 @@ static bool advance_draining(struct rec *r, struct task *t) {
         rec__move(r, t, TASK_STOPPING, "forced");
         return true;
     }
-    if (r->now_ms < t->drain_check_ms) return false;
-    t->drain_check_ms = r->now_ms + REC_DRAIN_CHECK_MS;
+    if (r->now_ms < t->run.drain_check_ms) return false;
+    t->run.drain_check_ms = r->now_ms + REC_DRAIN_CHECK_MS;
     rec__act(r, REC_DRAIN_CHECK, t, rec__drain_helps(r, t));
     return false;
 }
@@ -274,12 +274,12 @@ static bool advance_draining(struct rec *r, struct task *t) {
 /* A guest has files in its memory that are on no disk yet: at first it is killed from within, and writes
  * them. */
 static bool has_guest(const struct task *t) {
-    return t->st && t->pid && microvm_wanted(t->st->spec->spec);
+    return t->st && t->run.pid && microvm_wanted(t->st->spec->spec);
 }
 
 static void kill_it(struct rec *r, struct task *t) {
-    bool softly = has_guest(t) && !t->synced;
-    t->synced = t->synced || softly;
+    bool softly = has_guest(t) && !t->run.synced;
+    t->run.synced = t->run.synced || softly;
     rec__act(r, REC_SIGNAL, t, softly ? VM_SIGNAL_KILL : SIGKILL);
     t->deadline_ms = r->now_ms + REC_KILL_MS;
 }
@@ -292,8 +292,8 @@ static bool advance_stopping(struct rec *r, struct task *t) {
         rec__move(r, t, TASK_CLOSING, "killed");
         return true;
     }
-    if (r->keeper_up && !(t->pending & TASK_PENDING_SIGNAL)) {
-        t->pending |= TASK_PENDING_SIGNAL;
+    if (r->keeper_up && !t->run.signalled) {
+        t->run.signalled = true;
         rec__act(r, REC_SIGNAL, t, 0);
     }
     if (r->now_ms < t->deadline_ms) return false;
@@ -309,10 +309,10 @@ static bool advance_stopping(struct rec *r, struct task *t) {
 
 /* Before CLOSE, which leaves it no time. */
 static bool guest_writes(struct rec *r, struct task *t) {
-    if (!has_guest(t) || t->sync_over) return false;
-    if (!t->synced && r->keeper_up) kill_it(r, t);
+    if (!has_guest(t) || t->run.sync_over) return false;
+    if (!t->run.synced && r->keeper_up) kill_it(r, t);
     if (r->now_ms < t->deadline_ms) return true;
-    t->sync_over = true;
+    t->run.sync_over = true;
     t->deadline_ms = r->now_ms + REC_KILL_MS;
     return false;
 }

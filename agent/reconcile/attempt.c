@@ -10,7 +10,7 @@
 static int64_t deadline_of(const struct rec *r, const struct task *t) {
     switch ((enum task_state) t->state) {
     case TASK_PREPARING:
-        return t->prepare_until_ms;
+        return t->run.prepare_until_ms;
     case TASK_STARTING:
         return r->now_ms + rec__start_ms(t);
     case TASK_DRAINING:
@@ -56,7 +56,7 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
     bool bounded = to == TASK_PREPARING || to == TASK_STARTING || to == TASK_DRAINING ||
                    to == TASK_STOPPING || to == TASK_CLOSING;
     ensure(!bounded || t->deadline_ms != INT64_MAX); /* I30 */
-    if (to == TASK_FINAL) t->clean_after_ms = 0;
+    if (to == TASK_FINAL) t->run.clean_after_ms = 0;
     if (was_running) rec__act(r, REC_UNWATCH, t, 0);
     if (was_running) rec__thaw(r, t);
     if (to == TASK_RUNNING) rec__act(r, REC_WATCH, t, 0);
@@ -66,8 +66,8 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
 }
 
 void rec__thaw(struct rec *r, struct task *t) {
-    if (!t->freezing) return;
-    t->freezing = t->paused = false;
+    if (!t->run.freezing) return;
+    t->run.freezing = t->run.paused = false;
     rec__act(r, REC_FREEZE, t, 0);
     rec__act(r, REC_NOTE, t, 0);
     if (t->state == TASK_RUNNING) rec__act(r, REC_STATUS, t, 0);
@@ -80,20 +80,7 @@ void rec__finish(struct rec *r, struct task *t, Orlop__TaskState end, enum task_
 
 void rec__next_attempt(struct rec *r, struct task *t, int64_t delay_ms) {
     t->attempt++;
-    t->first = false;
-    t->exited = t->exit_known = t->oom = t->hook_failed = t->halted = false;
-    t->explained = t->synced = t->sync_over = false;
-    t->pending &= ~(unsigned) TASK_PENDING_SIGNAL;
-    t->oom_kills = 0;
-    t->last = (struct task_last){0};
-    t->exit_code = t->signal = 0;
-    t->pid = 0;
-    t->started_unix_ms = t->ended_unix_ms = 0;
-    t->prepare_until_ms = 0;
-    t->health = ORLOP__HEALTH__HEALTH_NONE;
-    t->health_output[0] = 0;
-    t->not_before_ms = r->now_ms + delay_ms;
-    t->clean_after_ms = 0;
+    t->run = (struct attempt){.not_before_ms = r->now_ms + delay_ms};
     rec__move(r, t, TASK_WAITING, "again");
 }
 
@@ -104,11 +91,11 @@ void rec__again(struct rec *r, struct task *t, int64_t delay_ms) {
 
 void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
     char how[ERR_TEXT_MAX];
-    if (t->reason[0] && (t->state == TASK_STARTING || t->hook_failed || t->explained))
+    if (t->reason[0] && (t->state == TASK_STARTING || t->run.hook_failed || t->run.explained))
         snprintf(how, sizeof how, "%s", t->reason);
     else
         rec__describe_exit(t, how);
-    bool failed = !t->exit_known || t->exit_code != 0;
+    bool failed = !t->run.exit_known || t->run.exit_code != 0;
     if (t->st->want == ORLOP__WANT__WANT_DRAIN) {
         rec__say(t, "%s while it was drained", how);
         rec__move(r, t, TASK_CLOSING, "ended while drained");
@@ -122,34 +109,35 @@ void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
                     TASK_SAVING);
         return;
     }
-    struct task_last last = {
-        .exit_known = t->exit_known, .exit_code = t->exit_code, .ended_unix_ms = t->ended_unix_ms};
+    struct task_last last = {.exit_known = t->run.exit_known,
+                             .exit_code = t->run.exit_code,
+                             .ended_unix_ms = t->run.ended_unix_ms};
     t->failures = failures;
     rec__say(t, "%s", how);
     snprintf(last.how, sizeof last.how, "%s", t->reason); /* as text that may be told */
     rec__say(t, "%.180s; starts again in %lld ms", how, (long long) v.delay_ms);
     rec__again(r, t, v.delay_ms);
-    t->last = last;
+    t->run.last = last;
 }
 
 /* ---- exits ---- */
 
 void rec__note_exit(struct task *t, const struct rec_entry *e) {
-    t->exited = true;
-    t->exit_known = e && e->exit_known;
-    t->oom = e && e->oom;
-    t->exit_code = t->signal = 0;
-    if (t->exit_known && WIFSIGNALED(e->wait_status)) {
-        t->signal = WTERMSIG(e->wait_status);
-        t->exit_code = 128 + t->signal;
-    } else if (t->exit_known) {
-        t->exit_code = WEXITSTATUS(e->wait_status);
+    t->run.exited = true;
+    t->run.exit_known = e && e->exit_known;
+    t->run.oom = e && e->oom;
+    t->run.exit_code = t->run.signal = 0;
+    if (t->run.exit_known && WIFSIGNALED(e->wait_status)) {
+        t->run.signal = WTERMSIG(e->wait_status);
+        t->run.exit_code = 128 + t->run.signal;
+    } else if (t->run.exit_known) {
+        t->run.exit_code = WEXITSTATUS(e->wait_status);
     }
-    if (e && e->started_unix_ms) t->started_unix_ms = e->started_unix_ms;
-    t->ended_unix_ms = e ? e->ended_unix_ms : 0;
-    t->pid = 0;
-    t->explained = e && *e->why;
-    if (t->explained) rec__say(t, "%s", e->why);
+    if (e && e->started_unix_ms) t->run.started_unix_ms = e->started_unix_ms;
+    t->run.ended_unix_ms = e ? e->ended_unix_ms : 0;
+    t->run.pid = 0;
+    t->run.explained = e && *e->why;
+    if (t->run.explained) rec__say(t, "%s", e->why);
 }
 
 /* It was told to end, its work done or not: no exit code, not even 0, makes that a completion, and
@@ -159,7 +147,7 @@ void rec__halted_exit(struct rec *r, struct task *t) {
     if (rec__never_again(t)) {
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     } else if (t->state == TASK_STOPPING) {
-        t->halted = true;
+        t->run.halted = true;
         rec__move(r, t, TASK_HALTED, "node stops");
         rec__act(r, REC_NOTE, t, 0);
     } else { /* by an earlier agent */
@@ -170,7 +158,6 @@ void rec__halted_exit(struct rec *r, struct task *t) {
 
 /* As a node that is stopped: it did not end by itself. */
 void rec__fenced_exit(struct rec *r, struct task *t) {
-    t->fenced = false;
     rec__say(t, "ended: no scheduler was heard, and another machine may run it");
     if (rec__never_again(t))
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
@@ -195,10 +182,10 @@ void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
             rec__move(r, t, TASK_CLOSING, "ended");
         else if (e && e->never_ran)
             start_lost(r, t);
-        else if (t->halted)
+        else if (t->run.halted)
             rec__halted_exit(r, t);
         else
-            rec__attempt_over(r, t, r->now_ms - t->running_since_ms);
+            rec__attempt_over(r, t, r->now_ms - t->run.running_since_ms);
         return;
     case TASK_DRAINING:
         rec__move(r, t, TASK_CLOSING, "ended");
@@ -208,7 +195,7 @@ void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
             rec__move(r, t, TASK_CLOSING, "ended");
         else if (r->halting)
             rec__halted_exit(r, t);
-        else if (t->fenced)
+        else if (t->run.fenced)
             rec__fenced_exit(r, t);
         else /* whose namespace it shares has ended */
             rec__again(r, t, 0);
@@ -231,17 +218,15 @@ void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
 }
 
 void rec__take_start(struct rec *r, struct task *t, const struct rec_entry *e) {
-    t->pid = e->pid;
-    t->start_ticks = e->start_ticks;
-    t->started_unix_ms = e->started_unix_ms;
-    t->running_since_ms = r->now_ms;
+    t->run.pid = e->pid;
+    t->run.start_ticks = e->start_ticks;
+    t->run.started_unix_ms = e->started_unix_ms;
+    t->run.running_since_ms = r->now_ms;
     t->ran = true;
-    t->prepared = false;
+    t->run.prepared = false;
     t->reason[0] = 0;
-    t->prepare_until_ms = 0;
     /* Of one that ran before this agent nobody remembers what had been listened on. */
-    t->ports = (struct task_ports){0};
-    if (t->state == TASK_STARTING) task_published_ports(t, &t->ports);
+    if (t->state == TASK_STARTING) task_published_ports(t, &t->run.ports);
     t->pending &= ~(unsigned) TASK_PENDING_START;
     rec__move(r, t, TASK_RUNNING, "");
 }

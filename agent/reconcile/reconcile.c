@@ -74,7 +74,8 @@ static const struct rec_entry *newest_entry(const struct rec_event *ev, const st
 }
 
 static void relisted(struct rec *r, struct task *t, const struct rec_entry *e) {
-    t->pending &= ~(unsigned) (TASK_PENDING_START | TASK_PENDING_CLOSE | TASK_PENDING_SIGNAL);
+    t->pending &= ~(unsigned) (TASK_PENDING_START | TASK_PENDING_CLOSE);
+    t->run.signalled = false;
     const struct rec_entry *mine = e && e->boot == t->boot && e->attempt == t->attempt ? e : NULL;
     bool alive_states = t->state >= TASK_RUNNING && t->state <= TASK_STOPPING;
     if (t->state == TASK_STARTING && mine) {
@@ -117,10 +118,10 @@ static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_ev
     if (t->state != TASK_PREPARING) return;
     bool news = !str_eq(t->reason, ev->text);
     rec__say(t, "%s", ev->text);
-    if (ev->moves && news) t->prepare_until_ms = r->now_ms + REC_PREPARE_MS;
-    if (ev->retry && r->now_ms < t->prepare_until_ms) {
+    if (ev->moves && news) t->run.prepare_until_ms = r->now_ms + REC_PREPARE_MS;
+    if (ev->retry && r->now_ms < t->run.prepare_until_ms) {
         if (news) rec__act(r, REC_STATUS, t, 0);
-        t->not_before_ms = r->now_ms + REC_RETRY_MS;
+        t->run.not_before_ms = r->now_ms + REC_RETRY_MS;
         rec__move(r, t, TASK_WAITING, "retry");
         return;
     }
@@ -136,14 +137,14 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         return;
     }
     t->pending &= ~(unsigned) TASK_PENDING_START;
-    t->prepared = false;
+    t->run.prepared = false;
     if (ev->error == -ESHUTDOWN) {
         rec__say(t, "was stopped");
         rec__move(r, t, TASK_CLOSING, "closed");
         return;
     }
     if (ev->error == -EBUSY) { /* what is left of the last attempt has not quite ended */
-        t->not_before_ms = r->now_ms + REC_BACKOFF_MIN_MS;
+        t->run.not_before_ms = r->now_ms + REC_BACKOFF_MIN_MS;
         rec__move(r, t, TASK_WAITING, "busy");
         return;
     }
@@ -153,10 +154,10 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         return;
     }
     bool exec = str_eq(ev->phase, "exec");
-    t->exited = t->exit_known = true;
-    t->exit_code = !exec                  ? EXIT_NOT_STARTED
-                   : ev->error == -ENOENT ? EXIT_NOT_FOUND
-                                          : EXIT_NOT_EXECUTABLE;
+    t->run.exited = t->run.exit_known = true;
+    t->run.exit_code = !exec                  ? EXIT_NOT_STARTED
+                       : ev->error == -ENOENT ? EXIT_NOT_FOUND
+                                              : EXIT_NOT_EXECUTABLE;
     bool hopeless = !t->ran && (exec || str_eq(ev->phase, "user"));
     if (hopeless)
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
@@ -166,19 +167,20 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
 
 static void on_health(struct rec *r, struct task *t, const struct rec_event *ev) {
     if (t->state != TASK_RUNNING || ev->attempt != t->attempt) return;
-    bool changed = t->health != ev->health;
-    t->health = ev->health;
-    if (t->health == ORLOP__HEALTH__HEALTH_HEALTHY) t->was_healthy = false;
-    snprintf(t->health_output, sizeof t->health_output, "%s", ev->text ? ev->text : "");
+    bool changed = t->run.health != ev->health;
+    t->run.health = ev->health;
+    if (t->run.health == ORLOP__HEALTH__HEALTH_HEALTHY) t->was_healthy = false;
+    snprintf(t->run.health_output, sizeof t->run.health_output, "%s", ev->text ? ev->text : "");
     if (!changed) return;
     rec__act(r, REC_NOTE, t, 0);
     rec__act(r, REC_STATUS, t, 0);
 }
 
 static void on_oom(struct rec *r, struct task *t, const struct rec_event *ev) {
-    if (t->state != TASK_RUNNING || ev->attempt != t->attempt || ev->idx == t->oom_kills) return;
-    t->oom_kills = ev->idx;
-    t->oom = true;
+    if (t->state != TASK_RUNNING || ev->attempt != t->attempt || ev->idx == t->run.oom_kills)
+        return;
+    t->run.oom_kills = ev->idx;
+    t->run.oom = true;
     rec__say(t, "out of memory: the kernel killed %llu process%s of it",
              (unsigned long long) ev->idx, ev->idx == 1 ? "" : "es");
     rec__act(r, REC_STATUS, t, 0);
@@ -186,30 +188,30 @@ static void on_oom(struct rec *r, struct task *t, const struct rec_event *ev) {
 
 static void on_ports(struct rec *r, struct task *t, const struct rec_event *ev) {
     if (t->state != TASK_RUNNING || ev->attempt != t->attempt) return;
-    if (memcmp(&t->ports, &ev->ports, sizeof t->ports) == 0) return;
-    t->ports = ev->ports;
+    if (memcmp(&t->run.ports, &ev->ports, sizeof t->run.ports) == 0) return;
+    t->run.ports = ev->ports;
     rec__act(r, REC_STATUS, t, 0);
 }
 
 /* Its reason, while it runs, is what does not go well beside it; out of memory says more. */
 static void on_log_trouble(struct rec *r, struct task *t, const struct rec_event *ev) {
-    if (t->state != TASK_RUNNING || t->oom || str_eq(t->reason, ev->text)) return;
+    if (t->state != TASK_RUNNING || t->run.oom || str_eq(t->reason, ev->text)) return;
     rec__say(t, "%s", ev->text);
     rec__act(r, REC_STATUS, t, 0);
 }
 
 static void on_frozen(struct rec *r, struct task *t, const struct rec_event *ev) {
-    if (t->state != TASK_RUNNING || !t->freezing || ev->attempt != t->attempt) return;
-    t->paused = !*ev->text;
-    if (!t->paused) t->freeze_check_ms = r->now_ms + REC_RETRY_MS;
-    if (!t->paused && str_eq(t->reason, ev->text)) return;
+    if (t->state != TASK_RUNNING || !t->run.freezing || ev->attempt != t->attempt) return;
+    t->run.paused = !*ev->text;
+    if (!t->run.paused) t->run.freeze_check_ms = r->now_ms + REC_RETRY_MS;
+    if (!t->run.paused && str_eq(t->reason, ev->text)) return;
     rec__say(t, "%s", ev->text);
     rec__act(r, REC_STATUS, t, 0);
 }
 
 static void on_hook_failed(struct task *t, const struct rec_event *ev) {
     if (t->state != TASK_RUNNING || ev->attempt != t->attempt) return;
-    t->hook_failed = true;
+    t->run.hook_failed = true;
     rec__say(t, "%s", ev->text);
 }
 
@@ -223,7 +225,7 @@ static void on_saved(struct rec *r, struct task *t) {
 
 static void on_clean_failed(struct rec *r, struct task *t, const struct rec_event *ev) {
     t->pending &= ~(unsigned) TASK_PENDING_CLEAN;
-    t->clean_after_ms = r->now_ms + REC_RETRY_MS;
+    t->run.clean_after_ms = r->now_ms + REC_RETRY_MS;
     if (t->state != TASK_FINAL) return;
     char text[ERR_TEXT_MAX];
     snprintf(text, sizeof text, "%s", ev->text);
@@ -234,14 +236,14 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
     switch (ev->kind) {
     case REC_EV_PREPARED:
         t->pending &= ~(unsigned) TASK_PENDING_PREPARE;
-        t->prepared = true;
+        t->run.prepared = true;
         if (ev->text) snprintf(t->command, sizeof t->command, "%s", ev->text);
         if (t->state == TASK_PREPARING) {
-            t->health = ev->health;
+            t->run.health = ev->health;
             t->reason[0] = 0; /* what has held it up is over */
         } else if (t->state != TASK_FINAL) {
             rec__act(r, REC_DISCARD, t, 0);
-            t->prepared = false;
+            t->run.prepared = false;
         }
         return;
     case REC_EV_PREPARE_FAILED:
@@ -319,7 +321,7 @@ static void on_view(struct rec *r, uint64_t idx) {
     void *value;
     r->view_idx = idx;
     for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);)
-        ((struct task *) value)->drain_check_ms = 0; /* it may be what they wait for */
+        ((struct task *) value)->run.drain_check_ms = 0; /* it may be what they wait for */
 }
 
 static void on_event(struct rec *r, const struct rec_event *ev) {
@@ -368,13 +370,14 @@ int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out)
 
 static int64_t task_wake_ms(const struct task *t, int64_t now_ms) {
     int64_t w = t->deadline_ms;
-    if (t->state == TASK_DRAINING && t->drain_check_ms < w) w = t->drain_check_ms;
-    if (t->freezing && !t->paused && t->freeze_check_ms < w) w = t->freeze_check_ms;
-    if (t->dirty && t->clean_after_ms > now_ms && t->clean_after_ms < w) w = t->clean_after_ms;
-    if (t->state == TASK_WAITING && t->not_before_ms > now_ms && t->not_before_ms < w)
-        w = t->not_before_ms;
-    if (t->state == TASK_WAITING && t->deps_deadline_ms > now_ms && t->deps_deadline_ms < w)
-        w = t->deps_deadline_ms;
+    if (t->state == TASK_DRAINING && t->run.drain_check_ms < w) w = t->run.drain_check_ms;
+    if (t->run.freezing && !t->run.paused && t->run.freeze_check_ms < w) w = t->run.freeze_check_ms;
+    if (t->dirty && t->run.clean_after_ms > now_ms && t->run.clean_after_ms < w)
+        w = t->run.clean_after_ms;
+    if (t->state == TASK_WAITING && t->run.not_before_ms > now_ms && t->run.not_before_ms < w)
+        w = t->run.not_before_ms;
+    if (t->state == TASK_WAITING && t->run.deps_deadline_ms > now_ms && t->run.deps_deadline_ms < w)
+        w = t->run.deps_deadline_ms;
     return w;
 }
 

@@ -42,7 +42,7 @@ struct rec__verdict rec__policy(const struct task *t, int64_t ran_ms, uint32_t *
     const Orlop__RestartPolicy *p = s->restart;
     int64_t window = p->window_ms ? (int64_t) (p->window_ms & INT32_MAX) : REC_WINDOW_MS;
     uint32_t failures = ran_ms >= window ? 0 : t->failures;
-    bool failed = !t->exit_known || t->exit_code != 0;
+    bool failed = !t->run.exit_known || t->run.exit_code != 0;
     if (p->condition == ORLOP__RESTART_POLICY__CONDITION__ON_FAILURE && !failed) return v;
     if (p->max_attempts && failures >= p->max_attempts) return v;
     v.again = true;
@@ -115,8 +115,9 @@ static bool local_ready(const struct task *o, Orlop__Dependency__Condition c) {
     if (c == ORLOP__DEPENDENCY__CONDITION__COMPLETED)
         return o->state >= TASK_FINAL && o->end == ORLOP__TASK_STATE__COMPLETE;
     if (o->state != TASK_RUNNING) return false;
-    return c != ORLOP__DEPENDENCY__CONDITION__HEALTHY || o->health == ORLOP__HEALTH__HEALTH_NONE ||
-           o->health == ORLOP__HEALTH__HEALTH_HEALTHY;
+    return c != ORLOP__DEPENDENCY__CONDITION__HEALTHY ||
+           o->run.health == ORLOP__HEALTH__HEALTH_NONE ||
+           o->run.health == ORLOP__HEALTH__HEALTH_HEALTHY;
 }
 
 /* It had its start, and nobody gives it another. */
@@ -201,8 +202,8 @@ static bool can_be_joined(const struct task *o, const struct task *t) {
 
 /* Who joined a process is never older than it, so a later one is another. */
 static bool is_joined(const struct task *o, const struct task *t) {
-    return o->state >= TASK_RUNNING && o->state <= TASK_CLOSING && !o->exited &&
-           o->start_ticks <= t->start_ticks;
+    return o->state >= TASK_RUNNING && o->state <= TASK_CLOSING && !o->run.exited &&
+           o->run.start_ticks <= t->run.start_ticks;
 }
 
 const struct task *rec_mate(const struct rec *r, const struct task *t, const char *service) {
@@ -288,19 +289,21 @@ int64_t rec__drain_ms(const struct task *t) {
 }
 
 void rec__describe_exit(const struct task *t, char ret[static ERR_TEXT_MAX]) {
-    const char *name = t->signal > 0 ? sigabbrev_np(t->signal) : NULL;
-    bool killed = t->state == TASK_STOPPING && t->signal == SIGKILL; /* by us: the grace was over */
-    if (!t->exit_known)
+    const char *name = t->run.signal > 0 ? sigabbrev_np(t->run.signal) : NULL;
+    bool killed =
+        t->state == TASK_STOPPING && t->run.signal == SIGKILL; /* by us: the grace was over */
+    if (!t->run.exit_known)
         snprintf(ret, ERR_TEXT_MAX, "ended, exit unknown: nobody was there to record it");
-    else if (t->oom && t->signal && !killed)
+    else if (t->run.oom && t->run.signal && !killed)
         snprintf(ret, ERR_TEXT_MAX,
                  "out of memory: its limit was reached and the kernel killed it");
-    else if (t->oom && !killed)
+    else if (t->run.oom && !killed)
         snprintf(ret, ERR_TEXT_MAX,
                  "exited with code %d after the kernel had killed a process of it: out of memory",
-                 t->exit_code);
-    else if (t->signal)
-        snprintf(ret, ERR_TEXT_MAX, "killed by signal %d (SIG%s)", t->signal, name ? name : "?");
+                 t->run.exit_code);
+    else if (t->run.signal)
+        snprintf(ret, ERR_TEXT_MAX, "killed by signal %d (SIG%s)", t->run.signal,
+                 name ? name : "?");
     else
-        snprintf(ret, ERR_TEXT_MAX, "exited with code %d", t->exit_code);
+        snprintf(ret, ERR_TEXT_MAX, "exited with code %d", t->run.exit_code);
 }

@@ -50,14 +50,14 @@ const struct sm_state task_states[TASK__COUNT] = {
 
 /* ASSIGNED until it is first tried: the scheduler takes nothing back, a reason with it neither. */
 static Orlop__TaskState not_started(const struct task *t) {
-    bool tried = t->attempt > 1 || t->not_before_ms;
+    bool tried = t->attempt > 1 || t->run.not_before_ms;
     return tried ? ORLOP__TASK_STATE__PREPARING : ORLOP__TASK_STATE__ASSIGNED;
 }
 
 /* Told means never taken back: STOPPING only when the next agent, too, would end this attempt.
  * Attempt 0: what a reboot ended for good. */
 static bool ends_for_sure(const struct task *t) {
-    return !t->st || !t->st->in_set || t->st->want == ORLOP__WANT__WANT_STOP || t->exited ||
+    return !t->st || !t->st->in_set || t->st->want == ORLOP__WANT__WANT_STOP || t->run.exited ||
            t->attempt == 0;
 }
 
@@ -73,7 +73,7 @@ Orlop__TaskState task_wire_state(const struct task *t) {
     case TASK_WAITING:
         return not_started(t);
     case TASK_HALTED: /* an attempt that never was is started under the same number later */
-        return t->exited ? ORLOP__TASK_STATE__STOPPING : not_started(t);
+        return t->run.exited ? ORLOP__TASK_STATE__STOPPING : not_started(t);
     case TASK_PREPARING:
         return ORLOP__TASK_STATE__PREPARING;
     case TASK_STARTING:
@@ -128,30 +128,30 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
     s->boot = t->boot;
     s->attempt = t->attempt;
     s->state = task_wire_state(t);
-    s->health = t->health;
-    s->exit_known = t->exit_known;
-    s->exit_code = t->exit_code;
-    s->signal = t->signal;
-    s->oom = t->oom;
+    s->health = t->run.health;
+    s->exit_known = t->run.exit_known;
+    s->exit_code = t->run.exit_code;
+    s->signal = t->run.signal;
+    s->oom = t->run.oom;
     s->reason = borrow(t->reason);
     s->gone = t->state == TASK_GONE || t->state == TASK_DELETING;
-    s->started_unix_ms = t->started_unix_ms;
-    s->ended_unix_ms = t->ended_unix_ms;
-    s->pid = t->pid;
+    s->started_unix_ms = t->run.started_unix_ms;
+    s->ended_unix_ms = t->run.ended_unix_ms;
+    s->pid = t->run.pid;
     s->restarts = t->restarts;
     s->failures = t->failures;
-    s->paused = t->paused;
-    s->health_output = borrow(t->health_output);
+    s->paused = t->run.paused;
+    s->health_output = borrow(t->run.health_output);
     s->command = borrow(t->command);
-    s->last_end = borrow(t->last.how);
-    s->last_exit_known = t->last.exit_known;
-    s->last_exit_code = t->last.exit_code;
-    s->last_ended_unix_ms = t->last.ended_unix_ms;
+    s->last_end = borrow(t->run.last.how);
+    s->last_exit_known = t->run.last.exit_known;
+    s->last_exit_code = t->run.last.exit_code;
+    s->last_ended_unix_ms = t->run.last.ended_unix_ms;
     if (t->state != TASK_RUNNING) return;
-    s->silent_ports = (uint32_t *) (uintptr_t) t->ports.silent;
-    s->n_silent_ports = t->ports.n_silent;
-    s->heard_ports = (uint32_t *) (uintptr_t) t->ports.heard;
-    s->n_heard_ports = t->ports.n_heard;
+    s->silent_ports = (uint32_t *) (uintptr_t) t->run.ports.silent;
+    s->n_silent_ports = t->run.ports.n_silent;
+    s->heard_ports = (uint32_t *) (uintptr_t) t->run.ports.heard;
+    s->n_heard_ports = t->run.ports.n_heard;
 }
 
 bool task_holds(const struct task *t) {

@@ -44,7 +44,6 @@ enum task_pending {
     TASK_PENDING_CLEAN = 1 << 3,
     TASK_PENDING_SAVE = 1 << 4,
     TASK_PENDING_DELETE = 1 << 5,
-    TASK_PENDING_SIGNAL = 1 << 6, /* not answered; only so that it is sent again to a new keeper */
 };
 
 enum { TASK_ID_MAX = 64, TASK_HEALTH_OUTPUT_MAX = 257, TASK_COMMAND_MAX = 257 };
@@ -63,54 +62,66 @@ struct task_ports {
     uint32_t n_silent, n_heard;
 };
 
+/* What is known of one attempt. It begins as zero, so nothing of it is left for the next one. */
+struct attempt {
+    /* Before it runs. */
+    bool first;               /* after the assignment: the scheduler judged depends_on */
+    struct task_last last;    /* the one before it */
+    int64_t not_before_ms;    /* back-off, retry of a prepare */
+    int64_t clean_after_ms;   /* retry of a cleaning */
+    int64_t deps_deadline_ms; /* 0: not waiting for dependencies */
+    int64_t prepare_until_ms; /* its own retries of PREPARING end here; 0: none yet */
+    bool prepared;            /* the shell holds what START needs */
+
+    /* While it runs. */
+    int32_t pid;
+    uint64_t start_ticks; /* of its process: later than that of all whose namespaces it shares */
+    int64_t started_unix_ms, running_since_ms;
+    Orlop__Health health;
+    char health_output[TASK_HEALTH_OUTPUT_MAX];
+    struct task_ports ports; /* zeros: all are listened on, or it is not known */
+    uint64_t oom_kills;      /* processes of it that the kernel killed */
+    bool freezing, paused;   /* it may be frozen; it is */
+    int64_t freeze_check_ms; /* asked again then whether it is */
+
+    /* On its way out. */
+    int64_t drain_check_ms;
+    bool fenced;      /* it was told to end because the lease is over */
+    bool halted;      /* it was told to end because the node is stopped */
+    bool hook_failed; /* its post_start did, and the task's reason says how: it is being killed */
+    bool signalled;   /* by the keeper that there is now: a new one is told again */
+    bool synced;      /* a micro-VM: its guest was told to write what it has, and to end */
+    bool sync_over;   /* it had its time for that */
+
+    /* How it ended. */
+    bool exited, exit_known, oom;
+    bool explained; /* by the task's reason */
+    int exit_code, signal;
+    int64_t ended_unix_ms;
+};
+
 struct task {
     char id[TASK_ID_MAX];
     const struct astore_task *st; /* NULL: a stray of another store, or being deleted */
     int state;                    /* enum task_state */
+    int64_t state_since_ms;
+    int64_t deadline_ms; /* of the state; INT64_MAX: it may wait for ever */
     unsigned pending;
-    bool closed;    /* the keeper refuses every later start */
-    uint32_t dirty; /* the attempt that has, or may have, a cgroup, links, mounts; 0: none */
-    bool ran;       /* some attempt of it was RUNNING */
-    bool first;     /* the first attempt after the assignment: the scheduler judged depends_on */
-    bool committed; /* the scheduler has its end and that it is gone */
-    bool leaving;   /* conntrack was told that it drains */
-    bool prepared;  /* the shell holds what START needs */
+    bool closed;      /* the keeper refuses every later start */
+    uint32_t dirty;   /* the attempt that has, or may have, a cgroup, links, mounts; 0: none */
+    bool ran;         /* some attempt of it was RUNNING */
+    bool committed;   /* the scheduler has its end and that it is gone */
+    bool leaving;     /* conntrack was told that it drains */
+    bool was_healthy; /* when its node went down, and not yet again */
+    uint32_t restarts, failures;
+    uint32_t signals;     /* of its orders: as many were passed on, or came before the attempt */
+    Orlop__TaskState end; /* once it is decided */
+    char reason[ERR_TEXT_MAX];
+    char command[TASK_COMMAND_MAX]; /* "": its service says all of it, or it is not known yet */
 
     uint64_t boot;
-    uint32_t attempt, restarts, failures;
-    uint32_t signals;        /* of its orders: as many were passed on, or came before the attempt */
-    bool freezing, paused;   /* it may be frozen; it is */
-    int64_t freeze_check_ms; /* asked again then whether it is */
-    int64_t state_since_ms;
-    int64_t deadline_ms;    /* of the state; INT64_MAX: it may wait for ever */
-    int64_t not_before_ms;  /* back-off, retry of a prepare */
-    int64_t clean_after_ms; /* retry of a cleaning */
-    int64_t drain_check_ms;
-    int64_t deps_deadline_ms; /* 0: not waiting for dependencies */
-    int64_t prepare_until_ms; /* its own retries of PREPARING end here; 0: none yet */
-    int64_t running_since_ms;
-
-    /* The end, once it is decided; before that the attempt's exit. */
-    Orlop__TaskState end;
-    bool exited, exit_known, oom;
-    bool fenced;        /* it was told to end because the lease is over */
-    bool halted;        /* it was told to end because the node is stopped */
-    bool explained;     /* REASON says how it ended */
-    bool synced;        /* a micro-VM: its guest was told to write what it has, and to end */
-    bool sync_over;     /* it had its time for that */
-    bool hook_failed;   /* its post_start did, and REASON says how: it is being killed */
-    uint64_t oom_kills; /* while it runs: processes of the attempt that the kernel killed */
-    int exit_code, signal;
-    char reason[ERR_TEXT_MAX];
-    int64_t started_unix_ms, ended_unix_ms;
-    int32_t pid;
-    uint64_t start_ticks; /* of its process: later than that of all whose namespaces it shares */
-    Orlop__Health health;
-    bool was_healthy; /* when its node went down, and not yet again */
-    char health_output[TASK_HEALTH_OUTPUT_MAX];
-    struct task_last last;
-    struct task_ports ports;        /* zeros: all are listened on, or it is not known */
-    char command[TASK_COMMAND_MAX]; /* "": its service says all of it, or it is not known yet */
+    uint32_t attempt;
+    struct attempt run; /* the one of that boot and number */
 };
 
 /* What the scheduler is told; strings are borrowed from T. */

@@ -152,8 +152,8 @@ static bool add_task(struct job *j, const struct task *t) {
     orlop__task_usage__init(u);
     u->task = arena_strdup(&j->arena, t->id);
     struct sandbox *s = &j->sandboxes[j->answer.n_tasks];
-    *s = (struct sandbox){.pid = t->pid,
-                          .start_ticks = t->start_ticks,
+    *s = (struct sandbox){.pid = t->run.pid,
+                          .start_ticks = t->run.start_ticks,
                           .own_network = !str_eq(t->st->spec->spec->network_mode, "host")};
     task_sandbox_name(t->id, t->boot, t->attempt, s->name);
     u->own_kernel = microvm_wanted(t->st->spec->spec);

@@ -295,7 +295,7 @@ static void test_prepare_that_gets_on_may_take_its_time(void **state) {
         w.now_ms += REC_PREPARE_MS - 2 * REC_RETRY_MS;
         world_event(&w, ev);
         const struct task *t = rec_task(&w.rec, "1.1.0");
-        assert_int_equal(t->prepare_until_ms > w.now_ms + 2 * REC_RETRY_MS, i < 2);
+        assert_int_equal(t->run.prepare_until_ms > w.now_ms + 2 * REC_RETRY_MS, i < 2);
         world_tick(&w, REC_RETRY_MS);
         world_simple(&w, REC_EV_CLEANED, "1.1.0");
     }
@@ -329,7 +329,7 @@ static void test_command_that_does_not_exist_fails_at_once(void **state) {
                                        .text = "/bin/nope: No such file"});
     const struct task *t = rec_task(&w.rec, "1.1.0");
     assert_int_equal(t->state, TASK_SAVING);
-    assert_int_equal(t->exit_code, 127);
+    assert_int_equal(t->run.exit_code, 127);
     assert_string_equal(t->reason, "exec: /bin/nope: No such file");
 }
 
@@ -399,7 +399,7 @@ static void test_an_oom_of_a_child_is_told_once_for_each_kill(void **state) {
     world_event(&w, oom);
     world_expect(&w, "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 1 process of it\n"
                      "1.1.0 = 1.1 RUNNING: out of memory: the kernel killed 3 processes of it\n");
-    assert_true(rec_task(&w.rec, "1.1.0")->oom);
+    assert_true(rec_task(&w.rec, "1.1.0")->run.oom);
 }
 
 static void test_published_ports_are_told_as_silent_until_they_are_listened_on(void **state) {
@@ -436,7 +436,7 @@ static void test_an_adopted_task_has_no_silent_ports_until_somebody_looked(void 
     const struct rec_entry lives = {.task = web.id, .boot = 1, .attempt = 1, .pid = 42};
     world_list(&w, &lives, 1);
     assert_int_equal(rec_task(&w.rec, web.id)->state, TASK_RUNNING);
-    assert_int_equal(rec_task(&w.rec, web.id)->ports.n_silent, 0);
+    assert_int_equal(rec_task(&w.rec, web.id)->run.ports.n_silent, 0);
 }
 
 static void test_a_log_that_does_not_arrive_is_the_reason_of_a_running_task(void **state) {
@@ -464,7 +464,7 @@ static void test_a_failed_post_start_ends_the_attempt_and_says_why(void **state)
     struct rec_event hook = {
         .kind = REC_EV_HOOK_FAILED, .task = "1.1.0", .attempt = 2, .text = "its hook failed"};
     world_event(&w, hook); /* of another attempt */
-    assert_false(rec_task(&w.rec, "1.1.0")->hook_failed);
+    assert_false(rec_task(&w.rec, "1.1.0")->run.hook_failed);
     hook.attempt = 1;
     world_event(&w, hook);
     struct rec_entry e = {.task = "1.1.0",

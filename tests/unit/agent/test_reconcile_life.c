@@ -70,7 +70,7 @@ static void test_a_kill_waits_for_nothing(void **state) {
     world_exited(&w, "1.1.0", 1, BY_KILL);
     world_simple(&w, REC_EV_CLOSED, "1.1.0");
     assert_int_equal(rec_task(&w.rec, "1.1.0")->end, ORLOP__TASK_STATE__SHUTDOWN);
-    assert_int_equal(rec_task(&w.rec, "1.1.0")->exit_code, 137);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->run.exit_code, 137);
 }
 
 /* An agent that is killed may lose a signal, never send it twice. */
@@ -115,7 +115,7 @@ static void test_a_pause_is_told_when_the_kernel_says_so(void **state) {
     world_tick(&w, REC_FREEZE_CHECK_MS);
     world_expect(&w, "1.1.0 ! freeze 1\n");
     frozen("");
-    assert_true(rec_task(&w.rec, "1.1.0")->paused);
+    assert_true(rec_task(&w.rec, "1.1.0")->run.paused);
     world_expect(&w, "1.1.0 = 1.1 RUNNING\n");
     world_tick(&w, 1000);
     world_expect(&w, "");

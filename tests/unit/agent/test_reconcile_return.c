@@ -18,7 +18,7 @@ static void test_agent_restart_adopts_what_runs(void **state) {
     world_expect(&w, "1.1.0 new>running\n"
                      "1.1.0 ! watch\n"
                      "1.1.0 = 1.1 RUNNING\n");
-    assert_int_equal(rec_task(&w.rec, "1.1.0")->health, ORLOP__HEALTH__HEALTH_HEALTHY);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->run.health, ORLOP__HEALTH__HEALTH_HEALTHY);
 }
 
 static void test_agent_restart_handles_an_exit_meanwhile(void **state) {
@@ -35,7 +35,7 @@ static void test_agent_restart_handles_an_exit_meanwhile(void **state) {
                           .wait_status = 0x700};
     world_list(&w, &e, 1);
     assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_SAVING);
-    assert_int_equal(rec_task(&w.rec, "1.1.0")->exit_code, 7);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->run.exit_code, 7);
 }
 
 /* Killed between start record and go byte: the keeper's list knows an attempt that never ran. */

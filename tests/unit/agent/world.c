@@ -84,9 +84,9 @@ static void perform(struct world *w, const struct rec_action *a) {
                                            .attempt = a->task->attempt,
                                            .restarts = a->task->restarts,
                                            .failures = a->task->failures,
-                                           .health = a->task->health,
-                                           .halted = a->task->halted,
-                                           .frozen = a->task->freezing,
+                                           .health = a->task->run.health,
+                                           .halted = a->task->run.halted,
+                                           .frozen = a->task->run.freezing,
                                            .signals = a->task->signals};
 }
 
