@@ -33,10 +33,8 @@ struct prepare_job {
     struct agent *agent;
     char id[TASK_ID_MAX];
     struct prepare_input in;
-    bool describe;
-    struct arena arena; /* copies of specs; describe: also its own, nothing waits for it */
-    uv_timer_t again;   /* describe: tried again */
-    bool said;
+    struct arena
+        arena; /* copies of specs; to describe, also its own: the task may be deleted meanwhile */
     struct prepared *out;
     size_t placed; /* of its places */
     int status;
@@ -112,15 +110,12 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
 static void prepare_run(uv_work_t *w) {
     struct prepare_job *j = container_of(w, struct prepare_job, work);
     if (j->status < 0) return;
-    j->status = j->describe ? prepare_task_describe(&j->in, &j->out, &j->err)
-                            : prepare_task_run(&j->in, &j->out, &j->retry, &j->err);
+    j->status = prepare_task_run(&j->in, &j->out, &j->retry, &j->err);
 }
 
-static void keep_prepared(struct agent *a, struct prepare_job *j) {
-    struct core_task *t = core_task(&a->core, j->id);
-    prepared_free(t->prepared);
-    t->prepared = j->out;
-    t->attempt = j->in.attempt;
+static void keep(struct task *t, struct prepared *p) {
+    prepared_free(t->parts.prepared);
+    t->parts.prepared = p;
 }
 
 /* As the app writes it: the digest says what it is, this where it is. */
@@ -148,6 +143,8 @@ static void fetch(struct agent *a, struct prepare_job *j) {
 
 static void prepare_end(struct prepare_job *j) {
     struct agent *a = j->agent;
+    struct task *t = rec_task(&a->core.rec, j->id);
+    ensure(t); /* it is not gone before this job has ended */
     a->core.jobs--;
     if (j->status == 0) {
         const struct spec_merged *m = &j->out->merged;
@@ -156,7 +153,7 @@ static void prepare_end(struct prepare_job *j) {
         bool images = m->n_argv != own->n_entrypoint + own->n_command;
         char command[TASK_COMMAND_MAX];
         str_join(m->argv, m->n_argv, command, sizeof command);
-        keep_prepared(a, j);
+        keep(t, j->out);
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_PREPARED,
                                                  .task = j->id,
                                                  .text = images ? command : NULL,
@@ -164,8 +161,7 @@ static void prepare_end(struct prepare_job *j) {
                                                                  : ORLOP__HEALTH__HEALTH_NONE});
     } else {
         fetch(a, j);
-        const struct task *t = rec_task(&a->core.rec, j->id);
-        if (!j->retry || !t || !str_eq(t->reason, j->err.text)) /* each sentence once */
+        if (!j->retry || !str_eq(t->reason, j->err.text)) /* each sentence once */
             log_warn("task.prepare", "task=%s err=\"%s\" retry=%d", j->id, j->err.text, j->retry);
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_PREPARE_FAILED,
                                                  .task = j->id,
@@ -268,7 +264,6 @@ static int inherit(const struct agent *a, const struct task *t, struct err *err)
 
 static void prepare(struct agent *a, const struct task *t) {
     char text[ERR_TEXT_MAX];
-    struct core_task *shell = core_task(&a->core, t->id);
     struct err err = {0};
     /* First, for one that is refused as well: the old one may be deleted before the next. */
     int r = inherit(a, t, &err);
@@ -286,13 +281,10 @@ static void prepare(struct agent *a, const struct task *t) {
         refuse(a, t, true, text);
         return;
     }
-    if (a->sweeping) { /* it would take the new files for nobody's */
-        shell->prepare_due = true;
-        return;
-    }
-    r = aview_check_networks(a->view, t->st->spec, &err);
+    /* The sweep would take the new files for nobody's. */
+    r = a->sweeping ? -EINPROGRESS : aview_check_networks(a->view, t->st->spec, &err);
     if (r == -EINPROGRESS) {
-        shell->prepare_due = true;
+        core_task_event(&a->core, REC_EV_PUT_OFF, t->id);
         return;
     }
     if (r < 0) {
@@ -300,7 +292,7 @@ static void prepare(struct agent *a, const struct task *t) {
         return;
     }
     enum ports_answer ports = ports_ask(a->ports, t->st->spec, text);
-    shell->prepare_due = ports == PORTS_UNKNOWN;
+    if (ports == PORTS_UNKNOWN) core_task_event(&a->core, REC_EV_PUT_OFF, t->id);
     if (ports == PORTS_REFUSED) refuse(a, t, false, text);
     if (ports != PORTS_HELD) return;
     struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
@@ -310,120 +302,50 @@ static void prepare(struct agent *a, const struct task *t) {
     core_queue(&a->core, CORE_TASKS, t->st->spec->app, &j->work, prepare_run, prepare_done);
 }
 
-void actions_prepare_due(struct agent *a) {
-    const char *key;
-    void *value;
-    /* Not core.tasks: what a refusal leads to may add to them. */
-    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, &key, &value);) {
-        const struct task *t = value;
-        struct core_task *shell = map_get(&a->core.tasks, key);
-        if (!shell || !shell->prepare_due) continue;
-        shell->prepare_due = false;
-        if (t->state == TASK_PREPARING)
-            prepare(a, t);
-        else
-            refuse(a, t, true, "stopped while it waited to be prepared");
-    }
-}
-
-static void discard(struct agent *a, const struct task *t) {
-    struct core_task *shell = core_task(&a->core, t->id);
-    prepared_free(shell->prepared);
-    shell->prepared = NULL;
-}
-
 /* ---- an adopted sandbox: what was it made of ---- */
 
-static void send_stop(struct agent *a, const struct task *t, const struct core_task *shell);
-
-enum { DESCRIBE_RETRY_MS = 1000 };
-
-static void describe_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct prepare_job, again));
+static void describe_run(uv_work_t *w) {
+    struct prepare_job *j = container_of(w, struct prepare_job, work);
+    j->status = prepare_task_describe(&j->in, &j->out, &j->err);
 }
 
-static void describe_end(struct prepare_job *j) {
-    struct agent *a = j->agent;
-    struct core_task *shell = core_task(&a->core, j->id);
-    const struct task *t = rec_task(&a->core.rec, j->id);
-    a->core.jobs--;
-    if (t && shell->signal_due) send_stop(a, t, shell);
-    shell->describing = shell->signal_due = shell->watch_due = false;
-    arena_fini(&j->arena);
-    uv_close((uv_handle_t *) &j->again, describe_closed);
-    a->core.ops->settled(a);
-}
-
-static void describe_done(uv_work_t *w, int status);
-
-static void describe_again(uv_timer_t *timer) {
-    struct prepare_job *j = container_of(timer, struct prepare_job, again);
-    struct agent *a = j->agent;
-    const struct task *t = rec_task(&a->core.rec, j->id);
-    if (a->core.stop == CORE_RUNS && t && t->state == TASK_RUNNING && t->attempt == j->in.attempt) {
-        a->core.jobs--;
-        j->status = 0;
-        core_queue(&a->core, CORE_TASKS, j->in.task->app, &j->work, prepare_run, describe_done);
-        return;
-    }
-    describe_end(j);
-}
-
-/* Its health would not be known for as long as it runs: tried until it is over. */
-static void describe_failed(struct prepare_job *j) {
-    if (!j->said)
+/* Nothing waits for this job: its attempt may be over, and its task deleted. */
+static void describe_done(uv_work_t *w, int status) {
+    struct prepare_job *j = container_of(w, struct prepare_job, work);
+    struct core *core = &j->agent->core;
+    struct task *t = rec_task(&core->rec, j->id);
+    bool asked = t && t->run.made == MADE_DESCRIBING && t->attempt == j->in.attempt && t->st;
+    (void) status;
+    core->jobs--;
+    if (asked && j->status < 0 && !t->run.describe_after_ms)
         log_warn("task.describe",
                  "task=%s err=\"%s\" next=\"again; no health check, stop signal TERM until then\"",
                  j->id, j->err.text);
-    j->said = true;
-    uv_timer_start(&j->again, describe_again, DESCRIBE_RETRY_MS, 0);
+    if (asked) keep(t, steal_ptr(&j->out));
+    prepared_free(j->out);
+    core_event(core, &(struct rec_event){.kind = REC_EV_DESCRIBED,
+                                         .task = j->id,
+                                         .attempt = j->in.attempt,
+                                         .error = j->status});
+    arena_fini(&j->arena);
+    mem_free(j);
 }
 
-static void describe_done(uv_work_t *w, int status) {
-    struct prepare_job *j = container_of(w, struct prepare_job, work);
-    struct agent *a = j->agent;
-    (void) status;
-    struct core_task *shell = core_task(&a->core, j->id);
-    const struct task *t = rec_task(&a->core.rec, j->id);
-    if (j->status == 0 && t && t->attempt == j->in.attempt && !shell->prepared)
-        keep_prepared(a, j);
-    else
-        prepared_free(j->out);
-    j->out = NULL;
-    if (j->status < 0 && shell->watch_due && !shell->signal_due) {
-        describe_failed(j);
-        return;
-    }
-    if (t && shell->watch_due && shell->prepared && t->state == TASK_RUNNING && !t->run.freezing)
-        health_watch(a->health, t, shell->prepared);
-    describe_end(j);
-}
-
-static void describe(struct agent *a, const struct task *t, struct core_task *shell) {
-    if (shell->describing) return;
-    shell->describing = true;
+static void describe(struct agent *a, const struct task *t) {
     struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
-    prepare_fill(a, j, t);
-    j->status = 0; /* networks do not matter */
-    j->describe = true;
-    uv_timer_init(a->core.loop, &j->again);
+    prepare_fill(a, j, t); /* networks do not matter */
     j->in.task = core_must(arena_copy(&j->arena, &t->st->spec->base));
-    core_queue(&a->core, CORE_TASKS, j->in.task->app, &j->work, prepare_run, describe_done);
+    core_queue(&a->core, CORE_TASKS, j->in.task->app, &j->work, describe_run, describe_done);
 }
 
-static bool known(const struct task *t, const struct core_task *shell) {
-    return shell->prepared && shell->attempt == t->attempt;
-}
-
-static void watch(struct agent *a, const struct task *t) {
-    struct core_task *shell = core_task(&a->core, t->id);
-    if (known(t, shell)) {
-        health_watch(a->health, t, shell->prepared);
-        hooks_post_start(a->hooks, t, shell->prepared);
-        return;
-    }
-    shell->watch_due = true;
-    describe(a, t, shell);
+static void watch(struct agent *a, struct task *t) {
+    struct prepared *p = t->parts.prepared; /* NULL: it is adopted */
+    if (p && p->n_fds) prepared_spend(p);   /* an earlier START of this attempt has done it */
+    if (t->state != TASK_RUNNING) return;   /* no more, within the same step */
+    silent_watch(a->silent, t);
+    if (!p) return;
+    health_watch(a->health, t, p);
+    hooks_post_start(a->hooks, t, p);
 }
 
 /* ---- the keeper ---- */
@@ -433,8 +355,6 @@ static void sent(const char *what, const struct task *t, int r) {
     if (r < 0 && r != -ENOTCONN)
         log_warn("keeper.send", "what=%s task=%s err=\"%s\"", what, t->id, err_text(r));
 }
-
-static void start(struct agent *a, const struct task *t);
 
 static void note_attempt(struct agent *a, const struct task *t) {
     struct err err = {0};
@@ -479,75 +399,45 @@ static bool add_client(struct agent *a, const struct task *t, struct prepared *p
     return true;
 }
 
-void actions_client_came(struct agent *a, const char *task) {
-    const struct task *t = rec_task(&a->core.rec, task);
-    struct core_task *shell = t ? core_task(&a->core, t->id) : NULL;
-    if (!t || !shell->client_due || t->state != TASK_STARTING) return;
-    shell->client_due = false;
-    start(a, t);
+/* It is prepared anew, and nothing is counted. */
+static void start_later(struct agent *a, const struct task *t, const char *why) {
+    core_event(&a->core, &(struct rec_event){.kind = REC_EV_START_FAILED,
+                                             .task = t->id,
+                                             .attempt = t->attempt,
+                                             .error = -EBUSY,
+                                             .phase = "agent",
+                                             .text = why});
 }
 
 static void start(struct agent *a, const struct task *t) {
-    struct core_task *shell = core_task(&a->core, t->id);
-    shell->client_due = known(t, shell) && !add_client(a, t, shell->prepared);
-    if (shell->client_due) return; /* the reconciler's patience ends */
-    note_attempt(a, t);
-    if (!known(t, shell) ||
-        shell->prepared->n_fds == 0) { /* given away with a START whose answer got lost */
-        core_event(&a->core, &(struct rec_event){.kind = REC_EV_START_FAILED,
-                                                 .task = t->id,
-                                                 .attempt = t->attempt,
-                                                 .error = -EBUSY,
-                                                 .phase = "agent",
-                                                 .text = "prepared anew"});
+    struct prepared *p = t->parts.prepared;
+    if (!add_client(a, t, p)) {
+        core_task_event(&a->core, REC_EV_NO_CLIENT, t->id);
         return;
     }
-    int r =
-        klink_start(a->klink, &shell->prepared->spec, shell->prepared->fds, shell->prepared->n_fds);
+    note_attempt(a, t);
+    if (p->n_fds == 0) {
+        start_later(a, t, "its descriptors went with a START whose answer got lost");
+        return;
+    }
+    int r = klink_start(a->klink, &p->spec, p->fds, p->n_fds);
     sent("start", t, r);
-    if (r == 0 && shell->prepared->spec.attached)
-        attach_started(a->execs, t->id, shell->prepared->spec.tty);
+    if (r == 0 && p->spec.attached) attach_started(a->execs, t->id, p->spec.tty);
     /* Used up: the keeper may be killed when its child has mounted the root, which no other can. */
-    if (r == 0) prepared_spend(shell->prepared);
-    if (r < 0 && r != -ENOTCONN)
-        core_event(&a->core, &(struct rec_event){.kind = REC_EV_START_FAILED,
-                                                 .task = t->id,
-                                                 .attempt = t->attempt,
-                                                 .error = -EBUSY,
-                                                 .phase = "agent",
-                                                 .text = err_text(r)});
+    if (r == 0) prepared_spend(p);
+    if (r < 0 && r != -ENOTCONN) start_later(a, t, err_text(r));
 }
 
-void actions_stop_signal(struct agent *a, const char *task) {
-    const struct task *t = rec_task(&a->core.rec, task);
-    if (!t || t->state != TASK_STOPPING) return;
-    const struct core_task *shell = core_task(&a->core, t->id);
-    int signal = known(t, shell) ? shell->prepared->merged.stop_signal : SIGTERM;
+static void send_signal(struct agent *a, struct task *t, int signal) {
+    const struct prepared *p = t->parts.prepared;
+    if (t->state == TASK_STOPPING) actions__watch_sockets(t);
+    if (!signal) signal = p ? p->merged.stop_signal : SIGTERM;
     sent("signal", t, klink_signal(a->klink, t->id, t->boot, t->attempt, signal));
 }
 
-static void send_stop(struct agent *a, const struct task *t, const struct core_task *shell) {
-    if (!hooks_pre_stop(a->hooks, t, known(t, shell) ? shell->prepared : NULL))
-        actions_stop_signal(a, t->id);
-}
-
-static void send_signal(struct agent *a, const struct task *t, int signal) {
-    struct core_task *shell = core_task(&a->core, t->id);
-    if (t->state == TASK_STOPPING) actions__watch_sockets(a, t);
-    if (signal) {
-        sent("signal", t, klink_signal(a->klink, t->id, t->boot, t->attempt, signal));
-    } else if (known(t, shell) || !t->st) {
-        send_stop(a, t, shell);
-    } else {
-        shell->signal_due = true;
-        describe(a, t, shell);
-    }
-}
-
 /* A frozen process answers no health check: they go on with it. */
-static void freeze(struct agent *a, const struct task *t, bool frozen) {
+static void freeze(struct agent *a, struct task *t, bool frozen) {
     char sandbox[TASK_SANDBOX_MAX];
-    struct core_task *shell = core_task(&a->core, t->id);
     struct err err = {0};
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     if (frozen) health_unwatch(a->health, t->id);
@@ -559,11 +449,8 @@ static void freeze(struct agent *a, const struct task *t, bool frozen) {
                                                  .task = t->id,
                                                  .attempt = t->attempt,
                                                  .text = err.text});
-    } else if (!frozen && t->state == TASK_RUNNING) {
-        if (known(t, shell))
-            health_watch(a->health, t, shell->prepared);
-        else
-            watch(a, t);
+    } else if (!frozen && t->state == TASK_RUNNING && t->parts.prepared) {
+        health_watch(a->health, t, t->parts.prepared);
     }
 }
 
@@ -602,11 +489,10 @@ void actions_forward_log(struct agent *a, const Orlop__TaskSpec *task) {
 }
 
 /* Nothing new comes to T by the view: that is applied in which it was to leave. A newer one may be on its way. */
-static bool has_left_view(struct agent *a, const struct task *t) {
-    struct core_task *shell = core_task(&a->core, t->id);
+static bool has_left_view(struct agent *a, struct task *t) {
     uint64_t applied = aview_applied_idx(a->view), newest = astore_info(a->core.store)->idx;
-    if (!shell->left_idx) shell->left_idx = newest;
-    return applied == newest || applied >= shell->left_idx;
+    if (!t->parts.left_idx) t->parts.left_idx = newest;
+    return applied == newest || applied >= t->parts.left_idx;
 }
 
 void actions_perform(struct agent *a, const struct rec_action *action) {
@@ -616,10 +502,17 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         prepare(a, t);
         return;
     case REC_DISCARD:
-        discard(a, t);
+        keep(t, NULL);
         return;
     case REC_START:
         start(a, t);
+        return;
+    case REC_DESCRIBE:
+        describe(a, t);
+        return;
+    case REC_PRE_STOP:
+        actions__watch_sockets(t);
+        hooks_pre_stop(a->hooks, t, t->parts.prepared);
         return;
     case REC_SIGNAL:
         send_signal(a, t, action->arg);
@@ -644,7 +537,9 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         return;
     case REC_WATCH:
         watch(a, t);
-        silent_watch(a->silent, t);
+        return;
+    case REC_PROBE:
+        health_watch(a->health, t, t->parts.prepared);
         return;
     case REC_UNWATCH:
         silent_unwatch(a->silent, t->id);

@@ -10,10 +10,9 @@
 #include "agent/agent.h"
 
 void actions_perform(struct agent *a, const struct rec_action *action);
-void actions_prepare_due(struct agent *a); /* what some tasks waited for has come */
-void actions_client_came(struct agent *a, const char *task); /* it may start */
-void actions_stop_signal(struct agent *a, const char *task); /* its pre_stop hooks are over */
-void actions_sweep(struct agent *a);                         /* after the first list */
+/* Ends what the parts have of T, but for the sending of its log: it is deleted, or the agent ends. */
+void actions_release(struct agent *a, struct task *t);
+void actions_sweep(struct agent *a);          /* after the first list */
 void actions_remove_volumes(struct agent *a); /* volumes_gone that nobody uses any more */
 void actions_delete_files(struct agent *a, const char *task); /* its last lines are sent */
 bool actions_volume_in_use(const struct agent *a, const char *name);
@@ -24,8 +23,8 @@ void actions_release_volume(struct agent *a, const char *name);
 void actions_forward_log(struct agent *a, const Orlop__TaskSpec *task);
 
 /* Before T is stopped: so its cleaning can tell whether anything of it still sends. */
-void actions__watch_sockets(struct agent *a, const struct task *t);
-void actions__clean(struct agent *a, const struct task *t, uint32_t attempt);
-void actions__delete(struct agent *a, const struct task *t);
+void actions__watch_sockets(struct task *t);
+void actions__clean(struct agent *a, struct task *t, uint32_t attempt);
+void actions__delete(struct agent *a, struct task *t);
 
 #endif

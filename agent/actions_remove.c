@@ -36,12 +36,11 @@ struct clean_job {
     bool cut, said;
 };
 
-void actions__watch_sockets(struct agent *a, const struct task *t) {
+void actions__watch_sockets(struct task *t) {
     char path[48];
-    struct core_task *shell = core_task(&a->core, t->id);
-    if (t->run.pid <= 0 || shell->sockets >= 0) return;
+    if (t->run.pid <= 0 || t->parts.sockets >= 0) return;
     snprintf(path, sizeof path, "/proc/%d/net/sockstat", t->run.pid);
-    shell->sockets = open(path, O_RDONLY | O_CLOEXEC);
+    t->parts.sockets = open(path, O_RDONLY | O_CLOEXEC);
 }
 
 /* Nothing of it sends any more, not even the kernel what it has left unsent. */
@@ -142,14 +141,14 @@ static void clean_done(uv_work_t *w, int status) {
         clean_links(&j->timer);
 }
 
-void actions__clean(struct agent *a, const struct task *t, uint32_t attempt) {
+void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
     struct clean_job *j = core_must(mem_zalloc(sizeof *j));
     j->agent = a;
     snprintf(j->id, sizeof j->id, "%s", t->id);
     task_sandbox_name(t->id, t->boot, attempt, j->sandbox);
     j->spec = t->st ? t->st->spec : NULL;
     j->since_ms = clock_mono_ms();
-    j->sockets = steal_fd(&core_task(&a->core, t->id)->sockets);
+    j->sockets = steal_fd(&t->parts.sockets);
     uv_timer_init(a->core.loop, &j->timer);
     core_queue(&a->core, CORE_TASKS, core_app_of(&a->core, t->id), &j->work, clean_run, clean_done);
 }
@@ -171,7 +170,6 @@ static void delete_closed(uv_handle_t *h) {
 
 static void delete_end(struct delete_job *j, enum rec_event_kind kind) {
     j->agent->core.jobs--;
-    if (kind == REC_EV_DELETED) core_task_drop(&j->agent->core, j->id);
     core_task_event(&j->agent->core, kind, j->id);
     uv_close((uv_handle_t *) &j->timer, delete_closed);
 }
@@ -228,7 +226,14 @@ void actions_delete_files(struct agent *a, const char *task) {
                delete_done);
 }
 
-void actions__delete(struct agent *a, const struct task *t) {
+void actions_release(struct agent *a, struct task *t) {
+    (void) a;
+    prepared_free(steal_ptr(&t->parts.prepared));
+    fd_close(&t->parts.sockets);
+}
+
+void actions__delete(struct agent *a, struct task *t) {
+    actions_release(a, t);
     if (!log_forward_last(a->forwards, t->id)) actions_delete_files(a, t->id);
 }
 
@@ -334,7 +339,7 @@ static void sweep_done(uv_work_t *w, int status) {
     j->agent->sweeping = false;
     if (j->status < 0) log_warn("agent.sweep", "err=\"%s\" next=\"left as it is\"", j->err.text);
     strv_fini(&j->known);
-    actions_prepare_due(j->agent);
+    core_event(&j->agent->core, &(struct rec_event){.kind = REC_EV_RESUME});
     mem_free(j);
 }
 

@@ -39,8 +39,6 @@ struct run {
 struct hooks {
     struct core *core;
     struct klink *klink;
-    void (*stop_due)(void *ctx, const char *task);
-    void *ctx;
     struct map runs; /* by task */
 };
 
@@ -69,7 +67,9 @@ static void over(struct run *r) {
     char task[TASK_ID_MAX];
     memcpy(task, r->task, sizeof task);
     run_end(r);
-    if (stops) h->stop_due(h->ctx, task);
+    if (stops)
+        core_event(h->core, &(struct rec_event){
+                                .kind = REC_EV_PRE_STOP_OVER, .task = task, .attempt = r->attempt});
 }
 
 /* ---- one hook ---- */
@@ -247,12 +247,10 @@ void hooks_post_start(struct hooks *h, const struct task *t, const struct prepar
     if (t->st->spec->spec->n_post_start) advance(run_new(h, t, p, false));
 }
 
-bool hooks_pre_stop(struct hooks *h, const struct task *t, const struct prepared *p) {
-    const struct run *r = map_get(&h->runs, t->id);
-    if (r) return r->stops;
-    if (!t->st || !p || !t->st->spec->spec->n_pre_stop) return false;
+void hooks_pre_stop(struct hooks *h, const struct task *t, const struct prepared *p) {
+    struct run *r = map_get(&h->runs, t->id);
+    if (r) run_end(r);
     advance(run_new(h, t, p, true));
-    return true;
 }
 
 void hooks_unstart(struct hooks *h, const char *task) {
@@ -260,11 +258,10 @@ void hooks_unstart(struct hooks *h, const char *task) {
     if (r && !r->stops) run_end(r);
 }
 
-int hooks_new(struct core *core, struct klink *k, void (*stop_due)(void *ctx, const char *task),
-              void *ctx, struct hooks **ret) {
+int hooks_new(struct core *core, struct klink *k, struct hooks **ret) {
     struct hooks *h = mem_zalloc(sizeof *h);
     if (!h) return -ENOMEM;
-    *h = (struct hooks){.core = core, .klink = k, .stop_due = stop_due, .ctx = ctx};
+    *h = (struct hooks){.core = core, .klink = k};
     *ret = h;
     return 0;
 }

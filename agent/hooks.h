@@ -15,16 +15,12 @@
 struct hooks;
 struct klink;
 
-/* STOP_DUE: the pre_stop hooks of TASK are over. */
-must_use int hooks_new(struct core *core, struct klink *k,
-                       void (*stop_due)(void *ctx, const char *task), void *ctx,
-                       struct hooks **ret);
+must_use int hooks_new(struct core *core, struct klink *k, struct hooks **ret);
 void hooks_close(struct hooks *h); /* what runs is killed */
 
 /* T has just started: not for an adopted one, whose hooks an earlier agent has run. */
 void hooks_post_start(struct hooks *h, const struct task *t, const struct prepared *p);
-/* T gets its stop signal. True: not yet, STOP_DUE comes. */
-bool hooks_pre_stop(struct hooks *h, const struct task *t, const struct prepared *p);
+void hooks_pre_stop(struct hooks *h, const struct task *t, const struct prepared *p);
 void hooks_unstart(struct hooks *h, const char *task); /* it does not run any more: no post_start */
 
 #endif

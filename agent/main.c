@@ -113,6 +113,8 @@ static void begin_end(struct process *p) {
     silent_close(a->silent);
     places_close(a->places);
     requests_close(a);
+    void *t;
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_release(a, t);
     klink_close(a->klink);
     machines_close(a->machines);
     ports_close(a->ports);
@@ -202,11 +204,8 @@ static void stop(struct process *p, enum core_stop how) {
     log_info("agent.stop", "how=%s", how == CORE_HALTS ? "halt" : "leave");
     uv_timer_stop(&p->hurry);
     if (how == CORE_LEAVES) hurry(p);
-    if (how == CORE_HALTS) {
-        core_event(&a->core, &(struct rec_event){.kind = REC_EV_HALT});
-        actions_prepare_due(a); /* nobody waits for the proxy any more */
-    }
-    core_event(&a->core, &(struct rec_event){.kind = REC_EV_TICK});
+    core_event(&a->core,
+               &(struct rec_event){.kind = how == CORE_HALTS ? REC_EV_HALT : REC_EV_TICK});
 }
 
 static void on_signal(uv_signal_t *s, int number) {
@@ -377,7 +376,7 @@ static int open_runtime(struct agent *a, bool in_cluster, struct err *err) {
 static void ports_answered(void *ctx) {
     struct agent *a = ctx;
     aview_ports_answered(a->view); /* first: what starts now has its ports with it */
-    actions_prepare_due(a);
+    core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
 }
 
 static void firewall_news(void *ctx) {

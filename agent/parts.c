@@ -89,12 +89,7 @@ static void on_lost(void *ctx, const struct err *why) {
 }
 
 static void started(void *ctx, const struct rec_entry *e) {
-    core_event(ctx, &(struct rec_event){.kind = REC_EV_STARTED,
-                                        .task = e->task,
-                                        .boot = e->boot,
-                                        .attempt = e->attempt,
-                                        .list = e,
-                                        .n_list = 1});
+    core_entry_event(ctx, REC_EV_STARTED, e);
 }
 
 static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
@@ -103,8 +98,7 @@ static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
     if (!e.ended && in_machine(a, e.task) && machines_hold(a->machines, &e)) return;
     started(&a->core, &e);
     if (e.ended) /* a repeated start of what has ended meanwhile */
-        core_event(&a->core, &(struct rec_event){
-                                 .kind = REC_EV_EXITED, .task = e.task, .list = &e, .n_list = 1});
+        core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
 
 static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
@@ -121,9 +115,7 @@ static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
 static void on_exited(void *ctx, const Orlop__SandboxEntry *m) {
     struct agent *a = ctx;
     struct rec_entry e = to_entry(a, m);
-    if (machines_ended(a->machines, &e)) return;
-    core_event(&a->core,
-               &(struct rec_event){.kind = REC_EV_EXITED, .task = e.task, .list = &e, .n_list = 1});
+    if (!machines_ended(a->machines, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
 
 static void on_closed(void *ctx, const char *task) {
@@ -164,14 +156,10 @@ static const struct klink_ops klink_ops = {
 
 /* ---- the others' ---- */
 
-static void stop_signal(void *ctx, const char *task) {
-    actions_stop_signal(ctx, task);
-}
-
 static void view_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
     afirewall_view(a->firewall);
-    if (aview_has_looked(a->view)) actions_prepare_due(a);
+    if (aview_has_looked(a->view)) core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
     if (a->session) asession_applied(a->session, idx);
 }
 
@@ -180,7 +168,7 @@ int parts_new(struct agent *a, const struct asession_ops *ops) {
     struct core *c = &a->core;
     int r = klink_new(c->loop, paths_run(&c->paths, "keeper.sock", path), &klink_ops, a, &a->klink);
     if (r == 0) r = machines_new(c, started, c, &a->machines);
-    if (r == 0) r = hooks_new(c, a->klink, stop_signal, a, &a->hooks);
+    if (r == 0) r = hooks_new(c, a->klink, &a->hooks);
     if (r == 0) r = aview_new(c, a->kernel, a->ports, view_applied, a, &a->view);
     if (r == 0) r = asession_new(c, a->view, a->firewall, ops, a, &a->session);
     return r;

@@ -248,15 +248,14 @@ static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena
                    Orlop__KeeperExec *exec, int *ret_seccomp, struct err *err) {
     struct agent *a = ctx;
     const struct task *t = rec_task(&a->core.rec, req->task);
-    const struct core_task *shell = map_get(&a->core.tasks, req->task);
     if (!t || !t->st) return err_say(err, -ENOENT, "task %s is not on this node", req->task);
     char name[SPEC_NAME_MAX];
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING)
         return err_say(err, -ESRCH, "%s is not running", spec_known_name(t->st->spec, name));
-    if (!shell || !shell->prepared || shell->attempt != t->attempt)
+    if (t->run.made != MADE_DESCRIBED)
         return err_say(err, -EAGAIN, "the agent has just started and still looks at %s",
                        spec_known_name(t->st->spec, name));
-    const struct prepared *p = shell->prepared;
+    const struct prepared *p = t->parts.prepared;
     const Orlop__Service *s = t->st->spec->spec;
     exec->task = arena_strdup(arena, req->task);
     exec->env = p->merged.env;
@@ -276,13 +275,13 @@ static int look(void *ctx, const char *id, bool *ret_awaits, struct err *err) {
     const struct task *t = rec_task(&a->core.rec, id);
     char name[SPEC_NAME_MAX];
     if (!t || !t->st) return err_say(err, -ENOENT, "task %s is not on this node", id);
-    *ret_awaits = t->state == TASK_STARTING && core_task(&a->core, id)->client_due;
+    *ret_awaits = t->state == TASK_STARTING && t->pending & TASK_PENDING_CLIENT;
     if (*ret_awaits || (t->state >= TASK_RUNNING && t->state <= TASK_STOPPING)) return 0;
     return err_say(err, -ESRCH, "%s is not running", spec_known_name(t->st->spec, name));
 }
 
 static void client_came(void *ctx, const char *id) {
-    actions_client_came(ctx, id);
+    core_task_event(&((struct agent *) ctx)->core, REC_EV_CLIENT, id);
 }
 
 static void send_signal(void *ctx, const char *id, int signal) {
@@ -372,10 +371,8 @@ static void images_in_use(void *ctx, struct strv *ret) {
     int r = 0;
     for (size_t i = 0; r == 0 && map_next(&a->core.rec.tasks, &i, &key, &value);) {
         const struct task *t = value;
-        const struct core_task *shell = map_get(&a->core.tasks, key);
         if (t->state == TASK_GONE || t->state == TASK_DELETING) continue;
-        const struct strv none = {0},
-                          *v = shell && shell->prepared ? &shell->prepared->images : &none;
+        const struct strv none = {0}, *v = t->parts.prepared ? &t->parts.prepared->images : &none;
         for (size_t k = 0; r == 0 && k < v->n; k++) r = add_image(ret, v->v[k]);
         if (r == 0 && t->st) r = add_pinned(ret, t->st->spec->spec);
     }

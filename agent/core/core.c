@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 
@@ -111,30 +110,16 @@ void core_task_event(struct core *c, enum rec_event_kind kind, const char *task)
     core_event(c, &(struct rec_event){.kind = kind, .task = task});
 }
 
-/* ---- shell tasks ---- */
-
-struct core_task *core_task(struct core *c, const char *id) {
-    struct core_task *t = map_get(&c->tasks, id);
-    if (t) return t;
-    t = mem_zalloc(sizeof *t);
-    if (!t || map_set(&c->tasks, id, t) < 0) core_fatal("no memory for a task", -ENOMEM);
-    snprintf(t->id, sizeof t->id, "%s", id);
-    t->sockets = -1;
-    return t;
+void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec_entry *e) {
+    core_event(c,
+               &(struct rec_event){
+                   .kind = kind, .task = e->task, .attempt = e->attempt, .list = e, .n_list = 1});
 }
 
 char *core_app_of(const struct core *c, const char *id) {
     static char none[] = "";
     const struct task *t = rec_task(&c->rec, id);
     return t && t->st ? t->st->spec->app : none;
-}
-
-void core_task_drop(struct core *c, const char *id) {
-    struct core_task *t = map_del(&c->tasks, id);
-    if (!t) return;
-    prepared_free(t->prepared);
-    fd_close(&t->sockets);
-    mem_free(t);
 }
 
 struct queued {
@@ -191,13 +176,6 @@ void core_init(struct core *c, const struct core_ops *ops, void *ctx) {
 }
 
 void core_fini(struct core *c) {
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(&c->tasks, &i, &key, &value);) {
-        prepared_free(((struct core_task *) value)->prepared);
-        mem_free(value);
-    }
-    map_fini(&c->tasks);
     rec_fini(&c->rec);
     rec_actions_fini(&c->actions);
 }

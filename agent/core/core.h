@@ -4,8 +4,7 @@
  * Role     core_event() is the only way into the reconciler, core_ops.perform the only way out. Knows
  *          none of the parts: each is given this, the parts that it calls, and callbacks for the others.
  * Thread   [loop]
- * Owns     the reconciler, the queue in front of it, what is known of a task beside it. Borrows store and
- *          writer.
+ * Owns     the reconciler with the rows of the tasks, and the queue in front of it. Borrows store and writer.
  */
 #ifndef ORLOP_AGENT_CORE_CORE_H
 #define ORLOP_AGENT_CORE_CORE_H
@@ -19,21 +18,6 @@
 #include "agent/store/store.h"
 #include "runtime/base/list.h"
 #include "runtime/base/paths.h"
-
-/* What the shell knows of a task beside the reconciler: how its attempt was made. */
-struct core_task {
-    char id[TASK_ID_MAX];
-    uint32_t attempt;
-    struct prepared *prepared; /* its descriptors are given away with START */
-    uint64_t left_idx; /* the set that was the newest when its connections were first looked for */
-    int sockets;       /* count of its network's, opened before it is stopped; -1 = not */
-    bool describing;   /* a pool job finds out what an adopted one was made of */
-    bool signal_due;   /* ... and then its stop signal is sent */
-    bool watch_due;    /* ... and then its health is watched */
-    bool relinking;    /* a pool job makes its links again */
-    bool client_due;   /* it starts when a client is attached */
-    bool prepare_due;  /* once the sweep is over, and proxy and network have answered */
-};
 
 enum core_stop {
     CORE_RUNS,
@@ -62,8 +46,7 @@ struct core {
     uint8_t wireguard_key[32]; /* the public one; zeros: it has no WireGuard, or is in no cluster */
 
     struct rec rec;
-    struct map tasks; /* struct core_task */
-    size_t jobs;      /* pool jobs under way */
+    size_t jobs; /* pool jobs under way */
     struct threads threads[CORE_WORKS];
     enum core_stop stop;
 
@@ -83,11 +66,10 @@ void core_fini(struct core *c);
  * ends and the next one learns the same from store and keeper. */
 void core_event(struct core *c, const struct rec_event *ev);
 void core_task_event(struct core *c, enum rec_event_kind kind, const char *task);
+void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec_entry *e);
 
-struct core_task *core_task(struct core *c, const char *id); /* made when missing */
 /* The app of the task ID, "<tenant>@<app>"; "": it is not known. Borrowed until return to the loop. */
 char *core_app_of(const struct core *c, const char *id);
-void core_task_drop(struct core *c, const char *id);
 
 /* A job in the pool, counted: the process does not end before AFTER, which lowers `jobs`. OF: an app's or a
  * volume's full name, "" for what is nobody's. W's `data` is taken. */

@@ -82,9 +82,10 @@ static void run(uv_work_t *w) {
 static void done(uv_work_t *w, int status) {
     struct relink_job *j = container_of(w, struct relink_job, work);
     struct core *core = j->core;
+    struct task *t = rec_task(&core->rec, j->id);
     (void) status;
     core->jobs--;
-    if (map_get(&core->rec.tasks, j->id)) core_task(core, j->id)->relinking = false;
+    if (t) t->parts.relinking = false;
     if (j->status < 0 && j->status != -ESRCH)
         log_error("link.lost",
                   "task=%s err=\"%s\" next=\"it has no network until it is restarted\"", j->id,
@@ -95,21 +96,20 @@ static void done(uv_work_t *w, int status) {
     mem_free(j);
 }
 
-static void look(struct core *core, const struct aview *view, const struct task *t) {
+static void look(struct core *core, const struct aview *view, struct task *t) {
     bool lives = t->state == TASK_RUNNING || t->state == TASK_DRAINING || t->state == TASK_STOPPING;
     if (!lives || t->run.pid <= 0 || !t->st || t->st->spec->n_addresses == 0) return;
     if (microvm_wanted(t->st->spec->spec)) return; /* its link is a descriptor that only it has */
     char sandbox[TASK_SANDBOX_MAX];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    struct core_task *shell = core_task(core, t->id);
-    if (shell->relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
+    if (t->parts.relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
     struct relink_job *j = core_must(mem_zalloc(sizeof *j));
     j->core = core;
     j->pid = t->run.pid;
     memcpy(j->id, t->id, sizeof j->id);
     memcpy(j->sandbox, sandbox, sizeof sandbox);
     j->n_networks = aview_task_networks(view, t->st->spec, j->networks);
-    shell->relinking = true;
+    t->parts.relinking = true;
     core_queue(core, CORE_TASKS, t->st->spec->app, &j->work, run, done);
 }
 

@@ -84,6 +84,11 @@ static void stop_between(struct task *t) {
     t->run.ended_unix_ms = t->run.last.ended_unix_ms;
 }
 
+static void prepare(struct rec *r, struct task *t) {
+    t->pending |= TASK_PENDING_PREPARE;
+    rec__act(r, REC_PREPARE, t, 0);
+}
+
 static bool advance_waiting(struct rec *r, struct task *t) {
     if (wanted_gone(t)) {
         if (t->restarts)
@@ -102,43 +107,40 @@ static bool advance_waiting(struct rec *r, struct task *t) {
     t->run.deps_deadline_ms = 0;
     if (!t->run.prepare_until_ms) t->run.prepare_until_ms = r->now_ms + REC_PREPARE_MS;
     t->dirty = t->attempt;
-    t->pending |= TASK_PENDING_PREPARE;
-    rec__act(r, REC_PREPARE, t, 0);
+    prepare(r, t);
     rec__move(r, t, TASK_PREPARING, "");
     return true;
-}
-
-static void discard(struct rec *r, struct task *t) {
-    if (t->run.prepared) rec__act(r, REC_DISCARD, t, 0);
-    t->run.prepared = false;
 }
 
 /* While it was prepared: another machine may run it by now. */
 static bool lost_lease(struct rec *r, struct task *t) {
     if (!rec__is_fenced(r, t)) return false;
-    discard(r, t);
+    rec__discard(r, t);
     rec__move(r, t, TASK_WAITING, "fenced");
     return true;
 }
 
 static bool advance_preparing(struct rec *r, struct task *t) {
     if (wanted_gone(t)) {
-        discard(r, t);
+        rec__discard(r, t);
         rec__move(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
     if (r->now_ms >= t->deadline_ms) {
+        rec__discard(r, t);
         rec__say(t, "was not prepared within %d minutes", REC_PREPARE_MS / 60000);
         rec__finish(r, t, t->ran ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
                     TASK_SAVING);
         return true;
     }
-    if (!t->run.prepared) return false;
+    if (t->pending & TASK_PENDING_PREPARE) return false;
     if (r->halting) {
-        discard(r, t);
+        rec__discard(r, t);
         rec__move(r, t, TASK_WAITING, "node stops");
         return true;
     }
+    if (t->run.made == MADE_NOTHING) prepare(r, t); /* it was put off */
+    if (t->run.made != MADE_PREPARED) return false;
     if (lost_lease(r, t)) return true;
     uint32_t starting = *rec__crowd(r, t);
     if (!r->keeper_up || (starting && starting + rec__links(t) > REC_STARTS)) return false;
@@ -149,12 +151,12 @@ static bool advance_preparing(struct rec *r, struct task *t) {
 
 static bool advance_starting(struct rec *r, struct task *t) {
     if (wanted_gone(t)) {
-        discard(r, t);
+        rec__discard(r, t);
         rec__move(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
     if (r->now_ms >= t->deadline_ms) {
-        discard(r, t);
+        rec__discard(r, t);
         rec__say(t, "did not start within %lld s", (long long) rec__start_ms(t) / 1000);
         /* Of a machine that has too much to do, mostly: the scheduler lets it be tried again. */
         rec__finish(r, t,
@@ -162,7 +164,7 @@ static bool advance_starting(struct rec *r, struct task *t) {
                     TASK_CLOSING);
         return true;
     }
-    if (!r->keeper_up || t->pending & TASK_PENDING_START) return false;
+    if (!r->keeper_up || t->pending & (TASK_PENDING_START | TASK_PENDING_CLIENT)) return false;
     if (lost_lease(r, t)) return true;
     ensure(!t->closed);                                       /* I3 */
     ensure(t->st->spec->assigned_idx <= r->view_idx);         /* I20 */
@@ -217,6 +219,10 @@ static void follow_pause(struct rec *r, struct task *t) {
 }
 
 static bool advance_running(struct rec *r, struct task *t) {
+    if (t->run.made == MADE_NOTHING && r->now_ms >= t->run.describe_after_ms) {
+        t->run.made = MADE_DESCRIBING;
+        rec__act(r, REC_DESCRIBE, t, 0);
+    }
     if (wanted_gone(t)) return stop_running(r, t);
     pass_signals(r, t);
     follow_pause(r, t);
@@ -284,6 +290,17 @@ static void kill_it(struct rec *r, struct task *t) {
     t->deadline_ms = r->now_ms + REC_KILL_MS;
 }
 
+/* The stop signal comes after the description, which names it, and after the pre_stop hooks. What cannot be
+ * described gets SIGTERM. */
+static bool may_signal(struct rec *r, struct task *t) {
+    bool has_hooks = t->run.made == MADE_DESCRIBED && t->st->spec->spec->n_pre_stop;
+    if (has_hooks && t->run.pre_stop == PRE_STOP_NOT_YET) {
+        t->run.pre_stop = PRE_STOP_RUNS;
+        rec__act(r, REC_PRE_STOP, t, 0);
+    }
+    return t->run.made != MADE_DESCRIBING && t->run.pre_stop != PRE_STOP_RUNS;
+}
+
 static bool advance_stopping(struct rec *r, struct task *t) {
     int64_t grace_over = t->state_since_ms + rec__grace_ms(t); /* told anew meanwhile */
     if (wanted_gone(t) && grace_over < t->deadline_ms) t->deadline_ms = grace_over;
@@ -292,7 +309,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
         rec__move(r, t, TASK_CLOSING, "killed");
         return true;
     }
-    if (r->keeper_up && !t->run.signalled) {
+    if (r->keeper_up && !t->run.signalled && may_signal(r, t)) {
         t->run.signalled = true;
         rec__act(r, REC_SIGNAL, t, 0);
     }
@@ -359,7 +376,6 @@ static bool advance_final(struct rec *r, struct task *t) {
         return false;
     }
     if (t->pending & TASK_PENDING_PREPARE) return false;
-    discard(r, t);
     if (!clean(r, t)) return false;
     rec__move(r, t, TASK_RELEASING, "");
     return true;
@@ -376,7 +392,6 @@ static bool advance_gone(struct rec *r, struct task *t) {
     if (!unwanted || !r->keeper_up) return false;
     ensure(!task_holds(t)); /* I6, I17 */
     t->st = NULL;           /* the store drops it while this is under way */
-    t->pending |= TASK_PENDING_DELETE;
     rec__act(r, REC_DELETE, t, 0);
     rec__move(r, t, TASK_DELETING, "");
     return true;

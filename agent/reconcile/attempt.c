@@ -65,6 +65,11 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
     if (tell && t->st) rec__act(r, REC_STATUS, t, 0);
 }
 
+void rec__discard(struct rec *r, struct task *t) {
+    if (t->run.made == MADE_PREPARED) rec__act(r, REC_DISCARD, t, 0);
+    t->run.made = MADE_NOTHING;
+}
+
 void rec__thaw(struct rec *r, struct task *t) {
     if (!t->run.freezing) return;
     t->run.freezing = t->run.paused = false;
@@ -223,7 +228,7 @@ void rec__take_start(struct rec *r, struct task *t, const struct rec_entry *e) {
     t->run.started_unix_ms = e->started_unix_ms;
     t->run.running_since_ms = r->now_ms;
     t->ran = true;
-    t->run.prepared = false;
+    if (t->state == TASK_STARTING) t->run.made = MADE_DESCRIBED;
     t->reason[0] = 0;
     /* Of one that ran before this agent nobody remembers what had been listened on. */
     if (t->state == TASK_STARTING) task_published_ports(t, &t->run.ports);

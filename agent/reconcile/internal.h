@@ -45,6 +45,8 @@ bool rec__advance(struct rec *r, struct task *t);
 void rec__admit(struct rec *r, struct task *t, const struct rec_entry *e);
 void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e);
 
+/* What was prepared for T is not started. */
+void rec__discard(struct rec *r, struct task *t);
 /* T may be frozen: it goes on. */
 void rec__thaw(struct rec *r, struct task *t);
 

@@ -42,6 +42,7 @@ static struct task *task_new(struct rec *r, const char *id) {
     }
     snprintf(t->id, sizeof t->id, "%s", id);
     t->deadline_ms = INT64_MAX;
+    t->parts.sockets = -1;
     return t;
 }
 
@@ -74,13 +75,12 @@ static const struct rec_entry *newest_entry(const struct rec_event *ev, const st
 }
 
 static void relisted(struct rec *r, struct task *t, const struct rec_entry *e) {
-    t->pending &= ~(unsigned) (TASK_PENDING_START | TASK_PENDING_CLOSE);
+    t->pending &= ~(unsigned) (TASK_PENDING_START | TASK_PENDING_CLIENT | TASK_PENDING_CLOSE);
     t->run.signalled = false;
     const struct rec_entry *mine = e && e->boot == t->boot && e->attempt == t->attempt ? e : NULL;
     bool alive_states = t->state >= TASK_RUNNING && t->state <= TASK_STOPPING;
     if (t->state == TASK_STARTING && mine) {
         rec__take_start(r, t, mine);
-        rec__act(r, REC_DISCARD, t, 0);
         if (mine->ended) rec__take_exit(r, t, mine);
     } else if (alive_states && (!mine || mine->ended)) {
         rec__take_exit(r, t, mine);
@@ -90,27 +90,23 @@ static void relisted(struct rec *r, struct task *t, const struct rec_entry *e) {
         t->closed = true;
 }
 
-static void on_listed(struct rec *r, const struct rec_event *ev) {
-    r->keeper_up = true;
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
-        struct task *t = value;
-        const struct rec_entry *e = newest_entry(ev, t);
-        if (t->state != TASK_NEW)
-            relisted(r, t, e);
-        else if (t->st || e)
-            rec__admit(r, t, e);
-    }
+static void on_listed(struct rec *r, struct task *t, const struct rec_entry *e) {
+    if (t->state != TASK_NEW)
+        relisted(r, t, e);
+    else if (t->st || e)
+        rec__admit(r, t, e);
 }
 
-static void on_set(struct rec *r) {
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
-        struct task *t = value;
-        if (t->state == TASK_NEW && t->st && r->keeper_up) rec__admit(r, t, NULL);
+static void on_prepared(struct rec *r, struct task *t, const struct rec_event *ev) {
+    t->pending &= ~(unsigned) TASK_PENDING_PREPARE;
+    t->run.made = MADE_PREPARED;
+    if (ev->text) snprintf(t->command, sizeof t->command, "%s", ev->text);
+    if (t->state != TASK_PREPARING) {
+        rec__discard(r, t);
+        return;
     }
+    t->run.health = ev->health;
+    t->reason[0] = 0; /* what has held it up is over */
 }
 
 static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_event *ev) {
@@ -137,7 +133,7 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         return;
     }
     t->pending &= ~(unsigned) TASK_PENDING_START;
-    t->run.prepared = false;
+    t->run.made = MADE_NOTHING;
     if (ev->error == -ESHUTDOWN) {
         rec__say(t, "was stopped");
         rec__move(r, t, TASK_CLOSING, "closed");
@@ -163,6 +159,16 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     else
         rec__attempt_over(r, t, 0);
+}
+
+/* Its health would not be known for as long as it runs: tried until it is over. */
+static void on_described(struct rec *r, struct task *t, const struct rec_event *ev) {
+    if (t->run.made != MADE_DESCRIBING || ev->attempt != t->attempt) return;
+    t->run.made = ev->error ? MADE_NOTHING : MADE_DESCRIBED;
+    if (ev->error)
+        t->run.describe_after_ms = r->now_ms + REC_RETRY_MS;
+    else if (t->state == TASK_RUNNING && !t->run.freezing)
+        rec__act(r, REC_PROBE, t, 0);
 }
 
 static void on_health(struct rec *r, struct task *t, const struct rec_event *ev) {
@@ -235,19 +241,26 @@ static void on_clean_failed(struct rec *r, struct task *t, const struct rec_even
 static void on_task_event(struct rec *r, struct task *t, const struct rec_event *ev) {
     switch (ev->kind) {
     case REC_EV_PREPARED:
-        t->pending &= ~(unsigned) TASK_PENDING_PREPARE;
-        t->run.prepared = true;
-        if (ev->text) snprintf(t->command, sizeof t->command, "%s", ev->text);
-        if (t->state == TASK_PREPARING) {
-            t->run.health = ev->health;
-            t->reason[0] = 0; /* what has held it up is over */
-        } else if (t->state != TASK_FINAL) {
-            rec__act(r, REC_DISCARD, t, 0);
-            t->run.prepared = false;
-        }
+        on_prepared(r, t, ev);
         return;
     case REC_EV_PREPARE_FAILED:
         on_prepare_failed(r, t, ev);
+        return;
+    case REC_EV_PUT_OFF:
+        t->pending &= ~(unsigned) TASK_PENDING_PREPARE;
+        t->run.made = MADE_PUT_OFF;
+        return;
+    case REC_EV_NO_CLIENT:
+        t->pending = (t->pending & ~(unsigned) TASK_PENDING_START) | TASK_PENDING_CLIENT;
+        return;
+    case REC_EV_CLIENT:
+        t->pending &= ~(unsigned) TASK_PENDING_CLIENT;
+        return;
+    case REC_EV_DESCRIBED:
+        on_described(r, t, ev);
+        return;
+    case REC_EV_PRE_STOP_OVER:
+        if (ev->attempt == t->attempt) t->run.pre_stop = PRE_STOP_OVER;
         return;
     case REC_EV_STARTED:
         if (t->state == TASK_STARTING && ev->attempt == t->attempt)
@@ -307,6 +320,7 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         return;
     case REC_EV_SET:
     case REC_EV_VIEW:
+    case REC_EV_RESUME:
     case REC_EV_LISTED:
     case REC_EV_KEEPER_LOST:
     case REC_EV_LEASE:
@@ -316,12 +330,13 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
     }
 }
 
-static void on_view(struct rec *r, uint64_t idx) {
-    const char *key;
-    void *value;
-    r->view_idx = idx;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);)
-        ((struct task *) value)->run.drain_check_ms = 0; /* it may be what they wait for */
+/* What an event of the whole node means for T. */
+static void on_node_event(struct rec *r, struct task *t, const struct rec_event *ev) {
+    if (ev->kind == REC_EV_SET && t->state == TASK_NEW && t->st && r->keeper_up)
+        rec__admit(r, t, NULL);
+    if (ev->kind == REC_EV_VIEW) t->run.drain_check_ms = 0; /* it may be what it waits for */
+    if (ev->kind == REC_EV_LISTED) on_listed(r, t, newest_entry(ev, t));
+    if (ev->kind == REC_EV_RESUME && t->run.made == MADE_PUT_OFF) t->run.made = MADE_NOTHING;
 }
 
 static void on_event(struct rec *r, const struct rec_event *ev) {
@@ -330,12 +345,13 @@ static void on_event(struct rec *r, const struct rec_event *ev) {
         if (t) on_task_event(r, t, ev);
         return;
     }
-    if (ev->kind == REC_EV_SET) on_set(r);
-    if (ev->kind == REC_EV_VIEW) on_view(r, ev->idx);
-    if (ev->kind == REC_EV_LISTED) on_listed(r, ev);
+    if (ev->kind == REC_EV_VIEW) r->view_idx = ev->idx;
+    if (ev->kind == REC_EV_LISTED) r->keeper_up = true;
     if (ev->kind == REC_EV_KEEPER_LOST) r->keeper_up = false;
     if (ev->kind == REC_EV_LEASE) r->leased = ev->idx == 1;
     if (ev->kind == REC_EV_HALT) r->halting = true;
+    void *t;
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) on_node_event(r, t, ev);
 }
 
 static int reserve(struct rec *r, struct rec_actions *out) {
@@ -368,16 +384,24 @@ int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out)
     return 0;
 }
 
+static int64_t earlier(int64_t a, int64_t b) {
+    return a < b ? a : b;
+}
+
+/* A time that is over is waited for no more: then something else holds the task back. */
+static int64_t ahead(int64_t at_ms, int64_t now_ms) {
+    return at_ms > now_ms ? at_ms : INT64_MAX;
+}
+
 static int64_t task_wake_ms(const struct task *t, int64_t now_ms) {
+    const struct attempt *a = &t->run;
     int64_t w = t->deadline_ms;
-    if (t->state == TASK_DRAINING && t->run.drain_check_ms < w) w = t->run.drain_check_ms;
-    if (t->run.freezing && !t->run.paused && t->run.freeze_check_ms < w) w = t->run.freeze_check_ms;
-    if (t->dirty && t->run.clean_after_ms > now_ms && t->run.clean_after_ms < w)
-        w = t->run.clean_after_ms;
-    if (t->state == TASK_WAITING && t->run.not_before_ms > now_ms && t->run.not_before_ms < w)
-        w = t->run.not_before_ms;
-    if (t->state == TASK_WAITING && t->run.deps_deadline_ms > now_ms && t->run.deps_deadline_ms < w)
-        w = t->run.deps_deadline_ms;
+    if (t->state == TASK_DRAINING) w = earlier(w, a->drain_check_ms);
+    if (a->freezing && !a->paused) w = earlier(w, a->freeze_check_ms);
+    if (t->dirty) w = earlier(w, ahead(a->clean_after_ms, now_ms));
+    if (t->state == TASK_WAITING) w = earlier(w, ahead(a->not_before_ms, now_ms));
+    if (t->state == TASK_WAITING) w = earlier(w, ahead(a->deps_deadline_ms, now_ms));
+    if (t->state == TASK_RUNNING) w = earlier(w, ahead(a->describe_after_ms, now_ms));
     return w;
 }
 
@@ -385,10 +409,8 @@ int64_t rec_next_ms(const struct rec *r) {
     int64_t next = INT64_MAX;
     const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
-        int64_t w = task_wake_ms(value, r->now_ms);
-        if (w < next) next = w;
-    }
+    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);)
+        next = earlier(next, task_wake_ms(value, r->now_ms));
     return next;
 }
 

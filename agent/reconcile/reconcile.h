@@ -41,8 +41,14 @@ enum rec_event_kind {
     REC_EV_PREPARED,       /* health: HEALTH_STARTING when there is a check, else HEALTH_NONE;
                             * text: the command, when some of it is the image's own */
     REC_EV_PREPARE_FAILED, /* retry: may pass by itself */
+    REC_EV_PUT_OFF,        /* PREPARE has to wait for the sweep, the network or the proxy */
+    REC_EV_RESUME,         /* one of these has answered */
+    REC_EV_NO_CLIENT,      /* START was not sent: its client is not attached */
+    REC_EV_CLIENT,         /* now it is */
     REC_EV_STARTED,
     REC_EV_START_FAILED, /* error, phase, text */
+    REC_EV_DESCRIBED,    /* error: it could not be */
+    REC_EV_PRE_STOP_OVER,
     REC_EV_EXITED,
     REC_EV_CLOSED,
     REC_EV_CLEANED,
@@ -97,16 +103,19 @@ struct rec_event {
 };
 
 enum rec_action_kind {
-    REC_PREPARE = 1, /* -> PREPARED, PREPARE_FAILED */
+    REC_PREPARE = 1, /* -> PREPARED, PREPARE_FAILED, PUT_OFF */
     REC_DISCARD,     /* throw away what PREPARE made */
-    REC_START,       /* note the attempt, then START -> STARTED, START_FAILED, EXITED */
+    REC_START,       /* note the attempt, then START -> STARTED, START_FAILED, EXITED, NO_CLIENT */
+    REC_DESCRIBE,    /* what an earlier agent has made it of -> DESCRIBED */
+    REC_PRE_STOP,    /* its hooks -> PRE_STOP_OVER */
     REC_SIGNAL,      /* arg = signal, 0 = the task's stop signal */
     REC_CLOSE,       /* -> CLOSED */
     REC_CLEAN,       /* cgroup, links, private files of the attempt ARG -> CLEANED, CLEAN_FAILED */
     REC_DRAIN_CHECK, /* maps send it nothing more and, arg 1, no connection is left to answer ->
                         DRAINED; else it is asked again */
     REC_FORGET,      /* conntrack; arg 0 = leaving, 1 = dead */
-    REC_WATCH,       /* health checks from now on */
+    REC_WATCH, /* it runs: who listens and, unless it is adopted, health checks and post_start */
+    REC_PROBE, /* health checks of an adopted one, now that it is described */
     REC_UNWATCH,
     REC_FREEZE, /* arg 1: health checks wait -> FROZEN, or it is asked again; 0: it goes on */
     REC_NOTE,   /* attempts file */
@@ -175,7 +184,7 @@ const struct task *rec_predecessor(const struct rec *r, const struct task *t,
 const struct task *rec_first_replica(const struct rec *r, const struct task *t, const char *service,
                                      const struct task *next);
 
-struct task *rec_task(const struct rec *r, const char *id);
+struct task *rec_task(const struct rec *r, const char *id); /* NULL: unknown, or deleted */
 /* Sandboxes of another store that are not deleted yet. */
 size_t rec_strays(const struct rec *r);
 /* After HALT: nothing lives and nothing is left of any attempt. */

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/reconcile/task.h - one task on this node: its state machine and what is known of its present attempt.
+/* agent/reconcile/task.h - the one row of a task on this node: its state, its present attempt, and a member for
+ * each part of the agent.
  *
- * Role     the data of reconcile.c and the table of allowed moves; pure.
+ * Role     the data of reconcile.c and the table of allowed moves; pure. Only the reconciler makes and frees rows.
+ *          A job in the pool has the task's id, not its row, and may find none when it ends.
  * Thread   [loop]
  * See      task.c for the diagram
  */
@@ -43,7 +45,7 @@ enum task_pending {
     TASK_PENDING_CLOSE = 1 << 2,
     TASK_PENDING_CLEAN = 1 << 3,
     TASK_PENDING_SAVE = 1 << 4,
-    TASK_PENDING_DELETE = 1 << 5,
+    TASK_PENDING_CLIENT = 1 << 5, /* START is asked for again when one is attached */
 };
 
 enum { TASK_ID_MAX = 64, TASK_HEALTH_OUTPUT_MAX = 257, TASK_COMMAND_MAX = 257 };
@@ -62,6 +64,17 @@ struct task_ports {
     uint32_t n_silent, n_heard;
 };
 
+/* What the shell has of an attempt in `parts.prepared`. */
+enum attempt_made {
+    MADE_NOTHING = 0,
+    MADE_PUT_OFF,    /* PREPARE is asked for again at REC_EV_RESUME */
+    MADE_PREPARED,   /* all that START needs */
+    MADE_DESCRIBING, /* an earlier agent has started it: a job finds out from what */
+    MADE_DESCRIBED,  /* its stop signal, and what health checks, hooks and exec need */
+};
+
+enum attempt_pre_stop { PRE_STOP_NOT_YET = 0, PRE_STOP_RUNS, PRE_STOP_OVER };
+
 /* What is known of one attempt. It begins as zero, so nothing of it is left for the next one. */
 struct attempt {
     /* Before it runs. */
@@ -71,12 +84,13 @@ struct attempt {
     int64_t clean_after_ms;   /* retry of a cleaning */
     int64_t deps_deadline_ms; /* 0: not waiting for dependencies */
     int64_t prepare_until_ms; /* its own retries of PREPARING end here; 0: none yet */
-    bool prepared;            /* the shell holds what START needs */
+    enum attempt_made made;
 
     /* While it runs. */
     int32_t pid;
     uint64_t start_ticks; /* of its process: later than that of all whose namespaces it shares */
     int64_t started_unix_ms, running_since_ms;
+    int64_t describe_after_ms; /* retry of a description; 0: none has failed */
     Orlop__Health health;
     char health_output[TASK_HEALTH_OUTPUT_MAX];
     struct task_ports ports; /* zeros: all are listened on, or it is not known */
@@ -86,6 +100,7 @@ struct attempt {
 
     /* On its way out. */
     int64_t drain_check_ms;
+    enum attempt_pre_stop pre_stop;
     bool fenced;      /* it was told to end because the lease is over */
     bool halted;      /* it was told to end because the node is stopped */
     bool hook_failed; /* its post_start did, and the task's reason says how: it is being killed */
@@ -98,6 +113,14 @@ struct attempt {
     bool explained; /* by the task's reason */
     int exit_code, signal;
     int64_t ended_unix_ms;
+};
+
+/* Each member is its part's, and the reconciler decides by none. REC_DELETE ends all that they point to. */
+struct task_parts {
+    struct prepared *prepared; /* actions.c: of the attempt that was prepared or described last */
+    uint64_t left_idx; /* actions.c: the newest set when its connections were first looked for */
+    int sockets;       /* actions_remove.c: /proc's count of those in its network; -1: not open */
+    bool relinking;    /* network/relink.c: a job makes its links again */
 };
 
 struct task {
@@ -122,6 +145,7 @@ struct task {
     uint64_t boot;
     uint32_t attempt;
     struct attempt run; /* the one of that boot and number */
+    struct task_parts parts;
 };
 
 /* What the scheduler is told; strings are borrowed from T. */

@@ -141,7 +141,6 @@ void sim_agent_stop(bool halt) {
     if (halt) {
         check_node_stops();
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_HALT});
-        actions_prepare_due(a);
     }
     check_again(NULL);
     sim_as(was);

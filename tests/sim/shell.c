@@ -375,7 +375,7 @@ void aconns_forget(struct aconns *c, const Orlop__TaskSpec *task, enum net_forge
 
 static void ports_answered(void *arg) {
     (void) arg;
-    actions_prepare_due(sim_agent);
+    core_event(&sim_agent->core, &(struct rec_event){.kind = REC_EV_RESUME});
 }
 
 enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,

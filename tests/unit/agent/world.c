@@ -13,12 +13,13 @@
 #include "world.h"
 
 static const char *const action_names[] = {
-    [REC_PREPARE] = "prepare",    [REC_DISCARD] = "discard", [REC_START] = "start",
-    [REC_SIGNAL] = "signal",      [REC_CLOSE] = "close",     [REC_CLEAN] = "clean",
-    [REC_DRAIN_CHECK] = "drain?", [REC_FORGET] = "forget",   [REC_WATCH] = "watch",
-    [REC_UNWATCH] = "unwatch",    [REC_NOTE] = "note",       [REC_SAVE] = "save",
-    [REC_FREEZE] = "freeze",      [REC_STATUS] = "status",   [REC_DELETE] = "delete",
-    [REC_RELIST] = "relist",
+    [REC_PREPARE] = "prepare",    [REC_DISCARD] = "discard",   [REC_START] = "start",
+    [REC_SIGNAL] = "signal",      [REC_CLOSE] = "close",       [REC_CLEAN] = "clean",
+    [REC_DRAIN_CHECK] = "drain?", [REC_FORGET] = "forget",     [REC_WATCH] = "watch",
+    [REC_UNWATCH] = "unwatch",    [REC_NOTE] = "note",         [REC_SAVE] = "save",
+    [REC_FREEZE] = "freeze",      [REC_STATUS] = "status",     [REC_DELETE] = "delete",
+    [REC_RELIST] = "relist",      [REC_DESCRIBE] = "describe", [REC_PROBE] = "probe",
+    [REC_PRE_STOP] = "pre_stop",
 };
 
 static void trace(void *ctx, const struct task *t, const char *from, const char *to,
