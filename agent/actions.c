@@ -342,10 +342,9 @@ static void watch(struct agent *a, struct task *t) {
     struct prepared *p = t->parts.prepared; /* NULL: it is adopted */
     if (p && p->n_fds) prepared_spend(p);   /* an earlier START of this attempt has done it */
     if (t->state != TASK_RUNNING) return;   /* no more, within the same step */
-    silent_watch(a->silent, t);
-    if (!p) return;
-    health_watch(a->health, t, p);
-    hooks_post_start(a->hooks, t, p);
+    silent_watch(&a->core, t);
+    health_watch(a->health, t);
+    if (p) hooks_run(&a->core, a->klink, t, HOOKS_POST_START);
 }
 
 /* ---- the keeper ---- */
@@ -440,7 +439,7 @@ static void freeze(struct agent *a, struct task *t, bool frozen) {
     char sandbox[TASK_SANDBOX_MAX];
     struct err err = {0};
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    if (frozen) health_unwatch(a->health, t->id);
+    if (frozen) health_unwatch(t);
     int r = cgroup_freeze(a->core.paths.cgroup, sandbox, frozen, &err);
     if (r < 0 && (frozen || r != -ENOENT)) /* it may have ended */
         log_warn("task.freeze", "task=%s frozen=%d err=\"%s\"", t->id, frozen, err.text);
@@ -449,8 +448,8 @@ static void freeze(struct agent *a, struct task *t, bool frozen) {
                                                  .task = t->id,
                                                  .attempt = t->attempt,
                                                  .text = err.text});
-    } else if (!frozen && t->state == TASK_RUNNING && t->parts.prepared) {
-        health_watch(a->health, t, t->parts.prepared);
+    } else if (!frozen && t->state == TASK_RUNNING) {
+        health_watch(a->health, t);
     }
 }
 
@@ -483,9 +482,11 @@ static void save_end(struct agent *a, const struct task *t, bool gone) {
 
 /* ---- dispatch ---- */
 
-void actions_forward_log(struct agent *a, const Orlop__TaskSpec *task) {
+void actions_forward_log(struct agent *a, struct task *t) {
     char name[SPEC_NAME_MAX];
-    log_forward_look(a->forwards, task, spec_known_name(task, name));
+    if (!t->st) return; /* a stray, or it is being deleted */
+    log_forward_look(a->forwards, &t->parts.forward, t->st->spec,
+                     spec_known_name(t->st->spec, name));
 }
 
 /* Nothing new comes to T by the view: that is applied in which it was to leave. A newer one may be on its way. */
@@ -512,7 +513,7 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         return;
     case REC_PRE_STOP:
         actions__watch_sockets(t);
-        hooks_pre_stop(a->hooks, t, t->parts.prepared);
+        hooks_run(&a->core, a->klink, t, HOOKS_PRE_STOP);
         return;
     case REC_SIGNAL:
         send_signal(a, t, action->arg);
@@ -539,12 +540,12 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         watch(a, t);
         return;
     case REC_PROBE:
-        health_watch(a->health, t, t->parts.prepared);
+        if (t->state == TASK_RUNNING) health_watch(a->health, t);
         return;
     case REC_UNWATCH:
-        silent_unwatch(a->silent, t->id);
-        health_unwatch(a->health, t->id);
-        hooks_unstart(a->hooks, t->id);
+        silent_unwatch(t);
+        health_unwatch(t);
+        hooks_end(t);
         return;
     case REC_FREEZE:
         freeze(a, t, action->arg != 0);
@@ -558,7 +559,7 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
     case REC_STATUS:
         asession_status(a->session, t);
         logs_task_changed(a->logs, t->id);
-        if (t->st) actions_forward_log(a, t->st->spec); /* else its row went with the store */
+        actions_forward_log(a, t);
         return;
     case REC_DELETE:
         actions__delete(a, t);

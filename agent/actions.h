@@ -11,7 +11,7 @@
 
 void actions_perform(struct agent *a, const struct rec_action *action);
 /* Ends what the parts have of T, but for the sending of its log: it is deleted, or the agent ends. */
-void actions_release(struct agent *a, struct task *t);
+void actions_release(struct task *t);
 void actions_sweep(struct agent *a);          /* after the first list */
 void actions_remove_volumes(struct agent *a); /* volumes_gone that nobody uses any more */
 void actions_delete_files(struct agent *a, const char *task); /* its last lines are sent */
@@ -20,7 +20,7 @@ bool actions_volume_in_use(const struct agent *a, const char *name);
 bool actions_claim_volume(struct agent *a, const char *name);
 void actions_release_volume(struct agent *a, const char *name);
 /* T is there or has another state: its log may have to be sent on. */
-void actions_forward_log(struct agent *a, const Orlop__TaskSpec *task);
+void actions_forward_log(struct agent *a, struct task *t);
 
 /* Before T is stopped: so its cleaning can tell whether anything of it still sends. */
 void actions__watch_sockets(struct task *t);

@@ -7,8 +7,12 @@
 #include <unistd.h>
 
 #include "agent/actions.h"
+#include "agent/health.h"
+#include "agent/hooks.h"
 #include "agent/keeper_link.h"
 #include "agent/logs/forward.h"
+#include "agent/machines.h"
+#include "agent/network/silent.h"
 #include "agent/network/view.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/volumes.h"
@@ -226,15 +230,18 @@ void actions_delete_files(struct agent *a, const char *task) {
                delete_done);
 }
 
-void actions_release(struct agent *a, struct task *t) {
-    (void) a;
+void actions_release(struct task *t) {
+    health_unwatch(t);
+    silent_unwatch(t);
+    hooks_end(t);
+    machines_let_go(t);
     prepared_free(steal_ptr(&t->parts.prepared));
     fd_close(&t->parts.sockets);
 }
 
 void actions__delete(struct agent *a, struct task *t) {
-    actions_release(a, t);
-    if (!log_forward_last(a->forwards, t->id)) actions_delete_files(a, t->id);
+    actions_release(t);
+    if (!log_forward_last(t->parts.forward)) actions_delete_files(a, t->id);
 }
 
 /* ---- volumes of removed apps ---- */

@@ -24,13 +24,10 @@ struct agent {
     struct afirewall *firewall;
     struct aconns *conns;
     struct ports *ports;
-    struct silent *silent;
     struct places *places;
     struct health *health;
-    struct hooks *hooks;
     struct oom *oom;
     struct klink *klink;
-    struct machines *machines;
     struct agent_images *image_requests;
     struct logs *logs;
     struct log_forwards *forwards;

@@ -24,18 +24,12 @@
 
 enum { LATER_MS = 200 };
 
-struct watch {
-    char task[TASK_ID_MAX];
-    uint32_t attempt;
+struct health_watch {
+    struct task *task;
     struct health *health;
-    struct arena arena;
-    struct spec_health spec; /* copied: the prepared spec may be replaced */
-    char **env, *user, *cwd;
-    size_t n_env;
     struct health_state state;
-    char *app;
     struct share turn; /* in one of the lists of struct health while it probes */
-    bool probing, ended;
+    bool probing;
     uint64_t exec;
     int64_t deadline_ms;
     uv_timer_t timer;
@@ -45,40 +39,39 @@ struct watch {
 struct health {
     struct core *core;
     struct klink *klink;
-    struct map watches;
     struct list firsts, others; /* probes under way: the only one of its app; more of them */
 };
 
 static void on_timer(uv_timer_t *t);
 
-static void schedule(struct watch *w) {
+static void schedule(struct health_watch *w) {
     int64_t now = clock_mono_ms(), at = w->probing ? w->deadline_ms : w->state.next_ms;
     uv_timer_start(&w->timer, on_timer, at > now ? (uint64_t) (at - now) : 0, 0);
 }
 
-static void post(struct watch *w, const char *text) {
+static void post(struct health_watch *w, const char *text) {
     core_event(w->health->core, &(struct rec_event){.kind = REC_EV_HEALTH,
-                                                    .task = w->task,
-                                                    .attempt = w->attempt,
+                                                    .task = w->task->id,
+                                                    .attempt = w->task->attempt,
                                                     .health = w->state.health,
                                                     .text = text});
 }
 
-static void probe_over(struct watch *w) {
+static void probe_over(struct health_watch *w) {
     w->probing = false;
     share_give(&w->turn);
 }
 
-static void finish(struct watch *w, bool ok, const char *text) {
+static void finish(struct health_watch *w, bool ok, const char *text) {
     struct tail *output = steal_ptr(&w->output); /* TEXT may lie there */
     probe_over(w);
     bool look = w->state.looks, changed = health_state_result(&w->state, ok, clock_mono_ms());
-    if (changed || (!ok && !look)) post(w, ok ? "" : text);
+    schedule(w); /* first: the verdict may end the watch */
     if (changed)
-        log_info("task.health", "task=%s attempt=%u health=%s output=\"%s\"", w->task, w->attempt,
-                 ok ? "healthy" : "unhealthy", ok ? "" : text);
+        log_info("task.health", "task=%s attempt=%u health=%s output=\"%s\"", w->task->id,
+                 w->task->attempt, ok ? "healthy" : "unhealthy", ok ? "" : text);
+    if (changed || (!ok && !look)) post(w, ok ? "" : text);
     tail_free(output);
-    if (!w->ended) schedule(w);
 }
 
 static void on_started(void *ctx, int32_t pid, int master) {
@@ -88,7 +81,7 @@ static void on_started(void *ctx, int32_t pid, int master) {
 }
 
 static void on_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
-    struct watch *w = ctx;
+    struct health_watch *w = ctx;
     if (klink_exec_had_no_place(status)) { /* no verdict: not the workload's fault */
         probe_over(w);
         tail_free(steal_ptr(&w->output));
@@ -102,25 +95,23 @@ static void on_closed(void *ctx, int status, int32_t wait_status, const struct e
 
 static const struct klink_exec_ops exec_ops = {.started = on_started, .closed = on_closed};
 
-static int probe(struct watch *w) {
+static int probe(struct health_watch *w) {
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0) return -errno;
     struct err err = {0};
-    const struct task *t = rec_task(&w->health->core->rec, w->task);
-    if (!t || !t->st) return -ESRCH;
-    const Orlop__Service *s = t->st->spec->spec;
+    const struct spec_merged *m = &w->task->parts.prepared->merged;
     auto_fd int seccomp = -1;
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
-    int r = confine_exec(s, false, &e, &seccomp, &err);
+    int r = confine_exec(w->task->st->spec->spec, false, &e, &seccomp, &err);
     if (r < 0) return r;
-    e.task = w->task;
+    e.task = w->task->id;
     e.upkeep = true;
-    e.argv = w->spec.test;
-    e.n_argv = w->spec.n_test;
-    e.env = w->env;
-    e.n_env = w->n_env;
-    e.user = w->user;
-    e.cwd = w->cwd;
+    e.argv = m->health.test;
+    e.n_argv = m->health.n_test;
+    e.env = m->env;
+    e.n_env = m->n_env;
+    e.user = m->user;
+    e.cwd = m->cwd;
     e.fd_stdin = 0;
     e.fd_stdout = e.fd_stderr = 1;
     e.fd_seccomp = seccomp < 0 ? -1 : 2;
@@ -133,15 +124,15 @@ static int probe(struct watch *w) {
 }
 
 /* Where W's probe counts while it is under way. NULL: it has to wait. */
-static struct list *turn_of(struct health *h, const struct watch *w) {
-    struct share_count n = share_count(&h->firsts, w->app);
-    if (n.app == 0 && (!tenant_len(w->app) || n.tenant < HEALTH_TENANT_APPS_MAX)) return &h->firsts;
-    bool is_free = share_is_free(&h->others, w->app, HEALTH_IN_FLIGHT_MAX, HEALTH_TENANT_MAX);
+static struct list *turn_of(struct health *h, const char *app) {
+    struct share_count n = share_count(&h->firsts, app);
+    if (n.app == 0 && (!tenant_len(app) || n.tenant < HEALTH_TENANT_APPS_MAX)) return &h->firsts;
+    bool is_free = share_is_free(&h->others, app, HEALTH_IN_FLIGHT_MAX, HEALTH_TENANT_MAX);
     return is_free ? &h->others : NULL;
 }
 
-static void begin(struct watch *w) {
-    struct list *turn = turn_of(w->health, w);
+static void begin(struct health_watch *w) {
+    struct list *turn = turn_of(w->health, w->task->st->spec->app);
     int r = turn ? probe(w) : -EAGAIN;
     if (r < 0) { /* no turn, or nothing to do it with: soon again, no verdict */
         w->state.next_ms = clock_mono_ms() + LATER_MS;
@@ -149,14 +140,13 @@ static void begin(struct watch *w) {
         return;
     }
     w->probing = true;
-    share_take(turn, &w->turn, w->app);
+    share_take(turn, &w->turn, w->task->st->spec->app);
     w->deadline_ms = health_state_begin(&w->state, clock_mono_ms());
     schedule(w);
 }
 
 static void on_timer(uv_timer_t *t) {
-    struct watch *w = container_of(t, struct watch, timer);
-    if (w->ended) return;
+    struct health_watch *w = container_of(t, struct health_watch, timer);
     if (!w->probing) {
         begin(w);
         return;
@@ -164,69 +154,38 @@ static void on_timer(uv_timer_t *t) {
     char text[HEALTH_OUTPUT_MAX];
     klink_exec_abandon(w->health->klink, w->exec);
     snprintf(text, sizeof text, "the check did not end within %llu ms",
-             (unsigned long long) w->spec.timeout_ms);
+             (unsigned long long) w->state.spec->timeout_ms);
     finish(w, false, text);
 }
 
-static void watch_free(struct watch *w) {
-    arena_fini(&w->arena);
-    mem_free(w);
-}
-
 static void on_timer_closed(uv_handle_t *h) {
-    watch_free(container_of((uv_timer_t *) h, struct watch, timer));
+    mem_free(container_of((uv_timer_t *) h, struct health_watch, timer));
 }
 
-static void watch_end(struct watch *w) {
-    w->ended = true;
+void health_watch(struct health *h, struct task *t) {
+    const struct prepared *p = t->parts.prepared;
+    if (!p || !p->merged.health.enabled || t->parts.health) return;
+    struct health_watch *w = t->parts.health = core_must(mem_zalloc(sizeof *w));
+    w->task = t;
+    w->health = h;
+    Orlop__Health known_health = t->run.health == ORLOP__HEALTH__HEALTH_NONE
+                                     ? ORLOP__HEALTH__HEALTH_STARTING
+                                     : t->run.health;
+    health_state_init(&w->state, &p->merged.health, known_health, t->was_healthy, clock_mono_ms());
+    uv_timer_init(h->core->loop, &w->timer);
+    schedule(w);
+    if (known_health != t->run.health) post(w, "");
+}
+
+void health_unwatch(struct task *t) {
+    struct health_watch *w = steal_ptr(&t->parts.health);
+    if (!w) return;
     if (w->probing) {
         klink_exec_abandon(w->health->klink, w->exec);
         probe_over(w);
     }
-    tail_free(steal_ptr(&w->output));
-    w->health = NULL;
-    uv_timer_stop(&w->timer);
+    tail_free(w->output);
     uv_close((uv_handle_t *) &w->timer, on_timer_closed);
-}
-
-static struct watch *watch_new(struct health *h, const struct task *t, const struct prepared *p) {
-    struct watch *w = mem_zalloc(sizeof *w);
-    if (!w) return NULL;
-    arena_init(&w->arena, 4 << 20);
-    snprintf(w->task, sizeof w->task, "%s", t->id);
-    w->attempt = t->attempt;
-    w->health = h;
-    w->spec = p->merged.health;
-    w->spec.test = arena_copy_words(&w->arena, p->merged.health.test, p->merged.health.n_test);
-    w->env = arena_copy_words(&w->arena, p->merged.env, p->merged.n_env);
-    w->n_env = p->merged.n_env;
-    w->user = arena_strdup(&w->arena, p->merged.user);
-    w->cwd = arena_strdup(&w->arena, p->merged.cwd);
-    w->app = arena_strdup(&w->arena, t->st ? t->st->spec->app : "");
-    if (w->spec.test && w->env && w->user && w->cwd && w->app) return w;
-    watch_free(w);
-    return NULL;
-}
-
-void health_watch(struct health *h, const struct task *t, const struct prepared *p) {
-    struct watch *known = map_get(&h->watches, t->id);
-    if (!p->merged.health.enabled || (known && known->attempt == t->attempt)) return;
-    if (known) health_unwatch(h, t->id);
-    struct watch *w = watch_new(h, t, p);
-    if (!w || map_set(&h->watches, t->id, w) < 0)
-        core_fatal("no memory for a health check", -ENOMEM);
-    Orlop__Health known_health = t->run.health == ORLOP__HEALTH__HEALTH_NONE
-                                     ? ORLOP__HEALTH__HEALTH_STARTING
-                                     : t->run.health;
-    health_state_init(&w->state, &w->spec, known_health, t->was_healthy, clock_mono_ms());
-    uv_timer_init(h->core->loop, &w->timer);
-    if (known_health != t->run.health) post(w, "");
-    schedule(w);
-}
-
-void health_unwatch(struct health *h, const char *task) {
-    struct watch *w = map_del(&h->watches, task);
-    if (w) watch_end(w);
 }
 
 int health_new(struct core *core, struct klink *k, struct health **ret) {
@@ -240,11 +199,6 @@ int health_new(struct core *core, struct klink *k, struct health **ret) {
     return 0;
 }
 
-void health_close(struct health *h) {
-    if (!h) return;
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(&h->watches, &i, &key, &value);) watch_end(value);
-    map_fini(&h->watches);
+void health_free(struct health *h) {
     mem_free(h);
 }

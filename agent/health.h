@@ -53,9 +53,10 @@ bool health_state_result(struct health_state *s, bool ok, int64_t now_ms);
 struct health;
 struct klink;
 must_use int health_new(struct core *core, struct klink *k, struct health **ret);
-/* T is RUNNING and its merged spec is known; harmless twice. */
-void health_watch(struct health *h, const struct task *t, const struct prepared *p);
-void health_unwatch(struct health *h, const char *task);
-void health_close(struct health *h); /* probes under way are killed */
+void health_free(struct health *h); /* nothing is watched any more */
+/* T is RUNNING; its row is kept until health_unwatch. Harmless twice, and while T is not described. */
+void health_watch(struct health *h, struct task *t);
+void health_unwatch(
+    struct task *t); /* a probe under way is killed; harmless when T is not watched */
 
 #endif

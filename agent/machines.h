@@ -11,16 +11,11 @@
 
 #include "agent/core/core.h"
 
-struct machines;
-
-/* RUNNING: E's workload was exec'ed; also when its report cannot be watched. */
-must_use int machines_new(struct core *core, void (*running)(void *ctx, const struct rec_entry *e),
-                          void *ctx, struct machines **ret);
-void machines_close(struct machines *m);
-
-/* The keeper has started E's jail. False: the workload runs already. */
-bool machines_hold(struct machines *m, const struct rec_entry *e);
+/* The keeper has started the jail E of T, whose row is kept: REC_EV_STARTED comes when its workload was exec'ed.
+ * False, and none comes: the workload runs already, or its report cannot be watched. */
+bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e);
 /* E has ended. True: before its workload ran, and the reconciler was told why. */
-bool machines_ended(struct machines *m, const struct rec_entry *e);
+bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e);
+void machines_let_go(struct task *t); /* harmless when it is not held */
 
 #endif

@@ -21,18 +21,15 @@
 
 #include "agent/actions.h"
 #include "agent/health.h"
-#include "agent/hooks.h"
 #include "agent/images/images.h"
 #include "agent/keeper_link.h"
 #include "agent/kernel_limits.h"
 #include "agent/lease.h"
 #include "agent/logs/forward.h"
-#include "agent/machines.h"
 #include "agent/network/connections.h"
 #include "agent/network/firewall.h"
 #include "agent/network/ports.h"
 #include "agent/network/relink.h"
-#include "agent/network/silent.h"
 #include "agent/network/view.h"
 #include "agent/oom.h"
 #include "agent/parts.h"
@@ -107,16 +104,13 @@ static void begin_end(struct process *p) {
     hurry(p);
     asession_close(a->session);
     a->session = NULL;
-    health_close(a->health);
-    hooks_close(a->hooks);
     oom_close(a->oom);
-    silent_close(a->silent);
     places_close(a->places);
     requests_close(a);
     void *t;
-    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_release(a, t);
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_release(t);
+    health_free(a->health);
     klink_close(a->klink);
-    machines_close(a->machines);
     ports_close(a->ports);
     aconns_close(a->conns);
     afirewall_close(a->firewall);
@@ -409,7 +403,6 @@ static int make_parts(struct agent *a, struct err *err) {
     if (r == 0) r = parts_new(a, &session_ops);
     if (r == 0) r = health_new(c, a->klink, &a->health);
     if (r == 0) r = oom_new(c, &a->oom);
-    if (r == 0) r = silent_new(c, &a->silent);
     if (r == 0) r = places_new(c, &a->places);
     if (r == 0) r = aconns_new(c, a->kernel, &a->conns);
     if (r == 0) r = bus_new(c->loop, &a->bus);

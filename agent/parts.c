@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/actions.h"
-#include "agent/hooks.h"
 #include "agent/keeper_link.h"
 #include "agent/machines.h"
 #include "agent/network/firewall.h"
@@ -27,9 +26,10 @@ static bool killed_by_oom(const struct agent *a, const Orlop__SandboxEntry *e) {
     return cgroup_read_usage(a->core.paths.cgroup, name, &usage) == 0 && usage.oom_kills > 0;
 }
 
-static bool in_machine(const struct agent *a, const char *task) {
-    const struct task *t = rec_task(&a->core.rec, task);
-    return t && t->st && microvm_wanted(t->st->spec->spec);
+/* Its row, if it is a micro-VM; else NULL. */
+static struct task *in_machine(const struct agent *a, const char *task) {
+    struct task *t = rec_task(&a->core.rec, task);
+    return t && t->st && microvm_wanted(t->st->spec->spec) ? t : NULL;
 }
 
 /* More than its exit code does. */
@@ -59,12 +59,10 @@ static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntr
     return r;
 }
 
-/* What an earlier agent had not sent yet; also of tasks that are to be deleted now. */
+/* What an earlier agent had not sent yet. */
 static void forward_logs(struct agent *a) {
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(astore_tasks(a->core.store), &i, &key, &value);)
-        actions_forward_log(a, ((const struct astore_task *) value)->spec);
+    void *t;
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_forward_log(a, t);
 }
 
 static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) {
@@ -75,9 +73,9 @@ static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) 
     for (size_t i = 0; i < n; i++)
         if (strlen(entries[i]->task) < TASK_ID_MAX) list[k++] = to_entry(a, entries[i]);
     log_info("keeper.listed", "sandboxes=%zu", k);
-    forward_logs(a);
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_LISTED, .list = list, .n_list = k});
     mem_free(list);
+    forward_logs(a);
     actions_sweep(a);
     relink_look(&a->core, a->view); /* deleted while no agent was there */
 }
@@ -88,15 +86,12 @@ static void on_lost(void *ctx, const struct err *why) {
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_KEEPER_LOST});
 }
 
-static void started(void *ctx, const struct rec_entry *e) {
-    core_entry_event(ctx, REC_EV_STARTED, e);
-}
-
 static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
     struct agent *a = ctx;
     struct rec_entry e = to_entry(a, m);
-    if (!e.ended && in_machine(a, e.task) && machines_hold(a->machines, &e)) return;
-    started(&a->core, &e);
+    struct task *t = in_machine(a, e.task);
+    if (!e.ended && t && machines_hold(&a->core, t, &e)) return;
+    core_entry_event(&a->core, REC_EV_STARTED, &e);
     if (e.ended) /* a repeated start of what has ended meanwhile */
         core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
@@ -115,7 +110,8 @@ static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
 static void on_exited(void *ctx, const Orlop__SandboxEntry *m) {
     struct agent *a = ctx;
     struct rec_entry e = to_entry(a, m);
-    if (!machines_ended(a->machines, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
+    struct task *t = in_machine(a, e.task);
+    if (!t || !machines_ended(&a->core, t, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
 
 static void on_closed(void *ctx, const char *task) {
@@ -130,8 +126,8 @@ static char *app_of(void *ctx, const char *id) {
 static int way(void *ctx, const Orlop__KeeperExec *e, size_t n_fds, struct klink_way *ret) {
     struct agent *a = ctx;
     char sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
-    if (!in_machine(a, e->task)) return 0;
-    const struct task *t = rec_task(&a->core.rec, e->task);
+    const struct task *t = in_machine(a, e->task);
+    if (!t) return 0;
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     int r = microvm_enter(prepare_private_dir(&a->core.paths, sandbox, dir), e, &ret->exec,
                           ret->user, sizeof ret->user);
@@ -167,8 +163,6 @@ int parts_new(struct agent *a, const struct asession_ops *ops) {
     char path[PATHS_FULL_MAX];
     struct core *c = &a->core;
     int r = klink_new(c->loop, paths_run(&c->paths, "keeper.sock", path), &klink_ops, a, &a->klink);
-    if (r == 0) r = machines_new(c, started, c, &a->machines);
-    if (r == 0) r = hooks_new(c, a->klink, &a->hooks);
     if (r == 0) r = aview_new(c, a->kernel, a->ports, view_applied, a, &a->view);
     if (r == 0) r = asession_new(c, a->view, a->firewall, ops, a, &a->session);
     return r;

@@ -24,7 +24,6 @@
 #include "agent/logs/socket.h"
 #include "runtime/base/list.h"
 #include "runtime/base/log.h"
-#include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/paths.h"
 #include "runtime/base/str.h"
@@ -34,8 +33,9 @@ enum { TURN_BYTES = 64 * 1024, TASK_TEXT_MAX = 64, LAST_PAUSE_MS = 500, FAILURES
 static const char missed_text[] =
     "orlop: lines are missing here: the log was rotated before this server took them";
 
-struct forward {
-    struct list in_ready;
+struct log_forward {
+    struct list in_all, in_ready;
+    struct log_forward **member; /* of its task's row */
     struct log_forwards *all;
     char task[TASK_TEXT_MAX];
     struct log_message_from from;
@@ -71,8 +71,8 @@ struct log_forwards {
     void *ctx;
     char state[PATHS_MAX];
     struct logwatch *watch;
-    struct map tasks; /* struct forward */
-    size_t alive;     /* those whose handles still close, too */
+    struct list forwards;
+    size_t alive; /* those whose handles still close, too */
     struct list ready;
     uv_idle_t idle; /* active while one is ready */
     bool closing, idle_closed;
@@ -90,11 +90,10 @@ static bool same_place(const struct log_place *a, const struct log_place *b) {
 static void maybe_free(struct log_forwards *l) {
     if (!l->closing || !l->idle_closed || l->alive) return;
     logwatch_close(l->watch);
-    map_fini(&l->tasks);
     mem_free(l);
 }
 
-static void handle_closed(struct forward *f) {
+static void handle_closed(struct log_forward *f) {
     if (--f->handles) return;
     f->all->alive--;
     maybe_free(f->all);
@@ -102,21 +101,21 @@ static void handle_closed(struct forward *f) {
 }
 
 static void on_timer_closed(uv_handle_t *h) {
-    handle_closed(container_of((uv_timer_t *) h, struct forward, timer));
+    handle_closed(container_of((uv_timer_t *) h, struct log_forward, timer));
 }
 
 static void on_deadline_closed(uv_handle_t *h) {
-    handle_closed(container_of((uv_timer_t *) h, struct forward, deadline));
+    handle_closed(container_of((uv_timer_t *) h, struct log_forward, deadline));
 }
 
-static void drop_reader(struct forward *f) {
+static void drop_reader(struct log_forward *f) {
     logwatch_forget(f->all->watch, &f->waiter);
     log_reader_free(f->reader);
     f->reader = NULL;
     f->has_line = false;
 }
 
-static void disconnect(struct forward *f) {
+static void disconnect(struct log_forward *f) {
     log_socket_close(f->socket);
     f->socket = NULL;
     f->connected = f->marked = f->dry = false;
@@ -127,15 +126,16 @@ static void disconnect(struct forward *f) {
     drop_reader(f);
 }
 
-static void end(struct forward *f) {
+static void end(struct log_forward *f) {
     disconnect(f);
     list_del(&f->in_ready);
-    (void) map_del(&f->all->tasks, f->task);
+    list_del(&f->in_all);
+    *f->member = NULL;
     uv_close((uv_handle_t *) &f->timer, on_timer_closed);
     uv_close((uv_handle_t *) &f->deadline, on_deadline_closed);
 }
 
-static void finish(struct forward *f) {
+static void finish(struct log_forward *f) {
     struct log_forwards *l = f->all;
     bool last = f->last;
     end(f);
@@ -144,12 +144,13 @@ static void finish(struct forward *f) {
 
 /* ---- what has arrived ---- */
 
-static char *path_of(const struct forward *f, const char *name, char buf[static PATHS_FULL_MAX]) {
+static char *path_of(const struct log_forward *f, const char *name,
+                     char buf[static PATHS_FULL_MAX]) {
     snprintf(buf, PATHS_FULL_MAX, "%s/tasks/%s/%s", f->all->state, f->task, name);
     return buf;
 }
 
-static void save(struct forward *f) {
+static void save(struct log_forward *f) {
     char path[PATHS_FULL_MAX];
     int r = log_cursor_write(path_of(f, "sent", path), &f->settled);
     if (r < 0 && r != -ENOENT)
@@ -157,7 +158,7 @@ static void save(struct forward *f) {
                  f->task, err_text(r));
 }
 
-static void settle(struct forward *f, const struct log_place *place) {
+static void settle(struct log_forward *f, const struct log_place *place) {
     f->settled = *place;
     save(f);
     bool told = f->failures >= FAILURES_TOLD;
@@ -169,21 +170,21 @@ static void settle(struct forward *f, const struct log_place *place) {
 
 static void on_idle(uv_idle_t *h);
 
-static void make_ready(struct forward *f) {
+static void make_ready(struct log_forward *f) {
     if (f->pausing || f->all->closing || !list_empty(&f->in_ready)) return;
     list_add_tail(&f->all->ready, &f->in_ready);
     uv_idle_start(&f->all->idle, on_idle);
 }
 
 static void on_pause_over(uv_timer_t *t) {
-    struct forward *f = container_of(t, struct forward, timer);
+    struct log_forward *f = container_of(t, struct log_forward, timer);
     f->pausing = false;
     make_ready(f);
 }
 
 /* The server went away, or never was there. That it leaves us while there is nothing to send is no
  * trouble. */
-static void failed(struct forward *f, const struct err *why) {
+static void failed(struct log_forward *f, const struct err *why) {
     bool idle = f->connected && f->dry && same_place(&f->next, &f->settled);
     disconnect(f);
     uv_timer_stop(&f->timer);
@@ -209,7 +210,7 @@ static void failed(struct forward *f, const struct err *why) {
 /* A mark is settled when everything written up to it has left this machine's hands. It is looked at
  * no sooner than a tick later: by then a refused datagram has come back. */
 static void on_settle(uv_timer_t *t) {
-    struct forward *f = container_of(t, struct forward, timer);
+    struct log_forward *f = container_of(t, struct log_forward, timer);
     int64_t under_way = log_socket_under_way(f->socket);
     if (under_way < 0) {
         struct err err = {0};
@@ -234,10 +235,10 @@ static void on_settle(uv_timer_t *t) {
 /* ---- the next line ---- */
 
 static void on_log_changed(struct logwatch_waiter *w) {
-    make_ready(container_of(w, struct forward, waiter));
+    make_ready(container_of(w, struct log_forward, waiter));
 }
 
-static int open_reader(struct forward *f, struct err *err) {
+static int open_reader(struct log_forward *f, struct err *err) {
     char dir[PATHS_FULL_MAX];
     if (f->reader) return 0;
     int r = log_reader_open(path_of(f, "log", dir), 0, -1, &f->reader, err);
@@ -248,7 +249,7 @@ static int open_reader(struct forward *f, struct err *err) {
 }
 
 /* 1 = there is a line; 0 = none for now. */
-static int next_line(struct forward *f, bool live, struct err *err) {
+static int next_line(struct log_forward *f, bool live, struct err *err) {
     if (f->has_line) return 1;
     int r = open_reader(f, err);
     f->dry = r == -ENOENT; /* it has not started */
@@ -266,7 +267,7 @@ static int next_line(struct forward *f, bool live, struct err *err) {
 }
 
 /* Nothing can be done just now: lines that are held for long cost little, or are read again. */
-static void rest(struct forward *f) {
+static void rest(struct log_forward *f) {
     if (!f->reader) return;
     size_t held = log_reader_rest(f->reader, f->has_line ? &f->line : NULL);
     if (held <= FORWARD_HELD_BYTES) return;
@@ -281,7 +282,7 @@ static size_t text_len(const struct log_line *l) {
     return l->len && l->text[l->len - 1] == '\n' ? l->len - 1 : l->len;
 }
 
-static struct log_message message_at_hand(const struct forward *f) {
+static struct log_message message_at_hand(const struct log_forward *f) {
     struct log_message m = {.error = f->missed || f->line.stream == LOG_STDERR,
                             .time_unix_ns = f->line.time_unix_ns,
                             .text = missed_text,
@@ -294,7 +295,7 @@ static struct log_message message_at_hand(const struct forward *f) {
     return m;
 }
 
-static void message_sent(struct forward *f, const struct log_message *m) {
+static void message_sent(struct log_forward *f, const struct log_message *m) {
     f->taken = 0;
     if (f->missed) {
         log_warn("log.missed", "task=%s to=\"%s\" what=\"lines were rotated away unsent\"", f->task,
@@ -311,7 +312,7 @@ static void message_sent(struct forward *f, const struct log_message *m) {
 
 /* The count of bytes sent, or an error. What a stream took of a message is left out the next time:
  * it is made again just as it was. */
-static int64_t send_message(struct forward *f) {
+static int64_t send_message(struct log_forward *f) {
     struct log_message m = message_at_hand(f);
     char *out = f->all->message;
     size_t len = log_message_make(&f->from, &m, out);
@@ -324,7 +325,7 @@ static int64_t send_message(struct forward *f) {
 }
 
 static void on_writable(void *ctx) {
-    struct forward *f = ctx;
+    struct log_forward *f = ctx;
     f->connected = true;
     f->from.stream = log_socket_is_stream(f->socket);
     make_ready(f);
@@ -333,7 +334,7 @@ static void on_writable(void *ctx) {
 /* A server that ends the connection in good order has read all that its kernel took: else we would
  * hear of a reset. */
 static void on_broken(void *ctx, const struct err *why) {
-    struct forward *f = ctx;
+    struct log_forward *f = ctx;
     bool in_order = why->code == -EPIPE && f->connected;
     if (in_order && log_socket_under_way(f->socket) == 0 && !same_place(&f->next, &f->settled))
         settle(f, &f->next);
@@ -342,13 +343,13 @@ static void on_broken(void *ctx, const struct err *why) {
 
 static const struct log_socket_ops socket_ops = {.writable = on_writable, .broken = on_broken};
 
-static int connect_to(struct forward *f, struct err *err) {
+static int connect_to(struct log_forward *f, struct err *err) {
     if (f->socket) return 0;
     return log_socket_open(f->all->loop, &f->to, f->failures, &socket_ops, f, &f->socket, err);
 }
 
 /* 0 = nothing more can be done just now, 1 = go on in another turn. */
-static int send_lines(struct forward *f, bool live, struct err *err) {
+static int send_lines(struct log_forward *f, bool live, struct err *err) {
     for (int64_t sent = 0; sent < TURN_BYTES;) {
         int r = next_line(f, live, err);
         if (r == 1) r = connect_to(f, err);
@@ -362,7 +363,7 @@ static int send_lines(struct forward *f, bool live, struct err *err) {
     return 1;
 }
 
-static void one_turn(struct forward *f) {
+static void one_turn(struct log_forward *f) {
     struct err err = {0};
     bool live = f->all->ops->may_write(f->all->ctx, f->task);
     int r = send_lines(f, live, &err);
@@ -387,14 +388,14 @@ static void on_idle(uv_idle_t *h) {
         uv_idle_stop(h);
         return;
     }
-    struct forward *f = list_entry(l->ready.next, struct forward, in_ready);
+    struct log_forward *f = list_entry(l->ready.next, struct log_forward, in_ready);
     list_del(&f->in_ready);
     one_turn(f);
 }
 
 /* ---- tasks ---- */
 
-static int describe(struct forward *f, const Orlop__TaskSpec *task, const char *name,
+static int describe(struct log_forward *f, const Orlop__TaskSpec *task, const char *name,
                     struct err *err) {
     const Orlop__Service *s = task->spec;
     const Orlop__Logging *l = s->logging;
@@ -416,15 +417,15 @@ static int describe(struct forward *f, const Orlop__TaskSpec *task, const char *
     return r < 0 ? r : logging_tag(l->tag, &names, from->tag, sizeof from->tag, err);
 }
 
-static struct forward *begin(struct log_forwards *l, const Orlop__TaskSpec *task, const char *name,
-                             struct err *err) {
+static void begin(struct log_forwards *l, struct log_forward **member, const Orlop__TaskSpec *task,
+                  const char *name, struct err *err) {
     char path[PATHS_FULL_MAX];
-    struct forward *f = mem_zalloc(sizeof *f);
-    if (!f) return NULL;
+    struct log_forward *f = mem_zalloc(sizeof *f);
+    if (!f) return;
     f->all = l;
-    if (describe(f, task, name, err) < 0 || map_set(&l->tasks, f->task, f) < 0) {
+    if (describe(f, task, name, err) < 0) {
         mem_free(f);
-        return NULL;
+        return;
     }
     if (log_cursor_read(path_of(f, "sent", path), &f->settled) == -EBADMSG)
         log_warn("log.cursor", "task=%s err=\"%s is damaged\" next=\"its log is sent again\"",
@@ -435,31 +436,32 @@ static struct forward *begin(struct log_forwards *l, const Orlop__TaskSpec *task
     uv_timer_init(l->loop, &f->deadline);
     f->handles = 2;
     l->alive++;
-    return f;
+    list_add_tail(&l->forwards, &f->in_all);
+    f->member = member;
+    *member = f;
 }
 
-void log_forward_look(struct log_forwards *l, const Orlop__TaskSpec *task, const char *name) {
+void log_forward_look(struct log_forwards *l, struct log_forward **member,
+                      const Orlop__TaskSpec *task, const char *name) {
     const Orlop__Logging *logging = task->spec->logging;
     if (l->closing || !logging || !logging_sends(logging->driver)) return;
     struct err err = {0};
-    struct forward *f = map_get(&l->tasks, task->task);
-    if (!f) f = begin(l, task, name, &err);
-    if (f)
-        make_ready(f);
+    if (!*member) begin(l, member, task, name, &err);
+    if (*member)
+        make_ready(*member);
     else
         log_warn("log.not_sent", "task=%s err=\"%s\" next=\"again when its state changes\"",
                  task->task, err.code ? err.text : "no memory");
 }
 
 static void on_deadline(uv_timer_t *t) {
-    struct forward *f = container_of(t, struct forward, deadline);
+    struct log_forward *f = container_of(t, struct log_forward, deadline);
     log_warn("log.lost", "task=%s name=%s to=\"%s\" what=\"its last lines are removed unsent\"",
              f->task, f->from.name, f->to_text);
     finish(f);
 }
 
-bool log_forward_last(struct log_forwards *l, const char *task) {
-    struct forward *f = map_get(&l->tasks, task);
+bool log_forward_last(struct log_forward *f) {
     if (!f) return false;
     f->last = true;
     uv_timer_start(&f->deadline, on_deadline, FORWARD_LAST_MS, 0);
@@ -479,6 +481,7 @@ int log_forwards_new(uv_loop_t *loop, const char *state_dir, const struct log_fo
     l->ops = ops;
     l->ctx = ctx;
     snprintf(l->state, sizeof l->state, "%s", state_dir);
+    list_init(&l->forwards);
     list_init(&l->ready);
     int r = logwatch_new(loop, &l->watch);
     if (r < 0) {
@@ -497,10 +500,8 @@ static void on_idle_closed(uv_handle_t *h) {
 }
 
 bool log_forwards_busy(const struct log_forwards *l) {
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(&l->tasks, &i, &key, &value);) {
-        const struct forward *f = value;
+    list_each (it, &l->forwards) {
+        const struct log_forward *f = list_entry(it, struct log_forward, in_all);
         bool looked = f->dry && list_empty(&f->in_ready);
         if (!f->pausing && (!looked || !same_place(&f->next, &f->settled))) return true;
     }
@@ -510,10 +511,8 @@ bool log_forwards_busy(const struct log_forwards *l) {
 void log_forwards_close(struct log_forwards *l) {
     if (!l || l->closing) return;
     l->closing = true;
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(&l->tasks, &i, &key, &value);) {
-        struct forward *f = value;
+    while (!list_empty(&l->forwards)) {
+        struct log_forward *f = list_entry(l->forwards.next, struct log_forward, in_all);
         bool arrived = f->connected && log_socket_under_way(f->socket) == 0;
         if (arrived && !same_place(&f->next, &f->settled)) {
             f->settled = f->next;

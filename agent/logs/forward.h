@@ -37,6 +37,7 @@ struct log_forward_ops {
     void (*last_sent)(void *ctx, const char *task); /* the answer to log_forward_last */
 };
 
+struct log_forward; /* of one task */
 struct log_forwards;
 
 /* STATE_DIR is copied, OPS is kept. */
@@ -45,12 +46,14 @@ must_use int log_forwards_new(uv_loop_t *loop, const char *state_dir,
                               struct log_forwards **ret);
 
 /* The task, which people know as NAME, is there, or its state is another one now. Harmless for
- * those whose log stays here. */
-void log_forward_look(struct log_forwards *l, const Orlop__TaskSpec *task, const char *name);
+ * those whose log stays here. *MEMBER begins as NULL and is set while something may have to be sent; it is
+ * kept until then. */
+void log_forward_look(struct log_forwards *l, struct log_forward **member,
+                      const Orlop__TaskSpec *task, const char *name);
 
-/* The files of TASK, which has ended, are about to be removed. False: nothing of them waits to be
+/* The files of the task whose member is F, and which has ended, are about to be removed. False: nothing of them waits to be
  * sent. True: last_sent() comes when it is, or after FORWARD_LAST_MS. */
-must_use bool log_forward_last(struct log_forwards *l, const char *task);
+must_use bool log_forward_last(struct log_forward *f);
 
 /* Is something on its way to a server that is there? */
 bool log_forwards_busy(const struct log_forwards *l);

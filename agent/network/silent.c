@@ -12,17 +12,12 @@
 #include "runtime/base/mem.h"
 #include "runtime/net/listeners.h"
 
-struct watch {
-    struct silent *all;
-    char task[TASK_ID_MAX];
+struct silent_watch {
+    struct core *core;
+    struct task *task;
     struct task_ports ports;
     uint64_t pause_ms;
     uv_timer_t timer;
-};
-
-struct silent {
-    struct core *core;
-    struct map watches;
 };
 
 static size_t find(const uint32_t *v, uint32_t n, uint32_t port) {
@@ -56,7 +51,7 @@ static void on_listener(const struct listener *l, void *arg) {
 
 /* A process that has ended meanwhile is told of by the keeper, and its attempt is over then: what was
  * seen in the namespace of another that has its number now goes with it. */
-static int look(struct watch *w, const struct task *t, struct err *err) {
+static int look(struct silent_watch *w, const struct task *t, struct err *err) {
     char path[64];
     struct task_ports now = w->ports;
     memset(now.heard, 0, sizeof now.heard);
@@ -72,22 +67,17 @@ static int look(struct watch *w, const struct task *t, struct err *err) {
 }
 
 static void on_timer_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct watch, timer));
-}
-
-static void watch_end(struct watch *w) {
-    uv_close((uv_handle_t *) &w->timer, on_timer_closed);
+    mem_free(container_of((uv_timer_t *) h, struct silent_watch, timer));
 }
 
 static void on_timer(uv_timer_t *timer) {
-    struct watch *w = container_of(timer, struct watch, timer);
-    struct core *core = w->all->core;
-    const struct task *t = rec_task(&core->rec, w->task);
+    struct silent_watch *w = container_of(timer, struct silent_watch, timer);
+    struct task *t = w->task;
     struct err err = {0};
-    ensure(t && t->state == TASK_RUNNING); /* else it is not watched */
+    ensure(t->state == TASK_RUNNING); /* else it is not watched */
     int r = look(w, t, &err);
     if (r < 0) {
-        log_warn("task.ports", "task=%s err=\"%s\" next=\"not known who listens\"", w->task,
+        log_warn("task.ports", "task=%s err=\"%s\" next=\"not known who listens\"", t->id,
                  err.text);
         w->ports = (struct task_ports){0};
     }
@@ -97,43 +87,23 @@ static void on_timer(uv_timer_t *timer) {
         w->pause_ms = w->pause_ms * 2 < SILENT_PAUSE_MAX_MS ? w->pause_ms * 2 : SILENT_PAUSE_MAX_MS;
         uv_timer_start(&w->timer, on_timer, w->pause_ms, 0);
     } else {
-        silent_unwatch(w->all, w->task);
+        silent_unwatch(t);
     }
-    core_event(core, &ev);
+    core_event(w->core, &ev);
 }
 
-void silent_watch(struct silent *s, const struct task *t) {
+void silent_watch(struct core *core, struct task *t) {
     struct task_ports ports;
     task_published_ports(t, &ports);
-    silent_unwatch(s, t->id);
     if (!ports.n_silent) return;
-    struct watch *w = core_must(mem_zalloc(sizeof *w));
-    w->all = s;
-    w->ports = ports;
-    w->pause_ms = SILENT_FIRST_MS;
-    snprintf(w->task, sizeof w->task, "%s", t->id);
-    if (map_set(&s->watches, w->task, w) < 0) core_fatal("no memory to watch ports", -ENOMEM);
-    uv_timer_init(s->core->loop, &w->timer);
+    struct silent_watch *w = t->parts.silent = core_must(mem_zalloc(sizeof *w));
+    *w =
+        (struct silent_watch){.core = core, .task = t, .ports = ports, .pause_ms = SILENT_FIRST_MS};
+    uv_timer_init(core->loop, &w->timer);
     uv_timer_start(&w->timer, on_timer, w->pause_ms, 0);
 }
 
-void silent_unwatch(struct silent *s, const char *task) {
-    struct watch *w = map_del(&s->watches, task);
-    if (w) watch_end(w);
-}
-
-int silent_new(struct core *core, struct silent **ret) {
-    struct silent *s = mem_zalloc(sizeof *s);
-    if (!s) return -ENOMEM;
-    s->core = core;
-    *ret = s;
-    return 0;
-}
-
-void silent_close(struct silent *s) {
-    void *w;
-    if (!s) return;
-    for (size_t i = 0; map_next(&s->watches, &i, NULL, &w);) watch_end(w);
-    map_fini(&s->watches);
-    mem_free(s);
+void silent_unwatch(struct task *t) {
+    struct silent_watch *w = steal_ptr(&t->parts.silent);
+    if (w) uv_close((uv_handle_t *) &w->timer, on_timer_closed);
 }

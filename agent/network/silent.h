@@ -14,13 +14,9 @@
 
 enum { SILENT_FIRST_MS = 25, SILENT_PAUSE_MAX_MS = 60000 };
 
-struct silent;
-
-must_use int silent_new(struct core *core, struct silent **ret);
-/* T is RUNNING. */
-void silent_watch(struct silent *s, const struct task *t);
-void silent_unwatch(struct silent *s, const char *task); /* harmless when it is not watched */
-void silent_close(struct silent *s);
+/* T has become RUNNING; its row is kept until silent_unwatch, which is harmless when T is not watched. */
+void silent_watch(struct core *core, struct task *t);
+void silent_unwatch(struct task *t);
 
 /* Pure: PORT was found. */
 void silent__hear(struct task_ports *p, uint32_t port, bool loopback);

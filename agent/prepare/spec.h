@@ -31,7 +31,7 @@ struct spec_merged {
     size_t n_argv;
     char **env; /* "K=V"; the image's, then the service's over it */
     size_t n_env;
-    const char *user, *cwd;
+    char *user, *cwd;
     int stop_signal;
     struct spec_health health;
 };

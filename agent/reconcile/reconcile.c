@@ -312,7 +312,7 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         if (t->state == TASK_GONE && ev->gone && ev->state == t->end) t->committed = true;
         return;
     case REC_EV_DELETED:
-        ensure(t->state == TASK_DELETING);
+        ensure(t->state == TASK_DELETING && !task_has_parts(t));
         mem_free(map_del(&r->tasks, t->id));
         return;
     case REC_EV_DELETE_FAILED: /* tried again, e.g. by the next keeper */

@@ -154,6 +154,12 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
     s->n_heard_ports = t->run.ports.n_heard;
 }
 
+bool task_has_parts(const struct task *t) {
+    const struct task_parts *p = &t->parts;
+    return p->prepared || p->sockets >= 0 || p->health || p->silent || p->hooks || p->booting ||
+           p->forward;
+}
+
 bool task_holds(const struct task *t) {
     return t->dirty != 0 || (t->state >= TASK_PREPARING && t->state <= TASK_CLOSING);
 }

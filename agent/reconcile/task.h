@@ -121,6 +121,12 @@ struct task_parts {
     uint64_t left_idx; /* actions.c: the newest set when its connections were first looked for */
     int sockets;       /* actions_remove.c: /proc's count of those in its network; -1: not open */
     bool relinking;    /* network/relink.c: a job makes its links again */
+    struct health_watch *health; /* health.c: while it runs and is not paused */
+    struct silent_watch *silent; /* network/silent.c: until its published ports are listened on */
+    struct hook_run *hooks;      /* hooks.c: its post_start or pre_stop */
+    struct machine *booting;     /* machines.c: a micro-VM whose workload does not run yet */
+    struct log_forward *forward; /* logs/forward.c: while lines may have to be sent on */
+    bool untold;                 /* session/: its status has changed since the scheduler was told */
 };
 
 struct task {
@@ -154,6 +160,8 @@ Orlop__TaskState task_wire_state(const struct task *t);
 /* Where its users expect it to listen, as `silent`; none where this machine does not see who listens. */
 void task_published_ports(const struct task *t, struct task_ports *ret);
 
+/* A part of the agent has something of it. */
+bool task_has_parts(const struct task *t);
 /* Something of it may hold its address and volumes. */
 bool task_holds(const struct task *t);
 /* It is on its way out: nobody wants it to go on. */

@@ -79,15 +79,15 @@ bool say_hello(struct link *l) {
     return sent;
 }
 
-/* Of the tasks that OF names. */
-static Orlop__TaskStatus **statuses(struct asession *s, const struct map *of, struct arena *a,
-                                    size_t *ret_n) {
+/* Of ALL tasks, or of those that have changed. */
+static Orlop__TaskStatus **statuses(struct asession *s, bool all, struct arena *a, size_t *ret_n) {
+    const struct map *of = &s->core->rec.tasks;
     Orlop__TaskStatus **v = arena_alloc(a, (map_len(of) + 1) * sizeof *v);
-    const char *id;
+    void *value;
     size_t n = 0;
-    for (size_t i = 0; v && map_next(of, &i, &id, NULL);) {
-        const struct task *t = map_get(&s->core->rec.tasks, id);
-        if (!t || !t->st) continue;
+    for (size_t i = 0; v && map_next(of, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!t->st || !(all || t->parts.untold)) continue;
         v[n] = arena_alloc(a, sizeof **v);
         if (!v[n]) return NULL;
         task_status(t, v[n]);
@@ -98,8 +98,9 @@ static Orlop__TaskStatus **statuses(struct asession *s, const struct map *of, st
 }
 
 static void forget_changed(struct asession *s) {
-    map_fini(&s->changed);
-    s->changed = (struct map){0};
+    void *t;
+    for (size_t i = 0; map_next(&s->core->rec.tasks, &i, NULL, &t);)
+        ((struct task *) t)->parts.untold = false;
     s->status_due = false;
 }
 
@@ -112,7 +113,7 @@ bool say_report(struct asession *s) {
     acked.inc = astore_info(s->core->store)->inc;
     acked.idx = astore_info(s->core->store)->idx;
     r.acked = &acked;
-    r.tasks = statuses(s, &s->core->rec.tasks, &a, &r.n_tasks);
+    r.tasks = statuses(s, true, &a, &r.n_tasks);
     if (!r.tasks) core_fatal("no memory for the report", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_REPORT;
     up.report = &r;
@@ -130,7 +131,7 @@ bool say_statuses(struct asession *s) {
     arena_init(&a, SESSION__BUDGET);
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__StatusBatch b = ORLOP__STATUS_BATCH__INIT;
-    b.tasks = statuses(s, &s->changed, &a, &b.n_tasks);
+    b.tasks = statuses(s, false, &a, &b.n_tasks);
     if (!b.tasks) core_fatal("no memory for statuses", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_STATUS;
     up.status = &b;

@@ -52,8 +52,8 @@ static bool is_awaited(const struct task *t) {
 
 /* At once, that is with what else this loop turn brings. What comes while the scheduler writes that
  * down it takes together. */
-void asession_status(struct asession *s, const struct task *t) {
-    if (map_set(&s->changed, t->id, s) < 0) core_fatal("no memory for a status", -ENOMEM);
+void asession_status(struct asession *s, struct task *t) {
+    t->parts.untold = true;
     if (s->closing) return;
     if (is_awaited(t))
         uv_timer_start(&s->status, on_status_timer, 0, 0);
@@ -245,9 +245,7 @@ int asession_new(struct core *core, struct aview *view, struct afirewall *firewa
 }
 
 void session__unref(struct asession *s) {
-    if (--s->open_handles) return;
-    map_fini(&s->changed);
-    mem_free(s);
+    if (--s->open_handles == 0) mem_free(s);
 }
 
 static void on_handle_closed(uv_handle_t *h) {

@@ -43,7 +43,7 @@ must_use int asession_new(struct core *core, struct aview *view, struct afirewal
                           const struct asession_ops *ops, void *ctx, struct asession **ret);
 void asession_conn_up(struct asession *s, struct bus_conn *c);
 void asession_conn_down(struct asession *s, struct bus_conn *c); /* harmless when it was not up */
-void asession_status(struct asession *s, const struct task *t);  /* it has changed */
+void asession_status(struct asession *s, struct task *t);        /* it has changed */
 void asession_applied(struct asession *s, uint64_t idx);
 /* This machine has other addresses than it has said, or reaches others: a new Hello tells it, if that is so. */
 void asession_reaches(struct asession *s);

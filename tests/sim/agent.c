@@ -74,7 +74,6 @@ static const struct asession_ops session_ops = {.answered = answered};
 static void start_parts(struct agent *a) {
     core_init(&a->core, &core_ops, a);
     ensure(alease_new(&a->core, &a->lease, NULL) == 0);
-    sim_health_new();
     ensure(akernel_new(&a->core, a->net, NULL, NULL, &a->kernel) == 0);
     ensure(parts_new(a, &session_ops) == 0);
     if (astore_info(a->core.store)->idx) aview_changed(a->view);

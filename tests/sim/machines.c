@@ -6,29 +6,22 @@
 
 #include "agent/prepare/microvm_task.h"
 
-int machines_new(struct core *core, void (*running)(void *ctx, const struct rec_entry *e),
-                 void *ctx, struct machines **ret) {
+bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e) {
     (void) core;
-    (void) running;
-    (void) ctx;
-    *ret = NULL;
-    return 0;
-}
-
-void machines_close(struct machines *m) {
-    (void) m;
-}
-
-bool machines_hold(struct machines *m, const struct rec_entry *e) {
-    (void) m;
+    (void) t;
     (void) e;
     return false;
 }
 
-bool machines_ended(struct machines *m, const struct rec_entry *e) {
-    (void) m;
+bool machines_ended(struct core *core, struct task *t, const struct rec_entry *e) {
+    (void) core;
+    (void) t;
     (void) e;
     return false;
+}
+
+void machines_let_go(struct task *t) {
+    (void) t;
 }
 
 void microvm_read_state(const struct paths *p, const char *task, struct microvm_state *ret) {

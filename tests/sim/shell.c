@@ -416,53 +416,39 @@ void ports_update(struct ports *p) {
 
 /* --- health ---------------------------------------------------------------------------------- */
 
-struct probe {
-    char task[TASK_ID_MAX];
-    uint32_t attempt;
+struct health_watch {
+    struct task *task;
     uv_timer_t timer;
     bool healthy;
 };
-static struct map *all_probes[SIM_MACHINES]; /* of the agents' heaps; agent.c makes them anew */
-#define probes (all_probes[sim.machine])
-
-void sim_health_new(void) {
-    probes = mem_zalloc(sizeof *probes);
-}
 
 static void probed(uv_timer_t *t) {
-    struct probe *p = t->data;
+    struct health_watch *p = t->data;
     p->healthy = !p->healthy || !sim_chance(500);
+    if (sim.chaos || !p->healthy)
+        uv_timer_start(t, probed, (uint64_t) sim_delay_us(1000000, 30000000) / 1000, 0);
     core_event(&sim_agent->core,
                &(struct rec_event){.kind = REC_EV_HEALTH,
-                                   .task = p->task,
-                                   .attempt = p->attempt,
+                                   .task = p->task->id,
+                                   .attempt = p->task->attempt,
                                    .text = "",
                                    .health = p->healthy ? ORLOP__HEALTH__HEALTH_HEALTHY
                                                         : ORLOP__HEALTH__HEALTH_UNHEALTHY});
-    if (sim.chaos || !p->healthy)
-        uv_timer_start(t, probed, (uint64_t) sim_delay_us(1000000, 30000000) / 1000, 0);
 }
 
-void health_watch(struct health *h, const struct task *t, const struct prepared *p) {
+void health_watch(struct health *h, struct task *t) {
     (void) h;
-    struct probe *x = map_get(probes, t->id);
-    if (!p->merged.health.enabled) return;
-    if (!x) {
-        x = mem_zalloc(sizeof *x);
-        ensure(map_set(probes, t->id, x) == 0);
-        uv_timer_init(NULL, &x->timer);
-        x->timer.data = x;
-        snprintf(x->task, sizeof x->task, "%s", t->id);
-    }
-    x->attempt = t->attempt;
-    x->healthy = false;
+    if (!t->parts.prepared || !t->parts.prepared->merged.health.enabled || t->parts.health) return;
+    struct health_watch *x = t->parts.health = mem_zalloc(sizeof *x);
+    x->task = t;
+    uv_timer_init(NULL, &x->timer);
+    x->timer.data = x;
     uv_timer_start(&x->timer, probed, (uint64_t) sim_delay_us(100000, 5000000) / 1000, 0);
 }
 
-void health_unwatch(struct health *h, const char *task) {
-    (void) h;
-    struct probe *x = map_get(probes, task);
-    if (x) uv_timer_stop(&x->timer);
+void health_unwatch(struct task *t) {
+    if (t->parts.health) uv_timer_stop(&t->parts.health->timer);
+    mem_free(steal_ptr(&t->parts.health));
 }
 
 /* --- the rest -------------------------------------------------------------------------------- */
@@ -514,15 +500,16 @@ bool agent_images_want(struct agent_images *a, struct bus_conn *c,
     return false;
 }
 
-void log_forward_look(struct log_forwards *l, const Orlop__TaskSpec *task, const char *name) {
+void log_forward_look(struct log_forwards *l, struct log_forward **member,
+                      const Orlop__TaskSpec *task, const char *name) {
+    (void) member;
     (void) l;
     (void) task;
     (void) name;
 }
 
-bool log_forward_last(struct log_forwards *l, const char *task) {
-    (void) l;
-    (void) task;
+bool log_forward_last(struct log_forward *f) {
+    (void) f;
     return false;
 }
 
@@ -532,12 +519,11 @@ void logs_task_changed(struct logs *l, const char *task) {
 }
 
 /* Whatever is published is listened on. */
-void silent_watch(struct silent *s, const struct task *t) {
-    (void) s;
+void silent_watch(struct core *core, struct task *t) {
+    (void) core;
     (void) t;
 }
 
-void silent_unwatch(struct silent *s, const char *task) {
-    (void) s;
-    (void) task;
+void silent_unwatch(struct task *t) {
+    (void) t;
 }

@@ -142,7 +142,6 @@ void sim_agent_start(void);
 void sim_agent_die(void);
 void sim_agent_stop(bool halt); /* SIGTERM, SIGUSR1 */
 bool sim_agent_halting(void);
-void sim_health_new(void); /* shell.c */
 void sim_places_reset(void);
 void sim_sched_start(void);
 void sim_sched_die(void);

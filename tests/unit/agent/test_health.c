@@ -36,14 +36,13 @@ static struct {
     bool upkeep;
 } t;
 
-/* --- the parts that health.c calls --- */
-
-struct task *rec_task(const struct rec *r, const char *id) {
-    (void) r;
+static const struct task *task_of(const char *id) {
     for (size_t i = 0; i < t.n_tasks; i++)
         if (strcmp(t.tasks[i].id, id) == 0) return &t.tasks[i];
     return NULL;
 }
+
+/* --- the parts that health.c calls --- */
 
 void core_event(struct core *c, const struct rec_event *ev) {
     (void) c;
@@ -51,9 +50,9 @@ void core_event(struct core *c, const struct rec_event *ev) {
     t.verdicts++;
 }
 
-_Noreturn void core_fatal(const char *what, int code) {
-    fail_msg("%s: %d", what, code);
-    __builtin_unreachable();
+void *core_must(void *p) {
+    assert_non_null(p);
+    return p;
 }
 
 int confine_exec(const Orlop__Service *s, bool privileged, Orlop__KeeperExec *e, int *ret_filter,
@@ -117,30 +116,31 @@ static int set_up(void **state) {
 
 static int tear_down(void **state) {
     (void) state;
-    health_close(t.health);
+    for (size_t i = 0; i < t.n_tasks; i++) health_unwatch(&t.tasks[i]);
+    health_free(t.health);
     uv_run(&t.loop, UV_RUN_DEFAULT);
     return uv_loop_close(&t.loop);
 }
 
 /* N more tasks of APP, each with a health check every millisecond. */
 static void add(const char *app, int n) {
-    static char word[] = "true", *test[] = {word};
-    struct prepared p = {.merged = {.user = "",
-                                    .cwd = "/",
-                                    .health = {.enabled = true,
-                                               .test = test,
-                                               .n_test = 1,
-                                               .interval_ms = 1,
-                                               .timeout_ms = 86400000,
-                                               .retries = 1}}};
+    static char none[] = "", word[] = "true", *test[] = {word};
+    static struct prepared p = {.merged = {.user = none,
+                                           .cwd = none,
+                                           .health = {.enabled = true,
+                                                      .test = test,
+                                                      .n_test = 1,
+                                                      .interval_ms = 1,
+                                                      .timeout_ms = 86400000,
+                                                      .retries = 1}}};
     for (; n; n--, t.n_tasks++) {
         size_t i = t.n_tasks;
         orlop__task_spec__init(&t.specs[i]);
         t.specs[i].app = (char *) (uintptr_t) app;
         t.stored[i].spec = &t.specs[i];
-        t.tasks[i] = (struct task){.st = &t.stored[i], .attempt = 1};
+        t.tasks[i] = (struct task){.st = &t.stored[i], .attempt = 1, .parts.prepared = &p};
         snprintf(t.tasks[i].id, TASK_ID_MAX, "1.1.%zu", i);
-        health_watch(t.health, &t.tasks[i], &p);
+        health_watch(t.health, &t.tasks[i]);
     }
 }
 
@@ -167,7 +167,7 @@ static void until_begun(size_t n) {
 static int probes_of(const char *app) {
     int n = 0;
     for (size_t i = 0; i < t.n_probes; i++) {
-        const struct task *of = rec_task(NULL, t.probes[i].task);
+        const struct task *of = task_of(t.probes[i].task);
         n += of && strcmp(of->st->spec->app, app) == 0;
     }
     return n;

@@ -30,6 +30,7 @@ static struct {
     uv_loop_t loop;
     uv_timer_t look;
     struct log_forwards *forwards;
+    struct log_forward *member;
     Orlop__TaskSpec task;
     Orlop__Service service;
     Orlop__Logging logging;
@@ -131,7 +132,7 @@ static void expect_line(const char *text) {
 
 static void open_forwards(void) {
     assert_int_equal(log_forwards_new(&t.loop, t.state, &ops, NULL, &t.forwards), 0);
-    log_forward_look(t.forwards, &t.task, "shop-web-1");
+    log_forward_look(t.forwards, &t.member, &t.task, "shop-web-1");
 }
 
 static int set_up(void **state) {
@@ -245,7 +246,7 @@ static void test_a_server_that_dies_gets_again_what_it_had_not_read(void **state
 }
 
 static bool nothing_more(void) {
-    return log_forward_last(t.forwards, TASK) == false;
+    return log_forward_last(t.member) == false;
 }
 
 static void test_a_slow_server_gets_long_lines_in_pieces(void **state) {
@@ -258,7 +259,7 @@ static void test_a_slow_server_gets_long_lines_in_pieces(void **state) {
     for (int i = 0; i < 200; i++) uv_run(&t.loop, UV_RUN_ONCE);
     t.reads = true;
     t.live = false;
-    log_forward_look(t.forwards, &t.task, "shop-web-1");
+    log_forward_look(t.forwards, &t.member, &t.task, "shop-web-1");
     run_until(nothing_more);
     expect_numbers(41, false);
     size_t zeros = 0, heads = 0;
@@ -316,13 +317,14 @@ static void test_the_last_lines_are_waited_for(void **state) {
     put(LOG_STDOUT, "no newline at the end");
     run_until(in_trouble);
     t.live = false;
-    assert_true(log_forward_last(t.forwards, TASK));
+    assert_true(log_forward_last(t.member));
     server_start(SOCK_DGRAM);
     run_until(is_last_sent);
     assert_non_null(strstr(buf_str(&t.got), "no newline at the end"));
     expect_numbers(10, false);
-    assert_false(log_forward_last(t.forwards, TASK));
-    log_forward_look(t.forwards, &t.task, "shop-web-1"); /* it is known that all is sent */
+    assert_false(log_forward_last(t.member));
+    log_forward_look(t.forwards, &t.member, &t.task,
+                     "shop-web-1"); /* it is known that all is sent */
     run_until(nothing_more);
     expect_numbers(10, false);
 }
@@ -334,7 +336,7 @@ static void test_but_not_for_ever(void **state) {
     run_until(in_trouble);
     t.live = false;
     uint64_t before = uv_now(&t.loop);
-    assert_true(log_forward_last(t.forwards, TASK));
+    assert_true(log_forward_last(t.member));
     run_until(is_last_sent);
     assert_true(uv_now(&t.loop) - before >= FORWARD_LAST_MS);
 }
