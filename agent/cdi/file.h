@@ -10,7 +10,8 @@
 
 #include <jansson.h>
 
-#include "agent/cdi/cdi.h"
+#include "agent/cdi/edits.h"
+#include "proto/arena.h"
 
 /* DATA as JSON or, when NAME ends so, as YAML. The version and the kind are known, devices have
  * names. */

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/network/ports.h"
+#include "agent/network/portholder.h"
 
 enum {
     KEPT_PORTS_MINUTES = 10,

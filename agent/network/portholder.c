@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* /proc/net/{tcp,udp}{,6} tells the inode of the socket that is bound to a port, /proc/PID/fd tells
  * whose it is. Best effort, for a sentence: the answer may be outdated when it is read. */
+#include "agent/network/portholder.h"
+
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <dirent.h>
@@ -12,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/network/ports.h"
+#include "manifest.pb-c.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "agent/network/kept_ports.h"
+#include "agent/network/portholder.h"
 #include "agent/store/changes.h"
 #include "proto/tenant.h"
 #include "runtime/base/clock.h"

@@ -18,7 +18,7 @@
 
 struct ports;
 
-enum { PORTS_RETRY_MS = 2000, PORTS_HOLDER_MAX = 96, PORTS_AT_MAX = 33 };
+enum { PORTS_RETRY_MS = 2000 };
 
 enum ports_answer { PORTS_HELD, PORTS_UNKNOWN, PORTS_REFUSED };
 
@@ -43,12 +43,5 @@ size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_TOLD
 /* Of all ports that lead to TASK. REFUSED: the sentence names port and holder. */
 enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,
                             char text[static ERR_TEXT_MAX]);
-
-/* [pool] Does somebody listen on PROTOCOL PORT at HOST_IP ("" = any)? RET: who, "nginx (pid 123)"; "" = it is not known.
- * AT: the address, as /proc/net has it; "" = as RET. */
-bool portholder_find(uint32_t protocol, const char *host_ip, uint32_t port,
-                     char ret[static PORTS_HOLDER_MAX], char at[static PORTS_AT_MAX]);
-/* [any] Does who listens AT an address leave no place for another one at HOST_IP? */
-bool portholder_meets(const char *at, const char *host_ip);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/prepare/dirs.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/image/doc.h"

@@ -10,7 +10,7 @@
 #define ORLOP_AGENT_PREPARE_CDI_APPLY_H
 
 #include "agent/cdi/cdi.h"
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/prepared.h"
 
 must_use int cdi_apply(const struct cdi_edits *e, const char *private_dir, struct prepared *out,
                        struct err *err);

@@ -8,7 +8,8 @@
 #include <string.h>
 #include <sys/mount.h>
 
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/dirs.h"
+#include "agent/reconcile/task.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"

@@ -11,7 +11,7 @@
 #define ORLOP_AGENT_PREPARE_DEVICES_H
 
 #include "agent/cdi/cdi.h"
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/prepared.h"
 #include "runtime/container/cgroup.h"
 
 /* After the mounts, which none of E's nodes may lie below. */

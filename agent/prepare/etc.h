@@ -6,7 +6,7 @@
 #ifndef ORLOP_AGENT_PREPARE_ETC_H
 #define ORLOP_AGENT_PREPARE_ETC_H
 
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/prepared.h"
 #include "runtime/base/buf.h"
 
 void etc_hosts(const struct prepare_input *in, const char *hostname, struct buf *b);

@@ -12,7 +12,7 @@
 
 #include "agent/prepare/microvm_node.h"
 #include "agent/prepare/microvm_task.h"
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/prepared.h"
 #include "guest.pb-c.h"
 #include "runtime/container/cgroup.h"
 

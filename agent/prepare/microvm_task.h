@@ -9,7 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/dirs.h"
+#include "agent/prepare/prepared.h"
 #include "keeper.pb-c.h"
 
 /* Who the jail with this private folder runs as; also of one that was found running. */

@@ -10,6 +10,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "agent/prepare/dirs.h"
 #include "agent/prepare/etc.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/quota.h"

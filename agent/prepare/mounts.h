@@ -10,7 +10,7 @@
 #define ORLOP_AGENT_PREPARE_MOUNTS_H
 
 #include "agent/cdi/cdi.h"
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/prepared.h"
 #include "agent/prepare/volumes.h"
 
 struct microvm;

@@ -3,13 +3,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "agent/prepare/cdi_apply.h"
@@ -27,14 +24,11 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "runtime/base/sys.h"
 #include "runtime/base/words.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/container/prepare.h"
 #include "runtime/keeper/client.h"
 #include "runtime/net/net.h"
-
-enum { ARENA_BYTES = 16 << 20 };
 
 struct prepare {
     const struct prepare_input *in;
@@ -48,85 +42,6 @@ struct prepare {
     size_t n_devices;
     struct microvm *vm; /* NULL: a container */
 };
-
-const char *prepare_task_dir(const struct paths *p, const char *id,
-                             char buf[static PREPARE_PATH_MAX]) {
-    snprintf(buf, PREPARE_PATH_MAX, "%s/tasks/%s", p->state, id);
-    return buf;
-}
-
-const char *prepare_private_dir(const struct paths *p, const char *sandbox,
-                                char buf[static PREPARE_PATH_MAX]) {
-    snprintf(buf, PREPARE_PATH_MAX, "%s/private/%s", p->run, sandbox);
-    return buf;
-}
-
-bool prepare_has_anonymous(const struct paths *p, const char *task) {
-    char dir[PREPARE_PATH_MAX], anonymous[PREPARE_PATH_MAX + 16];
-    snprintf(anonymous, sizeof anonymous, "%s/%s", prepare_task_dir(p, task, dir),
-             PREPARE_ANONYMOUS);
-    return access(anonymous, F_OK) == 0;
-}
-
-int prepare_inherit(const struct paths *p, const char *part, const char *from, const char *to) {
-    char dir[PREPARE_PATH_MAX], old[PREPARE_PATH_MAX + 16], new[sizeof old];
-    snprintf(old, sizeof old, "%s/%s", prepare_task_dir(p, from, dir), part);
-    snprintf(new, sizeof new, "%s/%s", prepare_task_dir(p, to, dir), part);
-    if (access(new, F_OK) == 0) return 1;
-    if (access(old, F_OK) < 0) return 0;
-    int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    return r < 0 ? r : rename(old, new) == 0 ? 1 : -errno;
-}
-
-int prepare_mount_private(const struct paths *p, struct err *err) {
-    char dir[PATHS_FULL_MAX];
-    struct statfs fs;
-    struct stat here, above;
-    paths_run(p, "private", dir);
-    int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
-    if (statfs(dir, &fs) < 0 || stat(dir, &here) < 0 || stat(p->run, &above) < 0)
-        return err_set(err, -errno, "look at %s", dir);
-    if (fs.f_type == TMPFS_MAGIC && here.st_dev != above.st_dev) return 0; /* an earlier agent's */
-    r = sys_mount("orlop-private", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC,
-                  "mode=0700,size=256m");
-    return r < 0 ? err_set(err, r, "mount a tmpfs on %s", dir) : 0;
-}
-
-void prepare_unmount_private(const struct paths *p) {
-    char dir[PATHS_FULL_MAX];
-    paths_run(p, "private", dir);
-    if (sys_umount2(dir, MNT_DETACH) == 0) rmdir(dir);
-}
-
-void prepared_spend(struct prepared *p) {
-    for (size_t i = 0; i < p->n_fds; i++) fd_close(&p->fds[i]);
-    p->n_fds = p->n_places = 0;
-    orlop__sandbox_spec__init(&p->spec);
-    arena_fini(&p->arena);
-}
-
-void prepared_free(struct prepared *p) {
-    if (!p) return;
-    prepared_spend(p);
-    strv_fini(&p->images);
-    arena_fini(&p->kept);
-    mem_free(p);
-}
-
-static struct prepared *prepared_new(void) {
-    struct prepared *p = mem_zalloc(sizeof *p);
-    if (!p) return NULL;
-    arena_init(&p->arena, ARENA_BYTES);
-    arena_init(&p->kept, ARENA_BYTES);
-    orlop__sandbox_spec__init(&p->spec);
-    p->spec.mounts = arena_alloc(&p->arena, LIMIT_MOUNTS * sizeof(void *));
-    p->fds = arena_alloc(&p->arena, (LIMIT_MOUNTS + 5) * sizeof *p->fds);
-    p->places = arena_alloc(&p->arena, LIMIT_MOUNTS * sizeof *p->places);
-    if (p->spec.mounts && p->fds && p->places) return p;
-    prepared_free(p);
-    return NULL;
-}
 
 static int find_image(struct prepare *p, const char *image, const char *pinned, struct err *err) {
     char digest[IMAGE_DIGEST_MAX];

@@ -4,7 +4,7 @@
 
 #include "agent/network/firewall.h"
 #include "agent/network/view.h"
-#include "agent/prepare/prepare_task.h"
+#include "agent/prepare/dirs.h"
 #include "agent/session/internal.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"

@@ -7,6 +7,7 @@
 
 #include "runtime/base/mem.h"
 #include "runtime/base/storelog.h"
+#include "store.pb-c.h"
 
 /* An 8 MiB message may need several times that as structs; hostile amplification ends here. */
 enum { BATCH_BUDGET = 256 << 20, TASK_BUDGET = 64 << 20, OBJECT_BUDGET = 16 << 20, KEY_MAX = 160 };

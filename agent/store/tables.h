@@ -10,8 +10,9 @@
 #define ORLOP_AGENT_STORE_TABLES_H
 
 #include "agent/store/changes.h"
-#include "agent/store/store.h"
+#include "agent/store/entries.h"
 #include "runtime/base/buf.h"
+#include "runtime/base/map.h"
 
 struct store_tables {
     struct astore_info info;

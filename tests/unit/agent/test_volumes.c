@@ -18,7 +18,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/network/ports.h"
+#include "agent/network/portholder.h"
+#include "manifest.pb-c.h"
 #include "agent/prepare/volume_lock.h"
 #include "agent/prepare/volumes.h"
 #include "runtime/base/fd.h"

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/prepare/prepared.h"
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+enum { ARENA_BYTES = 16 << 20 };
+
+void prepared_spend(struct prepared *p) {
+    for (size_t i = 0; i < p->n_fds; i++) fd_close(&p->fds[i]);
+    p->n_fds = p->n_places = 0;
+    orlop__sandbox_spec__init(&p->spec);
+    arena_fini(&p->arena);
+}
+
+void prepared_free(struct prepared *p) {
+    if (!p) return;
+    prepared_spend(p);
+    strv_fini(&p->images);
+    arena_fini(&p->kept);
+    mem_free(p);
+}
+
+struct prepared *prepared_new(void) {
+    struct prepared *p = mem_zalloc(sizeof *p);
+    if (!p) return NULL;
+    arena_init(&p->arena, ARENA_BYTES);
+    arena_init(&p->kept, ARENA_BYTES);
+    orlop__sandbox_spec__init(&p->spec);
+    p->spec.mounts = arena_alloc(&p->arena, LIMIT_MOUNTS * sizeof(void *));
+    p->fds = arena_alloc(&p->arena, (LIMIT_MOUNTS + 5) * sizeof *p->fds);
+    p->places = arena_alloc(&p->arena, LIMIT_MOUNTS * sizeof *p->places);
+    if (p->spec.mounts && p->fds && p->places) return p;
+    prepared_free(p);
+    return NULL;
+}
