@@ -11,7 +11,12 @@
 #include "proto/pools.h"
 #include "runtime/base/host.h"
 
-enum { ASTORE_ID_BYTES = 16, ASTORE_BOOT_ID_MAX = 64, ASTORE_NODE_MAX = 64, ASTORE_DAMAGE_MAX = 256 };
+enum {
+    ASTORE_ID_BYTES = 16,
+    ASTORE_BOOT_ID_MAX = 64,
+    ASTORE_NODE_MAX = 64,
+    ASTORE_DAMAGE_MAX = 256
+};
 
 /* What the attempts file knows of a task: the last attempt, in whatever boot. */
 struct astore_attempt {

@@ -317,6 +317,40 @@ static void test_what_held_a_prepare_up_is_over_with_it(void **state) {
     assert_string_equal(t->reason, "");
 }
 
+static void test_a_prepare_that_is_put_off_holds_up_no_stop(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_want(&w, &(struct world_task){.id = "1.1.0", .service = "web"});
+    world_forget(&w);
+    world_simple(&w, REC_EV_RESUME, NULL); /* its job is under way */
+    world_simple(&w, REC_EV_PUT_OFF, "1.1.0");
+    world_tick(&w, REC_RETRY_MS);
+    world_expect(&w, "");
+    world_simple(&w, REC_EV_RESUME, NULL);
+    world_expect(&w, "1.1.0 ! prepare\n");
+    world_simple(&w, REC_EV_PUT_OFF, "1.1.0");
+    world_simple(&w, REC_EV_HALT, NULL);
+    world_simple(&w, REC_EV_CLEANED, "1.1.0");
+    assert_true(rec_halted(&w.rec));
+}
+
+static void test_a_start_waits_for_its_client(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_want(&w, &(struct world_task){.id = "1.1.0", .service = "job"});
+    world_simple(&w, REC_EV_PREPARED, "1.1.0");
+    world_forget(&w);
+    world_simple(&w, REC_EV_NO_CLIENT, "1.1.0");
+    world_tick(&w, 1000);
+    world_expect(&w, "");
+    world_simple(&w, REC_EV_CLIENT, "1.1.0");
+    world_simple(&w, REC_EV_CLIENT, "1.1.0"); /* a second one starts nothing */
+    world_expect(&w, "1.1.0 ! start\n");
+    world_simple(&w, REC_EV_NO_CLIENT, "1.1.0"); /* it has left again */
+    world_tick(&w, REC_START_MS);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->end, ORLOP__TASK_STATE__FAILED);
+}
+
 static void test_command_that_does_not_exist_fails_at_once(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -589,6 +623,8 @@ int main(void) {
         T(test_prepare_failure_rejects_or_is_tried_again),
         T(test_prepare_that_gets_on_may_take_its_time),
         T(test_what_held_a_prepare_up_is_over_with_it),
+        T(test_a_prepare_that_is_put_off_holds_up_no_stop),
+        T(test_a_start_waits_for_its_client),
         T(test_command_that_does_not_exist_fails_at_once),
         T(test_start_timeout_closes_before_it_fails),
         T(test_view_comes_before_the_start),

@@ -91,7 +91,8 @@ static void test_a_signal_is_passed_on_once(void **state) {
     world_list(&w, &e, 1);
     world_expect(&w, "1.1.0 new>running\n"
                      "1.1.0 ! watch\n"
-                     "1.1.0 = 1.1 RUNNING\n");
+                     "1.1.0 = 1.1 RUNNING\n"
+                     "1.1.0 ! describe\n");
     t.orders.last = true; /* one that asked it to end */
     world_want(&w, &t);
     world_exited(&w, "1.1.0", 1, 15);
@@ -126,6 +127,7 @@ static void test_a_pause_is_told_when_the_kernel_says_so(void **state) {
     world_expect(&w, "1.1.0 new>running\n"
                      "1.1.0 ! watch\n"
                      "1.1.0 = 1.1 RUNNING\n"
+                     "1.1.0 ! describe\n"
                      "1.1.0 ! freeze 1\n");
     frozen("");
     world_restart(&w, 1);
@@ -136,6 +138,7 @@ static void test_a_pause_is_told_when_the_kernel_says_so(void **state) {
                      "1.1.0 new>running\n"
                      "1.1.0 ! watch\n"
                      "1.1.0 = 1.1 RUNNING\n"
+                     "1.1.0 ! describe\n"
                      "1.1.0 ! freeze\n"
                      "1.1.0 ! note\n"
                      "1.1.0 = 1.1 RUNNING\n");

@@ -17,7 +17,8 @@ static void test_agent_restart_adopts_what_runs(void **state) {
     world_list(&w, &e, 1);
     world_expect(&w, "1.1.0 new>running\n"
                      "1.1.0 ! watch\n"
-                     "1.1.0 = 1.1 RUNNING\n");
+                     "1.1.0 = 1.1 RUNNING\n"
+                     "1.1.0 ! describe\n");
     assert_int_equal(rec_task(&w.rec, "1.1.0")->run.health, ORLOP__HEALTH__HEALTH_HEALTHY);
 }
 
@@ -82,7 +83,9 @@ static void test_agent_restart_repeats_the_same_attempt(void **state) {
     world_expect(&w, "- ! relist\n");
     struct rec_entry e = {.task = "1.1.0", .boot = 1, .attempt = 1, .pid = 42};
     world_list(&w, &e, 1);
-    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_RUNNING);
+    world_expect(&w, "1.1.0 starting>running\n" /* what was prepared stays: `exec` needs it */
+                     "1.1.0 ! watch\n"
+                     "1.1.0 = 1.1 RUNNING\n");
 }
 
 static void test_agent_restart_after_close_never_starts_again(void **state) {
@@ -394,9 +397,114 @@ static void test_halt_cut_off_makes_no_completion_either(void **state) {
     }
 }
 
+/* --- what an earlier agent has started --- */
+
+static void adopt(const struct world_task *t) {
+    const struct rec_entry e = {.task = t->id, .boot = 1, .attempt = 1, .pid = 42};
+    world_list(&w, NULL, 0);
+    world_run(&w, t);
+    world_restart(&w, 1);
+    world_list(&w, &e, 1);
+    world_forget(&w);
+}
+
+static void described(int error) {
+    world_event(&w, (struct rec_event){
+                        .kind = REC_EV_DESCRIBED, .task = "1.1.0", .attempt = 1, .error = error});
+}
+
+static void test_an_adopted_task_is_described_until_its_health_can_be_checked(void **state) {
+    (void) state;
+    adopt(&(struct world_task){.id = "1.1.0", .service = "web"});
+    described(-EIO);
+    world_expect(&w, "");
+    assert_int_equal(rec_next_ms(&w.rec), w.now_ms + REC_RETRY_MS);
+    world_tick(&w, REC_RETRY_MS);
+    world_expect(&w, "1.1.0 ! describe\n");
+    assert_int_equal(rec_next_ms(&w.rec), INT64_MAX);
+    described(0);
+    world_expect(&w, "1.1.0 ! probe\n");
+}
+
+static void stop_adopted(void) {
+    struct world_task t = {.id = "1.1.0", .service = "web", .pre_stop = true};
+    adopt(&t);
+    t.want = WANT(STOP);
+    world_want(&w, &t);
+    world_expect(&w, "1.1.0 running>stopping wanted=stop\n"
+                     "1.1.0 ! unwatch\n"
+                     "1.1.0 = 1.1 STOPPING\n");
+}
+
+static void test_a_stop_signal_waits_for_the_description_and_for_pre_stop(void **state) {
+    (void) state;
+    const struct rec_entry e = {.task = "1.1.0", .boot = 1, .attempt = 1, .pid = 42};
+    stop_adopted();
+    described(0);
+    world_expect(&w, "1.1.0 ! pre_stop\n");
+    world_event(&w,
+                (struct rec_event){.kind = REC_EV_PRE_STOP_OVER, .task = "1.1.0", .attempt = 2});
+    world_expect(&w, "");
+    world_event(&w,
+                (struct rec_event){.kind = REC_EV_PRE_STOP_OVER, .task = "1.1.0", .attempt = 1});
+    world_expect(&w, "1.1.0 ! signal\n");
+    world_simple(&w, REC_EV_KEEPER_LOST, NULL);
+    world_list(&w, &e, 1);
+    world_expect(&w, "1.1.0 ! signal\n"); /* it may not have been passed on; the hooks have run */
+}
+
+static void test_what_cannot_be_described_gets_its_signal_without_hooks(void **state) {
+    (void) state;
+    stop_adopted();
+    described(-EIO);
+    world_expect(&w, "1.1.0 ! signal\n");
+}
+
+static void test_a_late_description_is_not_that_of_the_next_attempt(void **state) {
+    (void) state;
+    adopt(&(struct world_task){.id = "1.1.0", .service = "web", .restart = ALWAYS});
+    crashes(1);
+    starts(2);
+    world_forget(&w);
+    described(-EIO);
+    world_tick(&w, REC_RETRY_MS);
+    world_expect(&w, "");
+}
+
+/* Nothing waits for the job that describes it, nor for probes, hooks or the look at its connections. */
+static void test_no_late_answer_brings_back_a_deleted_task(void **state) {
+    (void) state;
+    const struct rec_entry e = {.task = "1.1.0", .boot = 1, .attempt = 1, .ended = true};
+    stop_adopted();
+    world_tick(&w, DEFAULT_STOP_GRACE_MS);
+    static const enum rec_event_kind way[] = {REC_EV_CLOSED, REC_EV_SAVED, REC_EV_CLEANED,
+                                              REC_EV_SAVED};
+    for (size_t i = 0; i < array_len(way); i++) world_simple(&w, way[i], "1.1.0");
+    world_gone(&w, "1.1.0");
+    world_event(&w, (struct rec_event){.kind = REC_EV_COMMITTED,
+                                       .task = "1.1.0",
+                                       .gone = true,
+                                       .state = ORLOP__TASK_STATE__SHUTDOWN});
+    world_deleted(&w, "1.1.0");
+    world_forget(&w);
+    for (enum rec_event_kind kind = REC_EV_PREPARED; kind <= REC_EV_DELETE_FAILED; kind++) {
+        world_event(
+            &w,
+            (struct rec_event){
+                .kind = kind, .task = "1.1.0", .attempt = 1, .text = "", .list = &e, .n_list = 1});
+        assert_int_equal(map_len(&w.rec.tasks), 0);
+    }
+    world_expect(&w, "");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_agent_restart_adopts_what_runs),
+        T(test_an_adopted_task_is_described_until_its_health_can_be_checked),
+        T(test_a_stop_signal_waits_for_the_description_and_for_pre_stop),
+        T(test_what_cannot_be_described_gets_its_signal_without_hooks),
+        T(test_a_late_description_is_not_that_of_the_next_attempt),
+        T(test_no_late_answer_brings_back_a_deleted_task),
         T(test_agent_restart_handles_an_exit_meanwhile),
         T(test_start_cut_off_by_the_keepers_death_is_no_end),
         T(test_agent_restart_repeats_the_same_attempt),

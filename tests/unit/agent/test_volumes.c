@@ -19,9 +19,9 @@
 #include <unistd.h>
 
 #include "agent/network/portholder.h"
-#include "manifest.pb-c.h"
 #include "agent/prepare/volume_lock.h"
 #include "agent/prepare/volumes.h"
+#include "manifest.pb-c.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 

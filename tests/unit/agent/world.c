@@ -141,6 +141,7 @@ void world_want(struct world *w, const struct world_task *t) {
     Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *addresses[] = {&address};
     Orlop__Volume volume = ORLOP__VOLUME__INIT, *volumes[] = {&volume};
     Orlop__Port port = ORLOP__PORT__INIT, *ports[] = {&port};
+    Orlop__Hook hook = ORLOP__HOOK__INIT, *hooks[] = {&hook};
     spec.task = text(t->id);
     spec.app = text(t->app ? t->app : "app");
     spec.service = text(t->service);
@@ -162,6 +163,8 @@ void world_want(struct world *w, const struct world_task *t) {
     }
     if (t->fenced) service.on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
     if (t->microvm) service.isolation = text("microvm");
+    service.pre_stop = hooks;
+    service.n_pre_stop = t->pre_stop;
     if (t->shares) service.network_of = text(t->shares);
     port.protocol = ORLOP__PORT__PROTOCOL__TCP;
     port.target = t->port;
@@ -206,6 +209,14 @@ void world_gone(struct world *w, const char *id) {
     set.tasks_gone = ids;
     set.n_tasks_gone = 1;
     apply_set(w, &set);
+}
+
+void world_deleted(struct world *w, const char *id) {
+    Orlop__StoreItem item = ORLOP__STORE_ITEM__INIT;
+    item.what_case = ORLOP__STORE_ITEM__WHAT_DELETED;
+    item.deleted = text(id);
+    apply(w, &item);
+    world_simple(w, REC_EV_DELETED, id);
 }
 
 void world_list(struct world *w, const struct rec_entry *list, size_t n) {

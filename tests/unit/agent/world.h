@@ -39,6 +39,7 @@ struct world_task {
     uint32_t port; /* published */
     bool fenced;   /* on_partition: stop */
     bool microvm;
+    bool pre_stop;            /* it has such a hook */
     Orlop__TaskOrders orders; /* without its base: set by world_want */
 };
 
@@ -51,6 +52,8 @@ void world_want(struct world *w, const struct world_task *t); /* add or change o
 /* As the view has it: TASK of SERVICE takes requests. */
 void world_serves(struct world *w, const char *service, const char *task, bool serving);
 void world_gone(struct world *w, const char *id); /* out of the set */
+void world_deleted(struct world *w,
+                   const char *id); /* out of the store, and the reconciler hears so */
 void world_list(struct world *w, const struct rec_entry *list, size_t n);
 void world_event(struct world *w, struct rec_event ev);
 void world_simple(struct world *w, enum rec_event_kind kind, const char *task);
