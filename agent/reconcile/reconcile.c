@@ -46,8 +46,8 @@ static struct task *task_new(struct rec *r, const char *id) {
     return t;
 }
 
-/* A struct for every task of the tables and of the list; the only allocation of a step but the
- * actions. */
+/* A row for every task of the store and of the keeper's list; the only allocation of a step but the actions.
+ * No other event makes one: it may be late, and of a task that is deleted. */
 static int attach(struct rec *r, const struct rec_event *ev) {
     const char *key;
     void *value;
@@ -58,7 +58,7 @@ static int attach(struct rec *r, const struct rec_event *ev) {
         if (!t) return -ENOMEM;
         t->st = value;
     }
-    for (size_t i = 0; i < ev->n_list; i++)
+    for (size_t i = 0; ev->kind == REC_EV_LISTED && i < ev->n_list; i++)
         if (!map_get(&r->tasks, ev->list[i].task) && !task_new(r, ev->list[i].task)) return -ENOMEM;
     return 0;
 }
