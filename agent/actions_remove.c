@@ -235,6 +235,7 @@ void actions_release(struct task *t) {
     silent_unwatch(t);
     hooks_end(t);
     machines_let_go(t);
+    list_del(&t->parts.untold);
     prepared_free(steal_ptr(&t->parts.prepared));
     fd_close(&t->parts.sockets);
 }

@@ -16,6 +16,7 @@
 #include "agent.pb-c.h"
 #include "agent/store/store.h"
 #include "proto/limits.h"
+#include "runtime/base/list.h"
 #include "runtime/base/sm.h"
 
 enum task_state {
@@ -126,7 +127,7 @@ struct task_parts {
     struct hook_run *hooks;      /* hooks.c: its post_start or pre_stop */
     struct machine *booting;     /* machines.c: a micro-VM whose workload does not run yet */
     struct log_forward *forward; /* logs/forward.c: while lines may have to be sent on */
-    bool untold;                 /* session/: its status has changed since the scheduler was told */
+    struct list untold;          /* session/: among those whose status has changed, in that order */
 };
 
 struct task {

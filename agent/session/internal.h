@@ -56,6 +56,7 @@ struct asession {
     bool leased;                    /* as the newest answer said */
     int64_t sent_ms[SESSION__SENT]; /* of the last heartbeats, by their numbers; CLOCK_BOOTTIME */
     bool report_due, applied_due, resync_due, status_due;
+    struct list untold; /* tasks whose status is to be told */
     struct sets sets;
     uv_timer_t heartbeat, status;
     bool closing;

@@ -79,15 +79,13 @@ bool say_hello(struct link *l) {
     return sent;
 }
 
-/* Of ALL tasks, or of those that have changed. */
-static Orlop__TaskStatus **statuses(struct asession *s, bool all, struct arena *a, size_t *ret_n) {
-    const struct map *of = &s->core->rec.tasks;
-    Orlop__TaskStatus **v = arena_alloc(a, (map_len(of) + 1) * sizeof *v);
-    void *value;
+/* Of the tasks that are untold. */
+static Orlop__TaskStatus **statuses(struct asession *s, struct arena *a, size_t *ret_n) {
+    Orlop__TaskStatus **v = arena_alloc(a, (map_len(&s->core->rec.tasks) + 1) * sizeof *v);
     size_t n = 0;
-    for (size_t i = 0; v && map_next(of, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (!t->st || !(all || t->parts.untold)) continue;
+    if (!v) return NULL;
+    list_each (it, &s->untold) {
+        const struct task *t = list_entry(it, struct task, parts.untold);
         v[n] = arena_alloc(a, sizeof **v);
         if (!v[n]) return NULL;
         task_status(t, v[n]);
@@ -98,10 +96,17 @@ static Orlop__TaskStatus **statuses(struct asession *s, bool all, struct arena *
 }
 
 static void forget_changed(struct asession *s) {
-    void *t;
-    for (size_t i = 0; map_next(&s->core->rec.tasks, &i, NULL, &t);)
-        ((struct task *) t)->parts.untold = false;
+    while (!list_empty(&s->untold)) list_del(s->untold.next);
     s->status_due = false;
+}
+
+static void mark_all_untold(struct asession *s) {
+    void *value;
+    forget_changed(s);
+    for (size_t i = 0; map_next(&s->core->rec.tasks, &i, NULL, &value);) {
+        struct task *t = value;
+        if (t->st) list_add_tail(&s->untold, &t->parts.untold);
+    }
 }
 
 bool say_report(struct asession *s) {
@@ -113,7 +118,8 @@ bool say_report(struct asession *s) {
     acked.inc = astore_info(s->core->store)->inc;
     acked.idx = astore_info(s->core->store)->idx;
     r.acked = &acked;
-    r.tasks = statuses(s, true, &a, &r.n_tasks);
+    mark_all_untold(s);
+    r.tasks = statuses(s, &a, &r.n_tasks);
     if (!r.tasks) core_fatal("no memory for the report", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_REPORT;
     up.report = &r;
@@ -131,7 +137,7 @@ bool say_statuses(struct asession *s) {
     arena_init(&a, SESSION__BUDGET);
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__StatusBatch b = ORLOP__STATUS_BATCH__INIT;
-    b.tasks = statuses(s, false, &a, &b.n_tasks);
+    b.tasks = statuses(s, &a, &b.n_tasks);
     if (!b.tasks) core_fatal("no memory for statuses", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_STATUS;
     up.status = &b;

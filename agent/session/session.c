@@ -53,7 +53,8 @@ static bool is_awaited(const struct task *t) {
 /* At once, that is with what else this loop turn brings. What comes while the scheduler writes that
  * down it takes together. */
 void asession_status(struct asession *s, struct task *t) {
-    t->parts.untold = true;
+    if (!t->st) return; /* no scheduler knows a stray */
+    if (list_empty(&t->parts.untold)) list_add_tail(&s->untold, &t->parts.untold);
     if (s->closing) return;
     if (is_awaited(t))
         uv_timer_start(&s->status, on_status_timer, 0, 0);
@@ -232,6 +233,7 @@ int asession_new(struct core *core, struct aview *view, struct afirewall *firewa
     s->firewall = firewall;
     s->ops = ops;
     s->ctx = ctx;
+    list_init(&s->untold);
     list_init(&s->sets.waiting);
     uv_timer_t *timers[] = {&s->heartbeat, &s->status, &s->reopen};
     for (size_t i = 0; i < array_len(timers); i++) {
