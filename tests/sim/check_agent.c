@@ -40,11 +40,22 @@ static void wait_has_an_end(const struct task *t) {
                      task_states[t->state].name);
 }
 
+/* A row that is neither the store's nor from the keeper's list is one that a late answer has made. */
+static void deleted_stays_deleted(const struct task *t) {
+    if (!t->st && t->state == TASK_NEW)
+        sim_violated("I32", "task %s has a row, and neither store nor keeper has it", t->id);
+    if (t->state == TASK_DELETING && task_has_parts(t))
+        sim_violated("I32", "task %s is being deleted, and a part has something of it", t->id);
+}
+
 void check_agent_step(void) {
     const struct agent *a = sim_agent;
     version_rises(astore_info(a->core.store));
     void *value;
-    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) wait_has_an_end(value);
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
+        wait_has_an_end(value);
+        deleted_stays_deleted(value);
+    }
 }
 
 bool check_agent_forces(const char *task) {

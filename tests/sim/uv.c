@@ -131,7 +131,8 @@ static void job_run(void *arg) {
     struct pool *p = pool_here();
     w->work_cb(w);
     p->busy--;
-    sim_after_us(sim.who, sim_delay_us(50, 20000), job_done, w);
+    bool late = sim_chance(20); /* so that its task may be gone by then */
+    sim_after_us(sim.who, sim_delay_us(50, late ? 60000000 : 20000), job_done, w);
     pool_go_on(p);
 }
 
