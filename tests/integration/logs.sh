@@ -73,5 +73,6 @@ wait_until 30 fourth || fail "the new replica is not followed: $(wc -l <followed
 kill $follower
 wait $follower 2>/dev/null
 orlop down >/dev/null 2>&1 || fail down
-[ -z "$(ls "$ORLOP_STATE_DIR/tasks")" ] || fail "something of the tasks is left: $(ls "$ORLOP_STATE_DIR/tasks")"
+gone() { [ -z "$(ls "$ORLOP_STATE_DIR/tasks")" ]; } # they go once the scheduler has their end
+wait_until 20 gone || fail "something of the tasks is left: $(ls "$ORLOP_STATE_DIR/tasks")"
 node_stop

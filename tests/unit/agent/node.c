@@ -535,7 +535,7 @@ static int make_root(const char *dir) {
 
 /* A root file system as tar, imported before the agent runs. */
 static const char *import_image(struct node *n) {
-    char root[80], tar[80], images[96], cmd_dir[80];
+    char root[80], tar[80], images[PATHS_FULL_MAX], cmd_dir[80];
     struct image_store *s = NULL;
     struct image_info info = {0};
     struct err err = {0};
