@@ -73,8 +73,7 @@ static int choose(const struct fetch_image *i, const struct buf *text, struct im
         *ret = *best;
         ret->name = NULL;
     } else
-        r = err_say(err, -ENOEXEC, "there is no image for %s/%s, only for %s", p.os, p.arch,
-                    *there ? there : "nothing that is known");
+        r = image__platform_refuse(&p, there, -ENOEXEC, err);
     image__index_doc_fini(&doc);
     return r;
 }

@@ -119,3 +119,35 @@ void image__platform_list(const struct image_index_doc *d, char *ret, size_t siz
     }
     str_make_printable(ret, "");
 }
+
+/* Whether THERE has the 32-bit kind of P's processor, whose programs that processor may well run. */
+static bool has_sibling(const struct image_platform *p, const char *there) {
+    const char *sibling = str_eq(p->arch, "amd64")   ? "linux/386"
+                          : str_eq(p->arch, "arm64") ? "linux/arm"
+                                                     : NULL;
+    for (const char *at = there; sibling && (at = strstr(at, sibling)) != NULL;) {
+        at += strlen(sibling);
+        if (!*at || *at == ',' || *at == '/') return true;
+    }
+    return false;
+}
+
+/* Docker takes the sibling's image. Here its first system call would end it: 32-bit calls have other numbers, and
+ * some, as socketcall, hide the arguments that the containers' filter looks at. */
+int image__platform_refuse(const struct image_platform *p, const char *there, int code,
+                           struct err *err) {
+    return err_say(err, code, "there is no image for %s/%s, only for %s%s", p->os, p->arch,
+                   *there ? there : "nothing that is known",
+                   has_sibling(p, there)
+                       ? ": the containers' filter of system calls ends 32-bit programs"
+                       : "");
+}
+
+int image__platform_check(const struct image_platform *p, const char *os, const char *arch,
+                          int code, struct err *err) {
+    char there[sizeof p->os + sizeof p->arch];
+    if (str_eq(os, p->os) && str_eq(arch, p->arch)) return 0;
+    (void) snprintf(there, sizeof there, "%.15s/%.15s", os, arch);
+    str_make_printable(there, "");
+    return image__platform_refuse(p, there, code, err);
+}

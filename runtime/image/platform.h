@@ -27,4 +27,11 @@ const struct image_descriptor *image__platform_choose(const struct image_index_d
 /* "linux/arm64, linux/s390x": those that D is for, each once. */
 void image__platform_list(const struct image_index_doc *d, char *ret, size_t size);
 
+/* 0 when an image whose config says OS and ARCH is for P; else as the next. */
+must_use int image__platform_check(const struct image_platform *p, const char *os, const char *arch,
+                                   int code, struct err *err);
+/* Says that an image has nothing for P; THERE is what it has, as image__platform_list writes it. Returns CODE. */
+int image__platform_refuse(const struct image_platform *p, const char *there, int code,
+                           struct err *err);
+
 #endif

@@ -96,9 +96,8 @@ int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err) {
 /* --- the config ------------------------------------------------------------------------------ */
 
 static int check_config(const struct pull *p, const struct image_config_doc *c, struct err *err) {
-    if (!str_eq(c->os, p->platform.os) || !str_eq(c->arch, p->platform.arch))
-        return err_say(err, -ENOEXEC, "there is no image for %s/%s, only for %s/%s", p->platform.os,
-                       p->platform.arch, c->os, c->arch);
+    int r = image__platform_check(&p->platform, c->os, c->arch, -ENOEXEC, err);
+    if (r < 0) return r;
     if (c->diff_ids.n != p->manifest.n_layers)
         return err_set(err, -EINVAL, "the manifest has %zu layers, the config %zu",
                        p->manifest.n_layers, c->diff_ids.n);

@@ -6,6 +6,8 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 DEBFULLNAME=Orlop DEBEMAIL=packages@orlop.dev "$root/deploy/package" "$work"
+# libcurl only recommends the CAs, and no registry is trusted without them.
+dpkg-deb -f "$work"/orlop_*.deb Depends | grep -qw ca-certificates || { echo "the package does not depend on ca-certificates"; exit 1; }
 # lintian sometimes leaves its databases (mldbm-elf-*) behind.
 said=$(TMPDIR=$work lintian --allow-root "$work"/orlop_*.deb 2>&1) || said="$said (exit code $?)"
 [ -z "$said" ] || { echo "$said"; exit 1; }

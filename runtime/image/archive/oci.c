@@ -88,6 +88,14 @@ static int import_descriptor(struct image_import *im, const struct image_descrip
     return err_set(err, -EINVAL, "the archive holds a \"%.80s\", which is no image", d->type);
 }
 
+static int refuse_others(const struct image_index_doc *doc, struct err *err) {
+    struct image_platform own;
+    char there[IMAGE_PLATFORMS_MAX];
+    image__platform_own(&own);
+    image__platform_list(doc, there, sizeof there);
+    return image__platform_refuse(&own, there, -EINVAL, err);
+}
+
 /* An image for several platforms: the one that suits this machine best is it. Those for others, and the
  * attestations that build tools put beside them as platform "unknown", are not ours. */
 static int import_index(struct image_import *im, const struct image_descriptor *d, const char *name,
@@ -107,7 +115,7 @@ static int import_index(struct image_import *im, const struct image_descriptor *
     if (best)
         r = import_descriptor(im, best, name, depth, err);
     else
-        r = err_set(err, -EINVAL, "the archive has no image for linux/%s", image__arch());
+        r = refuse_others(&doc, err);
     if (depth == 1) *im->platforms = 0;
     image__index_doc_fini(&doc);
     return r;
@@ -148,8 +156,7 @@ int image__import_oci(struct image_import *im, struct err *err) {
         fitting++;
         r = import_descriptor(im, d, usable_name(d->name), 0, err);
     }
-    if (r == 0 && doc.n && !fitting)
-        r = err_set(err, -EINVAL, "the archive has no image for linux/%s", image__arch());
+    if (r == 0 && doc.n && !fitting) r = refuse_others(&doc, err);
     image__index_doc_fini(&doc);
     return r;
 }

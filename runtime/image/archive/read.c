@@ -12,6 +12,7 @@
 #include "runtime/image/archive/misplaced.h"
 #include "runtime/image/archive/stream.h"
 #include "runtime/image/archive/tar.h"
+#include "runtime/image/platform.h"
 #include "runtime/image/reader.h"
 
 enum { CHUNK = 64 << 10, TAR_BLOCK = IMAGE_TAR_BLOCK };
@@ -131,9 +132,10 @@ static int read_staged(struct image_import *im, const struct image_descriptor *d
 
 static int check_config(const struct image_config_doc *c, const struct image_manifest *m,
                         struct err *err) {
-    if (!str_eq(c->os, "linux") || !str_eq(c->arch, image__arch()))
-        return err_set(err, -EINVAL, "the image is for %s/%s, this machine is linux/%s", c->os,
-                       c->arch, image__arch());
+    struct image_platform own;
+    image__platform_own(&own);
+    int r = image__platform_check(&own, c->os, c->arch, -EINVAL, err);
+    if (r < 0) return r;
     if (c->diff_ids.n != m->n_layers)
         return err_set(err, -EINVAL, "the manifest has %zu layers, the config %zu", m->n_layers,
                        c->diff_ids.n);

@@ -355,6 +355,30 @@ static void test_platform_of_an_index(void **state) {
     }
 }
 
+static void test_a_32_bit_image_is_refused_with_the_reason(void **state) {
+    static const struct {
+        const char *want, *there;
+        bool sibling;
+    } cases[] = {
+        {"linux/amd64", "linux/386", true},
+        {"linux/amd64", "linux/s390x, linux/386, linux/arm64", true},
+        {"linux/amd64", "linux/arm/v7", false},
+        {"linux/arm64", "linux/amd64, linux/arm/v7", true},
+        {"linux/arm64", "linux/arm", true},
+        {"linux/arm64/v9", "linux/arm64/v8.2, linux/386", false},
+    };
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct image_platform p;
+        struct err err = {0};
+        assert_int_equal(image__platform_parse(cases[i].want, &p, NULL), 0);
+        assert_int_equal(image__platform_refuse(&p, cases[i].there, -ENOEXEC, &err), -ENOEXEC);
+        if (!strstr(err.text, cases[i].there) ||
+            str_ends(err.text, "ends 32-bit programs") != cases[i].sibling)
+            fail_msg("%s", err.text);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_challenges),
@@ -367,6 +391,7 @@ int main(void) {
         cmocka_unit_test(test_where_a_registry_may_send_us),
         cmocka_unit_test(test_pauses),
         cmocka_unit_test(test_platform_of_an_index),
+        cmocka_unit_test(test_a_32_bit_image_is_refused_with_the_reason),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,6 +34,7 @@ int archive_fd(const struct buf *b); /* a memfd at its start */
 struct archive_image {
     struct buf layer, config, manifest, index;
     char layer_hex[65], diff_hex[65], config_hex[65], manifest_hex[65];
+    const char *arch; /* of its config: this machine's, unless a test says otherwise */
 };
 void archive_image_init(struct archive_image *im, const struct tar_entry *entries, size_t n);
 void archive_image_describe(struct archive_image *im,

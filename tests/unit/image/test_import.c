@@ -401,26 +401,41 @@ static void test_import_what_is_no_archive_is_said_so(void **state) {
 
 static void test_import_of_another_machines_image_is_refused(void **state) {
     struct test_store *t = store_of(state);
+    const char *sibling = str_eq(image__arch(), "amd64") ? "386" : "arm";
+    const struct {
+        const char *arch, *says; /* NULL: it is taken */
+    } cases[] = {{"mips", "only for linux/mips"}, {sibling, "ends 32-bit programs"}, {"", NULL}};
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct archive_image im;
+        struct buf tar;
+        struct image_info info = {0};
+        struct err err = {0};
+        archive_image_init(&im, some_files, array_len(some_files));
+        im.arch = cases[i].arch;
+        archive_image_describe(&im, "x:1");
+        buf_init(&tar, 1 << 20);
+        archive_image_tar(&im, &tar);
+        int r = import(t, &tar, "", &info, &err);
+        if (r != (cases[i].says ? -EINVAL : 0) || (r && !str_ends(err.text, cases[i].says)))
+            fail_msg("%s: %d %s", cases[i].arch, r, err.text);
+        if (r) assert_nothing(t);
+        image_info_fini(&info);
+        buf_fini(&tar);
+        archive_image_fini(&im);
+    }
+}
+
+static void test_import_of_a_changed_config_is_refused(void **state) {
+    struct test_store *t = store_of(state);
     struct archive_image im;
     struct buf tar;
     struct image_info info = {0};
-    struct err err = {0};
     archive_image_init(&im, some_files, array_len(some_files));
     archive_image_describe(&im, "x:1");
-    char *at = memmem(im.config.data, im.config.len, "\"linux\"", 7);
-    memcpy(at, "\"minix\"", 7);
-    struct buf config = im.config;
-    im.config = (struct buf){0};
-    buf_reset(&im.manifest);
-    buf_reset(&im.index);
-    buf_init(&im.config, 8 << 20);
-    buf_add(&im.config, config.data, 0);
-    archive_image_describe(&im, "x:1"); /* digests of the sound config ... */
-    buf_fini(&im.config);
-    im.config = config; /* ... and the changed one: the digest is what refuses it */
+    memcpy(memmem(im.config.data, im.config.len, "A=b", 3), "A=c", 3);
     buf_init(&tar, 1 << 20);
     archive_image_tar(&im, &tar);
-    assert_int_equal(import(t, &tar, "", &info, &err), -EBADMSG);
+    assert_int_equal(import(t, &tar, "", &info, &(struct err){0}), -EBADMSG);
     assert_nothing(t);
     buf_fini(&tar);
     archive_image_fini(&im);
@@ -524,6 +539,7 @@ int main(void) {
         T(test_import_of_an_image_packed_once_too_often),
         T(test_import_what_is_no_archive_is_said_so),
         T(test_import_of_another_machines_image_is_refused),
+        T(test_import_of_a_changed_config_is_refused),
         T(test_import_broken_off_by_the_sender_leaves_nothing),
         T(test_import_killed_in_the_middle_leaves_nothing),
         T(test_import_survives_every_failed_allocation),
