@@ -91,8 +91,8 @@ static void read_named(struct registry_file *f, const char *path) {
     if (str_empty(path)) return;
     registry_file_read(f, need(mem_strdup(path)));
     if (access(path, F_OK) < 0)
-        (void) err_say(&f->flaw, -ENODATA, "%s, which REGISTRY_AUTH_FILE names, is not there",
-                       path);
+        (void) err_say(&f->flaw, -ENODATA,
+                       "%s, which --authfile or REGISTRY_AUTH_FILE names, is not there", path);
 }
 
 /* After `su` the environment may lead to somebody else's. */

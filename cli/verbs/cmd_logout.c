@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cli/args.h"
 #include "cli/images/registry_auth.h"
 #include "runtime/base/mem.h"
 
-static const struct usage usage = {.line = "logout [SERVER]",
+static const struct usage usage = {.line = "logout [OPTIONS] [SERVER]",
                                    .summary = "Forget the login for a registry; without SERVER for "
                                               "Docker Hub. Apps that were deployed with it\n"
                                               "keep it.",
@@ -14,12 +15,15 @@ static const struct usage usage = {.line = "logout [SERVER]",
 
 int cmd_logout(struct cli *cli, int argc, char **argv) {
     struct args args;
-    const struct opt opts[] = {{0}};
+    const char *authfile = NULL;
+    const struct opt opts[] = {
+        {0, "authfile", "FILE", OPT_TEXT, &authfile, "the one that is kept there"}, {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     struct registry_auths auths = {0};
     struct err err = {0};
     auto_free char *key = registry_key(args.n ? args.operands[0] : "");
+    if (authfile) (void) setenv("REGISTRY_AUTH_FILE", authfile, 1);
     r = registry_auths_open(&auths, &err);
     if (r == 0) r = registry_auths_erase(&auths, key, &err);
     if (r == 0) printf("Removing login credentials for %s\n", key);

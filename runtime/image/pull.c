@@ -381,9 +381,15 @@ static void say_found(const struct pull *p, const char *hex) {
 }
 
 /* It may be here already. -ENOENT, -EBADMSG: it is not, or is damaged. */
-static int take_known(struct image_store *s, const char *hex, const struct image_index *x,
+static int take_known(const struct pull *p, const char *hex, const struct image_index *x,
                       struct image_info *ret, struct err *err) {
-    int r = image__import_names(s, x, err);
+    struct image_store *s = p->store;
+    struct image_info known = {0};
+    int r = 0;
+    if (image__info(s, hex, false, &known, NULL) == 0) /* it may have come for another platform */
+        r = image__platform_check(&p->platform, known.os, known.arch, -ENOEXEC, err);
+    image_info_fini(&known);
+    if (r == 0) r = image__import_names(s, x, err);
     if (r == 0) r = image__info(s, hex, false, ret, err);
     if (r == 0) (void) utimensat(s->blobs, hex, NULL, 0); /* image_age_ms: better older than not */
     return r;
@@ -397,8 +403,7 @@ static int bring(struct pull *p, const struct fetch_image *i, const char *full,
     if (r == 0 && (r = add_names(p, i, full, f, &x)) < 0) (void) err_set(err, r, "image name");
     if (r == 0) {
         struct err why = {0};
-        r = p->request->all_platforms && f->index ? -ENOENT
-                                                  : take_known(p->store, f->hex, &x, ret, &why);
+        r = p->request->all_platforms && f->index ? -ENOENT : take_known(p, f->hex, &x, ret, &why);
         if (r == -ENOENT || r == -EBADMSG)
             r = load(p, f, &x, ret, err);
         else if (r < 0)

@@ -32,6 +32,21 @@ expect_match "a layer that is there" ": Layer already exists" "$out"
 skopeo copy -q --insecure-policy --src-tls-verify=false --src-creds "$registry_user:$registry_password" \
     docker://127.0.0.1:5000/team/box:1 "oci:$test_dir/copy:1" || fail "skopeo cannot copy what was pushed"
 
+# Podman's logins; a file of Docker's that is damaged costs only who needs a login from it.
+mkdir -p "$test_dir/podman/containers" "$test_dir/damaged"
+podmans=$test_dir/podman/containers/auth.json
+cp "$DOCKER_CONFIG/config.json" "$podmans"
+echo '{,}' >"$test_dir/damaged/config.json"
+DOCKER_CONFIG=$test_dir/damaged XDG_RUNTIME_DIR=$test_dir/podman expect_code 0 orlop pull localhost:5000/team/box:1
+DOCKER_CONFIG=$test_dir/damaged expect_code 0 orlop pull --authfile "$podmans" localhost:5000/team/box:1
+expect_code 0 orlop logout --authfile "$podmans" localhost:5000
+DOCKER_CONFIG=$test_dir/damaged expect_code 7 orlop pull --authfile "$podmans" localhost:5000/team/box:1
+expect_match "what was tried" "config.json is no JSON: .* without a login" "$out"
+
+# That it is here does not make it one for another machine.
+expect_code 1 orlop pull --platform linux/s390x localhost:5000/team/box:1
+expect_match "the cause" "no image for linux/s390x, only for linux/" "$out"
+
 # Of an image for several kinds of machines this one's is here: who sends it on is told.
 registry_asks() { curl -sS --fail --cacert "$test_dir/certs/ca.crt" -u "$registry_user:$registry_password" "$@"; }
 manifest=https://localhost:5000/v2/team/box/manifests
