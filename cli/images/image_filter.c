@@ -23,16 +23,16 @@ static bool is_true(const char *s) {
 }
 
 int image_filter_check(const struct usage *u, const struct strv *texts, bool unnamed) {
-    static const char *const keys[] = {"label", "label!",    "until",   "before",
-                                       "since", "reference", "dangling"};
+    static const char *const keys[] = {"label",  "label!", "until",    "dangling",
+                                       "before", "since",  "reference"};
     for (size_t i = 0; i < texts->n; i++) {
         const char *text = texts->v[i], *value = NULL;
         int64_t at;
-        for (size_t k = 0; k < (unnamed ? 3 : array_len(keys)) && !value; k++)
+        for (size_t k = 0; k < (unnamed ? 4 : array_len(keys)) && !value; k++)
             value = value_of(text, keys[k]);
         if (str_empty(value))
             return args_wrong(u, "--filter '%s': there are %s", text,
-                              unnamed ? "until=TIME, label=KEY and label=KEY=VALUE"
+                              unnamed ? "dangling=true, until=TIME, label=KEY and label=KEY=VALUE"
                                       : IMAGE_FILTER_WORDS);
         if (value_of(text, "until") && duration_parse_time(value, INT64_MAX, &at) < 0)
             return args_wrong(u, "--filter '%s': '%s' is no time", text, value);

@@ -50,11 +50,13 @@ expect "what has lost its name" 1 "$(orlop image ls -q --filter dangling=true | 
 expect_code 0 orlop image prune --force --filter until=24h
 expect_code 0 orlop image prune --force --filter label=tier=back
 expect "what others do not mean" 1 "$(orlop image ls -q --filter dangling=true | wc -l)"
-expect_code 0 orlop image prune --force --filter label=tier=front
+expect_code 0 orlop image prune --force --filter label=tier=front --filter dangling=true
 expect "what they mean" 0 "$(orlop image ls -q --filter dangling=true | wc -l)"
 expect_code 0 orlop image prune --all --force --filter label=tier=back
 expect_match "one with a name and another label" "app/web:2" "$(names)"
 expect_code 2 orlop image prune --force --filter reference=x
+expect_code 0 orlop image prune --force --unused 30
+expect_match "a number without a unit" "30 is 30 seconds" "$out"
 
 # `down --rmi local`: what the file builds, whether it runs, has run, or was built alone.
 mkdir built && echo 'services: {web: {build: .}, box: {image: busybox}}' >built/compose.yaml

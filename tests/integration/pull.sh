@@ -53,6 +53,9 @@ grep -rqF "$registry_password" "$store" && fail "the password is on the disk"
 registry_stop private
 rm -r "$store"
 refused "$private does not answer: Connection refused" $private/web/nginx:1
+registry_address=10.77.0.1 registry_start bare 5002
+refused "does not speak TLS .* insecure-registries" 10.77.0.1:5002/web/nginx:1
+registry_stop bare
 refused "there is no host registry.invalid" registry.invalid/x
 
 # --- killed at any moment: the next pull goes on. Small buffers, so that what is lost on the way is little.

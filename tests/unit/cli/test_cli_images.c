@@ -103,7 +103,7 @@ static void test_what_is_no_filter_is_refused(void **state) {
         {"reference=x", true, false}, {"reference=x", false, true},
         {"color=red", false, false},  {"dangling=perhaps", false, false},
         {"label=", false, false},     {"label", false, false},
-        {"dangling=0", false, true},
+        {"dangling=0", false, true},  {"dangling=true", true, true},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         const struct strv texts = {.v = (char **) (uintptr_t) &cases[i].text, .n = 1};

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -162,6 +163,48 @@ static void test_answers_belong_to_commands(void **state) {
     assert_string_equal(m.text, "no such thing");
     assert_int_equal(take(&m, "[1"), -EPROTO);
     fd_close(&m.fd);
+}
+
+/* It says yes to everything, and sends a state by the descriptor that it gets, if that is a socket. */
+static _Noreturn void play_qemu_11(int monitor) {
+    static const char yes[] = "{\"return\": {\"status\": \"completed\"}}\n";
+    for (;;) {
+        char command[256];
+        _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+        struct iovec iov = {command, sizeof command};
+        struct msghdr m = {.msg_iov = &iov,
+                           .msg_iovlen = 1,
+                           .msg_control = control,
+                           .msg_controllen = sizeof control};
+        if (recvmsg(monitor, &m, 0) <= 0) _exit(0);
+        const struct cmsghdr *c = CMSG_FIRSTHDR(&m);
+        int fd = -1;
+        if (c) memcpy(&fd, CMSG_DATA(c), sizeof fd);
+        if (c && send(fd, "state", 5, MSG_NOSIGNAL) != 5) _exit(1);
+        fd_close(&fd);
+        if (fd_write_all(monitor, yes, sizeof yes - 1) < 0) _exit(1);
+    }
+}
+
+static void test_a_state_is_saved_through_a_socket(void **state) {
+    (void) state;
+    int ends[2], status;
+    char saved[8] = "";
+    auto_fd int file = memfd_create("state", MFD_CLOEXEC);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    pid_t pid = fork();
+    fd_close(&ends[pid == 0 ? 0 : 1]);
+    if (pid == 0) play_qemu_11(ends[1]);
+    struct vmm_monitor m = {.fd = ends[0], .greeted = true};
+    buf_init(&m.in, VMM_LINE_MAX);
+    int r = qmp_save(&m, file, NULL);
+    buf_fini(&m.in);
+    fd_close(&m.fd);
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_int_equal(status, 0);
+    assert_int_equal(r, 0);
+    assert_int_equal(pread(file, saved, sizeof saved - 1, 0), 5);
+    assert_string_equal(saved, "state");
 }
 
 /* --- how workloads end --- */
@@ -504,6 +547,7 @@ static int remove_socket(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_answers_belong_to_commands),
+        cmocka_unit_test(test_a_state_is_saved_through_a_socket),
         cmocka_unit_test(test_a_workload_runs_and_ends),
         cmocka_unit_test(test_a_copy_that_does_not_wake_is_booted),
         cmocka_unit_test(test_want_of_memory_is_told),
