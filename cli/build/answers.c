@@ -147,7 +147,9 @@ static int digest_of(void *ctx, const char *from, const char *text, const char *
 }
 
 void build__answers(struct build *b, struct dockerfile_asks *ret) {
-    *ret = (struct dockerfile_asks){.arguments = b->what->args,
+    *ret = (struct dockerfile_asks){.host_network =
+                                        b->what->network && str_eq(b->what->network, "host"),
+                                    .arguments = b->what->args,
                                     .contexts = b->what->contexts,
                                     .digest = digest_of,
                                     .find = find_files,

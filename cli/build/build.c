@@ -225,7 +225,10 @@ int build__make(struct build *b) {
         r = build__give_image(b, missing);
         if (r) break;
     }
-    if (r && *error) r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error + strlen("Error: "));
+    if (r && *error) {
+        auto_free char *why = build_call_why(error);
+        r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
+    }
     strv_fini(&args);
     strv_fini(&env);
     return r ? EXIT_FAILED : 0;
@@ -256,7 +259,7 @@ static char *dockerfile_path(const struct compose_build *w) {
 }
 
 static int translate(struct build *b, const char *path, struct dockerfile *ret, struct err *err) {
-    auto_free char *text = NULL;
+    auto_free char *text = NULL, *needed = NULL;
     const struct compose_build *w = b->what;
     struct dockerfile_asks asks;
     build__answers(b, &asks);
@@ -268,7 +271,8 @@ static int translate(struct build *b, const char *path, struct dockerfile *ret, 
         r = files_read_text(path, DOCKERFILE_MAX, &text);
     if (r < 0) return err_set(err, r, "read %s", path);
     asks.name = path;
-    r = dockerfile_translate(text, &asks, ret, err);
+    r = dockerfile_needed(text, w->target, &asks, &needed, err);
+    if (r == 0) r = dockerfile_translate(needed, &asks, ret, err);
     bool placed = r == -EINVAL && str_starts(err->text, path); /* it says where */
     return r < 0 && r != -ECANCELED && !placed ? err_wrap(err, r, "%s", path) : r;
 }
@@ -296,17 +300,17 @@ static int full_names(const struct build *b, struct strv *ret) {
         const char *name = i ? b->what->tags[i - 1] : b->what->image;
         char *full = NULL;
         if (image_name_parse(name, &full, NULL, &err) < 0)
-            return cli_fail(EXIT_MANIFEST, "%s: %s", name, err.text);
+            return cli_fail(EXIT_MANIFEST, "%s", err.text);
         ensure(strv_take(ret, full) == 0);
     }
     return 0;
 }
 
-static int take_out(struct build *b) {
+static int take_out(struct build *b, const struct strv *names) {
     auto_free char *out = need(mem_printf("%s/out", b->dir)), *id = NULL,
                    *to = need(mem_printf("oci:%s/out:r", b->dir));
     char error[ROOM_LINE_MAX];
-    struct strv args = {0}, names = {0};
+    struct strv args = {0};
     struct err err = {0};
     size_t n;
     int r = fd_read_file(AT_FDCWD, b->id, 256, &id, &n);
@@ -320,11 +324,9 @@ static int take_out(struct build *b) {
     r = call(b, &args, NULL, true, error);
     strv_fini(&args);
     if (r) return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error);
-    r = full_names(b, &names);
-    if (!r && build_result_finish(&b->base, b->images, out, &names, &err) < 0)
-        r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
-    strv_fini(&names);
-    return r ? r : image_import_run(b->client, out, NULL, b->says);
+    if (build_result_finish(&b->base, b->images, out, names, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
+    return image_import_run(b->client, out, NULL, b->says);
 }
 
 /* The cache builds on layers of images that were removed: it is of no use any more. */
@@ -349,7 +351,7 @@ static int give_images(struct build *b, const struct strv *bases) {
     return r;
 }
 
-static int run(struct build *b) {
+static int run(struct build *b, const struct strv *names) {
     struct err err = {0};
     struct strv bases = {0};
     int r = list_images(b);
@@ -361,7 +363,7 @@ static int run(struct build *b) {
     if (!r) r = give_images(b, &bases);
     strv_fini(&bases);
     if (!r) r = build__make(b);
-    return r ? r : take_out(b);
+    return r ? r : take_out(b, names);
 }
 
 static int build_image(struct cli *cli, struct client *c, const struct compose_build *what,
@@ -379,10 +381,12 @@ static int build_image(struct cli *cli, struct client *c, const struct compose_b
     if (r) return r;
     make_names(&b);
     arena_init(&b.arena, CLIENT_ARENA_MAX);
-    if (!quiet) fprintf(stderr, "%s: building\n", what->image);
-    r = run(&b);
+    struct strv names = {0};
+    r = full_names(&b, &names);
+    if (!r && !quiet) fprintf(stderr, "%s: building\n", what->image);
+    if (!r) r = run(&b, &names);
     build_base_close(&b.base);
-    struct strv *const lists[] = {&b.given, &b.ignored, &b.folders, &b.known};
+    struct strv *const lists[] = {&b.given, &b.ignored, &b.folders, &b.known, &names};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
     mem_free(b.seen);
     arena_fini(&b.arena);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "dockerfile.h"
 #include "runtime/base/mem.h"
 
 static void add(struct strv *l, const char *s) {
@@ -150,4 +151,18 @@ char *build_call_missing(const char *line) {
         return from < end ? need(mem_strndup(from, (size_t) (end - from))) : NULL;
     }
     return NULL;
+}
+
+/* Of a file that COPY lacks Buildah names the view, which is nobody's folder. */
+char *build_call_why(const char *line) {
+    static const char under[] = "checking on sources under",
+                      lacks[] = "copier: stat: ", end[] = ": no such file or directory";
+    const char *s = str_starts(line, "Error: ") ? line + strlen("Error: ") : line,
+               *from = strstr(s, under), *name = from ? strstr(from, lacks) : NULL,
+               *view = from ? strstr(from, "/views/0/seen\"") : NULL;
+    if (!name || !view || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)
+        return need(mem_strdup(s));
+    name += sizeof lacks - 1;
+    return need(mem_printf("%.*s%.*s " DOCKERFILE_MISSING, (int) (from - s), s,
+                           (int) (strlen(name) - (sizeof end - 1)), name));
 }

@@ -32,4 +32,7 @@ void build_call_build(const struct compose_build *b, const struct build_places *
 /* The image that a failed build lacks, when LINE, its last, says so: mem_free. NULL: it is another failure. */
 char *build_call_missing(const char *line);
 
+/* LINE, the last of a failed build, for people: mem_free. */
+char *build_call_why(const char *line);
+
 #endif

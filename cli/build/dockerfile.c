@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dockerfile.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>
 #include <strings.h>
 
 #include "dockerfile_lines.h"
-
-/* "# escape=`" on one of the first lines. */
-static void look_for_escape(struct reader *r, const char *s, size_t n) {
-    char word[32] = "";
-    size_t len = 0;
-    for (size_t i = 0; i < n && len + 1 < sizeof word; i++)
-        if (s[i] != ' ' && s[i] != '\t') word[len++] = (char) tolower((unsigned char) s[i]);
-    if (str_starts(word, "#escape=") && word[8]) r->escape = word[8];
-}
 
 static void put_raw(struct reader *r, const struct instruction *in) {
     if (in->filled) {
@@ -65,31 +55,48 @@ static void begin(struct reader *r, const char *image, const char **ret_context)
         ensure(strv_add(&r->out->bases, image) == 0);
 }
 
-/* FROM [--platform=P] IMAGE [AS NAME] */
-static void from(struct reader *r, const struct instruction *in) {
-    const char *s = in->rest, *context, *next;
+/* Buildah would look for an image of that kind, and say that it knows none of this name. */
+static int check_platform(const struct reader *r, const char *written, struct err *err) {
+    const char *own = r->asks->architecture;
+    auto_free char *platform = written ? dockerfile__value(r, &r->global, written) : NULL;
+    if (!own || str_empty(platform) || dockerfile_is_for(platform, own)) return 0;
+    return dockerfile__wrong(
+        r, err, "a stage for %.60s cannot be built here: this machine is linux/%s", platform, own);
+}
+
+bool dockerfile_is_for(const char *platform, const char *architecture) {
+    const char *other = str_eq(architecture, "amd64")   ? "x86_64"
+                        : str_eq(architecture, "arm64") ? "aarch64"
+                                                        : architecture;
+    if (str_eq(platform, "linux")) return true;
+    const char *s = str_starts(platform, "linux/") ? platform + strlen("linux/") : platform;
+    auto_free char *said = need(mem_strndup(s, strcspn(s, "/")));
+    return !strchr(s, ',') && (str_eq(said, architecture) || str_eq(said, other));
+}
+
+static int from(struct reader *r, const struct instruction *in, struct err *err) {
+    struct from f;
+    const char *context;
+    dockerfile__read_from(in->rest, &f);
+    int e = check_platform(r, f.platform, err);
     end_stage(r);
-    dockerfile__put(r, "FROM");
-    for (char *option; (next = dockerfile__option(s, &option)) != NULL; s = next) {
-        dockerfile__put(r, " %s", option);
-        mem_free(option);
-    }
-    size_t n = strcspn(s, " \t");
-    auto_free char *image = need(mem_strndup(s, n));
-    begin(r, image, &context);
-    s += n + strspn(s + n, " \t");
-    char *name = need(mem_strdup(""));
-    if (strncasecmp(s, "as", 2) == 0 && strchr(" \t", s[2]) && s[2]) {
-        s += 2 + strspn(s + 2, " \t");
-        mem_free(name);
-        name = need(mem_strndup(s, strcspn(s, " \t")));
-        for (char *p = name; *p; p++) *p = (char) tolower((unsigned char) *p);
-        dockerfile__put(r, " AS %s", name);
-    }
-    ensure(strv_take(&r->stages, name) == 0);
+    dockerfile__put(r, "FROM%s%.*s", f.n_options ? " " : "", (int) f.n_options, in->rest);
+    begin(r, f.image, &context);
+    dockerfile__put(r, "%s%s\n", *f.name ? " AS " : "", f.name);
+    ensure(strv_add(&r->stages, f.name) == 0);
     ensure(strv_add(&r->shells, "") == 0);
-    dockerfile__put(r, "\n");
-    if (context) dockerfile__put(r, "COPY --from=%s . /\n", image);
+    if (context) dockerfile__put(r, "COPY --from=%s . /\n", f.image);
+    dockerfile__free_from(&f);
+    return e;
+}
+
+/* It is written at the end of its stage, where a variable may have another value. */
+static void keep_volume(struct reader *r, const char *words) {
+    struct variables_text t = {.at = words, .escape = r->escape};
+    auto_free char *now = NULL;
+    bool known = strchr(words, '$') && !strchr(words, '\'') &&
+                 variables_expand(&r->own, &t, &now, NULL) == 0 && !strpbrk(now, "$\n");
+    ensure(strv_add(&r->volumes, known ? now : words) == 0);
 }
 
 /* ---- RUN ---- */
@@ -193,10 +200,9 @@ static int translate(struct reader *r, struct instruction *in, struct err *err) 
     if (!leaves_folder(k)) make_folder(r);
     if (str_eq(k, "RUN")) return run(r, in, err);
     if (str_eq(k, "COPY") || str_eq(k, "ADD")) return dockerfile__copy(r, in, err);
-    if (str_eq(k, "FROM"))
-        from(r, in);
-    else if (str_eq(k, "VOLUME"))
-        ensure(strv_add(&r->volumes, in->rest) == 0);
+    if (str_eq(k, "FROM")) return from(r, in, err);
+    if (str_eq(k, "VOLUME"))
+        keep_volume(r, in->rest);
     else if (r->shell && (str_eq(k, "CMD") || str_eq(k, "ENTRYPOINT")))
         put_command(r, k, in->rest);
     else if (r->shell && str_eq(k, "HEALTHCHECK"))
@@ -212,26 +218,16 @@ static int translate(struct reader *r, struct instruction *in, struct err *err) 
 
 int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,
                          struct dockerfile *ret, struct err *err) {
-    struct reader r = {.at = text, .escape = '\\', .asks = asks, .out = ret};
-    const char *s;
-    size_t n;
-    int e = 0;
-    bool head = true; /* directives stand before everything else */
+    struct reader r;
+    struct instruction in;
+    int e;
     *ret = (struct dockerfile){0};
     buf_init(&ret->text, 4 * DOCKERFILE_MAX);
-    dockerfile__begin_variables(&r);
-    if (str_starts(r.at, "\xef\xbb\xbf")) r.at += 3;
-    while (e == 0 && dockerfile__next_line(&r, &s, &n)) {
-        struct instruction in = {0};
-        if (dockerfile__is_comment(s, n)) {
-            if (head) look_for_escape(&r, s, n);
-            if (head) dockerfile__put(&r, "%.*s\n", (int) n, s);
-            continue;
-        }
-        head = false;
-        e = dockerfile__read(&r, s, n, &in, err);
-        if (e == 0) e = translate(&r, &in, err);
+    dockerfile__begin(&r, text, asks, ret);
+    while ((e = dockerfile__next(&r, &in, err)) > 0) {
+        e = translate(&r, &in, err);
         dockerfile__free(&in);
+        if (e < 0) break;
     }
     if (e == 0) end_stage(&r);
     if (e == 0 && buf_error(&ret->text)) e = err_say(err, -EFBIG, "it is too long");

@@ -5,6 +5,9 @@
  *   bits. Names with brackets, --exclude and --parents get views of their own: Buildah takes names for patterns.
  * - Mounts of RUN have targets of their own kind (step.h): relative ones, and secrets as variables; what a bind mount
  *   brings has its digest there, as Buildah's cache looks at the text alone.
+ * - A bind mount that may be written to gets a view of its own, so that later steps do not see it; `RUN --network=none` is
+ *   a mount of step.h's, too.
+ * - A COPY of patterns that mean nothing goes.
  * - WORKDIR makes its folder, whoever needs it: a COPY of nothing gives that a layer.
  * - VOLUME goes to the end of its stage: what RUN writes below a volume would be lost (Buildah before 1.3x).
  * - A heredoc of RUN becomes its exec form, one of COPY and ADD a file beside the Dockerfile (before 1.33).
@@ -32,6 +35,8 @@ enum { DOCKERFILE_MAX = 4 << 20 };
 #define DOCKERFILE_WORKDIR "orlop-workdir" /* empty */
 #define DOCKERFILE_INLINED "orlop-inlined" /* `names` */
 
+#define DOCKERFILE_MISSING "is not in the context, or .dockerignore leaves it out"
+
 struct dockerfile {
     struct buf text;
     struct strv bases; /* images that FROM names without a variable; no stages, no "scratch" */
@@ -47,12 +52,13 @@ struct dockerfile_part {
 struct dockerfile_asks {
     const char *name;       /* of the file, for messages */
     bool heredocs;          /* Buildah knows them */
+    bool host_network;      /* the steps have the machine's */
     char *const *arguments; /* "NAME=VALUE" of --build-arg; NULL: none */
     const char
         *architecture;     /* "amd64", that it is built on and for; NULL: nothing is said of it */
     char *const *contexts; /* "NAME=VALUE": additional ones; NULL: none */
     /* What changes with what is at SOURCE of FROM: "" is the context; else an additional one, an image, or a stage of
-     * TEXT, which is NULL otherwise. */
+     * TEXT, which is NULL otherwise. -ENOENT: the context has no SOURCE. */
     int (*digest)(void *ctx, const char *from, const char *text, const char *source,
                   char ret[static FILES_HEX], struct err *err);
     /* Of the context: what GLOB means; whether that is a folder; a name for `COPY --from` (mem_free). */
@@ -61,6 +67,14 @@ struct dockerfile_asks {
     int (*show)(void *ctx, const struct dockerfile_part *part, char **ret_name, struct err *err);
     void *ctx;
 };
+
+/* TEXT with nothing in the stages that TARGET (NULL or "": the last one) does not need, line by line where it was: mem_free.
+ * -EINVAL. */
+must_use int dockerfile_needed(const char *text, const char *target,
+                               const struct dockerfile_asks *asks, char **ret, struct err *err);
+
+/* Whether PLATFORM, as Docker takes it ("linux/amd64", "amd64", "linux/x86_64"), means ARCHITECTURE alone. */
+bool dockerfile_is_for(const char *platform, const char *architecture);
 
 /* -EINVAL: ERR says what and where, "Dockerfile:3:7: ..."; or what ASKS has answered. */
 must_use int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,

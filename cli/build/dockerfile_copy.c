@@ -169,6 +169,20 @@ static int copy_dir(struct reader *r, const struct copy *c, const char *path, st
     return copy_part(r, c, &part, err);
 }
 
+/* Without quotation marks, escapes and variables: what `find` says of it is what Docker would. */
+static bool is_bare(const char *source) {
+    return !strpbrk(source, "\"'\\$");
+}
+
+/* "yarn.lock*", which may mean nothing. Not so "[id]", by which people mean a name, nor what lies in no folder. */
+static bool is_optional(const struct reader *r, const char *source) {
+    size_t n = strcspn(source, "*?");
+    if (!source[n] || !is_bare(source) || strchr(source, '[')) return false;
+    while (n && source[n - 1] != '/') n--;
+    auto_free char *before = need(mem_strndup(source, n)), *folder = ignore_clean(before);
+    return !*folder || r->asks->is_dir(r->asks->ctx, folder);
+}
+
 /* With the folders on the way, from "/./" on if there is one. */
 static int copy_parents(struct reader *r, const struct copy *c, const char *source,
                         struct err *err) {
@@ -200,10 +214,16 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     bool odd = c->less.n > 0;
     if (strchr(source, '$') && (odd || c->parents))
         return dockerfile__wrong(r, err, "--exclude and --parents need a source without variables");
-    if (c->parents) return copy_parents(r, c, source, err);
     auto_free char *cleaned = ignore_clean(source);
     if (!*cleaned && odd) return copy_dir(r, c, "", err);
     int e = strchr(source, '$') ? 0 : r->asks->find(r->asks->ctx, source, &found, err);
+    if (e == 0 && !found.n && !c->parents && is_optional(r, source)) return 0;
+    if (e == 0 && c->parents) {
+        bool missing = !found.n && *cleaned && !is_pattern(source);
+        strv_fini(&found);
+        return missing ? dockerfile__wrong(r, err, "%.100s " DOCKERFILE_MISSING, source)
+                       : copy_parents(r, c, source, err);
+    }
     for (size_t i = 0; i < found.n; i++) odd |= is_pattern(found.v[i]);
     bool renames = found.n == 1 && !str_ends(target, "/") && !str_eq(target, ".") &&
                    !str_ends(target, "/.") && !r->asks->is_dir(r->asks->ctx, found.v[0]);
@@ -220,15 +240,18 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
 
 /* Whether Buildah does all of it as Docker does. */
 static int is_plain(const struct reader *r, const struct copy *c, bool *ret, struct err *err) {
+    size_t nothing = 0; /* Buildah wants one of them to mean something */
     *ret = !c->less.n && !c->parents;
     for (size_t i = 0; *ret && i + 1 < c->words.n; i++) {
         struct strv found = {0};
         if (!is_pattern(c->words.v[i]) || strchr(c->words.v[i], '$')) continue;
         int e = r->asks->find(r->asks->ctx, c->words.v[i], &found, err);
         for (size_t k = 0; k < found.n; k++) *ret &= !is_pattern(found.v[k]);
+        nothing += !found.n && is_optional(r, c->words.v[i]);
         strv_fini(&found);
         if (e < 0) return e;
     }
+    if (nothing && nothing + 1 == c->words.n) *ret = false;
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 int dockerfile__wrong(const struct reader *r, struct err *err, const char *fmt, ...) {
     va_list ap;
@@ -80,10 +81,22 @@ const char *dockerfile__context(const struct reader *r, const char *name) {
     return NULL;
 }
 
+size_t dockerfile__word(const struct reader *r, const char *s) {
+    const char *at = s;
+    char quote = 0;
+    for (; *at && (quote || (*at != ' ' && *at != '\t')); at++) {
+        if (*at == r->escape && quote != '\'' && at[1])
+            at++;
+        else if (quote ? *at == quote : *at == '"' || *at == '\'')
+            quote = quote ? 0 : *at;
+    }
+    return (size_t) (at - s);
+}
+
 /* ---- lines ---- */
 
 /* The next line without its end; false: there is none. */
-bool dockerfile__next_line(struct reader *r, const char **ret, size_t *ret_n) {
+static bool next_line(struct reader *r, const char **ret, size_t *ret_n) {
     if (!*r->at) return false;
     size_t n = strcspn(r->at, "\n");
     *ret = r->at;
@@ -114,7 +127,7 @@ static size_t without_escape(const struct reader *r, const char *s, size_t n) {
 static void join(struct reader *r, const char *s, size_t n, struct buf *to) {
     size_t kept = without_escape(r, s, n);
     buf_add(to, s, kept);
-    while (kept < n && dockerfile__next_line(r, &s, &n)) {
+    while (kept < n && next_line(r, &s, &n)) {
         if (dockerfile__is_comment(s, n)) {
             kept = 0;
             n = 1; /* it goes on behind the comment */
@@ -150,7 +163,7 @@ static int read_body(struct reader *r, struct heredoc *d, bool marks, struct err
     size_t n;
     struct buf body;
     buf_init(&body, LONGEST);
-    while (dockerfile__next_line(r, &s, &n)) {
+    while (next_line(r, &s, &n)) {
         for (; d->tabs && n && *s == '\t'; s++) n--;
         if (n == strlen(d->name) && memcmp(s, d->name, n) == 0) {
             d->body = need(buf_take(&body));
@@ -167,7 +180,7 @@ static int read_heredocs(struct reader *r, struct instruction *in, struct err *e
     const char *s = in->rest;
     for (size_t n; *s && in->n_docs < HEREDOCS_MAX; s += n) {
         s += strspn(s, " \t");
-        n = strcspn(s, " \t");
+        n = dockerfile__word(r, s);
         in->n_docs += heredoc_word(s, n, &in->docs[in->n_docs]);
     }
     for (size_t i = 0; i < in->n_docs; i++) {
@@ -188,8 +201,9 @@ void dockerfile__free(struct instruction *in) {
     mem_free(in->keyword);
 }
 
-int dockerfile__read(struct reader *r, const char *s, size_t n, struct instruction *in,
-                     struct err *err) {
+/* The one that begins with the line S. */
+static int read_instruction(struct reader *r, const char *s, size_t n, struct instruction *in,
+                            struct err *err) {
     struct buf joined;
     buf_init(&joined, LONGEST);
     in->raw = s;
@@ -208,4 +222,64 @@ int dockerfile__read(struct reader *r, const char *s, size_t n, struct instructi
     int e = may ? read_heredocs(r, in, err) : 0;
     in->raw_len = (size_t) (r->at - in->raw);
     return e;
+}
+
+/* "# escape=`" on one of the first lines. */
+static void look_for_escape(struct reader *r, const char *s, size_t n) {
+    char word[32] = "";
+    size_t len = 0;
+    for (size_t i = 0; i < n && len + 1 < sizeof word; i++)
+        if (s[i] != ' ' && s[i] != '\t') word[len++] = (char) tolower((unsigned char) s[i]);
+    if (str_starts(word, "#escape=") && word[8]) r->escape = word[8];
+}
+
+void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_asks *asks,
+                       struct dockerfile *out) {
+    *r = (struct reader){.at = text, .escape = '\\', .asks = asks, .out = out};
+    if (str_starts(r->at, "\xef\xbb\xbf")) r->at += 3;
+    dockerfile__begin_variables(r);
+}
+
+int dockerfile__next(struct reader *r, struct instruction *ret, struct err *err) {
+    const char *s;
+    size_t n;
+    while (next_line(r, &s, &n)) {
+        if (!dockerfile__is_comment(s, n)) {
+            *ret = (struct instruction){0};
+            int e = read_instruction(r, s, n, ret, err);
+            if (e < 0) dockerfile__free(ret);
+            return e < 0 ? e : 1;
+        }
+        if (r->first_line) continue; /* directives stand before every instruction */
+        look_for_escape(r, s, n);
+        if (r->out) dockerfile__put(r, "%.*s\n", (int) n, s);
+    }
+    return 0;
+}
+
+/* ---- FROM ---- */
+
+void dockerfile__read_from(const char *rest, struct from *ret) {
+    static const char platform[] = "--platform=";
+    const char *s = rest, *next;
+    *ret = (struct from){0};
+    for (char *option; (next = dockerfile__option(s, &option)) != NULL; s = next) {
+        if (!ret->platform && str_starts(option, platform))
+            ret->platform = need(mem_strdup(option + sizeof platform - 1));
+        ret->n_options = (size_t) (s - rest) + strlen(option);
+        mem_free(option);
+    }
+    size_t n = strcspn(s, " \t");
+    ret->image = need(mem_strndup(s, n));
+    s += n + strspn(s + n, " \t");
+    bool named = strncasecmp(s, "as", 2) == 0 && (s[2] == ' ' || s[2] == '\t');
+    s = named ? s + 2 + strspn(s + 2, " \t") : "";
+    ret->name = need(mem_strndup(s, strcspn(s, " \t")));
+    for (char *p = ret->name; *p; p++) *p = (char) tolower((unsigned char) *p);
+}
+
+void dockerfile__free_from(struct from *f) {
+    mem_free(f->platform);
+    mem_free(f->image);
+    mem_free(f->name);
 }

@@ -54,13 +54,24 @@ struct instruction {
 int dockerfile__wrong(const struct reader *r, struct err *err, const char *fmt, ...)
     printf_like(3, 4);
 
-/* The next line without its end; false: there is none. */
-bool dockerfile__next_line(struct reader *r, const char **ret, size_t *ret_n);
-bool dockerfile__is_comment(const char *s, size_t n);
-/* The one that begins with the line S. */
-must_use int dockerfile__read(struct reader *r, const char *s, size_t n, struct instruction *in,
-                              struct err *err);
+/* OUT NULL: nothing is written. It ends with dockerfile__end_variables. */
+void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_asks *asks,
+                       struct dockerfile *out);
+/* 1: *ret is the next one (dockerfile__free); 0: there is none. Directives before the first are written as they are. */
+must_use int dockerfile__next(struct reader *r, struct instruction *ret, struct err *err);
 void dockerfile__free(struct instruction *in);
+bool dockerfile__is_comment(const char *s, size_t n);
+/* The length of the word that S begins with: blanks within quotation marks belong to it. */
+size_t dockerfile__word(const struct reader *r, const char *s);
+
+/* FROM [--platform=P] IMAGE [AS NAME] */
+struct from {
+    size_t n_options;   /* letters before IMAGE, without the last blanks */
+    char *platform;     /* as it is written; NULL: not said */
+    char *image, *name; /* NAME is small; "": it has none */
+};
+void dockerfile__read_from(const char *rest, struct from *ret);
+void dockerfile__free_from(struct from *f);
 
 void dockerfile__put(struct reader *r, const char *fmt, ...) printf_like(2, 3);
 /* ["a","b"] of the texts in WORDS (NULL: none) and then of LAST, which may have letters that are not UTF-8. */
@@ -84,6 +95,8 @@ must_use int dockerfile__run_options(struct reader *r, const char *s, const char
 must_use int dockerfile__fill(struct reader *r, struct instruction *in, struct err *err);
 must_use int dockerfile__fill_heredoc(struct reader *r, const struct instruction *in, size_t i,
                                       char **ret, struct err *err);
+/* What the word TEXT is by V: mem_free. NULL: not known. */
+char *dockerfile__value(const struct reader *r, const struct variables *v, const char *text);
 void dockerfile__learn(struct reader *r, const struct instruction *in); /* what ARG and ENV say */
 void dockerfile__begin_variables(struct reader *r);
 void dockerfile__keep_variables(struct reader *r); /* a stage ends; */

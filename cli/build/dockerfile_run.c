@@ -6,9 +6,12 @@
 #include "dockerfile_lines.h"
 #include "step.h"
 
+#define NO_NETWORK "--mount=type=tmpfs,target=" STEP_NO_NETWORK
+
 struct mount {
     char *type, *target, *source, *from, *id, *env; /* NULL: not said */
-    struct buf rest;                                /* ",ro,sharing=locked" */
+    bool writes;
+    struct buf rest; /* ",ro,sharing=locked" */
 };
 
 static void free_mount(struct mount *m) {
@@ -34,7 +37,19 @@ static char **field_of(struct mount *m, const char *key, size_t n) {
     return NULL;
 }
 
-static void read_mount(const char *s, struct mount *m) {
+static bool says_writes(const char *s, size_t n) {
+    static const char *const all[] = {"rw",       "rw=true",       "readwrite", "readwrite=true",
+                                      "ro=false", "readonly=false"};
+    for (size_t i = 0; i < array_len(all); i++)
+        if (strlen(all[i]) == n && strncmp(all[i], s, n) == 0) return true;
+    return false;
+}
+
+static void read_mount(const char *option, struct mount *m) {
+    auto_free char *bare = need(mem_zalloc(strlen(option) + 1));
+    const char *s = bare;
+    for (char *to = bare; *option; option++)
+        if (*option != '"' && *option != '\'') *to++ = *option;
     buf_init(&m->rest, LONGEST);
     for (size_t n; *s; s += n + (s[n] != 0)) {
         n = strcspn(s, ",");
@@ -45,6 +60,8 @@ static void read_mount(const char *s, struct mount *m) {
         if (field) {
             mem_free(*field);
             *field = need(mem_strndup(s + key + 1, n - key - 1));
+        } else if (says_writes(s, n)) {
+            m->writes = true;
         } else {
             buf_printf(&m->rest, ",%.*s%s", (int) n, s, required ? "=true" : "");
         }
@@ -74,6 +91,7 @@ static void put_mount(const struct reader *r, const struct mount *m, const char 
     if (m->id) buf_printf(to, ",id=%s", m->id);
     if (m->source) buf_printf(to, ",source=%s", m->source);
     if (m->from) buf_printf(to, ",from=%s", stage ? stage : m->from);
+    if (m->writes) buf_puts(to, ",rw");
     buf_puts(to, buf_str(&m->rest));
 }
 
@@ -95,6 +113,10 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
     fill_in(&m);
     struct buf *to = is_type(&m, "bind") ? binds : others;
     int e = digest_of(r, &m, digest, err);
+    if (e == -ENOENT && !m.from && m.source)
+        e = dockerfile__wrong(r, err, "%.100s " DOCKERFILE_MISSING, m.source);
+    if (e == 0 && m.writes && !m.from && is_type(&m, "bind"))
+        e = r->asks->show(r->asks->ctx, &(struct dockerfile_part){.root = ""}, &m.from, err);
     auto_free char *target =
                        need(mem_printf(STEP_MOUNT "%s/t=%s", digest, m.target ? m.target : "")),
                    *variable = need(mem_printf(STEP_MOUNT "0/e=%s", m.env ? m.env : ""));
@@ -112,9 +134,19 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
     return e;
 }
 
+static int write_network(const struct reader *r, const char *which, struct buf *to,
+                         struct err *err) {
+    bool none = str_eq(which, "none");
+    if (none) buf_puts(to, " " NO_NETWORK);
+    if (none || str_eq(which, "default") || (str_eq(which, "host") && r->asks->host_network))
+        return 0;
+    return dockerfile__wrong(r, err, "--network=%.40s: a step has the build's network, or none",
+                             which);
+}
+
 /* Binds first: to Buildah 1.28 a mount without a type is of that of the one before. */
 int dockerfile__run_options(struct reader *r, const char *s, const char **ret, struct err *err) {
-    static const char is_mount[] = "--mount=";
+    static const char is_mount[] = "--mount=", is_network[] = "--network=";
     struct buf binds, others;
     const char *next;
     int e = 0;
@@ -123,6 +155,8 @@ int dockerfile__run_options(struct reader *r, const char *s, const char **ret, s
     for (char *option; e == 0 && (next = dockerfile__option(s, &option)) != NULL; s = next) {
         if (str_starts(option, is_mount))
             e = write_mount(r, option + sizeof is_mount - 1, &binds, &others, err);
+        else if (str_starts(option, is_network))
+            e = write_network(r, option + sizeof is_network - 1, &others, err);
         else
             buf_printf(&others, " %s", option);
         mem_free(option);
@@ -148,6 +182,7 @@ static void cut(char *line, const char *from, const char *until, const char *to)
 void dockerfile_plain(char *line) {
     static const char owned[] = " --from=" DOCKERFILE_CONTEXT " --chown=0:0",
                       taken[] = " --from=" DOCKERFILE_CONTEXT;
+    cut(line, NO_NETWORK, NO_NETWORK, "--network=none");
     cut(line, "target=" STEP_MOUNT "0/e=", "e=", "env=");
     cut(line, STEP_MOUNT, "/t=", "");
     cut(line, owned, owned, "");

@@ -136,20 +136,13 @@ int dockerfile__fill_heredoc(struct reader *r, const struct instruction *in, siz
 
 /* A word as it is written, with its quotation marks; NULL: there is none. */
 static char *next_word(const struct reader *r, const char **s) {
-    const char *from = *s += strspn(*s, " \t"), *at = from;
-    char quote = 0;
-    for (; *at && (quote || (*at != ' ' && *at != '\t')); at++) {
-        if (*at == r->escape && quote != '\'' && at[1])
-            at++;
-        else if (quote ? *at == quote : *at == '"' || *at == '\'')
-            quote = quote ? 0 : *at;
-    }
-    *s = at;
-    return at > from ? need(mem_strndup(from, (size_t) (at - from))) : NULL;
+    const char *from = *s + strspn(*s, " \t");
+    size_t n = dockerfile__word(r, from);
+    *s = from + n;
+    return n ? need(mem_strndup(from, n)) : NULL;
 }
 
-/* NULL: not known. */
-static char *value_of(const struct reader *r, const struct variables *v, const char *text) {
+char *dockerfile__value(const struct reader *r, const struct variables *v, const char *text) {
     struct variables_text t = {.at = text, .escape = r->escape, .quotes = true};
     char *value = NULL;
     return variables_expand(v, &t, &value, NULL) == 0 ? value : NULL;
@@ -165,7 +158,7 @@ static void learn_argument(struct reader *r, const char *word) {
         if (strncmp(*a, word, n) == 0 && (*a)[n] == '=') said = *a + n + 1;
     auto_free char *name = need(mem_strndup(word, n));
     bool env = !global && variables_find(to, word, n) && !strv_has(&r->arguments, name);
-    auto_free char *own = !said && word[n] ? value_of(r, to, word + n + 1) : NULL;
+    auto_free char *own = !said && word[n] ? dockerfile__value(r, to, word + n + 1) : NULL;
     if (!said) said = own;
     if (!said && !word[n] && before && before[n]) said = before + n + 1;
     if (env) said = NULL;
@@ -175,7 +168,7 @@ static void learn_argument(struct reader *r, const char *word) {
 
 static void learn_variable(struct reader *r, const char *name, size_t n, const char *text,
                            struct variables *to) {
-    auto_free char *value = value_of(r, &r->own, text);
+    auto_free char *value = dockerfile__value(r, &r->own, text);
     variables_set(to, name, n, value);
 }
 

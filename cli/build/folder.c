@@ -61,7 +61,7 @@ static char *absolute(struct arena *a, const char *path) {
 /* "id=token,src=file", "id=token,env=TOKEN"; with neither, a variable or a file called as the id. */
 static int secret(struct arena *a, char *text, struct compose_build_secret *ret) {
     const char *file = NULL, *variable = NULL;
-    bool known = true;
+    bool known = true, of_env = false;
     for (char *save, *one = strtok_r(text, ",", &save); one; one = strtok_r(NULL, ",", &save)) {
         const char *value = strchr(one, '=') ? strchr(one, '=') + 1 : "";
         if (str_starts(one, "id="))
@@ -72,14 +72,18 @@ static int secret(struct arena *a, char *text, struct compose_build_secret *ret)
             variable = value;
         else
             known &= str_eq(one, "type=file") || str_eq(one, "type=env");
+        of_env |= str_eq(one, "type=env");
     }
     if (!known || str_empty(ret->id))
         return cli_fail(EXIT_USAGE, "--secret: say id=NAME,src=FILE or id=NAME,env=VARIABLE");
+    if (of_env && !variable) variable = file ? file : ret->id;
     if (!file && !variable) *(getenv(ret->id) ? &variable : &file) = ret->id;
     if (variable) ret->value = getenv(variable);
     if (variable && !ret->value)
         return cli_fail(EXIT_USAGE, "--secret: the variable %s is not set", variable);
     if (!variable && !(ret->file = absolute(a, file))) return EXIT_NOT_FOUND;
+    if (!variable && is_folder(ret->file))
+        return cli_fail(EXIT_USAGE, "--secret: %s is a folder", file);
     return 0;
 }
 
@@ -100,9 +104,10 @@ static char **contexts_of(struct arena *a, const struct strv *list) {
     for (size_t i = 0; i < list->n; i++) {
         const char *value = strchr(list->v[i], '=');
         ret[i] = list->v[i];
-        if (!value) {
+        if (!value || value == list->v[i] || (!strstr(value, "://") && !is_folder(value + 1))) {
             (void) cli_fail(EXIT_USAGE,
-                            "--build-context: say NAME=FOLDER or NAME=docker-image://IMAGE");
+                            "--build-context %s: say NAME=FOLDER or NAME=docker-image://IMAGE",
+                            list->v[i]);
             return NULL;
         }
         if (strstr(value, "://")) continue;
@@ -126,25 +131,43 @@ static int read_dockerfile(struct arena *a, const char *path, struct compose_bui
     return 0;
 }
 
-static int convert(struct arena *a, const char *dir, const char *dockerfile,
-                   const struct folder_options *f, struct compose_build *b) {
-    const char *own;
+/* What Buildah would pass over, or find fault with in words of its own. */
+static int check(const char *dir, const struct folder_options *f) {
+    const char *own, *network = f->network ? f->network : "default";
+    (void) compose_builds_for("", &own);
     if (!f->tags.n)
         return cli_fail(EXIT_USAGE, "the image needs a name: 'orlop build -t NAME %s'", dir);
-    if (f->platform && !compose_builds_for(f->platform, &own))
+    if (!str_empty(f->platform) && !dockerfile_is_for(f->platform, own))
         return cli_fail(EXIT_USAGE,
                         "an image for %s cannot be built here: this machine is linux/%s",
                         f->platform, own);
+    if (!str_eq(network, "default") && !str_eq(network, "host") && !str_eq(network, "none"))
+        return cli_fail(EXIT_USAGE, "--network %s: there are default, host and none", network);
+    for (size_t i = 0; i < f->hosts.n; i++)
+        if (!strpbrk(f->hosts.v[i], ":="))
+            return cli_fail(EXIT_USAGE, "--add-host %s: say NAME:ADDRESS", f->hosts.v[i]);
+    for (size_t i = 0; i < f->labels.n; i++)
+        if (!strcspn(f->labels.v[i], "="))
+            return cli_fail(EXIT_USAGE, "--label %s: say NAME=VALUE", f->labels.v[i]);
+    if (str_eq(dir, "-"))
+        return cli_fail(
+            EXIT_USAGE,
+            "a context is a folder: '-f - DIR' reads the Dockerfile from the standard input");
     if (!is_folder(dir))
-        return cli_fail(EXIT_NOT_FOUND,
-                        "%s is no folder: clone a repository first, and give its folder", dir);
+        return cli_fail(EXIT_NOT_FOUND, "%s is no folder%s", dir,
+                        strchr(dir, ':') ? ": clone a repository first, and give its folder" : "");
+    return 0;
+}
+
+static int convert(struct arena *a, const char *dir, const char *dockerfile,
+                   const struct folder_options *f, struct compose_build *b) {
     b->context = absolute(a, dir);
     b->image = f->tags.v[0];
     b->tags = need(arena_alloc(a, (f->tags.n + 1) * sizeof *b->tags));
     for (size_t i = 1; i < f->tags.n; i++) b->tags[i - 1] = f->tags.v[i];
     b->labels = need(arena_alloc(a, (f->labels.n + 1) * sizeof *b->labels));
     for (size_t i = 0; i < f->labels.n; i++) b->labels[i] = f->labels.v[i];
-    b->target = f->target;
+    b->target = str_empty(f->target) ? NULL : f->target;
     b->network = f->network;
     b->hosts = hosts_of(a, &f->hosts);
     b->contexts = contexts_of(a, &f->contexts);
@@ -160,7 +183,8 @@ int folder_build(struct cli *cli, struct client *c, const char *dir, const char 
     struct compose_build b = {0};
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
-    int r = convert(&a, dir, dockerfile, f, &b);
+    int r = check(dir, f);
+    if (!r) r = convert(&a, dir, dockerfile, f, &b);
     if (!r) r = build_with(cli, c, &b, o);
     arena_fini(&a);
     return r;

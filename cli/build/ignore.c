@@ -97,18 +97,26 @@ static bool glob_matches(const char *p, const char *s) {
     for (; *p; s++) {
         if (p[0] == '*' && p[1] == '*') return matches_below(p + (p[2] == '/' ? 3 : 2), s);
         if (*p == '*') return matches_within(p + 1, s);
+        bool any = *p == '?';
         if (!*s || !matches_letter(p, *s, &p)) return false;
+        while (any && ((unsigned char) s[1] & 0xc0) == 0x80) s++; /* all bytes of a letter */
     }
     return !*s;
 }
 
+/* To Docker "**.log", without anything else that is a pattern, is whatever ends so. */
+static bool path_matches(const char *pattern, const char *path) {
+    bool suffix = str_starts(pattern, "**") && pattern[2] != '/' && !strpbrk(pattern + 2, "*?[]\\");
+    return suffix ? str_ends(path, pattern + 2) : glob_matches(pattern, path);
+}
+
 /* Or a folder on the way to it. */
 static bool covers(const char *pattern, const char *path) {
-    if (glob_matches(pattern, path)) return true;
+    if (path_matches(pattern, path)) return true;
     auto_free char *parent = need(mem_strdup(path));
     for (char *slash; (slash = strrchr(parent, '/')) != NULL;) {
         *slash = 0;
-        if (glob_matches(pattern, parent)) return true;
+        if (path_matches(pattern, parent)) return true;
     }
     return false;
 }

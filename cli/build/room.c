@@ -170,20 +170,29 @@ static void hear(struct hearing *h, int fd) {
     if (h->line.len) hear_line(h);
 }
 
-static void set_environment(const struct strv *env, const char *own, bool on) {
+/* What our own environment has of ENV's names: the next build may take an argument from there. */
+static void keep_environment(const struct strv *env, struct strv *ret) {
     for (size_t i = 0; env && i < env->n; i++) {
-        const char *value = strchr(env->v[i], '=');
-        auto_free char *name = need(mem_strndup(env->v[i], (size_t) (value - env->v[i])));
-        ensure((on ? setenv(name, value + 1, 1) : unsetenv(name)) == 0);
+        auto_free char *name = need(mem_strndup(env->v[i], strcspn(env->v[i], "=")));
+        const char *old = getenv(name);
+        ensure(strv_take(ret, need(old ? mem_printf("%s=%s", name, old) : mem_strdup(name))) == 0);
     }
-    if (on) ensure(setenv("TMPDIR", own, 1) == 0);
+}
+
+/* ENV has "NAME=VALUE", or "NAME" for one that is to go. */
+static void set_environment(const struct strv *env) {
+    for (size_t i = 0; env && i < env->n; i++) {
+        auto_free char *name = need(mem_strndup(env->v[i], strcspn(env->v[i], "=")));
+        const char *value = strchr(env->v[i], '=');
+        ensure((value ? setenv(name, value + 1, 1) : unsetenv(name)) == 0);
+    }
 }
 
 int room_run(const struct room *room, const char *program, const struct strv *args,
              const struct strv *env, char ret_error[static ROOM_LINE_MAX]) {
     static char self[PROGRAM_PATH_MAX];
     struct err err = {0};
-    struct strv all = {0};
+    struct strv all = {0}, old = {0};
     int ends[2];
     pid_t pid;
     const char *const head[] = {"orlop", "build", ROOM_VERB, room->network, room->dir, program};
@@ -196,9 +205,12 @@ int room_run(const struct room *room, const char *program, const struct strv *ar
     for (size_t i = 0; i < args->n; i++) ensure(strv_add(&all, args->v[i]) == 0);
     const struct program_fd fds[] = {
         {null, STDIN_FILENO}, {to, STDOUT_FILENO}, {to, STDERR_FILENO}};
-    set_environment(env, room->own, true);
+    keep_environment(env, &old);
+    set_environment(env);
+    ensure(setenv("TMPDIR", room->own, 1) == 0);
     int r = program_spawn(self, all.v, fds, array_len(fds), false, &pid);
-    set_environment(env, room->own, false);
+    set_environment(&old);
+    strv_fini(&old);
     strv_fini(&all);
     if (r < 0) return cli_fail(EXIT_FAILED, "start %s: %s", self, err_text(r));
     fd_close(&to);

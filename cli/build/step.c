@@ -105,6 +105,13 @@ static json_t *in_order(const json_t *mounts) {
     return sorted;
 }
 
+/* Buildah has left the step in the room's network: it gets an empty one. */
+static int leave_network(json_t *config, struct err *err) {
+    json_t *all = json_object_get(json_object_get(config, "linux"), "namespaces");
+    if (json_array_append_new(all, json_pack("{s:s}", "type", "network")) == 0) return 0;
+    return err_say(err, -EBADMSG, "Buildah gives the step no namespaces");
+}
+
 static int place_mounts(json_t *config, int root, struct buf *left, struct err *err) {
     json_t *process = json_object_get(config, "process"), *env = json_object_get(process, "env"),
            *mounts = json_object_get(config, "mounts");
@@ -113,6 +120,10 @@ static int place_mounts(json_t *config, int root, struct buf *left, struct err *
     for (size_t i = json_array_size(mounts); r == 0 && i-- > 0;) {
         json_t *m = json_array_get(mounts, i);
         const char *was = text(m, "destination"), *mark = marked(was);
+        if (str_eq(was, STEP_NO_NETWORK)) {
+            r = leave_network(config, err);
+            if (r == 0) r = json_array_remove(mounts, i);
+        }
         if (!mark) continue;
         if (*mark == 'e') {
             r = take_secret(env, mark + 2, text(m, "source"), err);

@@ -28,10 +28,14 @@ static bool is_hidden(const struct view *v, const char *path) {
     return ignore_matches(v->patterns, whole) || (v->more && ignore_matches(v->more, path));
 }
 
+static bool has_any(const struct strv *patterns, const char *dir) {
+    return !ignore_matches(patterns, dir) || ignore_may_return(patterns, dir);
+}
+
 /* Anything of a folder that is left out? */
 static bool may_have_more(const struct view *v, const char *path) {
     auto_free char *whole = join(v->root, path);
-    return ignore_may_return(v->patterns, whole) && (!v->more || ignore_may_return(v->more, path));
+    return has_any(v->patterns, whole) && (!v->more || has_any(v->more, path));
 }
 
 /* Sorted: digests are of them. */
@@ -253,9 +257,17 @@ static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct er
     return r;
 }
 
+static bool has(const struct view *v, const char *path) {
+    struct stat st;
+    auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
+    if (lstat(full, &st) < 0) return errno != ENOENT && errno != ENOTDIR;
+    return !*path || !is_hidden(v, path) || (S_ISDIR(st.st_mode) && may_have_more(v, path));
+}
+
 int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
                 struct err *err) {
     unsigned char sum[EVP_MAX_MD_SIZE];
+    if (!has(v, path)) return err_say(err, -ENOENT, "%s has no %s for a mount", v->context, path);
     EVP_MD_CTX *md = need(EVP_MD_CTX_new());
     ensure(EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1);
     int r = add(md, v, path, err);

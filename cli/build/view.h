@@ -26,7 +26,7 @@ must_use int view_prepare(const struct view *v, const char *dir, char **ret_seen
 /* All that was prepared in DIR. */
 must_use int views_mount(const char *dir, struct err *err);
 
-/* A number that changes with what is at PATH of V: names, modes and content. */
+/* A number that changes with what is at PATH of V: names, modes and content. -ENOENT: nothing is there. */
 must_use int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
                          struct err *err);
 

@@ -100,7 +100,7 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
     struct build_options o = {.args = &values, .done = &done};
     struct folder_options f = {0};
     struct args args;
-    bool deps = false, load = false;
+    bool deps = false, so_anyway = false;
     const char *progress = NULL;
     const struct opt opts[] = {
         {0, "build-arg", "NAME[=VALUE]", OPT_LIST, &values,
@@ -120,7 +120,10 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
          "of DIR: for COPY --from=NAME; or NAME=docker-image://IMAGE"},
         {0, "add-host", "NAME:ADDRESS", OPT_LIST, &f.hosts, "of DIR: for the steps"},
         {0, "network", "default|host|none", OPT_TEXT, &f.network, "of DIR: what the steps have"},
-        {0, "load", NULL, OPT_FLAG, &load, NULL}, /* it is where it would load it */
+        {0, "load", NULL, OPT_FLAG, &so_anyway, NULL}, /* it is where it would load it */
+        {0, "rm", NULL, OPT_FLAG, &so_anyway,
+         NULL}, /* no container of a step stays, as with the next */
+        {0, "force-rm", NULL, OPT_FLAG, &so_anyway, NULL},
         {0, "progress", "HOW", OPT_TEXT, &progress, NULL},
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

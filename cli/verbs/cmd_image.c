@@ -196,6 +196,7 @@ static int image_rm(struct cli *cli, int argc, char **argv) {
 
 static const struct verb verbs[] = {
     {"ls", "list the images", image_ls},
+    {"build", "build an image of a Dockerfile", cmd_build},
     {"pull", "get images from their registries", cmd_pull},
     {"push", "send images to their registries", cmd_push},
     {"import", "take an image in", image_import},

@@ -54,7 +54,9 @@ static void dockerfile(const char *text, bool heredocs) {
                                          .show = show};
     struct dockerfile d;
     struct err err = {0};
-    int r = dockerfile_translate(text, &asks, &d, &err);
+    auto_free char *needed = NULL;
+    bool pruned = dockerfile_needed(text, heredocs ? "a" : NULL, &asks, &needed, &err) == 0;
+    int r = dockerfile_translate(pruned ? needed : text, &asks, &d, &err);
     ensure(r < 0 ? *err.text : d.names.n == d.contents.n);
     if (r < 0) return;
     auto_free char *plain = need(mem_strdup(buf_str(&d.text)));

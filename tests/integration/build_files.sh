@@ -18,6 +18,7 @@ file() { # PATH...: each has its own name in it
 file node/{package.json,package-lock.json,index.js,.env,node_modules/x}
 printf '**/node_modules\n**/.env\nDockerfile*\n**/.dockerignore\n' >node/.dockerignore
 cat >node/Dockerfile <<'D'
+# syntax=docker/dockerfile:1
 ARG RELEASE=latest
 
 FROM busybox:${RELEASE}
@@ -37,8 +38,8 @@ CMD cat index.js
 D
 
 # --- another, with a user of its own
-file python/{requirements.txt,app.py,__pycache__/a.pyc}
-printf '**/__pycache__\n**/*.pyc\nDockerfile\n.dockerignore\n' >python/.dockerignore
+file python/{requirements.txt,app.py,debug.log,__pycache__/a.pyc}
+printf '**/__pycache__\n**/*.pyc\n**.log\nDockerfile\n.dockerignore\n' >python/.dockerignore
 cat >python/Dockerfile <<'D'
 FROM busybox as base
 WORKDIR /app
@@ -81,9 +82,13 @@ cat >next/Dockerfile <<'D'
 FROM busybox AS deps
 WORKDIR /app
 COPY package.json ./
+COPY .npmrc* ./
+FROM nowhere.invalid/tools AS lint
+RUN --mount=source=none,target=none false
 FROM busybox AS builder
 WORKDIR /app
 COPY --from=deps /app/package.json ./package.json
+RUN --network=none --mount=target=/written,rw echo x >/written/lib/written.ts
 COPY . .
 RUN mkdir -p .next/standalone && cp -r app lib .next/standalone
 FROM busybox
@@ -163,20 +168,47 @@ of-base" "$(orlop -f secret.yaml run --rm -T s sh -c 'cat /seen; ls -A /c' 2>/de
 cat >base/other <<'D'
 FROM busybox AS part
 ARG V
-RUN --mount=type=secret,id=s cp /run/secrets/s /$V
+RUN --mount=type=secret,id=s cp /run/secrets/s /$V && readlink /proc/self/ns/net >/network
+RUN --network=none test "$(readlink /proc/self/ns/net)" != "$(cat /network)"
+COPY --parents --exclude=**/b packages/*/package.json /
 COPY <<E /${V%n}/
 "$V" ${V#se}
 E
-FROM part
+FROM nowhere.invalid/tools
 RUN false
 D
+mkdir -p base/packages/{a,b} && file base/packages/{a,b}/{package.json,index.js}
 expect_code 0 orlop build -t typed:1 -t typed:2 -f base/other --target part --platform "linux/$(dpkg --print-architecture)" \
     --secret id=s,src=base/of-base --label l=m --build-arg V=seven --network none base
 cat >typed.yaml <<'Y'
-services: {s: {image: "typed:2", command: ["cat", "/seven", "/seve/E"]}}
+services: {s: {image: "typed:2", command: ["sh", "-c", "cat /seven /seve/E; find /packages -type f"]}}
 Y
 expect "a folder's image" 'base/of-base
-"seven" ven' "$(orlop -f typed.yaml run --rm -T s 2>/dev/null </dev/null)"
+"seven" ven
+/packages/a/package.json' "$(orlop -f typed.yaml run --rm -T s 2>/dev/null </dev/null)"
+expect "its label" m "$(orlop image inspect -f '{{index .Config.Labels "l"}}' typed:1)"
+refused() { # CODE PATTERN OPTION...
+    expect_code "$1" orlop image build -t typed:3 --rm "${@:3}" base
+    expect_match "${*:3}" "$2" "$out"
+}
+refused 3 '^orlop: "Typed" is no image name' -t Typed
+refused 2 "default, host and none" --network bridged
+refused 2 "say NAME:ADDRESS" --add-host nobody
+refused 2 "cannot be built here" --platform linux/s390x
+refused 2 "the variable NOT_SET is not set" --secret type=env,id=s,src=NOT_SET
+refused 1 "it has no stage 'none'" --target none
+refused 1 '"/.env" is not in the context, or .dockerignore leaves it out' --network none -f - <<<$'FROM scratch\nCOPY .env /'
+refused 1 ":2:1: .env is not in the context" -f - <<<$'FROM busybox\nRUN --mount=source=.env,target=e true'
+
+# An argument from the environment is there for each service.
+cat >two.yaml <<'Y'
+services:
+  one: &s {build: {context: base, network: none, dockerfile_inline: "FROM busybox\nARG V\nLABEL v=$$V\n"}}
+  two: *s
+Y
+V=7 expect_code 0 orlop -p two -f two.yaml build --build-arg V
+expect "the argument" "7 7" "$(orlop image inspect -f '{{.Config.Labels.v}}' two-one two-two | xargs)"
+
 expect_code 2 orlop build ./base
 expect_match "without a name" "orlop build -t NAME ./base" "$out"
 expect_code 0 orlop build base

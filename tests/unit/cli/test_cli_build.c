@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,6 +19,7 @@
 #include "cli/build/dockerfile.h"
 #include "cli/build/folder.h"
 #include "cli/build/ignore.h"
+#include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 
 /* ---- Dockerfiles ---- */
@@ -29,7 +31,7 @@ static const char *const files[] = {"app/",        "app/[id]/", "app/[id]/a.ts",
 static int digest(void *ctx, const char *from, const char *text, const char *source,
                   char ret[static FILES_HEX], struct err *err) {
     (void) ctx;
-    (void) err;
+    if (str_eq(source, "missing")) return err_say(err, -ENOENT, "none");
     snprintf(ret, FILES_HEX, "%s%s:%s", from, text ? "*" : "", source);
     return 0;
 }
@@ -71,8 +73,12 @@ static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, 
 
 static char *const contexts[] = {(char[]){"base=docker-image://busybox"}, (char[]){"more=/dir"},
                                  NULL};
-static const struct dockerfile_asks asks = {
-    .contexts = contexts, .digest = digest, .find = find, .is_dir = is_dir, .show = show};
+static const struct dockerfile_asks asks = {.architecture = "amd64",
+                                            .contexts = contexts,
+                                            .digest = digest,
+                                            .find = find,
+                                            .is_dir = is_dir,
+                                            .show = show};
 
 static void test_dockerfile_is_translated(void **state) {
     static const struct {
@@ -107,6 +113,20 @@ static void test_dockerfile_is_translated(void **state) {
          "--mount=target=/.orlop/b*:/t=/b,from=b "
          "--mount=type=cache,target=/.orlop/0/t=/c,id=/c,sharing=locked "
          "--mount=type=secret,target=/.orlop/0/e=S,id=s,required=true x\n"},
+        {"a pattern may mean nothing", "FROM a\nCOPY .npmrc* app/*.md ./\nCOPY none/* /\n",
+         "FROM a\nCOPY --from=orlop-context --chown=0:0 none/* /\n"},
+        {"a mount that is written to, and a step without a network",
+         "FROM a\nRUN --network=none --mount=source=\"f\",target=/f,rw x\nRUN --network=default "
+         "y\n",
+         "FROM a\nRUN --mount=target=/.orlop/:f/t=/f,source=f,from=:,rw "
+         "--mount=type=tmpfs,target=/.orlop/no-network x\nRUN y\n"},
+        {"a volume is where it was said", "FROM a\nENV P=/a\nVOLUME [\"$P\"]\nENV P=/b\n",
+         "FROM a\nENV P=/a\nENV P=/b\nVOLUME [\"/a\"]\n"},
+        {"no heredoc within quotation marks", "FROM a\nRUN echo \"a <<b c\"\n",
+         "FROM a\nRUN echo \"a <<b c\"\n"},
+        {"this machine's platform",
+         "FROM --platform=$BUILDPLATFORM a\nFROM --platform=x86_64  a as B\n",
+         "FROM --platform=$BUILDPLATFORM a\nFROM --platform=x86_64 a AS b\n"},
         {"the folder of WORKDIR",
          "FROM a\nWORKDIR /x\nENV A=b\nWORKDIR /y\nRUN z\nWORKDIR /z\nUSER u\nWORKDIR /u\n",
          "FROM a\nWORKDIR /x\nENV A=b\nCOPY --from=orlop-workdir . /\nWORKDIR /y\nRUN z\n"
@@ -190,6 +210,44 @@ static void test_dockerfile_names_its_bases(void **state) {
     dockerfile_fini(&d);
 }
 
+static void test_stages_that_are_not_needed_are_empty(void **state) {
+    static const char text[] = "ARG K=two\nFROM a AS one\nRUN x\nFROM b AS Two\nFROM c\n"
+                               "FROM ${K} AS three\nCOPY --from=2 / /\n"
+                               "FROM d AS four\nRUN --mount=from=One,target=/m \\\n y\n"
+                               "FROM e AS any\nCOPY --from=$X / /\nFROM f\n";
+    static const char *const cases[][2] = {
+        {NULL,
+         "ARG K=two\nFROM scratch AS one\n\nFROM scratch AS two\nFROM scratch\n"
+         "FROM scratch AS three\n\nFROM scratch AS four\n\n\nFROM scratch AS any\n\nFROM f\n"},
+        {"THREE", "FROM scratch AS one\n\nFROM b AS Two\nFROM c\nFROM ${K} AS three\nCOPY"},
+        {"four", "FROM a AS one\nRUN x\nFROM scratch AS two\n"},
+        {"any", "FROM a AS one\nRUN x\nFROM b AS Two\nFROM c\nFROM ${K} AS three\n"},
+    };
+    struct err err = {0};
+    char *needed;
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        assert_int_equal(dockerfile_needed(text, cases[i][0], &asks, &needed, NULL), 0);
+        if (!strstr(needed, cases[i][1])) fail_msg("%zu:\n%s", i, needed);
+        mem_free(needed);
+    }
+    assert_int_equal(dockerfile_needed(text, "five", &asks, &needed, &err), -EINVAL);
+    assert_string_equal(err.text, "it has no stage 'five'");
+    assert_int_equal(dockerfile_needed("# nothing\n", NULL, &asks, &needed, &err), -EINVAL);
+    assert_string_equal(err.text, "it has no FROM");
+}
+
+static void test_platforms_as_docker_takes_them(void **state) {
+    static const char *const ours[] = {"linux/amd64", "amd64", "linux/x86_64", "linux/amd64/v2",
+                                       "linux"},
+                             *const others[] = {"linux/386", "windows/amd64",
+                                                "linux/amd64/v2,linux/arm64", "linux/amd6"};
+    (void) state;
+    for (size_t i = 0; i < array_len(ours); i++) assert_true(dockerfile_is_for(ours[i], "amd64"));
+    for (size_t i = 0; i < array_len(others); i++)
+        assert_false(dockerfile_is_for(others[i], "amd64"));
+}
+
 static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
     static const char *const cases[][2] = {
         {"FROM a\nRUN <<EOF\nx\n", "Dockerfile:2:1: 'EOF' does not end"},
@@ -203,6 +261,13 @@ static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
         {"FROM a\nCOPY app/[[]id].ts /x.ts\n",
          "Dockerfile:2:1: app/[id].ts can be copied into a folder only"},
         {"FROM a\nRUN --mount=type=cache,id=x true\n", "lacks a target"},
+        {"FROM a\nRUN --mount=source=missing,target=m true\n",
+         "Dockerfile:2:1: missing is not in the context"},
+        {"FROM a\nCOPY --parents app/missing /\n",
+         "Dockerfile:2:1: app/missing is not in the context"},
+        {"FROM a\nRUN --network=host true\n", "a step has the build's network, or none"},
+        {"ARG P=linux/arm64\nFROM --platform=$P a\n",
+         "Dockerfile:2:1: a stage for linux/arm64 cannot be built here"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
@@ -247,6 +312,11 @@ static void test_ignore_matches_as_docker_does(void **state) {
         {"*\n!**/*.ts", "a/[id]/(x)/+y.ts", false},
         {"# x\n  y  \r\n", "y", true},
         {"a?c", "abc", true},
+        {"?.txt", "\xc3\xa4.txt", true},
+        {"**.log", "a.log", true},
+        {"**.log", "d/b.log", true},
+        {"**/log", "d/xlog", false},
+        {"d/**.tmp", "d/e/c.tmp", false},
         {"a[b-d]c", "acc", true},
         {"a[^b-d]c", "acc", false},
         {"\\*", "*", true},
@@ -260,6 +330,15 @@ static void test_ignore_matches_as_docker_does(void **state) {
             fail_msg("%s: %s", cases[i].file, cases[i].path);
         strv_fini(&p);
     }
+}
+
+static void test_lines_may_end_with_cr_alone(void **state) {
+    auto_fd int fd = memfd_create("ignore", MFD_CLOEXEC);
+    auto_free char *path = mem_printf("/proc/self/fd/%d", fd), *text = NULL;
+    (void) state;
+    assert_int_equal(fd_write_all(fd, ".env\rkeys\r", 10), 0);
+    assert_int_equal(files_read_text(path, 100, &text), 0);
+    assert_string_equal(text, ".env\nkeys\n");
 }
 
 static void test_ignored_folders_may_have_more(void **state) {
@@ -397,6 +476,9 @@ int main(void) {
         cmocka_unit_test(test_dockerfile_refuses_what_would_be_wrong),
         cmocka_unit_test(test_what_is_said_for_buildah_is_not_shown),
         cmocka_unit_test(test_ignore_matches_as_docker_does),
+        cmocka_unit_test(test_stages_that_are_not_needed_are_empty),
+        cmocka_unit_test(test_platforms_as_docker_takes_them),
+        cmocka_unit_test(test_lines_may_end_with_cr_alone),
         cmocka_unit_test(test_ignored_folders_may_have_more),
         cmocka_unit_test(test_a_folder_or_services_are_built_by_what_is_there),
         cmocka_unit_test(test_call_keeps_secrets_out_of_the_arguments),

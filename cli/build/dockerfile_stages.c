@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The stages that an image needs. Docker does not look at the others: their bases are not pulled, and what they copy or
+ * mount need not be there. */
+#include <errno.h>
+#include <stdint.h>
+#include <string.h>
+#include <strings.h>
+
+#include "dockerfile_lines.h"
+
+struct stage {
+    const char *begin; /* of its FROM, in the text */
+    struct strv takes; /* names and numbers of what it begins with, copies from and mounts */
+    bool takes_any;    /* a variable names it, whose value is not known */
+    bool needed;
+};
+
+struct survey {
+    struct reader reader; /* has the stages' names */
+    struct stage *stages;
+};
+
+static void take(struct survey *s, const struct variables *v, const char *word, size_t n) {
+    struct stage *stage = &s->stages[s->reader.stages.n - 1];
+    auto_free char *text = need(mem_strndup(word, n));
+    char *name = dockerfile__value(&s->reader, v, text);
+    if (name) ensure(strv_take(&stage->takes, name) == 0);
+    stage->takes_any |= !name;
+}
+
+static void begin_stage(struct survey *s, const struct instruction *in) {
+    struct from from;
+    size_t n = s->reader.stages.n;
+    dockerfile__read_from(in->rest, &from);
+    s->stages = need(mem_resize(s->stages, n + 1, sizeof *s->stages));
+    s->stages[n] = (struct stage){.begin = in->raw};
+    ensure(strv_add(&s->reader.stages, from.name) == 0);
+    take(s, &s->reader.global, from.image, strlen(from.image));
+    dockerfile__free_from(&from);
+}
+
+/* "--from=X" and "--mount=type=bind,from=X" among the words of REST, which may be those of ONBUILD. */
+static void look_at_options(struct survey *s, const char *rest) {
+    static const struct variables unknown = {0};
+    static const char key[] = "from=";
+    for (const char *at = rest; (at = strcasestr(at, key)) != NULL;) {
+        at += sizeof key - 1;
+        take(s, &unknown, at, strcspn(at, ", \t"));
+    }
+}
+
+static int survey(struct survey *s, struct err *err) {
+    struct instruction in;
+    int e;
+    while ((e = dockerfile__next(&s->reader, &in, err)) > 0) {
+        if (str_eq(in.keyword, "FROM"))
+            begin_stage(s, &in);
+        else if (s->reader.stages.n)
+            look_at_options(s, in.rest);
+        else
+            dockerfile__learn(&s->reader, &in);
+        dockerfile__free(&in);
+    }
+    return e;
+}
+
+static bool is_taken(const struct survey *s, const struct stage *by, size_t i) {
+    for (size_t k = 0; k < by->takes.n; k++) {
+        const char *name = by->takes.v[k];
+        uint64_t number;
+        if (strcasecmp(name, s->reader.stages.v[i]) == 0) return true;
+        if (str_to_u64(name, UINT64_MAX, &number) == 0 && number == i) return true;
+    }
+    return by->takes_any;
+}
+
+/* TARGET NULL: the last one. A stage takes from those before it alone. */
+static bool mark(struct survey *s, const char *target) {
+    const struct strv *names = &s->reader.stages;
+    bool found = false;
+    for (size_t i = names->n; i-- > 0;) {
+        struct stage *stage = &s->stages[i];
+        stage->needed |= target ? strcasecmp(names->v[i], target) == 0 : i + 1 == names->n;
+        found |= stage->needed;
+        for (size_t k = 0; stage->needed && k < i; k++)
+            s->stages[k].needed |= is_taken(s, stage, k);
+    }
+    return found;
+}
+
+/* The others keep their numbers and as many lines as they had. */
+static char *write_needed(const struct survey *s, const char *text) {
+    const struct strv *names = &s->reader.stages;
+    struct buf b;
+    buf_init(&b, 4 * DOCKERFILE_MAX);
+    buf_add(&b, text, (size_t) (s->stages[0].begin - text));
+    for (size_t i = 0; i < names->n; i++) {
+        const char *at = s->stages[i].begin,
+                   *end = i + 1 < names->n ? s->stages[i + 1].begin : at + strlen(at);
+        if (s->stages[i].needed) {
+            buf_add(&b, at, (size_t) (end - at));
+            continue;
+        }
+        buf_printf(&b, "FROM scratch%s%s", *names->v[i] ? " AS " : "", names->v[i]);
+        for (; at < end; at++)
+            if (*at == '\n') buf_putc(&b, '\n');
+    }
+    return need(buf_take(&b));
+}
+
+int dockerfile_needed(const char *text, const char *target, const struct dockerfile_asks *asks,
+                      char **ret, struct err *err) {
+    struct survey s = {0};
+    struct reader *r = &s.reader;
+    dockerfile__begin(r, text, asks, NULL);
+    int e = survey(&s, err);
+    if (e == 0 && !r->stages.n) e = err_say(err, -EINVAL, "it has no FROM");
+    if (e == 0 && !mark(&s, str_empty(target) ? NULL : target))
+        e = err_say(err, -EINVAL, "it has no stage '%.80s'", target);
+    if (e == 0) *ret = write_needed(&s, text);
+    for (size_t i = 0; i < r->stages.n; i++) strv_fini(&s.stages[i].takes);
+    mem_free(s.stages);
+    strv_fini(&r->stages);
+    dockerfile__end_variables(r);
+    return e;
+}
