@@ -68,7 +68,7 @@ const char *dockerfile__option(const char *s, char **ret) {
 char *dockerfile__stage(const struct reader *r, const char *s) {
     char *name = need(mem_strdup(s));
     for (char *p = name; *p; p++) *p = (char) tolower((unsigned char) *p);
-    if (strv_has(&r->stages, name)) return name;
+    if (*name && strv_has(&r->stages, name)) return name;
     mem_free(name);
     return NULL;
 }
