@@ -19,7 +19,8 @@
  *          been replaced; an older CA ends without the people who do not come; a tenant goes once its
  *          volumes have gone
  *   6      a tenant's quota of volumes counts those, too, that no app has
- *   7      an app may have its published ports only while it runs; a container gets another name
+ *   7      an app may have its published ports only while it runs; a container gets another name;
+ *          another CA ends the tokens of before
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -41,6 +42,7 @@ enum {
     RULES_VOLUMES_LEFT = 6,
     RULES_PORTS_AT_RUN = 7,
     RULES_RENAME = 7,
+    RULES_TOKENS_END = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -35,7 +35,7 @@ static Orlop__TokenInfo *describe(const struct state *s, struct arena *a,
     m->used = t->used;
     m->created_unix_ms = t->created_unix_ms;
     m->until_unix_ms = t->until_unix_ms;
-    m->of_older_ca = t->created_unix_ms < identities_ca(s)->created_unix_ms;
+    m->of_older_ca = identities_is_of_older_ca(s, t);
     return m->id ? m : NULL;
 }
 

@@ -137,20 +137,30 @@ static int propose(struct join_call *c) {
     return r;
 }
 
-/* The key is in the log: by this request, or by one that was cut short. Else it is proposed; when
- * somebody else was faster with the name or the token, this looks again. */
+/* A request to join proves nothing of who sends it: whoever has seen one can repeat it. The certificate is of no use
+ * to him, but a scheduler is told the log's key as well. */
+static int may_repeat(const Orlop__StoredPrincipal *p, const Orlop__StoredToken *t,
+                      struct err *why) {
+    if (role_of_name(p->role) != ROLE_SCHEDULER || role_of_name(t->role) == ROLE_SCHEDULER)
+        return 0;
+    return err_say(why, -EACCES,
+                   "this machine has begun to join as a scheduler, and this token is for none");
+}
+
+/* The key is in the log: by this request, or by one that was cut short, whose token may be used up. Else it is
+ * proposed; when somebody else was faster with the name or the token, this looks again. */
 static void try_join(struct join_call *c) {
     const struct state *s = &c->sched->state;
     const Orlop__StoredToken *t;
     struct err err = {0};
     const Orlop__StoredPrincipal *p =
         identities_find_key(s, (ProtobufCBinaryData){sizeof c->key, c->key});
-    if (p) {
+    ProtobufCBinaryData hash = {sizeof c->hash, c->hash};
+    int r = identities_admit(s, hash, sched_now_ms(c->sched), &t, &err);
+    if (p && t && (r = may_repeat(p, t, &err)) == 0) {
         welcome(c, p);
         return;
     }
-    ProtobufCBinaryData hash = {sizeof c->hash, c->hash};
-    int r = identities_admit(s, hash, sched_now_ms(c->sched), &t, &err);
     if (!r) r = identities_have_room(s, t->tenant, &err);
     if (!r && ++c->tries > TRIES_MAX)
         r = err_say(&err, -EAGAIN, "others join at the same time, or there is no room: ask again");

@@ -134,8 +134,13 @@ static const Orlop__StoredToken *find_token(const struct state *s, ProtobufCBina
     return t && memcmp(t->hash.data, hash.data, TOKEN_HASH_LEN) == 0 ? t : NULL;
 }
 
-int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
-                     const Orlop__StoredToken **ret, struct err *why) {
+bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *t) {
+    const Orlop__StoredCa *ca = identities_ca(s);
+    return ca && t->created_unix_ms < ca->created_unix_ms;
+}
+
+static int admit_of_any_ca(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
+                           const Orlop__StoredToken **ret, struct err *why) {
     const Orlop__StoredToken *t = *ret = find_token(s, hash);
     if (!t)
         return err_say(why, -EACCES,
@@ -146,6 +151,16 @@ int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t no
                        "this token %s; 'orlop token create' on a scheduler makes another one",
                        now_ms >= t->until_unix_ms ? "has run out" : "was used up");
     return 0;
+}
+
+int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
+                     const Orlop__StoredToken **ret, struct err *why) {
+    int r = admit_of_any_ca(s, hash, now_ms, ret, why);
+    if (!*ret || !identities_is_of_older_ca(s, *ret)) return r;
+    *ret = NULL;
+    return err_say(why, -EACCES,
+                   "this token was ended by 'orlop ca rotate'; 'orlop token create' on a scheduler "
+                   "makes another one");
 }
 
 static void forget_old_tokens(struct state *s) {
@@ -314,7 +329,8 @@ static int count_use(struct state *s, const Orlop__StoredToken *t) {
 static int join(struct state *s, const Orlop__EntryPrincipal *e, struct err *why) {
     const Orlop__StoredToken *t = NULL;
     if (identities_find_key(s, e->principal->key)) return 0;
-    int r = identities_admit(s, e->token, s->now_ms, &t, why);
+    int r = s->rules >= RULES_TOKENS_END ? identities_admit(s, e->token, s->now_ms, &t, why)
+                                         : admit_of_any_ca(s, e->token, s->now_ms, &t, why);
     if (r < 0) return r;
     if (identities_find(s, e->principal->name) || state_node(s, e->principal->name))
         return err_say(why, -EEXIST, "there is a %s already", e->principal->name);

@@ -50,7 +50,10 @@ const Orlop__StoredPrincipal *identities_find_key(const struct state *s, Protobu
 /* One of P's certificates has KEY. */
 bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[static CERT_KEY_LEN]);
 const Orlop__StoredPrincipal *identities_scheduler(const struct state *s); /* the first one */
-/* May one join with the token of this hash at NOW_MS? -EACCES with the reason. *RET: it; NULL: there is none. */
+/* T was made before `ca rotate`, maybe by who has been removed since: it is good for nothing. */
+bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *t);
+/* May one join with the token of this hash at NOW_MS? -EACCES with the reason. *RET: it, also when it is used up or
+ * has run out; NULL: there is none, or it is of an older CA. */
 must_use int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
                               const Orlop__StoredToken **ret, struct err *why);
 /* Is there room for one more member of TENANT ("": of none)? A row stays until the last certificate of who has left

@@ -21,7 +21,6 @@
 #include <unistd.h>
 
 #include "members.h"
-#include "proto/identity/token.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -92,44 +91,51 @@ static void make_token(struct members *w, const Orlop__TokenCreateRequest *q, ch
                  of_tenant ? &m.base : &q->base, &orlop__write_answer__descriptor, &answer);
 }
 
-struct who members_join(struct members *w, char *role, char *name) {
-    struct who me = {0};
+struct token members_token(struct members *w, char *role) {
     struct token t;
     struct err err = {0};
     uint8_t hash[TOKEN_HASH_LEN];
     bool of_tenant = str_eq(role, "tenant");
-    const Orlop__JoinAnswer *in = NULL;
-    struct identity *pinned;
-    struct client *c;
     Orlop__RequestId id;
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
-    Orlop__JoinRequest j = ORLOP__JOIN_REQUEST__INIT;
     assert_int_equal(token_new(&t, &err), 0);
     token_hash(t.secret, hash);
+    if (of_tenant) make_tenant(w);
     client_request_id(w->root, &id);
     q.request = &id;
-    q.role = role;
-    if (of_tenant) {
-        make_tenant(w);
-        client_request_id(w->root, &id);
-        q.role = admin;
-    }
+    q.role = of_tenant ? admin : role;
     q.hash = (ProtobufCBinaryData){sizeof hash, hash};
     q.ttl_ms = 3600000;
     make_token(w, &q, of_tenant ? tenant : NULL);
-    assert_int_equal(cert_new_key(&me.key, &err), 0);
-    assert_int_equal(cert_request(me.key, &j.request, &err), 0);
-    assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, &err), 0);
-    assert_int_equal(client_dial(members_url, pinned, MEMBERS_PATIENCE_MS, &c, &err), 0);
+    return t;
+}
+
+int members_try_join(struct members *w, struct token *t, const char *key, char *name,
+                     const Orlop__JoinAnswer **ret, struct err *err) {
+    struct identity *pinned;
+    struct client *c;
+    Orlop__JoinRequest j = ORLOP__JOIN_REQUEST__INIT;
+    assert_int_equal(cert_request(key, &j.request, err), 0);
+    assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, err), 0);
+    assert_int_equal(client_dial(members_url, pinned, MEMBERS_PATIENCE_MS, &c, err), 0);
     identity_free(pinned);
-    j.secret = (ProtobufCBinaryData){sizeof t.secret, t.secret};
+    j.secret = (ProtobufCBinaryData){sizeof t->secret, t->secret};
     j.name = name;
-    if (members_ask(w, c, ORLOP__METHOD__JOIN, &j.base, &orlop__join_answer__descriptor, &in,
-                    &err) < 0)
-        fail_msg("join: %s", err.text);
-    ensure(in);
+    int r =
+        members_ask(w, c, ORLOP__METHOD__JOIN, &j.base, &orlop__join_answer__descriptor, ret, err);
     client_close(c);
     mem_free(j.request);
+    return r;
+}
+
+struct who members_join(struct members *w, char *role, char *name) {
+    struct who me = {0};
+    struct token t = members_token(w, role);
+    struct err err = {0};
+    const Orlop__JoinAnswer *in = NULL;
+    assert_int_equal(cert_new_key(&me.key, &err), 0);
+    if (members_try_join(w, &t, me.key, name, &in, &err) < 0) fail_msg("join: %s", err.text);
+    ensure(in);
     me.name = in->name;
     me.cert = in->cert;
     me.cas = in->cas;

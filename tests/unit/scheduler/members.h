@@ -11,6 +11,7 @@
 
 #include "cli/link/client.h"
 #include "proto/identity/identity.h"
+#include "proto/identity/token.h"
 
 enum { MEMBERS_PATIENCE_MS = 60000 };
 
@@ -43,6 +44,10 @@ void members_must(struct members *w, uint32_t method, const ProtobufCMessage *q,
                   const ProtobufCMessageDescriptor *d, void *ret);
 /* ROLE: as `token create` has it; "tenant": of tenant acme, once. */
 struct who members_join(struct members *w, char *role, char *name);
+/* Its two steps. The CA that is pinned is the newest, whatever T says. */
+struct token members_token(struct members *w, char *role);
+int members_try_join(struct members *w, struct token *t, const char *key, char *name,
+                     const Orlop__JoinAnswer **ret, struct err *err);
 struct identity *members_identity(const struct who *p);
 struct client *members_dial(const struct who *p);
 void members_forget(struct who *p, bool forged);

@@ -204,6 +204,20 @@ static void test_token_runs_out(void **state) {
     assert_refused(join(f, 'x', "gamma", 3, 'c', "CA 1"), -EACCES, "has run out");
 }
 
+/* An older log may have such a join, and means it. */
+static void test_token_ends_with_its_ca_by_the_newer_rules(void **state) {
+    struct fixture *f = *state;
+    begin(f);
+    assert_int_equal(add_token(f, 'x', "node", 0).code, 0);
+    f->now_ms++;
+    assert_int_equal(add_ca(f, "CA 2", "signed by CA 1").code, 0);
+    assert_int_equal(join(f, 'x', "beta", 2, 'b', "CA 2").code, 0);
+    f->state.rules = RULES_TOKENS_END;
+    assert_refused(join(f, 'x', "gamma", 3, 'c', "CA 2"), -EACCES, "ended by");
+    assert_int_equal(add_token(f, 'y', "node", 0).code, 0);
+    assert_int_equal(join(f, 'y', "gamma", 3, 'c', "CA 2").code, 0);
+}
+
 static void test_who_has_left_is_remembered_until_the_certificates_end(void **state) {
     struct fixture *f = *state;
     begin(f);
@@ -437,6 +451,7 @@ int main(void) {
         T(test_token_gives_its_role_so_many_times),
         T(test_repeated_join_costs_no_use_and_no_name),
         T(test_token_runs_out),
+        T(test_token_ends_with_its_ca_by_the_newer_rules),
         T(test_who_has_left_is_remembered_until_the_certificates_end),
         T(test_name_of_who_has_left_is_given_again),
         T(test_first_scheduler_is_one_that_has_not_left),

@@ -218,6 +218,36 @@ static void test_forged_certificate_is_good_for_nothing(void **state) {
     members_forget(&forged, true);
 }
 
+/* Each handshake shows the new CA, so the pin in a token keeps nobody out. */
+static void test_tokens_end_with_their_ca(void **state) {
+    struct members *w = *state;
+    struct token kept = members_token(w, "scheduler");
+    struct who s = members_join(w, "scheduler", "s"), thief = {0};
+    const Orlop__JoinAnswer *in;
+    struct err err;
+    assert_int_equal(cert_new_key(&thief.key, NULL), 0);
+    rotate(w);
+    assert_int_equal(members_try_join(w, &kept, thief.key, "thief", &in, &err), -EACCES);
+    assert_non_null(strstr(err.text, "ended by 'orlop ca rotate'"));
+    assert_int_equal(members_try_join(w, &kept, s.key, "s", &in, &err), -EACCES); /* S's, again */
+    members_forget(&s, false);
+    members_forget(&thief, false);
+}
+
+/* Who has led, or has passed it on, has seen the request with which a scheduler joined. */
+static void test_repeated_join_tells_the_logs_key_to_a_scheduler_alone(void **state) {
+    struct members *w = *state;
+    struct who s = members_join(w, "scheduler", "s");
+    struct token of_tenant = members_token(w, "tenant"), fit = members_token(w, "scheduler");
+    const Orlop__JoinAnswer *in;
+    struct err err;
+    assert_int_equal(members_try_join(w, &of_tenant, s.key, "s", &in, &err), -EACCES);
+    assert_int_equal(members_try_join(w, &fit, s.key, "s", &in, &err), 0);
+    assert_string_equal(in->name, "s");
+    assert_int_equal(in->key.len, SEAL_KEY_LEN);
+    members_forget(&s, false);
+}
+
 static void read_key(const struct members *w, uint8_t ret[static SEAL_KEY_LEN]) {
     auto_free char *path = mem_printf("%s/cluster/key", w->state), *text = NULL;
     size_t n;
@@ -387,6 +417,8 @@ int main(void) {
         TEST(test_whoever_was_removed_stays_out),
         TEST(test_nobody_gets_the_certificate_of_another),
         TEST(test_forged_certificate_is_good_for_nothing),
+        TEST(test_tokens_end_with_their_ca),
+        TEST(test_repeated_join_tells_the_logs_key_to_a_scheduler_alone),
         TEST(test_log_gets_another_key_with_the_ca),
         TEST(test_scheduler_without_a_log_lets_nobody_in),
         TEST(test_nobody_renews_for_all),
