@@ -24,6 +24,7 @@
 #include "scheduler/state/images.h"
 
 enum { HEARD_BYTES = 16 << 20 }; /* an image's config is in it */
+enum { ID_DIGITS = 12 };
 
 /* NULL: no name, or one with a digest, which needs no help. */
 static char *full_name(const char *text) {
@@ -49,6 +50,11 @@ static void keep(struct sched *s, const char *full, const char *digest, const ch
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_IMAGE_NAME, &m, NULL, NULL);
 }
 
+/* A plain node would name the digest of anybody's image: the tenant could run it there, and it would be sent it. */
+static void note_given(struct sched *s, const char *tenant, const char *digest, const char *node) {
+    if (route_trusts(s, node)) image_given_note(s, tenant, digest);
+}
+
 struct arrival {
     struct sched *sched;
     uint32_t method;
@@ -59,9 +65,10 @@ struct arrival {
 static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, const char *node) {
     bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
     if (*w->tenant) {
-        image_given_note(w->sched, w->tenant, m->digest);
+        note_given(w->sched, w->tenant, m->digest, node);
         return;
     }
+    if (!file && !w->full && !route_trusts(w->sched, node)) return; /* pulled by its digest */
     for (size_t i = 0; i < m->n_names; i++) {
         auto_free char *full = full_name(m->names[i]);
         if (full && (!w->full || str_eq(full, w->full)))
@@ -130,16 +137,29 @@ void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const Prot
              ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
 }
 
+/* A plain node takes away the names that it has given, and the one that it was asked to. */
+static bool may_unname(const struct sched *s, const ProtobufCMessage *req, const char *full,
+                       const char *node) {
+    const Orlop__ImageName *was = images_find(&s->state, full);
+    if (was && str_eq(was->node, node)) return true;
+    if (was && agents_conn(s->agents, was->node)) return false;
+    if (route_trusts(s, node)) return true;
+    if (req->descriptor != &orlop__image_ref__descriptor) return false;
+    auto_free char *asked = full_name(((const Orlop__ImageRef *) (const void *) req)->name);
+    return asked && str_eq(asked, full);
+}
+
 void image_names_removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                          const char *node) {
     const Orlop__ImageRemoveAnswer *m = (const void *) one;
-    (void) req;
+    struct map done = {0};
     for (size_t i = 0; i < m->n_untagged; i++) {
         auto_free char *full = full_name(m->untagged[i]);
-        const Orlop__ImageName *was = full ? images_find(&s->state, full) : NULL;
-        if (full && (!was || str_eq(was->node, node) || !agents_conn(s->agents, was->node)))
-            keep(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+        if (!full || map_get(&done, full) || !may_unname(s, req, full, node)) continue;
+        keep(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+        (void) !map_set(&done, full, s); /* without memory the log may have it twice */
     }
+    map_fini(&done);
 }
 
 /* ---- what is made of it ---- */
@@ -185,18 +205,36 @@ static const char *meaning(const struct sched *s, const char *name) {
     return digest ? digest : "";
 }
 
+static bool means(const struct sched *s, const char *name, const char *digest) {
+    const char *at = strchr(name, '@');
+    return *digest && str_eq(digest, at ? at + 1 : meaning(s, name));
+}
+
+/* TEXT is DIGEST as `orlop images` shows it, or more of it. An image with fewer given digits is soon made. */
+static bool is_id_of(const char *text, const char *digest) {
+    static const char kind[] = "sha256:";
+    const char *hex = str_starts(text, kind) ? text + strlen(kind) : text;
+    return strlen(hex) >= ID_DIGITS && str_starts(digest, kind) &&
+           str_starts(digest + strlen(kind), hex);
+}
+
+bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
+                            const ProtobufCMessage *one, const char *node) {
+    const char *name = ((const Orlop__ImageTagRequest *) (const void *) req)->name;
+    const char *got = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
+    return route_trusts(s, node) || means(s, name, got) || is_id_of(name, got);
+}
+
 /* A plain node that was taken over would say that it has whatever is asked for, and all others would run that. */
 static bool is_meant(const struct sched *s, const ProtobufCMessage *req,
                      const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
-    const char *at = strchr(r->name, '@');
-    return route_trusts(s, node) || str_eq(got, at ? at + 1 : meaning(s, r->name));
+    return route_trusts(s, node) || means(s, r->name, got);
 }
 
-/* The same, for what is only read or sent away: what nobody else knows may be there alone. */
-static bool is_not_denied(const struct sched *s, const ProtobufCMessage *req,
-                          const ProtobufCMessage *one, const char *node) {
+bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
+                               const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     return !*meaning(s, r->name) || is_meant(s, req, one, node);
 }
@@ -255,7 +293,7 @@ static void on_found(void *ctx, struct bus_stream *stream, const char *node) {
 }
 
 static const struct route_kind has_it = {
-    .answer = &orlop__image_info__descriptor, .first = true, .counts = is_not_denied};
+    .answer = &orlop__image_info__descriptor, .first = true, .counts = image_names_is_not_denied};
 
 /* NODE: to be asked first. */
 static void ask(struct sched *s, struct bus_stream *stream, const char *node, const char *name,
@@ -324,14 +362,15 @@ static bool say_lost(struct sched *s, struct bus_stream *stream, const ProtobufC
     return true;
 }
 
-/* Of an older release: the next one who asks finds it here. A tenant is told of what is everybody's. */
+/* Of an older release: the next one who asks finds it here. A tenant is told of what is everybody's, so a plain
+ * node does not say where an image came from. */
 static void learn(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                   const char *node) {
     const Orlop__ImageInfo *m = (const void *) one;
     const Orlop__ImageRef *r = (const void *) req;
-    if (*r->tenant) image_given_note(s, r->tenant, m->digest);
+    if (*r->tenant) note_given(s, r->tenant, m->digest, node);
     auto_free char *full = *r->tenant ? NULL : full_name(r->name);
-    if (full && m->origin && !images_find(&s->state, full))
+    if (full && m->origin && route_trusts(s, node) && !images_find(&s->state, full))
         keep(s, full, m->digest, node, m->origin);
 }
 

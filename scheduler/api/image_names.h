@@ -33,4 +33,11 @@ bool image_names_is_orphan(const struct sched *s, const Orlop__ImageName *m);
 /* For route_kind.finish: an ImageListAnswer gets the names of such images. */
 int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *sum);
 
+/* route_kind's `counts`. For IMAGE_TAG: a plain node's image is the one that the cluster knows by that name or id. */
+bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
+                            const ProtobufCMessage *one, const char *node);
+/* For what is only read or sent away: the same, but what nobody else knows may be there alone. */
+bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
+                               const ProtobufCMessage *one, const char *node);
+
 #endif

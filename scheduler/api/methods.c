@@ -84,8 +84,8 @@ static const struct method rows[] = {
      &orlop__copy_request__descriptor, api__copy},
 
     /* Images. */
-    {ORLOP__METHOD__IMAGE_IMPORT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_ONCE,
-     &orlop__image_import_request__descriptor, api__image_import},
+    {ORLOP__METHOD__IMAGE_IMPORT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_TRUSTED_NODE,
+     NODE_ONCE, &orlop__image_import_request__descriptor, api__image_import},
     {ORLOP__METHOD__IMAGE_LIST, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_QUICK,
      &orlop__empty__descriptor, api__image_list},
     {ORLOP__METHOD__IMAGE_INSPECT, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_QUICK,

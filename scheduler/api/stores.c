@@ -105,7 +105,9 @@ void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufC
 }
 
 void api__image_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__image_info__descriptor, .first = true};
+    static const struct route_kind kind = {.answer = &orlop__image_info__descriptor,
+                                           .first = true,
+                                           .counts = image_names_is_not_denied};
     const Orlop__ImageRef *r = (const void *) req;
     image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_INSPECT, req, &kind);
 }
@@ -136,6 +138,7 @@ void api__image_remove(struct sched *s, struct bus_stream *stream, const Protobu
 
 void api__image_tag(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct route_kind kind = {.answer = &orlop__image_tag_answer__descriptor,
+                                           .counts = image_names_tag_counts,
                                            .done = image_names_tagged};
     const Orlop__ImageTagRequest *r = (const void *) req;
     image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_TAG, req, &kind);

@@ -21,9 +21,13 @@
 #include <unistd.h>
 
 #include "members.h"
+#include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/raft/snapshot_frame.h"
+
+enum { BACKUP_HEAD = 16 };
 
 static char address[] = "127.0.0.1:7671";
 const char members_url[] = "tls://127.0.0.1:7671";
@@ -145,6 +149,25 @@ struct who members_join(struct members *w, char *role, char *name) {
 void members_forget(struct who *p, bool forged) {
     cert_forget_key(p->key);
     if (forged) mem_free(p->cert);
+}
+
+static int take_part(void *ctx, const uint8_t *data, size_t len) {
+    return buf_add(ctx, data, len);
+}
+
+const Orlop__Snapshot *members_look_inside(struct members *w) {
+    struct buf b;
+    struct err err = {0};
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    buf_init(&b, 1 << 20);
+    assert_int_equal(client_stream(w->root, ORLOP__METHOD__BACKUP, &q.base, take_part, &b, &err),
+                     0);
+    size_t head = BACKUP_HEAD + sizeof(struct snapshot_frame);
+    const void *m = arena_unpack(&w->arena, &orlop__snapshot__descriptor,
+                                 (const uint8_t *) b.data + head, b.len - head);
+    assert_non_null(m);
+    buf_fini(&b);
+    return m;
 }
 
 /* --- the world ------------------------------------------------------------------------------- */

@@ -12,6 +12,7 @@
 #include "cli/link/client.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/token.h"
+#include "raft.pb-c.h"
 
 enum { MEMBERS_PATIENCE_MS = 60000 };
 
@@ -51,5 +52,7 @@ int members_try_join(struct members *w, struct token *t, const char *key, char *
 struct identity *members_identity(const struct who *p);
 struct client *members_dial(const struct who *p);
 void members_forget(struct who *p, bool forged);
+/* What a scheduler that was taken over has: the whole state, and the CA's key in it. */
+const Orlop__Snapshot *members_look_inside(struct members *w);
 
 #endif

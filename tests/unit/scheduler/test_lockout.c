@@ -16,14 +16,10 @@
 #include "proto/identity/seal.h"
 #include "proto/identity/token.h"
 #include "raft.pb-c.h"
-#include "runtime/base/buf.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/raft/snapshot_frame.h"
-
-enum { BACKUP_HEAD = 16 };
 
 /* What each role may but strangers may not: an administrator the tokens, the others the nodes. */
 static int use(struct members *w, const struct who *p, uint32_t method) {
@@ -109,26 +105,6 @@ static void rotate(struct members *w) {
     members_must(w, ORLOP__METHOD__CA_ROTATE, &q.base, &orlop__cluster__descriptor, &w->cluster);
 }
 
-static int take_part(void *ctx, const uint8_t *data, size_t len) {
-    return buf_add(ctx, data, len);
-}
-
-/* What a scheduler that was taken over has: the whole state, and the CA's key in it. */
-static const Orlop__Snapshot *look_inside(struct members *w) {
-    struct buf b;
-    struct err err = {0};
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    buf_init(&b, 1 << 20);
-    assert_int_equal(client_stream(w->root, ORLOP__METHOD__BACKUP, &q.base, take_part, &b, &err),
-                     0);
-    size_t head = BACKUP_HEAD + sizeof(struct snapshot_frame);
-    const void *m = arena_unpack(&w->arena, &orlop__snapshot__descriptor,
-                                 (const uint8_t *) b.data + head, b.len - head);
-    assert_non_null(m);
-    buf_fini(&b);
-    return m;
-}
-
 /* A certificate as P has, made with the CA's key and a key of one's own. */
 static struct who forge(const struct who *p, const Orlop__StoredCa *ca) {
     struct who ret = {.name = p->name, .cas = p->cas};
@@ -202,7 +178,7 @@ static void test_forged_certificate_is_good_for_nothing(void **state) {
     struct members *w = *state;
     struct who got = {0}, ada = members_join(w, "admin", "ada"),
                old = members_join(w, "scheduler", "old");
-    struct who forged = forge(&ada, look_inside(w)->cas[0]);
+    struct who forged = forge(&ada, members_look_inside(w)->cas[0]);
     remove_one(w, &old);
     for (int rotated = 0; rotated < 2; rotated++) {
         assert_int_equal(use(w, &forged, ORLOP__METHOD__TOKEN_LIST), -EKEYREVOKED);

@@ -27,6 +27,8 @@ struct fake_node {
     char *name;
     char *_Atomic digest; /* of each image that it is asked for; NULL: it has none */
     bool mute;            /* it answers no request, and says that it lives */
+    /* What it answers to METHOD in the place of that; true: it has. */
+    bool (*_Atomic says)(struct bus_stream *s, uint32_t method);
     char url[160];
     struct identity *id; /* NULL: on the scheduler's machine */
     uint32_t address;    /* that it says to have */
@@ -152,6 +154,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         bus_stream_accept(s, &ignored, NULL);
         return;
     }
+    bool (*says)(struct bus_stream *, uint32_t) = n->says;
+    if (says && says(s, method)) return;
     if (memmem(body, len, "hunter2", 7)) n->passwords++;
     image.digest = n->digest;
     if (method == ORLOP__METHOD__REGISTRY_LOGIN)
@@ -208,7 +212,37 @@ static void wait_until_synced(struct members *w, struct fake_node *n) {
     }
 }
 
-static char evil[] = "sha256:e0e0", good[] = "sha256:900d", image[] = "nginx", secret[] = "hunter2";
+#define TIMES_16(x) x x x x x x x x x x x x x x x x
+static char evil[] = "sha256:" TIMES_16("e0e0"), good[] = "sha256:" TIMES_16("900d"),
+            image[] = "nginx", secret[] = "hunter2";
+
+/* The scheduler's own node, and a plain one. */
+static struct {
+    struct who who;
+    struct fake_node own, taken;
+} two;
+
+static int two_setup(void **state) {
+    members_setup(state);
+    struct members *w = *state;
+    two.who = members_join(w, "node", "aaa");
+    two.taken = (struct fake_node){.name = two.who.name, .id = members_identity(&two.who)};
+    two.own = (struct fake_node){.name = w->cluster->members[0]->node};
+    snprintf(two.taken.url, sizeof two.taken.url, "%s", members_url);
+    snprintf(two.own.url, sizeof two.own.url, "ipc://%s/api.sock", w->run);
+    node_start(&two.taken);
+    node_start(&two.own);
+    wait_until_synced(w, &two.taken);
+    wait_until_synced(w, &two.own);
+    return 0;
+}
+
+static int two_teardown(void **state) {
+    node_stop(&two.taken);
+    node_stop(&two.own);
+    members_forget(&two.who, false);
+    return members_teardown(state);
+}
 
 /* What ADA's `up` is told that the image means; NULL: nobody has it. */
 static const char *resolve(struct members *w, struct client *ada, Orlop__ImageRef__Ask how) {
@@ -270,6 +304,140 @@ static void test_taken_node_decides_nothing_and_hears_no_password(void **state) 
     node_stop(&own);
     members_forget(&ada, false);
     members_forget(&node, false);
+}
+
+static int tag(struct members *w, char *name, char *to) {
+    Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
+    const void *answer;
+    struct err err;
+    q.name = name;
+    q.to = to;
+    return members_ask(w, w->root, ORLOP__METHOD__IMAGE_TAG, &q.base,
+                       &orlop__image_tag_answer__descriptor, &answer, &err);
+}
+
+static bool says_untagged(struct bus_stream *s, uint32_t method) {
+    static char *names[] = {"made-up:1", "shop:1"};
+    Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
+    m.untagged = names;
+    m.n_untagged = array_len(names);
+    if (method == ORLOP__METHOD__IMAGE_PRUNE) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__IMAGE_PRUNE;
+}
+
+/* The names in the log, once all is in it that was proposed before. */
+static const Orlop__Snapshot *names_kept(struct members *w) {
+    (void) members_token(w, "viewer");
+    return members_look_inside(w);
+}
+
+static void test_taken_node_gives_no_image_a_name(void **state) {
+    struct members *w = *state;
+    Orlop__ImagePruneRequest prune = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    const void *answer;
+    struct err err;
+    two.taken.digest = ""; /* what a name means that has no meaning */
+    assert_null(resolve(w, w->root, ORLOP__IMAGE_REF__ASK__NEVER));
+    two.taken.digest = evil;
+    assert_int_equal(tag(w, image, "shop:1"), -ENOENT);
+    assert_int_equal(tag(w, "e0e0", "shop:1"), -ENOENT);
+    assert_int_equal(names_kept(w)->n_images, 0);
+
+    two.own.digest = good;
+    assert_int_equal(tag(w, image, "shop:1"), 0);
+    two.own.digest = NULL;
+    two.taken.says = says_untagged;
+    members_must(w, ORLOP__METHOD__IMAGE_PRUNE, &prune.base,
+                 &orlop__image_remove_answer__descriptor, &answer);
+    const Orlop__Snapshot *m = names_kept(w);
+    assert_int_equal(m->n_images, 1);
+    assert_string_equal(m->images[0]->digest, good);
+
+    /* What is on a plain node alone is still tagged: by its id, or by a name that the cluster knows. */
+    ref.name = "shop:1";
+    assert_int_equal(members_ask(w, w->root, ORLOP__METHOD__IMAGE_INSPECT, &ref.base,
+                                 &orlop__image_info__descriptor, &answer, &err),
+                     -ENOENT);
+    two.taken.digest = good;
+    assert_int_equal(tag(w, "shop:1", "shop:2"), 0);
+    assert_int_equal(tag(w, "900d900d900d", "shop:3"), 0);
+    assert_int_equal(names_kept(w)->n_images, 3);
+}
+
+static bool says_pulled(struct bus_stream *s, uint32_t method) {
+    Orlop__ImagePullAnswer m = ORLOP__IMAGE_PULL_ANSWER__INIT;
+    Orlop__ImageInfo info = ORLOP__IMAGE_INFO__INIT;
+    char *names[] = {image};
+    info.digest = good;
+    info.names = names;
+    info.n_names = 1;
+    m.what_case = ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE;
+    m.image = &info;
+    if (method == ORLOP__METHOD__IMAGE_PULL) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__IMAGE_PULL;
+}
+
+static void test_taken_node_names_nothing_that_was_pulled_by_digest(void **state) {
+    struct members *w = *state;
+    Orlop__ImagePullRequest pull = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    const void *answer;
+    char pinned[128];
+    snprintf(pinned, sizeof pinned, "other@%s", good);
+    two.taken.says = says_pulled;
+    pull.name = pinned;
+    pull.node = two.taken.name;
+    members_must(w, ORLOP__METHOD__IMAGE_PULL, &pull.base, &orlop__image_pull_answer__descriptor,
+                 &answer);
+    assert_int_equal(names_kept(w)->n_images, 0);
+}
+
+/* The tenant at C pulls by NODE and asks for the image by its digest. Is its app with that image taken then? */
+static int pull_and_run(struct members *w, struct client *c, char *node) {
+    Orlop__ImagePullRequest pull = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__App app = ORLOP__APP__INIT;
+    Orlop__Service service = ORLOP__SERVICE__INIT, *services[] = {&service};
+    Orlop__RequestId id;
+    const void *answer;
+    struct err err;
+    char pinned[128];
+    snprintf(pinned, sizeof pinned, "%s@%s", image, good);
+    pull.name = image;
+    pull.node = node;
+    ref.name = pinned;
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_PULL, &pull.base,
+                                 &orlop__image_pull_answer__descriptor, &answer, &err),
+                     0);
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base,
+                                 &orlop__image_info__descriptor, &answer, &err),
+                     0);
+    service.name = app.name = "shop";
+    service.image = image;
+    service.image_digest = good;
+    app.services = services;
+    app.n_services = 1;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = &app;
+    int r = members_ask(w, c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__write_answer__descriptor,
+                        &answer, &err);
+    if (r < 0 && !strstr(err.text, "no registry has given")) fail_msg("%s", err.text);
+    return r;
+}
+
+/* He would run it on that node, which would be sent it. */
+static void test_taken_node_gives_a_tenant_no_image(void **state) {
+    struct members *w = *state;
+    struct who tenant = members_join(w, "tenant", "t");
+    struct client *c = members_dial(&tenant);
+    two.taken.digest = good;
+    two.taken.says = two.own.says = says_pulled;
+    assert_int_equal(pull_and_run(w, c, two.taken.name), -EPERM);
+    assert_int_equal(pull_and_run(w, c, two.own.name), 0);
+    client_close(c);
+    members_forget(&tenant, false);
 }
 
 /* Whoever asks for an image that is not on his own machine asks all of them. */
@@ -343,14 +511,17 @@ static void test_taken_node_has_no_address_of_another(void **state) {
     members_forget(&b, false);
 }
 
+#define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
+#define TWO(f) cmocka_unit_test_setup_teardown(f, two_setup, two_teardown)
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_taken_node_decides_nothing_and_hears_no_password,
-                                        members_setup, members_teardown),
-        cmocka_unit_test_setup_teardown(test_silent_node_holds_nobody_up, members_setup,
-                                        members_teardown),
-        cmocka_unit_test_setup_teardown(test_taken_node_has_no_address_of_another, members_setup,
-                                        members_teardown),
+        TEST(test_taken_node_decides_nothing_and_hears_no_password),
+        TWO(test_taken_node_gives_no_image_a_name),
+        TWO(test_taken_node_names_nothing_that_was_pulled_by_digest),
+        TWO(test_taken_node_gives_a_tenant_no_image),
+        TEST(test_silent_node_holds_nobody_up),
+        TEST(test_taken_node_has_no_address_of_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
