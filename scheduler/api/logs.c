@@ -381,12 +381,13 @@ static bool was_read(struct known *k, int64_t time_ns) {
     return false;
 }
 
-static void name_lines(struct logs *l, Orlop__LogBatch *m) {
+/* A node has lines of the tasks that it was asked for, and of no others. */
+static void name_lines(const struct source *src, Orlop__LogBatch *m) {
     size_t n = 0;
     for (size_t i = 0; i < m->n_lines; i++) {
-        struct known *k = map_get(&l->tasks, m->lines[i]->task);
-        if (k && was_read(k, m->lines[i]->time_unix_ns)) continue;
-        if (k) m->lines[i]->name = k->name;
+        struct known *k = map_get(&src->logs->tasks, m->lines[i]->task);
+        if (!k || k->source != src || was_read(k, m->lines[i]->time_unix_ns)) continue;
+        m->lines[i]->name = k->name;
         m->lines[n++] = m->lines[i];
     }
     m->n_lines = n;
@@ -411,7 +412,7 @@ static void source_data(void *ctx, struct bus_stream *stream, const uint8_t *bod
     bus_stream_hold(stream);
     list_add_tail(&src->batches, &b->link);
     count_bytes(l, (ssize_t) b->arena.used); /* short lines take three times their bytes */
-    name_lines(l, b->m);
+    name_lines(src, b->m);
     if (!b->m->n_lines) free_batch(src, b);
     merge(l, false);
     keep_bounded(l->sched);

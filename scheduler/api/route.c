@@ -7,13 +7,17 @@
 #include "method.h"
 #include "proto/check.h"
 #include "runtime/base/clock.h"
+#include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/members.h"
 #include "told.h"
 
-enum { ANSWERS_BUDGET_BYTES = 128 << 20 };
+enum {
+    ANSWERS_BUDGET_BYTES = 128 << 20,
+    PLAIN_BUDGET_BYTES = 32 << 20, /* of that, for one plain node */
+};
 
 static const struct bus_stream_ops nobody = {0};
 
@@ -154,6 +158,8 @@ struct ask {
     struct bus_stream *stream; /* NULL: free */
     const char *node;
     int64_t since_ms;
+    bool plain;    /* one among all that may have been taken over */
+    bool answered; /* it has one answer */
 };
 
 struct round {
@@ -172,8 +178,9 @@ struct round {
     struct map seen;
     struct err err; /* the worst */
     struct ask asks[ROUTE_AT_ONCE];
-    const char *silent; /* a node that is not waited for any more */
-    uv_timer_t look;    /* for such ones */
+    const char *silent;  /* a node that is not waited for any more */
+    uv_timer_t look;     /* for such ones */
+    struct err left_out; /* what a plain node has failed with, where that fails nobody else */
 };
 
 static void go_on(struct round *r);
@@ -201,6 +208,23 @@ static void note_error(struct round *r, const struct err *err) {
     if (!r->err.code || is_absent(r->err.code)) r->err = *err;
 }
 
+/* What changes something has not been done everywhere then. Who only reads gets what the others have. */
+static void note_error_of(const struct ask *a, const struct err *err) {
+    struct round *r = a->round;
+    struct err named = {0};
+    if (!a->plain || !err->code || is_absent(err->code)) {
+        note_error(r, err);
+        return;
+    }
+    (void) err_say(&named, err->code, "node %s: %s", a->node, err->text);
+    if (row_of(r->sched, r->method)->effect == METHOD_WRITES) {
+        note_error(r, &named);
+        return;
+    }
+    log_warn("route.left_out", "node=\"%s\" method=%u error=%d", a->node, r->method, err->code);
+    r->left_out = named;
+}
+
 /* A node that was not asked, and is not known to be lost: after a restart they come one by one. */
 static const struct node *is_awaited(const struct sched *s) {
     void *value;
@@ -223,6 +247,12 @@ static void wait_for_others(struct round *r) {
 /* Whether that one has it is not known. */
 static void tell_silent(struct round *r) {
     const struct err others = r->err;
+    if (r->left_out.code && !others.code && !r->answers) {
+        r->err = r->left_out;
+        return;
+    }
+    if (r->left_out.code && others.code == -ENOENT)
+        (void) err_say(&r->err, others.code, "%s; %s", others.text, r->left_out.text);
     if (r->silent && !others.code && !r->answers)
         (void) err_say(&r->err, -ENOTCONN, "node %s does not answer", r->silent);
     if (r->silent && others.code == -ENOENT)
@@ -256,11 +286,25 @@ static void serve(struct round *r) {
         if (r->asks[i].stream) bus_cancel(r->asks[i].stream);
 }
 
+/* Tried apart: what it took of the round's memory would be missing for the others. */
+static bool is_readable(const struct round *r, const uint8_t *body, size_t len) {
+    struct arena trial;
+    arena_init(&trial, PLAIN_BUDGET_BYTES);
+    bool readable = arena_unpack(&trial, r->kind->answer, body, len) != NULL;
+    arena_fini(&trial);
+    return readable;
+}
+
 static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct ask *a = ctx;
     struct round *r = a->round;
     (void) stream;
-    if (!r->client) return;
+    if (!r->client || a->answered) return;
+    a->answered = true;
+    if (a->plain && !is_readable(r, body, len)) {
+        note_error_of(a, &(struct err){.code = -EBADMSG, .text = "its answer cannot be read"});
+        return;
+    }
     ProtobufCMessage *one = arena_unpack(&r->arena, r->kind->answer, body, len);
     int e = one ? 0 : -ENOMEM;
     if (one && r->kind->counts && !r->kind->counts(r->sched, r->req, one, a->node)) {
@@ -269,6 +313,7 @@ static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body,
         note_error(r, &none);
         return;
     }
+    if (one && a->plain && r->kind->sift) r->kind->sift(r->sched, one, a->node);
     if (one && r->kind->narrow) r->kind->narrow(r->req, one);
     if (one && r->kind->first)
         r->sum = one;
@@ -285,14 +330,19 @@ static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body,
 }
 
 /* A node that is connected may never answer: it hangs, or somebody else has it. Its word is taken for that of one
- * whose connection has ended. */
+ * whose connection has ended; but who has asked for work is told that it may not be done. */
 static void look_for_silent(uv_timer_t *t) {
     struct round *r = t->data;
     int64_t now = clock_mono_ms();
+    bool quick = row_of(r->sched, r->method)->node == NODE_QUICK;
     for (size_t i = 0; i < ROUTE_AT_ONCE; i++) {
         struct ask *a = &r->asks[i];
-        if (!a->stream || now - a->since_ms < ROUTE_SILENT_MS) continue;
-        r->silent = a->node;
+        if (!a->stream || !(quick || a->plain)) continue;
+        if (now - a->since_ms < (quick ? ROUTE_SILENT_MS : ROUTE_SLOW_MS)) continue;
+        if (quick)
+            r->silent = a->node;
+        else if (!a->answered)
+            note_error_of(a, &(struct err){.code = -ETIMEDOUT, .text = "it does not answer"});
         bus_cancel(a->stream);
     }
 }
@@ -303,7 +353,7 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     (void) stream;
     a->stream = NULL;
     r->open--;
-    if (r->client && err->code != -ECANCELED) note_error(r, err); /* that was us */
+    if (r->client && err->code != -ECANCELED) note_error_of(a, err); /* that was us */
     if (r->client) go_on(r);
     free_if_over(r);
 }
@@ -313,6 +363,7 @@ static void ask(struct round *r, struct ask *a) {
     const char *node = r->nodes[r->next++];
     struct bus_conn *c = agents_conn(r->sched->agents, node);
     *a = (struct ask){.round = r, .node = node, .since_ms = clock_mono_ms()};
+    a->plain = r->all && !route_trusts(r->sched, node);
     if (c && bus_request_pb(c, r->method, r->req, &ops, a, &a->stream) == 0) r->open++;
 }
 
@@ -381,8 +432,7 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     r->client = stream;
     r->look.data = r;
     (void) uv_timer_init(r->sched->loop, &r->look); /* cannot fail, nor can its start */
-    if (row_of(r->sched, r->method)->node == NODE_QUICK)
-        (void) uv_timer_start(&r->look, look_for_silent, ROUTE_SILENT_MS, ROUTE_SILENT_MS / 10);
+    (void) uv_timer_start(&r->look, look_for_silent, ROUTE_SILENT_MS, ROUTE_SILENT_MS / 10);
     bus_stream_accept(stream, &ops, r);
     go_on(r);
     free_if_over(r);

@@ -45,11 +45,15 @@ static int add_text(struct arena *a, char ***list, size_t *n, char *text) {
 
 /* The same image on another node is one image. */
 static int same_image(struct arena *a, Orlop__ImageInfo *into, const Orlop__ImageInfo *one) {
-    int r = 0;
+    const struct strv before = {.v = into->names, .n = into->n_names};
     into->in_use |= one->in_use;
-    for (size_t i = 0; i < one->n_names && !r; i++)
-        r = add_text(a, &into->names, &into->n_names, one->names[i]);
-    return r;
+    for (size_t i = 0; i < one->n_names; i++) {
+        if (strv_has(&before, one->names[i])) continue;
+        if (into->n_names == before.n) into->names = longer(a, before.v, before.n, one->n_names);
+        if (!into->names) return -ENOMEM;
+        into->names[into->n_names++] = one->names[i];
+    }
+    return 0;
 }
 
 static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *into,
@@ -60,8 +64,10 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
     if (!all->images) return -ENOMEM;
     for (size_t i = 0; i < m->n_images && !r; i++) {
         Orlop__ImageInfo *x = map_get(seen, m->images[i]->digest);
+        if (x && x->n_nodes && x->nodes[x->n_nodes - 1] == node) continue; /* said twice */
         if (x) r = same_image(a, x, m->images[i]);
         if (!x) r = map_set(seen, m->images[i]->digest, m->images[i]);
+        if (!x) m->images[i]->n_nodes = 0; /* who has it is for us to say */
         if (!x) x = all->images[all->n_images++] = m->images[i];
         if (!r) r = add_text(a, &x->nodes, &x->n_nodes, (char *) (uintptr_t) node);
     }
@@ -236,6 +242,16 @@ static int merge_usage_of_tasks(struct arena *a, struct map *seen, ProtobufCMess
     return 0;
 }
 
+static void sift_usage(const struct sched *s, ProtobufCMessage *one, const char *node) {
+    Orlop__TaskUsageAnswer *m = (void *) one;
+    size_t n = 0;
+    for (size_t i = 0; i < m->n_tasks; i++) {
+        const struct task *t = state_task(&s->state, m->tasks[i]->task);
+        if (t && t->node && str_eq(t->node->name, node)) m->tasks[n++] = m->tasks[i];
+    }
+    m->n_tasks = n;
+}
+
 /* Those of the tenant: who names others' is told the same as of ones that are not there. */
 static bool are_own(const struct state *s, const Orlop__TaskUsageRequest *r) {
     char own[TENANT_FULL_MAX];
@@ -249,7 +265,8 @@ static bool are_own(const struct state *s, const Orlop__TaskUsageRequest *r) {
 
 void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct route_kind kind = {.answer = &orlop__task_usage_answer__descriptor,
-                                           .merge = merge_usage_of_tasks};
+                                           .merge = merge_usage_of_tasks,
+                                           .sift = sift_usage};
     const Orlop__TaskUsageRequest *r = (const void *) req;
     if (*r->tenant && !are_own(&s->state, r)) {
         bus_fail(stream, -ENOENT, "one of these containers is not there");

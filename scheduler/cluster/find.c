@@ -26,6 +26,7 @@ struct find {
     char last[NODE_MAX];
     struct ask asks[FIND_AT_ONCE];
     unsigned open;
+    uv_timer_t silence; /* of those who are asked now */
 };
 
 static struct bus_conn *conn_of(const struct find *f, const char *node) {
@@ -44,6 +45,23 @@ static void on_has_it(void *ctx, struct bus_stream *stream, const uint8_t *body,
 
 static void ask_more(struct find *f);
 
+static void on_timer_closed(uv_handle_t *h) {
+    mem_free(h->data);
+}
+
+static void find_free(struct find *f) {
+    uv_close((uv_handle_t *) &f->silence, on_timer_closed);
+}
+
+static void cancel_all(struct find *f) {
+    for (size_t i = 0; i < FIND_AT_ONCE; i++)
+        if (f->asks[i].stream) bus_cancel(f->asks[i].stream);
+}
+
+static void on_silence(uv_timer_t *t) {
+    cancel_all(t->data);
+}
+
 static void on_answered(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct ask *a = ctx;
     struct find *f = a->find;
@@ -54,7 +72,7 @@ static void on_answered(void *ctx, struct bus_stream *stream, const struct err *
     if (f->ops) ask_more(f);
     if (f->open) return;
     if (f->ops) f->ops->over(f->ctx);
-    mem_free(f);
+    find_free(f);
 }
 
 static bool ask(struct find *f, struct ask *a, const char *name) {
@@ -86,6 +104,7 @@ static void ask_more(struct find *f) {
         snprintf(f->last, sizeof f->last, "%s", n->name);
         if (ask(f, &f->asks[f->open], n->name)) f->open++;
     }
+    (void) uv_timer_start(&f->silence, on_silence, FIND_SILENT_MS, 0);
 }
 
 int find_begin(struct sched *s, const char *digest, const struct bus_conn *except,
@@ -94,18 +113,19 @@ int find_begin(struct sched *s, const char *digest, const struct bus_conn *excep
     if (!f) return -ENOMEM;
     *f = (struct find){.sched = s, .except = except, .ops = ops, .ctx = ctx};
     snprintf(f->digest, sizeof f->digest, "%s", digest);
+    f->silence.data = f;
+    (void) uv_timer_init(s->loop, &f->silence); /* cannot fail, nor can its start */
     ask_more(f);
     if (f->open) {
         *ret = f;
         return 0;
     }
-    mem_free(f);
+    find_free(f);
     return -ENOENT;
 }
 
 void find_stop(struct find *f) {
     if (!f) return;
     f->ops = NULL;
-    for (size_t i = 0; i < FIND_AT_ONCE; i++)
-        if (f->asks[i].stream) bus_cancel(f->asks[i].stream);
+    cancel_all(f);
 }

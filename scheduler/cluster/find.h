@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* scheduler/cluster/find.h - which node has an image.
  *
- * Role     all that are connected are asked, FIND_AT_ONCE at a time, in the order of their names.
+ * Role     all that are connected are asked, FIND_AT_ONCE at a time, in the order of their names. Who has not
+ *          answered after FIND_SILENT_MS is passed over.
  * Thread   [loop]. No callback comes within a call.
  * Owns     itself: it is gone after `over`, after `found` has said that it will do, and some time after find_stop.
  */
@@ -10,7 +11,7 @@
 
 #include "scheduler/core/sched.h"
 
-enum { FIND_AT_ONCE = 16, FIND_DIGEST_MAX = 72 };
+enum { FIND_AT_ONCE = 16, FIND_DIGEST_MAX = 72, FIND_SILENT_MS = BUS_DEAD_MS };
 
 struct find;
 

@@ -19,7 +19,7 @@ orlop_unit_test(test_copies SOURCES test_copies.c LIBS orlop_scheduler)
 orlop_unit_test(test_needs SOURCES test_needs.c LIBS orlop_scheduler)
 orlop_unit_test(test_holders SOURCES test_holders.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/holders.c LIBS orlop_base)
 # The bus is played by the test.
-orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/fetch.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/find.c LIBS orlop_proto)
+orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/fetch.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/find.c LIBS orlop_proto PkgConfig::libuv)
 target_include_directories(test_fetch_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
 orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/api/held.c
   ${PROJECT_SOURCE_DIR}/scheduler/api/status.c LIBS orlop_scheduler_core PkgConfig::libuv)

@@ -55,6 +55,7 @@ struct rig {
     char token[64]; /* of the login that came with the last task */
     uint64_t asked_logs, asked_exec;
     unsigned logs_break; /* so many streams of logs break off after one line */
+    char *logs_of;       /* not NULL: the task that its lines say they are of */
     char exec_task[64];
 };
 

@@ -37,6 +37,7 @@ static struct {
     int fetch_error;
     bool unneeded;
 } f;
+static uv_loop_t loop;
 
 /* --- the bus --- */
 
@@ -98,6 +99,7 @@ static struct bus_stream *begin(struct sched *s, struct node nodes[static 2]) {
     static char asker[] = "asker", owner[] = "owner", digest[] = "sha256:1";
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     memset(&f, 0, sizeof f);
+    s->loop = &loop;
     nodes[0].name = asker;
     nodes[1].name = owner;
     for (int i = 0; i < 2; i++)
@@ -140,6 +142,22 @@ static void test_a_node_that_takes_no_more_streams_ends_the_search_once(void **s
     }
 }
 
+static void time_is_up(uv_handle_t *h, void *ctx) {
+    (void) ctx;
+    if (h->type == UV_TIMER && uv_is_active(h)) ((uv_timer_t *) h)->timer_cb((uv_timer_t *) h);
+}
+
+static void test_a_node_that_is_silent_holds_no_search_for_ever(void **state) {
+    (void) state;
+    static struct sched s;
+    struct node nodes[2] = {0};
+    (void) begin(&s, nodes);
+    uv_walk(&loop, time_is_up, NULL);
+    tell_ends(false);
+    assert_int_equal(f.streams[0].over, -ENOENT);
+    map_fini(&s.state.nodes);
+}
+
 /* Whoever has the keys of a node does not collect the images of others. */
 static void test_a_node_gets_no_image_that_it_does_not_need(void **state) {
     static char digest[] = "sha256:1";
@@ -160,7 +178,11 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_node_that_has_the_image_gets_the_request),
         cmocka_unit_test(test_a_node_that_takes_no_more_streams_ends_the_search_once),
+        cmocka_unit_test(test_a_node_that_is_silent_holds_no_search_for_ever),
         cmocka_unit_test(test_a_node_gets_no_image_that_it_does_not_need),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    if (uv_loop_init(&loop) < 0) return 1;
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    (void) uv_run(&loop, UV_RUN_NOWAIT); /* frees the searches that are over */
+    return failed || uv_loop_close(&loop) < 0;
 }

@@ -88,6 +88,26 @@ static struct bus_stream *follow_shop(struct rig *r) {
     return s;
 }
 
+static void test_a_node_has_no_lines_of_tasks_elsewhere(void **state) {
+    struct rig *r = *state;
+    struct err err;
+    uint64_t revision = 0;
+    struct bus_stream *s = NULL;
+    Orlop__LogsRequest l = ORLOP__LOGS_REQUEST__INIT;
+    rig_dial_agent(r);
+    shop_apply(r, "1", 0, &err, &revision);
+    assert_true(shop_wait(r, true, 2));
+    memset(&readers, 0, sizeof readers);
+    r->logs_of = "shop.web.9.9";
+    l.app = "shop";
+    l.tail = -1;
+    assert_int_equal(bus_request_pb(r->client, ORLOP__METHOD__LOGS, &l.base, &reader_ops, r, &s),
+                     0);
+    assert_true(rig_until(r, reader_has_ended));
+    assert_true(r->asked_logs > 0);
+    assert_int_equal(readers.lines, 0);
+}
+
 /* What was asked before it has been heard. */
 static void ask_for_nodes(struct rig *r) {
     struct arena a;
@@ -277,6 +297,7 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, shop_setup, shop_teardown)
     const struct CMUnitTest tests[] = {
         T(test_exec_and_logs_reach_the_agent),
+        T(test_a_node_has_no_lines_of_tasks_elsewhere),
         T(test_one_reader_of_logs_too_many_is_refused),
         T(test_readers_of_tenants_leave_room),
         T(test_logs_go_on_where_a_node_broke_off),

@@ -440,6 +440,67 @@ static void test_taken_node_gives_a_tenant_no_image(void **state) {
     members_forget(&tenant, false);
 }
 
+static bool says_error(struct bus_stream *s, uint32_t method) {
+    bus_fail(s, -EIO, "method %s", method == ORLOP__METHOD__IMAGE_PRUNE ? "prune" : "other");
+    return true;
+}
+
+static bool says_nothing_is_there(struct bus_stream *s, uint32_t method) {
+    const Orlop__Empty none = ORLOP__EMPTY__INIT;
+    if (method != ORLOP__METHOD__IMAGE_RESOLVE) bus_answer_pb(s, &none.base);
+    return method != ORLOP__METHOD__IMAGE_RESOLVE;
+}
+
+/* A list of a million empty things: small on the wire, and more than the scheduler has room for. */
+static bool says_too_much(struct bus_stream *s, uint32_t method) {
+    static uint8_t list[2 << 20];
+    (void) method;
+    for (size_t i = 0; i < sizeof list; i += 2) list[i] = 1 << 3 | 2;
+    (void) !bus_send(s, list, sizeof list);
+    bus_end(s);
+    return true;
+}
+
+static bool says_usage(struct bus_stream *s, uint32_t method) {
+    Orlop__TaskUsage usage = ORLOP__TASK_USAGE__INIT, *all[] = {&usage};
+    Orlop__TaskUsageAnswer m = ORLOP__TASK_USAGE_ANSWER__INIT;
+    usage.task = "shop.web.1.1";
+    m.tasks = all;
+    m.n_tasks = 1;
+    bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__TASK_USAGE;
+}
+
+static void test_taken_node_fails_nobody_who_reads(void **state) {
+    struct members *w = *state;
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    const Orlop__TaskUsageAnswer *usage;
+    const void *answer;
+    struct err err;
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_error;
+    members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &answer);
+    ref.name = image;
+    assert_int_equal(members_ask(w, w->root, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base,
+                                 &orlop__image_info__descriptor, &answer, &err),
+                     -ENOENT);
+    assert_string_equal(err.text, "there is no such image; node aaa: method other");
+    assert_int_equal(members_ask(w, w->root, ORLOP__METHOD__IMAGE_PRUNE, &q.base,
+                                 &orlop__image_remove_answer__descriptor, &answer, &err),
+                     -EIO);
+    assert_string_equal(err.text, "node aaa: method prune"); /* it was not done everywhere */
+
+    two.taken.says = says_too_much;
+    members_must(w, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &answer);
+    two.taken.says = says_usage;
+    members_must(w, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &usage);
+    assert_int_equal(usage->n_tasks, 0); /* that one is not there */
+}
+
 /* Whoever asks for an image that is not on his own machine asks all of them. */
 static void test_silent_node_holds_nobody_up(void **state) {
     struct members *w = *state;
@@ -520,6 +581,7 @@ int main(void) {
         TWO(test_taken_node_gives_no_image_a_name),
         TWO(test_taken_node_names_nothing_that_was_pulled_by_digest),
         TWO(test_taken_node_gives_a_tenant_no_image),
+        TWO(test_taken_node_fails_nobody_who_reads),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
