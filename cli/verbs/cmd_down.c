@@ -54,20 +54,23 @@ static void say_kept(struct client *c, char *app, struct arena *a) {
     if (!str_empty(status->volumes_kept)) fprintf(stderr, "orlop: %s\n", status->volumes_kept);
 }
 
-static int remove_volume(struct client *c, const char *app, char *name, struct arena *a) {
+/* What a node says of a volume decides about its own copy alone. TOLD: the names of those that were removed. */
+static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct strv *told,
+                         struct arena *a) {
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
-    q.name = name;
+    q.name = v->name;
+    q.node = v->node;
     q.unless_named = true;
     void *answer;
     struct err err = {0};
     int r = client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, a,
                        &answer, &err);
-    if (r == 0)
-        fprintf(stderr, "%s: volume %s removed\n", app, name);
-    else if (r == -EBUSY)
-        fprintf(stderr, "orlop: %s\n", err.text);
-    else if (r != -ENOENT)
-        return cli_fail(cli_exit_of(r), "%s", err.text);
+    if (r == 0 && !strv_has(told, v->name)) {
+        fprintf(stderr, "%s: volume %s removed\n", v->app, v->name);
+        ensure(strv_add(told, v->name) == 0);
+    }
+    if (r == -EBUSY) fprintf(stderr, "orlop: %s\n", err.text);
+    if (r < 0 && r != -EBUSY && r != -ENOENT) return cli_fail(cli_exit_of(r), "%s", err.text);
     return EXIT_OK;
 }
 
@@ -79,11 +82,13 @@ static int remove_left_volumes(struct client *c, const char *app, struct arena *
                         &orlop__volume_list_answer__descriptor, a, &answer);
     if (r) return r;
     const Orlop__VolumeListAnswer *list = answer;
+    struct strv told = {0};
     for (size_t i = 0; i < list->n_volumes && !r; i++) {
         if (!str_eq(list->volumes[i]->app, app)) continue;
-        r = remove_volume(c, app, list->volumes[i]->name, a);
+        r = remove_volume(c, list->volumes[i], &told, a);
         (*ret_n)++;
     }
+    strv_fini(&told);
     return r;
 }
 

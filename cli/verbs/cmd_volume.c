@@ -154,22 +154,20 @@ static int volume_create(struct cli *cli, int argc, char **argv) {
 
 /* --- rm, prune ------------------------------------------------------------------------------- */
 
-static int try_remove(struct client *c, char *name, bool unless_named, struct arena *a,
+static int try_remove(struct client *c, const Orlop__VolumeRef *q, struct arena *a,
                       struct err *err) {
-    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
-    q.name = name;
-    q.unless_named = unless_named;
     void *answer;
-    int r = client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, a,
-                       &answer, err);
-    if (!r) puts(name);
-    return r;
+    return client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q->base, &orlop__empty__descriptor, a,
+                      &answer, err);
 }
 
 static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
     const bool *force = ctx;
     struct err err = {0};
-    int r = try_remove(c, name, false, a, &err);
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    q.name = name;
+    int r = try_remove(c, &q, a, &err);
+    if (r == 0) puts(name);
     if (r == 0 || (r == -ENOENT && *force)) return 0;
     return cli_fail(cli_exit_of(r), "%s", err.text);
 }
@@ -181,18 +179,29 @@ static int volume_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, opts, remove_one, &force, argc, argv);
 }
 
+/* What a node says of a volume decides about its own copy alone. */
 static int prune(struct cli *cli, bool all, struct arena *a) {
     struct client *c = NULL;
     Orlop__VolumeListAnswer *m = NULL;
+    struct strv told = {0};
     int r = client_open(cli, &c);
     if (!r) r = list(c, a, &m);
     for (size_t i = 0; !r && i < m->n_volumes; i++) {
         struct err err = {0};
         if (m->volumes[i]->in_use || !(all || m->volumes[i]->unnamed)) continue;
-        int e = try_remove(c, m->volumes[i]->name, true, a, &err);
+        Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+        q.name = m->volumes[i]->name;
+        q.node = m->volumes[i]->node;
+        q.unless_named = true;
+        int e = try_remove(c, &q, a, &err);
+        if (e == 0 && !strv_has(&told, q.name)) {
+            puts(q.name);
+            ensure(strv_add(&told, q.name) == 0);
+        }
         if (e < 0 && e != -EBUSY && e != -ENOENT) /* an app names it; removed meanwhile */
             r = cli_fail(cli_exit_of(e), "%s", err.text);
     }
+    strv_fini(&told);
     client_close(c);
     return r;
 }

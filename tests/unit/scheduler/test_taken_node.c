@@ -14,6 +14,7 @@
 #include <uv.h>
 
 #include "agent.pb-c.h"
+#include "cli/cli.h"
 #include "members.h"
 #include "proto/bus/bus.h"
 #include "runtime/base/mem.h"
@@ -501,6 +502,28 @@ static void test_taken_node_fails_nobody_who_reads(void **state) {
     assert_int_equal(usage->n_tasks, 0); /* that one is not there */
 }
 
+static bool says_unnamed_volume(struct bus_stream *s, uint32_t method) {
+    Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *all[] = {&v};
+    Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    v.name = "data";
+    v.unnamed = true;
+    m.volumes = all;
+    m.n_volumes = method == ORLOP__METHOD__VOLUME_LIST;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+/* It says that a volume of another machine has no name, and nobody's data. */
+static void test_taken_node_has_no_volume_of_another_pruned(void **state) {
+    struct members *w = *state;
+    char *argv[] = {"volume", "prune", "-f", NULL};
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_unnamed_volume;
+    assert_int_equal(cmd_volume(&w->cli, 3, argv), 0);
+    assert_int_equal(two.taken.asked, 2);
+    assert_int_equal(two.own.asked, 1); /* for its list */
+}
+
 /* Whoever asks for an image that is not on his own machine asks all of them. */
 static void test_silent_node_holds_nobody_up(void **state) {
     struct members *w = *state;
@@ -582,6 +605,7 @@ int main(void) {
         TWO(test_taken_node_names_nothing_that_was_pulled_by_digest),
         TWO(test_taken_node_gives_a_tenant_no_image),
         TWO(test_taken_node_fails_nobody_who_reads),
+        TWO(test_taken_node_has_no_volume_of_another_pruned),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
