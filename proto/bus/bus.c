@@ -65,16 +65,23 @@ static void run_ready(struct bus *b) {
         conn__tick(c);
     }
     finish_if_idle(b);
+}
+
+static void rest_if_done(struct bus *b) {
     if (list_empty(&b->ready) && !b->finishing) uv_idle_stop(&b->idle);
 }
 
+/* The loop polls next, and must not sleep there after callbacks: who runs it turn by turn may wait
+ * for one of them. */
 static void on_idle(uv_idle_t *idle) {
+    rest_if_done(idle->data);
     run_ready(idle->data);
 }
 
 static void on_drained(struct mailbox *mb) {
     struct bus *b = container_of(mb, struct bus, mailbox);
     if (!b->finishing) run_ready(b);
+    rest_if_done(b);
 }
 
 void bus__wake(struct bus *b) {
@@ -192,7 +199,7 @@ int bus_new(uv_loop_t *loop, struct bus **ret) {
     (void) uv_idle_init(loop, &b->idle);
     (void) uv_timer_init(loop, &b->beat);
     (void) uv_timer_init(loop, &b->redial);
-    b->idle.data = b->beat.data = b->redial.data = b->mailbox.async.data = b;
+    b->idle.data = b->beat.data = b->redial.data = b->mailbox.poll.data = b;
     b->open_handles = 4;
     (void) uv_timer_start(&b->beat, on_beat, BEAT_MS, BEAT_MS);
     *ret = b;

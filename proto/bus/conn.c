@@ -2,7 +2,8 @@
 /* One connection: frames in and out, the silence watch, and its end.
  *
  * conn__tick is the only place that calls the user, in this order: up, frames (a budget per turn),
- * ends of streams, streams that may send again, down. Any of these callbacks may end streams, the
+ * ends of streams, streams that may send again, down. What they have to say goes out in one send,
+ * before the next receive is asked for: the peer waits for the one and not for the other. Any of these callbacks may end streams, the
  * connection or the bus: nothing is freed but by the tick itself, and what was read from the wire
  * stays readable until the loop's next turn. */
 #include <errno.h>
@@ -87,21 +88,17 @@ static bool parse_one(struct bus_conn *c, size_t *ret_need) {
     return true;
 }
 
-static void parse(struct bus_conn *c) {
-    size_t need = 0;
-    if (c->wire->receiving) return;
-    for (unsigned i = places__frames(c); i > 0; i--) {
-        if (c->control > wire_queued(c->wire)) c->control = wire_queued(c->wire);
-        if (c->control > CONTROL_MAX) return; /* sent() brings us here again */
-        if (parse_one(c, &need)) {
-            if (c->state != CONN_UP) return;
-            continue;
-        }
-        if (c->state == CONN_UP && wire_receive(c->wire, need) < 0)
-            conn__break(c, -ENOMEM, "no memory to receive");
-        return;
-    }
-    conn__ready(c); /* others first */
+static bool owes_too_much(struct bus_conn *c) {
+    if (c->control > wire_queued(c->wire)) c->control = wire_queued(c->wire);
+    return c->control > CONTROL_MAX;
+}
+
+/* The frames of one turn. True when they are used up; *ret_need as above. */
+static bool parse(struct bus_conn *c, size_t *ret_need) {
+    if (c->wire->receiving) return false;
+    for (unsigned i = places__frames(c); i > 0 && c->state == CONN_UP && !owes_too_much(c); i--)
+        if (!parse_one(c, ret_need)) return true;
+    return false;
 }
 
 static void on_received(void *owner) {
@@ -304,17 +301,37 @@ static void go_down(struct bus_conn *c) {
     if (!again) conn_free(c);
 }
 
+static void flush(struct bus_conn *c) {
+    size_t before = wire_queued(c->wire);
+    wire_flush(c->wire);
+    if (wire_queued(c->wire) < before) c->moved_at = bus__now(c->bus);
+}
+
+/* Is there work for another tick, of which neither received() nor sent() will tell? */
+static bool has_more(struct bus_conn *c) {
+    if (!c->wire->receiving && !owes_too_much(c)) return true;
+    return !c->wire->sending && (wire_queued(c->wire) > 0 || !list_empty(&c->blocked));
+}
+
 void conn__tick(struct bus_conn *c) {
+    size_t need = 0;
     if (c->state == CONN_UP && !c->announced) {
         c->announced = true;
         if (c->ops->up) c->ops->up(c->ctx, c);
     }
-    if (c->state == CONN_UP) parse(c);
+    bool used_up = c->state == CONN_UP && parse(c, &need);
     stream__run_over(c);
     if (c->state == CONN_UP) stream__run_blocked(c);
-    if (c->state == CONN_UP) wire_flush(c->wire);
+    if (c->state == CONN_UP) flush(c);
+    if (c->state == CONN_UP && used_up && wire_receive(c->wire, need) < 0)
+        conn__break(c, -ENOMEM, "no memory to receive");
     if (!list_empty(&c->over)) return; /* by the last callbacks; conn__ready was called */
-    if (c->state == CONN_BROKEN || c->state == CONN_GONE) go_down(c);
+    if (c->state == CONN_BROKEN || c->state == CONN_GONE)
+        go_down(c);
+    else if (c->state == CONN_UP && has_more(c))
+        conn__ready(c); /* others first */
+    else
+        list_del(&c->ready); /* what its callbacks have asked for is done: the loop may sleep */
 }
 
 bool bus_conn_is_up(const struct bus_conn *c) {

@@ -63,6 +63,7 @@ static void wire_free(struct wire *w) {
     if (w->send_aio) nng_aio_free(w->send_aio);
     if (w->recv_aio) nng_aio_free(w->recv_aio);
     if (w->stream) nng_stream_free(w->stream);
+    if (--w->pool->wires == 0) nng_aio_free(steal_ptr(&w->pool->at_once));
     w->pool->mailbox->users--;
     tls_free(w->tls);
     mem_free(w->rx.p);
@@ -104,11 +105,16 @@ struct wire *wire_new(struct wire_pool *pool, nng_stream *stream, struct tls *tl
     w->send_mail.deliver = deliver_send;
     w->close_mail.deliver = deliver_close;
     pool->mailbox->users++;
-    if (nng_aio_alloc(&w->recv_aio, on_recv, w) || nng_aio_alloc(&w->send_aio, on_send, w)) {
+    pool->wires++;
+    if ((!pool->at_once && nng_aio_alloc(&pool->at_once, NULL, NULL)) ||
+        nng_aio_alloc(&w->recv_aio, on_recv, w) || nng_aio_alloc(&w->send_aio, on_send, w)) {
         wire_free(w);
         return NULL;
     }
     nng_aio_set_timeout(w->send_aio, NNG_DURATION_INFINITE); /* PING has the deadline */
+    /* A turn's frames are one send already: Nagle would hold it back until the peer has acknowledged the
+     * last one, for 40 ms if that needed no answer. ipc:// has no such option. */
+    (void) nng_stream_set_bool(stream, NNG_OPT_TCP_NODELAY, true);
     w->tls = tls;
     return w;
 }
@@ -269,39 +275,60 @@ uint8_t *wire_reserve(struct wire *w, size_t n) {
     return p;
 }
 
-/* The next piece, encrypted, and what TLS has to say itself. Without memory the stream is over: the
- * next receive says so. */
+/* The next piece, encrypted, and what TLS has to say itself. */
 static void seal(struct wire *w) {
     if (w->tls->out.cap == 0) {
         w->tls->out = w->pool->spare;
         w->pool->spare = (struct wire_bytes){0};
     }
-    if (w->tls->up && tls_seal(w->tls, &w->pending) < 0) nng_stream_close(w->stream);
+    w->unsealed = w->tls->up && tls_seal(w->tls, &w->pending) < 0;
     w->out = w->tls->out;
     w->tls->out = (struct wire_bytes){0};
     w->pool->held += w->out.cap;
     if (bytes_left(&w->pending) == 0) give_back(w, &w->pending);
 }
 
+static void send_by(struct wire *w, nng_aio *aio) {
+    nng_iov iov = {.iov_buf = w->out.p + w->out.at, .iov_len = bytes_left(&w->out)};
+    (void) nng_aio_set_iov(aio, 1, &iov);
+    nng_stream_send(w->stream, aio);
+}
+
+/* What the kernel takes now. nng writes within nng_stream_send, and ends an aio that has no callback
+ * right there, where one with a callback would wake a worker, and that the loop. If the socket is full,
+ * the cancel takes the send back with nothing written: it leaves the stream alone, and the wait is
+ * for one write of nng's poller at most. A failure is left to the send that follows. */
+static void send_at_once(struct wire *w) {
+    nng_aio *aio = w->pool->at_once;
+    send_by(w, aio);
+    nng_aio_cancel(aio);
+    nng_aio_wait(aio);
+    w->out.at += nng_aio_count(aio);
+}
+
+static void take_next(struct wire *w) {
+    give_back(w, &w->out);
+    if (w->tls) {
+        seal(w);
+    } else {
+        w->out = w->pending;
+        w->pending = (struct wire_bytes){0};
+    }
+}
+
 void wire_flush(struct wire *w) {
     if (w->sending || w->closing) return;
-    if (bytes_left(&w->out) == 0) {
-        give_back(w, &w->out);
-        if (w->tls) {
-            seal(w);
-        } else {
-            w->out = w->pending;
-            w->pending = (struct wire_bytes){0};
-        }
+    if (bytes_left(&w->out) == 0) { /* else the socket was full a moment ago */
+        take_next(w);
+        if (!w->unsealed && bytes_left(&w->out) > 0) send_at_once(w);
     }
-    if (bytes_left(&w->out) == 0) {
+    w->sending = w->unsealed || bytes_left(&w->out) > 0;
+    if (w->unsealed)
+        mailbox_push(w->pool->mailbox, &w->send_mail);
+    else if (w->sending)
+        send_by(w, w->send_aio);
+    else
         give_back(w, &w->out);
-        return;
-    }
-    nng_iov iov = {.iov_buf = w->out.p + w->out.at, .iov_len = bytes_left(&w->out)};
-    (void) nng_aio_set_iov(w->send_aio, 1, &iov);
-    w->sending = true;
-    nng_stream_send(w->stream, w->send_aio);
 }
 
 static void deliver_send(struct mail *m) {
@@ -311,7 +338,7 @@ static void deliver_send(struct mail *m) {
         free_if_idle(w);
         return;
     }
-    int code = nng_aio_result(w->send_aio);
+    int code = w->unsealed ? NNG_ENOMEM : nng_aio_result(w->send_aio);
     if (code) {
         w->ops->broken(w->owner, wire__errno(code), nng_strerror(code));
         return;

@@ -2,8 +2,9 @@
 /* proto/bus/wire.h - byte streams over nng, seen from the loop.
  *
  * Role     the only user of nng. One recv aio and one send aio per stream, one aio per listener and
- *          dialer; their callbacks, on threads of nng, push a mail and nothing else. Between nng and
- *          the owner a stream may have a TLS filter (tls.h).
+ *          dialer; their callbacks, on threads of nng, push a mail and nothing else. A send that the
+ *          kernel takes at once passes no thread of nng. Between nng and the owner a stream may have
+ *          a TLS filter (tls.h).
  * Thread   [loop], callbacks too. No callback runs inside a call of this header.
  * Owns     the nng objects and the buffers that nng reads and writes. *_close() cuts the owner off
  *          (no more callbacks); the object frees itself when nng has given all its aios back.
@@ -32,11 +33,13 @@ struct wire_pool {
     struct tls_contexts tls; /* for the next ones that are made */
     struct wire_bytes spare; /* empty, for the next one that sends */
     size_t held;             /* bytes of the send buffers of all */
+    size_t wires;
+    struct nng_aio *at_once; /* for sends that do not wait; there while `wires` are */
 };
 
 struct wire_ops {
     void (*received)(void *owner);                           /* more bytes in rx */
-    void (*sent)(void *owner);                               /* the queue is shorter */
+    void (*sent)(void *owner);                               /* `sending` is over */
     void (*broken)(void *owner, int code, const char *text); /* at most once; wire_close() is due */
 };
 
@@ -49,6 +52,7 @@ struct wire {
     struct mail recv_mail, send_mail, close_mail;
     bool receiving, sending, closing;
     bool reading;              /* `receiving`, but from the TLS filter */
+    bool unsealed;             /* `sending`, but the TLS filter has failed */
     int64_t deadline_ms;       /* monotonic, of everything that is received; 0: none */
     struct tls *tls;           /* NULL: none */
     struct wire_bytes rx;      /* not to be touched while receiving */
@@ -73,6 +77,8 @@ must_use int wire_receive(struct wire *w, size_t need);
 /* Room for N bytes at the end of the send queue, to be filled before wire_flush(). NULL = no
  * memory. */
 must_use uint8_t *wire_reserve(struct wire *w, size_t n);
+/* Send the queue, with TLS its next piece. Either the kernel has taken that now, and the owner calls
+ * again for what is left; or `sending` is set, and sent() or broken() follows. */
 void wire_flush(struct wire *w);
 size_t wire_queued(const struct wire *w);
 

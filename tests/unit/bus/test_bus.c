@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rig.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/bus/wire.h"
+#include "proto/bus/internal.h"
 
 static void test_request_is_answered(void **state) {
     struct rig *r = *state;
@@ -141,6 +144,53 @@ static void test_messages_of_every_size_arrive_whole(void **state) {
         assert_int_equal(rec.bytes, 3 * sizes[i]);
         assert_false(rec.torn);
     }
+}
+
+static bool has_bytes(struct rig *r, void *arg) {
+    return r->n_recs > 0 && r->recs[0].bytes == *(size_t *) arg;
+}
+
+/* The loop does not run, so nobody reads: each message is gone within its tick until the socket is
+ * full, and the one that nng had to give back arrives once, in its place. */
+static void test_send_needs_no_other_thread_until_the_socket_is_full(void **state) {
+    struct rig *r = *state;
+    rig_listen(r);
+    rig_dial(r);
+    static struct rec rec = {.size = 100};
+    size_t bytes = 0;
+    (void) rig_request(r, &rec, M_TAKE, "");
+    for (; !r->dialed->wire->sending && bytes < BUS_WINDOW / 2; bytes += rec.size) {
+        rec.to_send = 1;
+        rec_pump(&rec);
+        conn__tick(r->dialed);
+        assert_true(list_empty(&r->dialed->ready));
+        assert_int_equal(wire_queued(r->dialed->wire) > 0, r->dialed->wire->sending);
+    }
+    assert_true(bytes > 10 * rec.size);
+    assert_true(rig_until(r, has_bytes, &bytes));
+    assert_false(r->recs[0].torn);
+}
+
+static void note_timeout(uv_prepare_t *p) {
+    *(int *) p->data = uv_backend_timeout(p->loop);
+}
+
+/* The command line runs the loop turn by turn until a callback has come. */
+static void test_loop_does_not_sleep_in_the_turn_of_a_callback(void **state) {
+    struct rig *r = *state;
+    rig_listen(r);
+    rig_dial(r);
+    static struct rec rec;
+    static uv_prepare_t before_poll;
+    static int timeout_ms = -1;
+    before_poll.data = &timeout_ms;
+    uv_prepare_init(&r->loop, &before_poll);
+    uv_prepare_start(&before_poll, note_timeout);
+    bus_cancel(rig_request(r, &rec, M_TAKE, ""));
+    uv_run(&r->loop, UV_RUN_ONCE);
+    uv_close((uv_handle_t *) &before_poll, NULL);
+    assert_int_equal(rec.closed, 1);
+    assert_int_equal(timeout_ms, 0);
 }
 
 static void test_send_limits(void **state) {
@@ -321,6 +371,21 @@ static void test_listen_where_somebody_listens_is_refused(void **state) {
     rig_dial(r); /* the first one still works */
 }
 
+/* Of this process, with PORT at either end. */
+static unsigned sockets_without_delay(int port) {
+    unsigned n = 0;
+    for (int fd = 0; fd < 1024; fd++) {
+        struct sockaddr_in here = {0}, there = {0};
+        int on = 0;
+        if (getsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, &(socklen_t){sizeof on}) < 0 ||
+            getsockname(fd, (struct sockaddr *) &here, &(socklen_t){sizeof here}) < 0 ||
+            getpeername(fd, (struct sockaddr *) &there, &(socklen_t){sizeof there}) < 0)
+            continue;
+        n += on && (ntohs(here.sin_port) == port || ntohs(there.sin_port) == port);
+    }
+    return n;
+}
+
 static void test_tcp(void **state) {
     struct rig *r = *state;
     snprintf(r->url, sizeof r->url, "tcp://127.0.0.1:0");
@@ -330,6 +395,7 @@ static void test_tcp(void **state) {
     snprintf(r->url, sizeof r->url, "tcp://127.0.0.1:%d", port);
     rig_dial(r);
     assert_int_equal(bus_conn_peer(r->accepted).uid, (uid_t) -1);
+    assert_int_equal(sockets_without_delay(port), 2);
     r->push_messages = 200;
     r->push_size = 100000;
     static struct rec rec = {0};
@@ -575,6 +641,8 @@ int main(void) {
         T(test_slow_reader_stops_its_own_stream_only),
         T(test_urgent_stream_passes_a_full_queue),
         T(test_messages_of_every_size_arrive_whole),
+        T(test_send_needs_no_other_thread_until_the_socket_is_full),
+        T(test_loop_does_not_sleep_in_the_turn_of_a_callback),
         T(test_send_limits),
         T(test_half_close_lets_the_other_side_go_on),
         T(test_cancel_and_fail_at_every_stage),

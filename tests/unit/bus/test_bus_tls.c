@@ -397,6 +397,21 @@ static void test_who_speaks_no_tls_is_closed(void **state) {
     assert_true(rig_until(r, is_closed, &silent)); /* SHAKE_MS */
 }
 
+static void test_no_memory_to_encrypt_ends_the_connection(void **state) {
+    struct rig *r = *state;
+    rig_listen(r);
+    rig_dial(r);
+    static struct rec rec = {.to_send = 1, .size = 100000};
+    (void) rig_request(r, &rec, M_TAKE, "");
+    rec_pump(&rec);
+    mem_fail_after(1);
+    wire_flush(r->dialed->wire);
+    mem_fail_after(0);
+    assert_true(rig_until(r, dial_failed, NULL));
+    assert_int_equal(r->down_err.code, -ENOMEM);
+    assert_int_equal(rec.closed, 1);
+}
+
 static void test_tls_needs_an_identity(void **state) {
     struct rig *r = *state;
     struct err err = {0};
@@ -427,6 +442,7 @@ int main(void) {
         T(test_only_who_does_not_stay_is_hung_up),
         T(test_bulk_arrives_whole),
         T(test_who_speaks_no_tls_is_closed),
+        T(test_no_memory_to_encrypt_ends_the_connection),
         T(test_tls_needs_an_identity),
     };
     return cmocka_run_group_tests(tests, make_identities, forget_identities);
