@@ -12,6 +12,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sysctl.h"
+#include "settings.h"
 #include "value.h"
 
 static int add_folders(struct check_refs *r, Orlop__Service *s) {
@@ -244,16 +245,16 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
                        s->pid_mode, s->ipc_mode);
     if (*s->ipc_mode && s->shm_size_bytes)
         return err_say(err, -EINVAL, "shm_size has no place beside the host's /dev/shm");
-    if (s->oom_score_adj < -1000 || s->oom_score_adj > 1000)
-        return err_say(err, -EINVAL, "oom_score_adj %d is not -1000 to 1000", s->oom_score_adj);
-    if (*s->domainname && !check_is_name(s->domainname, CHECK_NAME_MAX))
-        return err_say(err, -EINVAL, "domain name \"%.80s\" is not valid", s->domainname);
+    Orlop__SandboxSpec passed_on = ORLOP__SANDBOX_SPEC__INIT;
+    settings_copy(s, &passed_on);
+    int r = settings_check(&passed_on, err);
+    if (r < 0) return r;
     bool network = host || *s->network_of, ipc = *s->ipc_mode || *s->ipc_of;
     for (size_t i = 0; i < s->n_sysctls; i++)
         if (!sysctl_is_namespaced(s->sysctls[i]->key, network, ipc))
             return err_say(err, -EINVAL, "sysctl \"%.80s\" is not the task's own",
                            s->sysctls[i]->key);
-    int r = check_placement(s, err);
+    r = check_placement(s, err);
     if (r == 0) r = check_nameservers(s, err);
     if (r == 0) r = check_words(s->dns_search, s->n_dns_search, "search domain", err);
     if (r == 0) r = check_words(s->dns_options, s->n_dns_options, "resolver option", err);
@@ -412,7 +413,6 @@ static const char *confines_less(const Orlop__Service *s) {
         bool has;
         const char *what;
     } t[] = {
-        {s->privileged, "privileged"},
         {*s->pid_mode, "the host's PID namespace"},
         {*s->ipc_mode, "the host's IPC namespace"},
         {s->host_cgroup, "the host's cgroup namespace"},
@@ -420,10 +420,12 @@ static const char *confines_less(const Orlop__Service *s) {
         {str_eq(s->network_mode, "host"), "the host's network"},
         {s->n_devices + s->n_device_rules + s->n_device_requests, "devices"},
         {s->n_cap_add, "cap_add"},
-        {s->oom_score_adj < 0, "an oom_score_adj below 0"},
         {s->seccomp_unconfined || s->seccomp_profile, "another seccomp profile"},
         {*s->apparmor, "an AppArmor profile"},
     };
+#define REFUSE(kind, key, service, sandbox, min, max, monitor, has, what)                          \
+    if (has) return what;
+    SETTINGS(REFUSE)
     for (size_t i = 0; i < array_len(t); i++)
         if (t[i].has) return t[i].what;
     return NULL;

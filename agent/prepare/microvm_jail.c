@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "agent/prepare/microvm.h"
+#include "proto/settings.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/program.h"
@@ -132,10 +133,8 @@ int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err)
     Orlop__SandboxSpec s = ORLOP__SANDBOX_SPEC__INIT;
     s.cgroup = outer->cgroup;
     s.log = outer->log;
-    s.tty = outer->tty;
-    s.stdin_open = outer->stdin_open;
     s.lease = outer->lease;
-    s.oom_score_adj = outer->oom_score_adj;
+    settings_copy_to_monitor(outer, &s);
     s.keep_fds = vm->keep;
     s.n_keep_fds = vm->n_keep;
     int r = set_identity(vm, &s, err);

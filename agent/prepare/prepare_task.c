@@ -19,6 +19,7 @@
 #include "proto/defaults.h"
 #include "proto/logging.h"
 #include "proto/microvm.h"
+#include "proto/settings.h"
 #include "proto/tenant.h"
 #include "proto/value.h"
 #include "runtime/base/fd.h"
@@ -195,18 +196,12 @@ static int confine(struct prepare *p, struct err *err) {
         p->out->fds[p->out->n_fds++] = fd;
     }
     spec->no_new_privs = confine_no_new_privs(s);
+    settings_copy(s, spec);
     spec->apparmor = s->apparmor;
-    spec->privileged = s->privileged;
     spec->host_pid = str_eq(s->pid_mode, "host");
     spec->lease = s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
     spec->host_ipc = str_eq(s->ipc_mode, "host");
     spec->host_cgroup = s->host_cgroup;
-    spec->read_only = s->read_only;
-    spec->init = s->init;
-    spec->stdin_open = s->stdin_open;
-    spec->tty = s->tty;
-    spec->shm_bytes = s->shm_size_bytes;
-    spec->oom_score_adj = s->oom_score_adj;
     spec->extra_groups = s->group_add;
     spec->n_extra_groups = s->n_group_add;
     spec->extra_group_names = s->group_names;
@@ -355,7 +350,6 @@ static int set_identity(struct prepare *p, struct err *err) {
     spec->user = writable(a, m->user);
     spec->cwd = writable(a, m->cwd);
     spec->hostname = writable(a, spec_hostname(p->in->task, host));
-    spec->domainname = p->in->task->spec->domainname;
     spec->host_uts = p->in->task->spec->host_uts;
     spec->host_network = str_eq(p->in->task->spec->network_mode, "host");
     spec->join_network = writable(a, p->in->join_network);

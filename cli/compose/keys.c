@@ -37,10 +37,20 @@ static void print_done(FILE *out, const char *const *done) {
         fprintf(out, "%s`%s`%s", w == done ? "only " : ", ", *w, w[1] ? "" : ": ");
 }
 
+/* A service has so many keys that they are looked up by the alphabet. */
+static const struct cf_key *nth_key(const struct cf_table *t, size_t n) {
+    for (size_t i = 0; t == &cf_service_table && i < t->n; i++) {
+        size_t before = 0;
+        for (size_t k = 0; k < t->n; k++) before += strcmp(t->keys[k].name, t->keys[i].name) < 0;
+        if (before == n) return &t->keys[i];
+    }
+    return &t->keys[n];
+}
+
 static void print_table(FILE *out, const struct cf_table *t, const char *path) {
     char below[KEY_PATH];
     for (size_t i = 0; i < t->n; i++) {
-        const struct cf_key *k = &t->keys[i];
+        const struct cf_key *k = nth_key(t, i);
         if (!k->use) continue; /* part of something that is refused as a whole */
         snprintf(below, sizeof below, "%s%s%s", path, *path ? "." : "", k->name);
         fprintf(out, "| `%s` | %s | ", below, uses[k->use]);

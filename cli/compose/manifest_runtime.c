@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "manifest.h"
+#include "proto/settings.h"
 #include "proto/value.h"
 #include "runtime/base/sysctl.h"
 
@@ -95,13 +96,20 @@ static void search_domains(struct cf_manifest *m, Orlop__Service *s, const struc
 
 /* ---- all of it ---- */
 
+#define READ_FLAG(key) cf_get_bool(n, key)
+#define READ_TRISTATE(key) cf_get_bool(n, key)
+#define READ_INT(key) (int32_t) cf_int(cf_get(n, key))
+#define READ_SIZE(key) (cf_get(n, key)->negative ? 0 : cf_get(n, key)->u)
+#define READ_DOMAIN(key) cf_m_text(m, cf_get_str(n, key))
+#define READ(kind, key, service, ...)                                                              \
+    if (cf_get(n, #key)) s->service = READ_##kind(#key);
+
 void cf_m_runtime(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     const char *cgroup = cf_get_str(n, "cgroup");
-    const struct cf_node *score = cf_get(n, "oom_score_adj"), *shm = cf_get(n, "shm_size"),
-                         *options = cf_get(n, "security_opt");
+    const struct cf_node *options = cf_get(n, "security_opt");
+    SETTINGS(READ)
     cf_m_joins(m, s, n);
     host_uts(m, s, n);
-    s->privileged = cf_get_bool(n, "privileged");
     s->host_cgroup = cgroup && str_eq(cgroup, "host");
     cf_m_devices(m, s, n);
     const char *runtime = cf_get_str(n, "runtime");
@@ -111,9 +119,7 @@ void cf_m_runtime(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
     for (uint32_t i = 0; options && i < options->n; i++) security(m, s, options->items[i]);
     sysctls(m, s, cf_get(n, "sysctls"));
     groups(m, s, cf_get(n, "group_add"));
-    if (shm && !shm->negative && !*s->ipc_mode && !*s->ipc_of) s->shm_size_bytes = shm->u;
-    if (score) s->oom_score_adj = (int32_t) cf_int(score);
-    s->domainname = cf_m_text(m, cf_get_str(n, "domainname"));
+    if (*s->ipc_mode || *s->ipc_of) s->shm_size_bytes = 0; /* /dev/shm is not its own */
     if (!*s->network_of) cf_m_texts(m, cf_get(n, "dns"), &s->dns, &s->n_dns);
     search_domains(m, s, cf_get(n, "dns_search"));
     resolver_words(m, cf_get(n, "dns_opt"), &s->dns_options, &s->n_dns_options);

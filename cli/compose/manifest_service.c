@@ -212,10 +212,6 @@ static void simple(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
                  {&s->stop_signal, "stop_signal"}};
     for (size_t i = 0; i < array_len(texts); i++)
         *texts[i].field = cf_m_text(m, cf_get_str(n, texts[i].key));
-    s->read_only = cf_get_bool(n, "read_only");
-    s->init = cf_get_bool(n, "init");
-    s->stdin_open = cf_get_bool(n, "stdin_open");
-    s->tty = cf_get_bool(n, "tty");
     s->has_stop_grace = cf_get(n, "stop_grace_period") != NULL;
     s->stop_grace_ms = cf_m_ms(m, n, "stop_grace_period");
     s->replicas = replicas(m, n);

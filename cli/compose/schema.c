@@ -2,6 +2,7 @@
 /* The rows. Nothing but data; schema.h says what the columns mean. */
 #include <string.h>
 
+#include "proto/settings.h"
 #include "proto/value.h"
 #include "schema.h"
 
@@ -477,7 +478,13 @@ static const struct cf_key orlop_keys[] = {
 };
 static const struct cf_table orlop_table = {KEYS(orlop_keys), .closed = true};
 
+#define TRISTATE FLAG, .flags = CF_KEEP
+#define DOMAIN TEXT
+#define SETTING(kind, key, service, sandbox, least, most, ...)                                     \
+    {#key, kind, .min = (least), .max = (most), DOES},
+
 static const struct cf_key service_keys[] = {
+    SETTINGS(SETTING) /* those that are only passed on */
     {"annotations", KEYVALUE, DOES, .why = "`orlop task inspect` shows them"},
     {"attach", FLAG, .flags = CF_KEEP, DOES, .why = "for `orlop up --follow`"},
     {"blkio_config", OBJECT(blkio_table), DOES, .why = "weights need BFQ on the node"},
@@ -512,7 +519,6 @@ static const struct cf_key service_keys[] = {
      .fine = value_address, .why = "asked for other names; 127.0.0.1 is the task's own"},
     {"dns_opt", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"dns_search", TEXTS, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
-    {"domainname", TEXT, DOES},
     {"entrypoint", .type = &t_command, .item = &i_text, DOES},
     {"env_file", .type = &t_env_files, .item = &i_env_file, .identity = cf_id_path, DOES},
     {"environment", .type = &t_env, .item = &i_text, .value = &i_scalar, DOES,
@@ -530,7 +536,6 @@ static const struct cf_key service_keys[] = {
     {"healthcheck", OBJECT(health_table), DOES},
     {"hostname", TEXT, DOES, .fine = value_hostname},
     {"image", TEXT, DOES, .fine = value_image},
-    {"init", FLAG, .flags = CF_KEEP, DOES},
     {"ipc", TEXT,
      ONLY("a container of this app, shareable or not", "private", "shareable", "host",
           "service:NAME", "container:NAME")},
@@ -556,7 +561,6 @@ static const struct cf_key service_keys[] = {
     {"networks", .type = &t_networks, .flags = CF_UNIQUE, .item = &i_text, .value = &i_network_use,
      DOES},
     {"oom_kill_disable", FLAG, DOES, .why = NEEDS_V1},
-    {"oom_score_adj", INT, .min = -1000, .max = 1000, DOES},
     {"pid", .type = &t_text_null,
      ONLY("a container of this app", "host", "service:NAME", "container:NAME")},
     {"pids_limit", .type = &t_int_number, DOES,
@@ -569,7 +573,6 @@ static const struct cf_key service_keys[] = {
     {"pre_start", OBJECTS(i_pre_start),
      REFUSES("use a service of its own, and `depends_on` with service_completed_successfully")},
     {"pre_stop", OBJECTS(i_hook), DOES, .why = "its time is of `stop_grace_period`"},
-    {"privileged", FLAG, DOES},
     {"profiles", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"provider", OBJECT(provider_table), REFUSES("services of other tools are not run")},
     {"pull_policy", TEXT,
@@ -578,7 +581,6 @@ static const struct cf_key service_keys[] = {
      DOES},
     {"pull_refresh_after", TEXT, .pattern = "^([0-9]+[wdhms])+$", DOES,
      .why = "with `pull_policy: refresh`"},
-    {"read_only", FLAG, DOES},
     {"restart", TEXT, DOES},
     {"runtime", TEXT,
      ONLY("Orlop has one runtime of its own, which does what runc does; microvm is `isolation: "
@@ -592,15 +594,12 @@ static const struct cf_key service_keys[] = {
          "no-new-privileges (true unless it says false), seccomp: unconfined or a file; system "
          "calls of other machines are refused whatever it says; apparmor: a profile that the node "
          "has loaded")},
-    {"shm_size", SIZE, DOES},
-    {"stdin_open", FLAG, DOES},
     {"stop_grace_period", DURATION, DOES},
     {"stop_signal", TEXT, DOES, .fine = value_signal},
     {"storage_opt", OPTIONS,
      PARTLY("`size`, on nodes with project quotas; others refuse the task")},
     {"sysctls", KEYVALUE, PARTLY("those of the task's own namespaces")},
     {"tmpfs", TEXTS, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
-    {"tty", FLAG, DOES},
     {"ulimits", .type = &t_ulimits, .value = &i_ulimit, DOES, .fine = value_ulimit},
     {"use_api_socket", BOOL, REFUSES("there is no such socket")},
     {"user", TEXT, DOES, .fine = value_user},

@@ -16,8 +16,6 @@
 #include "spawn.h"
 #include "terminal.h"
 
-enum { HOSTNAME_MAX = 64 };
-
 /* --- what the keeper checks before it clones --- */
 
 static bool is_fd(int index, size_t n_fds, const int *fds) {
@@ -54,8 +52,6 @@ static int check_spec(const Orlop__SandboxSpec *s, const int *fds, size_t n_fds,
         return err_say(err, -EINVAL, "the root names no descriptor");
     if (s->fd_seccomp >= 0 && !is_fd(s->fd_seccomp, n_fds, fds))
         return err_say(err, -EINVAL, "the seccomp program names no descriptor");
-    if (strlen(s->hostname) > HOSTNAME_MAX || strlen(s->domainname) > HOSTNAME_MAX)
-        return err_say(err, -EINVAL, "the host or domain name is longer than %d", HOSTNAME_MAX);
     if (s->host_network && s->n_links)
         return err_say(err, -EINVAL, "links and the host's network exclude each other");
     if (*s->join_network && (s->n_links || s->host_network))

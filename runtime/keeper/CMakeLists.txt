@@ -3,7 +3,7 @@ add_library(orlop_lease STATIC lease.c)
 target_link_libraries(orlop_lease PUBLIC orlop_options orlop_base)
 add_library(orlop_keeper_core STATIC loop.c outq.c packet.c process.c reap.c records.c
   request.c sink.c)
-target_link_libraries(orlop_keeper_core PUBLIC orlop_options orlop_base
+target_link_libraries(orlop_keeper_core PUBLIC orlop_options orlop_base orlop_settings
   "$<LINK_GROUP:RESCAN,orlop_pb_keeper,${PROTOBUF_C_STATIC}>")
 
 # All but the clone itself (runtime/container), so that tests can put another one in its place.

@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 
 #include "proto/limits.h"
+#include "proto/settings.h"
 #include "records.h"
 #include "runtime/base/str.h"
 
@@ -153,7 +154,6 @@ static int check_identity(const struct check *c, const Orlop__SandboxSpec *s) {
     if (strlen(s->apparmor) > LIMIT_APPARMOR_BYTES) return bad(c, "apparmor");
     if (s->n_extra_groups + s->n_extra_group_names > LIMIT_GROUPS) return bad(c, "extra_groups");
     if (strlen(s->hostname) > HOSTNAME_LEN_MAX) return bad(c, "hostname");
-    if (strlen(s->domainname) > HOSTNAME_LEN_MAX) return bad(c, "domainname");
     if (s->user_namespace && (s->id_map_first == 0 || s->id_map_first > ID_MAP_LAST))
         return bad(c, "id_map_first");
     return 0;
@@ -179,14 +179,14 @@ static int check_start(const struct check *c, const Orlop__SandboxSpec *s) {
     if (*s->cwd && !absolute(s->cwd)) return bad(c, "cwd");
     if (!fd_ok(c, s->fd_root)) return bad(c, "fd_root");
     if (!fd_or_none_ok(c, s->fd_seccomp)) return bad(c, "fd_seccomp");
-    if (s->oom_score_adj < -1000 || s->oom_score_adj > 1000) return bad(c, "oom_score_adj");
     if (s->n_sysctls > LIMIT_SYSCTLS) return bad(c, "sysctls");
     if (s->n_masked_paths > MASKED_MAX) return bad(c, "masked_paths");
     for (size_t i = 0; i < s->n_masked_paths; i++)
         if (!absolute(s->masked_paths[i])) return bad(c, "masked_paths");
     if (s->log && (s->log->max_bytes > LIMIT_LOG_BYTES || s->log->max_files > LIMIT_LOG_FILES))
         return bad(c, "log");
-    return 0;
+    r = settings_check(s, c->err);
+    return r < 0 ? err_wrap(c->err, r, "request") : 0;
 }
 
 static int check_exec(const struct check *c, const Orlop__KeeperExec *e) {

@@ -167,6 +167,7 @@ static void test_start_bad_field_is_refused(void **state) {
     int32_t nowhere = 99;
     BAD((spec.keep_fds = &nowhere, spec.n_keep_fds = 1));
     BAD(spec.oom_score_adj = 1001);
+    BAD(spec.domainname = word(3, "a b"));
     BAD(spec.user_namespace = true);
     BAD(log_options.max_files = 100000);
 }

@@ -12,6 +12,7 @@
 #include "proto/arena.h"
 #include "proto/check.h"
 #include "proto/defaults.h"
+#include "proto/settings.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -296,6 +297,11 @@ BREAK(tenant_bind,
 BREAK(tenant_pid, (s->app.tenant = "t", s->db.pid_mode = "host"))
 BREAK(tenant_ipc, (s->app.tenant = "t", s->db.ipc_mode = "host"))
 BREAK(tenant_filter, (s->app.tenant = "t", s->db.seccomp_unconfined = true))
+BREAK(oom_range, s->db.oom_score_adj = 1001)
+BREAK(domain_start, s->db.domainname = "-a.org")
+BREAK(domain_line, s->db.domainname = "a.org\n")
+BREAK(domain_long,
+      s->db.domainname = "a123456789.123456789.123456789.123456789.123456789.123456789.org")
 BREAK(tenant_oom, (s->app.tenant = "t", s->db.oom_score_adj = -1))
 static void tenant_ulimit(struct sound *s, char *name) {
     static Orlop__Ulimit limit, *list[] = {&limit};
@@ -471,6 +477,10 @@ static void test_check_app_refuses_with_a_sentence(void **state) {
         {tenant_pid, "service db: tenant t must not have the host's PID namespace"},
         {tenant_ipc, "service db: tenant t must not have the host's IPC namespace"},
         {ports_of_all, "5120 published ports in all; at most 4096"},
+        {oom_range, "service db: oom_score_adj 1001 is not -1000 to 1000"},
+        {domain_start, "service db: domain name \"-a.org\" is not valid"},
+        {domain_line, "service db: domain name \"a.org"},
+        {domain_long, "service db: domain name \"a123"},
         {tenant_oom, "service db: tenant t must not have an oom_score_adj below 0"},
         {tenant_real_time, "service db: tenant t must not have real-time priority"},
         {tenant_signals, "service db: tenant t must not have sigpending: all on a node share that"},
@@ -601,8 +611,27 @@ static void test_unpack_refuses_a_field_of_number_0(void **state) {
     arena_fini(&a);
 }
 
+static void test_monitor_of_a_microvm_has_only_its_own_settings(void **state) {
+    (void) state;
+    Orlop__Service s = ORLOP__SERVICE__INIT;
+    Orlop__SandboxSpec guest = ORLOP__SANDBOX_SPEC__INIT, monitor = guest;
+    s.tty = s.stdin_open = s.privileged = s.init = s.read_only = true;
+    s.oom_score_adj = -1000;
+    s.shm_size_bytes = 1 << 20;
+    s.domainname = "a_1.example-2.org";
+    settings_copy(&s, &guest);
+    assert_int_equal(settings_check(&guest, NULL), 0);
+    assert_true(guest.privileged && guest.init && guest.read_only && guest.shm_bytes == 1 << 20);
+    assert_string_equal(guest.domainname, s.domainname);
+    settings_copy_to_monitor(&guest, &monitor);
+    assert_true(monitor.tty && monitor.stdin_open && monitor.oom_score_adj == -1000);
+    assert_false(monitor.privileged || monitor.init || monitor.read_only || monitor.shm_bytes ||
+                 *monitor.domainname);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_monitor_of_a_microvm_has_only_its_own_settings),
         cmocka_unit_test(test_unpack_refuses_a_field_of_number_0),
         cmocka_unit_test(test_check_app_accepts_a_sound_one),
         cmocka_unit_test(test_check_app_refuses_with_a_sentence),
