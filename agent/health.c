@@ -8,17 +8,13 @@
 #include "agent/health.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
+#include "agent/hooks.h"
 #include "agent/keeper_link.h"
-#include "agent/prepare/confine.h"
 #include "agent/tail.h"
 #include "proto/share.h"
 #include "runtime/base/clock.h"
-#include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 
@@ -30,10 +26,9 @@ struct health_watch {
     struct health_state state;
     struct share turn; /* in one of the lists of struct health while it probes */
     bool probing;
-    uint64_t exec;
+    struct hooks_exec exec;
     int64_t deadline_ms;
     uv_timer_t timer;
-    struct tail *output; /* NULL: no probe runs */
 };
 
 struct health {
@@ -63,7 +58,7 @@ static void probe_over(struct health_watch *w) {
 }
 
 static void finish(struct health_watch *w, bool ok, const char *text) {
-    struct tail *output = steal_ptr(&w->output); /* TEXT may lie there */
+    struct tail *output = steal_ptr(&w->exec.output); /* TEXT may lie there */
     probe_over(w);
     bool look = w->state.looks, changed = health_state_result(&w->state, ok, clock_mono_ms());
     schedule(w); /* first: the verdict may end the watch */
@@ -74,52 +69,29 @@ static void finish(struct health_watch *w, bool ok, const char *text) {
     tail_free(output);
 }
 
-static void on_started(void *ctx, int32_t pid, int master) {
-    (void) ctx;
-    (void) pid;
-    fd_close(&master);
-}
-
 static void on_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
-    struct health_watch *w = ctx;
+    struct health_watch *w = container_of((struct hooks_exec *) ctx, struct health_watch, exec);
     if (klink_exec_had_no_place(status)) { /* no verdict: not the workload's fault */
         probe_over(w);
-        tail_free(steal_ptr(&w->output));
+        tail_free(steal_ptr(&w->exec.output));
         w->state.next_ms = clock_mono_ms() + LATER_MS;
         schedule(w);
         return;
     }
     bool ok = status == 0 && wait_status == 0;
-    finish(w, ok, status < 0 ? err->text : tail_say(w->output, wait_status));
+    finish(w, ok, status < 0 ? err->text : tail_say(w->exec.output, wait_status));
 }
 
-static const struct klink_exec_ops exec_ops = {.started = on_started, .closed = on_closed};
+static const struct klink_exec_ops exec_ops = {.closed = on_closed};
 
 static int probe(struct health_watch *w) {
-    auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    if (null < 0) return -errno;
     struct err err = {0};
-    const struct spec_merged *m = &w->task->parts.prepared->merged;
-    auto_fd int seccomp = -1;
-    Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
-    int r = confine_exec(w->task->st->spec->spec, false, &e, &seccomp, &err);
-    if (r < 0) return r;
-    e.task = w->task->id;
-    e.upkeep = true;
-    e.argv = m->health.test;
-    e.n_argv = m->health.n_test;
-    e.env = m->env;
-    e.n_env = m->n_env;
-    e.user = m->user;
-    e.cwd = m->cwd;
-    e.fd_stdin = 0;
-    e.fd_stdout = e.fd_stderr = 1;
-    e.fd_seccomp = seccomp < 0 ? -1 : 2;
-    r = tail_new(w->health->core->loop, &w->output);
-    if (r < 0) return r;
-    int fds[] = {null, tail_fd(w->output), seccomp};
-    r = klink_exec(w->health->klink, &e, fds, seccomp < 0 ? 2 : 3, &exec_ops, w, &w->exec);
-    if (r < 0) tail_free(steal_ptr(&w->output));
+    Orlop__Hook command = ORLOP__HOOK__INIT;
+    command.command = w->state.spec->test;
+    command.n_command = w->state.spec->n_test;
+    int r = tail_new(w->health->core->loop, &w->exec.output);
+    if (r == 0) r = hooks_exec(w->health->klink, w->task, &command, &w->exec, &err);
+    if (r < 0) tail_free(steal_ptr(&w->exec.output));
     return r;
 }
 
@@ -152,7 +124,7 @@ static void on_timer(uv_timer_t *t) {
         return;
     }
     char text[HEALTH_OUTPUT_MAX];
-    klink_exec_abandon(w->health->klink, w->exec);
+    klink_exec_abandon(w->health->klink, w->exec.id);
     snprintf(text, sizeof text, "the check did not end within %llu ms",
              (unsigned long long) w->state.spec->timeout_ms);
     finish(w, false, text);
@@ -166,8 +138,7 @@ void health_watch(struct health *h, struct task *t) {
     const struct prepared *p = t->parts.prepared;
     if (!p || !p->merged.health.enabled || t->parts.health) return;
     struct health_watch *w = t->parts.health = core_must(mem_zalloc(sizeof *w));
-    w->task = t;
-    w->health = h;
+    *w = (struct health_watch){.task = t, .health = h, .exec.ops = &exec_ops};
     Orlop__Health known_health = t->run.health == ORLOP__HEALTH__HEALTH_NONE
                                      ? ORLOP__HEALTH__HEALTH_STARTING
                                      : t->run.health;
@@ -181,10 +152,10 @@ void health_unwatch(struct task *t) {
     struct health_watch *w = steal_ptr(&t->parts.health);
     if (!w) return;
     if (w->probing) {
-        klink_exec_abandon(w->health->klink, w->exec);
+        klink_exec_abandon(w->health->klink, w->exec.id);
         probe_over(w);
     }
-    tail_free(w->output);
+    tail_free(w->exec.output);
     uv_close((uv_handle_t *) &w->timer, on_timer_closed);
 }
 

@@ -29,8 +29,7 @@ struct hook_run {
     bool stops;       /* pre_stop */
     size_t at;        /* the hook that runs, or is next */
     bool executing;
-    uint64_t exec;
-    struct tail *said; /* of the last hook */
+    struct hooks_exec exec; /* of the last hook */
     uv_timer_t again;
 };
 
@@ -45,8 +44,8 @@ static void on_timer_closed(uv_handle_t *h) {
 void hooks_end(struct task *t) {
     struct hook_run *r = steal_ptr(&t->parts.hooks);
     if (!r) return;
-    if (r->executing) klink_exec_abandon(r->klink, r->exec);
-    tail_free(r->said);
+    if (r->executing) klink_exec_abandon(r->klink, r->exec.id);
+    tail_free(r->exec.output);
     uv_close((uv_handle_t *) &r->again, on_timer_closed);
 }
 
@@ -88,12 +87,6 @@ static void failed(struct hook_run *r, const char *why) {
     advance(r);
 }
 
-static void on_started(void *ctx, int32_t pid, int master) {
-    (void) ctx;
-    (void) pid;
-    fd_close(&master);
-}
-
 static void on_again(uv_timer_t *timer) {
     advance(timer->data);
 }
@@ -108,7 +101,7 @@ static void on_killed(uv_timer_t *timer) {
 }
 
 static void on_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
-    struct hook_run *r = ctx;
+    struct hook_run *r = container_of((struct hooks_exec *) ctx, struct hook_run, exec);
     r->executing = false;
     if (status == -ESRCH || !hook_at_hand(r)) {
         over(r); /* the task has ended */
@@ -117,14 +110,14 @@ static void on_closed(void *ctx, int status, int32_t wait_status, const struct e
     } else if (status == 0 && WIFSIGNALED(wait_status) && WTERMSIG(wait_status) == SIGKILL) {
         uv_timer_start(&r->again, on_killed, AGAIN_MS, 0);
     } else if (status < 0 || wait_status != 0) {
-        failed(r, status < 0 ? err->text : tail_say(r->said, wait_status));
+        failed(r, status < 0 ? err->text : tail_say(r->exec.output, wait_status));
     } else {
         r->at++;
         advance(r);
     }
 }
 
-static const struct klink_exec_ops exec_ops = {.started = on_started, .closed = on_closed};
+static const struct klink_exec_ops exec_ops = {.closed = on_closed};
 
 /* The service's variables, then the hook's: of two the later one counts. */
 static char **env_of(struct arena *a, const struct spec_merged *m, const Orlop__Hook *hook,
@@ -148,28 +141,30 @@ static char **env_of(struct arena *a, const struct spec_merged *m, const Orlop__
     return env;
 }
 
-static int exec_hook(struct hook_run *r, const Orlop__Hook *hook, struct arena *a,
-                     struct err *err) {
-    const struct spec_merged *m = &r->task->parts.prepared->merged;
+int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook, struct hooks_exec *x,
+               struct err *err) {
+    const struct spec_merged *m = &t->parts.prepared->merged;
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     auto_fd int filter = -1;
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     int c = null < 0 ? err_set(err, -errno, "/dev/null") : 0;
-    if (c == 0) c = confine_exec(r->task->st->spec->spec, hook->privileged, &e, &filter, err);
+    if (c == 0) c = confine_exec(t->st->spec->spec, hook->privileged, &e, &filter, err);
     if (c < 0) return c;
-    e.task = r->task->id;
+    struct arena a;
+    arena_init(&a, WORDS_BYTES);
+    e.task = t->id;
     e.upkeep = true;
     e.argv = hook->command;
     e.n_argv = hook->n_command;
-    e.env = env_of(a, m, hook, &e.n_env);
-    if (!e.env) return err_set(err, -ENOMEM, "environment");
+    e.env = env_of(&a, m, hook, &e.n_env);
     e.user = *hook->user ? hook->user : m->user;
     e.cwd = *hook->working_dir ? hook->working_dir : m->cwd;
     e.fd_stdin = 0;
     e.fd_stdout = e.fd_stderr = 1;
     e.fd_seccomp = filter < 0 ? -1 : 2;
-    int fds[] = {null, tail_fd(r->said), filter};
-    c = klink_exec(r->klink, &e, fds, filter < 0 ? 2 : 3, &exec_ops, r, &r->exec);
+    int fds[] = {null, tail_fd(x->output), filter};
+    c = e.env ? klink_exec(k, &e, fds, filter < 0 ? 2 : 3, x->ops, x, &x->id) : -ENOMEM;
+    arena_fini(&a);
     return c < 0 ? err_set(err, c, "ask the keeper") : 0;
 }
 
@@ -181,11 +176,8 @@ static void advance(struct hook_run *r) {
         return;
     }
     struct err err = {0};
-    struct arena a;
-    arena_init(&a, WORDS_BYTES);
-    tail_reset(r->said);
-    int c = exec_hook(r, hook, &a, &err);
-    arena_fini(&a);
+    tail_reset(r->exec.output);
+    int c = hooks_exec(r->klink, r->task, hook, &r->exec, &err);
     r->executing = c == 0;
     if (c == -ENOTCONN || c == -EAGAIN)
         uv_timer_start(&r->again, on_again, AGAIN_MS, 0);
@@ -197,12 +189,13 @@ void hooks_run(struct core *core, struct klink *k, struct task *t, enum hooks_ki
     hooks_end(t); /* of an attempt that is over */
     struct hook_run new = {.core = core,
                            .klink = k,
+                           .exec.ops = &exec_ops,
                            .task = t,
                            .attempt = t->attempt,
                            .stops = kind == HOOKS_PRE_STOP};
     if (!hook_at_hand(&new)) return;
     struct hook_run *r = t->parts.hooks = core_must(mem_dup(&new, sizeof new));
-    int c = tail_new(core->loop, &r->said);
+    int c = tail_new(core->loop, &r->exec.output);
     if (c < 0) core_fatal("no memory or descriptors for a hook", c);
     r->again.data = r;
     uv_timer_init(core->loop, &r->again);

@@ -21,4 +21,13 @@ enum hooks_kind { HOOKS_POST_START = 1, HOOKS_PRE_STOP };
 void hooks_run(struct core *core, struct klink *k, struct task *t, enum hooks_kind kind);
 void hooks_end(struct task *t); /* what runs is killed, and no event comes */
 
+/* One command in T, which is described: a hook, or a probe. OPS are called with X. */
+struct hooks_exec {
+    const struct klink_exec_ops *ops;
+    struct tail *output;
+    uint64_t id; /* klink_exec's */
+};
+must_use int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook,
+                        struct hooks_exec *x, struct err *err);
+
 #endif

@@ -232,7 +232,7 @@ static void on_failed(struct klink *k, struct request *q, const Orlop__KeeperFai
 
 static void on_exec_started(struct request *q, int32_t pid, int fd) {
     q->started = true;
-    if (q->abandoned) {
+    if (q->abandoned || !q->exec->started) {
         fd_close(&fd);
         return;
     }

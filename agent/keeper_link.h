@@ -71,7 +71,7 @@ must_use int klink_forget(struct klink *k, const char *task, klink_done_cb cb, v
 
 /* One more process in a sandbox. */
 struct klink_exec_ops {
-    /* MASTER: the pty with tty, the callee's; else -1. */
+    /* MASTER: the pty with tty, the callee's; else -1. NULL allowed. */
     void (*started)(void *ctx, int32_t pid, int master);
     /* The last callback. WAIT_STATUS is valid when STATUS is 0; else it did not start (negative
      * errno, sentence in ERR) or the keeper was lost (-ECONNRESET: it was killed). */

@@ -42,7 +42,7 @@ static const struct task *task_of(const char *id) {
     return NULL;
 }
 
-/* --- the parts that health.c calls --- */
+/* --- the parts that health.c and hooks.c call --- */
 
 void core_event(struct core *c, const struct rec_event *ev) {
     (void) c;
@@ -72,6 +72,10 @@ int tail_new(uv_loop_t *loop, struct tail **ret) {
 }
 
 void tail_free(struct tail *tail) {
+    (void) tail;
+}
+
+void tail_reset(struct tail *tail) {
     (void) tail;
 }
 
