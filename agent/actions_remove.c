@@ -22,7 +22,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-enum { LINK_POLL_MS = 20, LINK_CUT_MS = 100, LINK_SAY_MS = 10000, DELETE_RETRY_MS = 1000 };
+enum { LINK_POLL_MS = 20, LINK_CUT_MS = 100, LINK_SAY_MS = 10000 };
 
 /* ---- cleaning an attempt ---- */
 
@@ -161,31 +161,22 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
 
 struct delete_job {
     uv_work_t work;
-    uv_timer_t timer;
     struct agent *agent;
     char id[TASK_ID_MAX];
     int status;
     struct err err;
 };
 
-static void delete_closed(uv_handle_t *h) {
-    mem_free(container_of((uv_timer_t *) h, struct delete_job, timer));
-}
-
 static void delete_end(struct delete_job *j, enum rec_event_kind kind) {
     j->agent->core.jobs--;
     core_task_event(&j->agent->core, kind, j->id);
-    uv_close((uv_handle_t *) &j->timer, delete_closed);
-}
-
-static void delete_retry(uv_timer_t *t) {
-    delete_end(container_of(t, struct delete_job, timer), REC_EV_DELETE_FAILED);
+    mem_free(j);
 }
 
 static void delete_failed(struct delete_job *j, int status, const char *text) {
     if (status != -ENOTCONN && status != -ECONNRESET)
         log_warn("task.delete", "task=%s err=\"%s\" next=\"again\"", j->id, text);
-    uv_timer_start(&j->timer, delete_retry, DELETE_RETRY_MS, 0);
+    delete_end(j, REC_EV_DELETE_FAILED);
 }
 
 static void delete_stored(void *ctx) {
@@ -225,7 +216,6 @@ void actions_delete_files(struct agent *a, const char *task) {
     struct delete_job *j = core_must(mem_zalloc(sizeof *j));
     j->agent = a;
     snprintf(j->id, sizeof j->id, "%s", task);
-    uv_timer_init(a->core.loop, &j->timer);
     core_queue(&a->core, CORE_REMOVALS, core_app_of(&a->core, task), &j->work, delete_run,
                delete_done);
 }

@@ -428,6 +428,10 @@ bool rec__advance(struct rec *r, struct task *t) {
         (void) clean(r, t); /* the last thing that is done for it */
         return false;
     case TASK_DELETING:
+        if (r->now_ms < t->deadline_ms) return false;
+        t->deadline_ms = INT64_MAX;
+        rec__act(r, REC_DELETE, t, 0);
+        return false;
     case TASK__COUNT:
         return false;
     }

@@ -26,7 +26,7 @@ static int64_t deadline_of(const struct rec *r, const struct task *t) {
     case TASK_RELEASING:
     case TASK_FINAL:    /* cleaning is repeated */
     case TASK_GONE:     /* until the scheduler says so */
-    case TASK_DELETING: /* repeated */
+    case TASK_DELETING: /* has one after a failure */
     case TASK_HALTED:
     case TASK__COUNT:
         return INT64_MAX;

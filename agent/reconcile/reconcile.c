@@ -316,7 +316,7 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         mem_free(map_del(&r->tasks, t->id));
         return;
     case REC_EV_DELETE_FAILED: /* tried again, e.g. by the next keeper */
-        rec__act(r, REC_DELETE, t, 0);
+        t->deadline_ms = r->now_ms + REC_RETRY_MS;
         return;
     case REC_EV_SET:
     case REC_EV_VIEW:

@@ -121,7 +121,7 @@ enum rec_action_kind {
     REC_NOTE,   /* attempts file */
     REC_SAVE,   /* fsync the end (task_status, gone as arg) -> SAVED */
     REC_STATUS, /* tell the scheduler */
-    REC_DELETE, /* all records and files of it -> DELETED */
+    REC_DELETE, /* all records and files of it -> DELETED, DELETE_FAILED */
     REC_RELIST, /* ask the keeper for its list again (task is NULL) */
 };
 

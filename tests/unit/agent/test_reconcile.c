@@ -99,6 +99,11 @@ static void test_task_stop_drains_signals_closes_and_is_gone(void **state) {
                                        .state = ORLOP__TASK_STATE__SHUTDOWN});
     world_expect(&w, "1.1.0 gone>deleting\n"
                      "1.1.0 ! delete\n");
+    world_simple(&w, REC_EV_DELETE_FAILED, "1.1.0");
+    assert_int_equal(rec_next_ms(&w.rec), w.now_ms + REC_RETRY_MS);
+    world_tick(&w, REC_RETRY_MS);
+    world_tick(&w, REC_RETRY_MS);
+    world_expect(&w, "1.1.0 ! delete\n");
     world_simple(&w, REC_EV_HALT, NULL);
     assert_true(rec_halted(&w.rec)); /* the next agent deletes it as well */
     world_simple(&w, REC_EV_DELETED, "1.1.0");
