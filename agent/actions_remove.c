@@ -246,9 +246,8 @@ struct volume_job {
 };
 
 bool actions_volume_in_use(const struct agent *a, const char *name) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (!t->st || !task_holds(t)) continue;
         for (size_t k = 0; k < t->st->spec->n_volumes; k++)

@@ -50,9 +50,8 @@ static void on_look(uv_timer_t *timer) {
     if (!core->rec.keeper_up || (now == o->seen && !o->look_again)) return;
     o->look_again = now != o->seen;
     o->seen = now;
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&core->rec.tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (t->state == TASK_RUNNING) look_at(core, t); /* the event drops none: it only tells */
     }

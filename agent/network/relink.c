@@ -114,7 +114,6 @@ static void look(struct core *core, const struct aview *view, struct task *t) {
 }
 
 void relink_look(struct core *core, const struct aview *view) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&core->rec.tasks, &i, &key, &value);) look(core, view, value);
+    for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) look(core, view, value);
 }

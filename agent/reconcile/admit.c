@@ -22,7 +22,7 @@ static void admit_end(struct rec *r, struct task *t) {
 
 static void admit_after_reboot(struct rec *r, struct task *t) {
     t->restarts = t->st->last.restarts + (t->st->last.boot != 0);
-    if (t->st->in_set && t->st->want != ORLOP__WANT__WANT_STOP && rec__never_again(t)) {
+    if (!task_must_stop(t) && rec__never_again(t)) {
         t->attempt = 0;
         rec__say(t, "ended by reboot, exit unknown");
         rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);

@@ -11,10 +11,6 @@
 #include "runtime/base/str.h"
 #include "runtime/vm/vm.h"
 
-static bool wanted_gone(const struct task *t) {
-    return !t->st || !t->st->in_set || t->st->want == ORLOP__WANT__WANT_STOP;
-}
-
 static void say_waiting(struct rec *r, struct task *t, const char *text) {
     if (str_eq(t->reason, text)) return;
     rec__say(t, "%s", text);
@@ -90,7 +86,7 @@ static void prepare(struct rec *r, struct task *t) {
 }
 
 static bool advance_waiting(struct rec *r, struct task *t) {
-    if (wanted_gone(t)) {
+    if (task_must_stop(t)) {
         if (t->restarts)
             stop_between(t);
         else
@@ -121,7 +117,7 @@ static bool lost_lease(struct rec *r, struct task *t) {
 }
 
 static bool advance_preparing(struct rec *r, struct task *t) {
-    if (wanted_gone(t)) {
+    if (task_must_stop(t)) {
         rec__discard(r, t);
         rec__move(r, t, TASK_CLOSING, "wanted=stop");
         return true;
@@ -150,7 +146,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
 }
 
 static bool advance_starting(struct rec *r, struct task *t) {
-    if (wanted_gone(t)) {
+    if (task_must_stop(t)) {
         rec__discard(r, t);
         rec__move(r, t, TASK_CLOSING, "wanted=stop");
         return true;
@@ -218,18 +214,20 @@ static void follow_pause(struct rec *r, struct task *t) {
     rec__act(r, REC_FREEZE, t, 1);
 }
 
+static void leave(struct rec *r, struct task *t) {
+    if (!t->leaving) rec__act(r, REC_FORGET, t, 0);
+    t->leaving = true;
+}
+
 static bool advance_running(struct rec *r, struct task *t) {
     if (t->run.made == MADE_NOTHING && r->now_ms >= t->run.describe_after_ms) {
         t->run.made = MADE_DESCRIBING;
         rec__act(r, REC_DESCRIBE, t, 0);
     }
-    if (wanted_gone(t)) return stop_running(r, t);
+    if (task_must_stop(t)) return stop_running(r, t);
     pass_signals(r, t);
     follow_pause(r, t);
-    if (t->st->want == ORLOP__WANT__WANT_DRAIN && !t->leaving) {
-        t->leaving = true;
-        rec__act(r, REC_FORGET, t, 0);
-    }
+    if (t->st->want == ORLOP__WANT__WANT_DRAIN) leave(r, t);
     if (r->halting && !rec__dependants_live(r, t)) {
         t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* before the signal: the next agent may see how it ends */
@@ -261,10 +259,7 @@ static bool advance_draining(struct rec *r, struct task *t) {
         rec__move(r, t, TASK_STOPPING, "killed");
         return true;
     }
-    if (!t->leaving) {
-        t->leaving = true;
-        rec__act(r, REC_FORGET, t, 0);
-    }
+    leave(r, t);
     if (r->now_ms >= t->deadline_ms) {
         rec__say(t, "forced: connections were still open after %lld ms of drain",
                  (long long) rec__drain_ms(t));
@@ -303,7 +298,7 @@ static bool may_signal(struct rec *r, struct task *t) {
 
 static bool advance_stopping(struct rec *r, struct task *t) {
     int64_t grace_over = t->state_since_ms + rec__grace_ms(t); /* told anew meanwhile */
-    if (wanted_gone(t) && grace_over < t->deadline_ms) t->deadline_ms = grace_over;
+    if (task_must_stop(t) && grace_over < t->deadline_ms) t->deadline_ms = grace_over;
     if (is_killed(t)) {
         rec__say(t, "killed by `orlop kill`");
         rec__move(r, t, TASK_CLOSING, "killed");
@@ -314,7 +309,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
         rec__act(r, REC_SIGNAL, t, 0);
     }
     if (r->now_ms < t->deadline_ms) return false;
-    if (wanted_gone(t)) {
+    if (task_must_stop(t)) {
         rec__say(t, "killed: it had not ended %lld ms after its stop signal",
                  (long long) rec__grace_ms(t));
         rec__move(r, t, TASK_CLOSING, "grace over");
@@ -334,6 +329,12 @@ static bool guest_writes(struct rec *r, struct task *t) {
     return false;
 }
 
+static void ask_close(struct rec *r, struct task *t) {
+    if (!r->keeper_up || t->pending & TASK_PENDING_CLOSE) return;
+    t->pending |= TASK_PENDING_CLOSE;
+    rec__act(r, REC_CLOSE, t, 0);
+}
+
 static bool advance_closing(struct rec *r, struct task *t) {
     if (t->closed && !(t->pending & TASK_PENDING_CLOSE)) {
         if (t->end == ORLOP__TASK_STATE__TASK_STATE_UNSET) t->end = ORLOP__TASK_STATE__SHUTDOWN;
@@ -346,9 +347,7 @@ static bool advance_closing(struct rec *r, struct task *t) {
             INT64_MAX; /* for as long as the process is there: its address stays held */
         say_waiting(r, t, "cannot be killed: a process of it does not end after SIGKILL");
     }
-    if (!r->keeper_up || t->pending & TASK_PENDING_CLOSE) return false;
-    t->pending |= TASK_PENDING_CLOSE;
-    rec__act(r, REC_CLOSE, t, 0);
+    ask_close(r, t);
     return false;
 }
 
@@ -370,9 +369,7 @@ static bool advance_saving(struct rec *r, struct task *t) {
 
 static bool advance_final(struct rec *r, struct task *t) {
     if (!t->closed) {
-        if (!r->keeper_up || t->pending & TASK_PENDING_CLOSE) return false;
-        t->pending |= TASK_PENDING_CLOSE;
-        rec__act(r, REC_CLOSE, t, 0);
+        ask_close(r, t);
         return false;
     }
     if (t->pending & TASK_PENDING_PREPARE) return false;

@@ -180,7 +180,7 @@ static void start_lost(struct rec *r, struct task *t) {
 void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
     rec__note_exit(t, e);
     if (t->st) rec__act(r, REC_FORGET, t, 1);
-    bool stop = !t->st || !t->st->in_set || t->st->want == ORLOP__WANT__WANT_STOP;
+    bool stop = task_must_stop(t);
     switch ((enum task_state) t->state) {
     case TASK_RUNNING:
         if (stop)

@@ -375,9 +375,8 @@ int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out)
     bool moved;
     do { /* what one gives up may be what another waits for; moves go one way, so this ends */
         moved = false;
-        const char *key;
         void *value;
-        for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);)
+        for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);)
             while (rec__advance(r, value)) moved = true;
     } while (moved);
     r->out = NULL;
@@ -407,9 +406,8 @@ static int64_t task_wake_ms(const struct task *t, int64_t now_ms) {
 
 int64_t rec_next_ms(const struct rec *r) {
     int64_t next = INT64_MAX;
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);)
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);)
         next = earlier(next, task_wake_ms(value, r->now_ms));
     return next;
 }
@@ -419,9 +417,8 @@ void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, voi
 }
 
 void rec_fini(struct rec *r) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) mem_free(value);
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) mem_free(value);
     map_fini(&r->tasks);
 }
 
@@ -431,9 +428,8 @@ struct task *rec_task(const struct rec *r, const char *id) {
 
 size_t rec_strays(const struct rec *r) {
     size_t n = 0;
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
         const struct task *t = value;
         n += !t->st;
     }
@@ -441,9 +437,8 @@ size_t rec_strays(const struct rec *r) {
 }
 
 bool rec_halted(const struct rec *r) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
         const struct task *t = value;
         bool over = t->state == TASK_GONE || t->state == TASK_DELETING ||
                     (t->state == TASK_HALTED && !t->dirty);

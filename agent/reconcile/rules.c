@@ -82,9 +82,8 @@ static bool share_root(const struct task *t, const struct task *o) {
 
 /* Replicas may share a volume; a replacement may not share it with the one on its way out. */
 const struct task *rec__blocker(const struct rec *r, const struct task *t) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (o == t || !o->st) continue;
         if (task_leaves(o) && share_root(t, o)) return o;
@@ -96,10 +95,9 @@ const struct task *rec__blocker(const struct rec *r, const struct task *t) {
 }
 
 bool rec__drain_helps(const struct rec *r, const struct task *t) {
-    const char *key;
     void *value;
     if (!t->st || t->st->spec->n_addresses == 0) return false;
-    for (size_t i = 0; map_next(r->in.services, &i, &key, &value);) {
+    for (size_t i = 0; map_next(r->in.services, &i, NULL, &value);) {
         const Orlop__ViewService *s = ((const struct astore_object *) value)->message;
         if (!str_eq(s->app, t->st->spec->app) || !str_eq(s->service, t->st->spec->service))
             continue;
@@ -131,9 +129,8 @@ static bool is_over(const struct task *o) {
 static int judge_local(const struct rec *r, const char *app, const Orlop__Dependency *d) {
     int verdict = -1;
     bool over = false, comes = false;
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (!o->st || !str_eq(o->st->spec->app, app) || !str_eq(o->st->spec->service, d->service))
             continue;
@@ -150,9 +147,8 @@ static int judge_local(const struct rec *r, const char *app, const Orlop__Depend
 /* Tasks elsewhere by the last view that is known: the same three answers. */
 static int judge_view(const struct rec *r, const char *app, const Orlop__Dependency *d) {
     int verdict = -1;
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(r->in.services, &i, &key, &value);) {
+    for (size_t i = 0; map_next(r->in.services, &i, NULL, &value);) {
         const Orlop__ViewService *s = ((const struct astore_object *) value)->message;
         if (!str_eq(s->app, app) || !str_eq(s->service, d->service)) continue;
         for (size_t k = 0; k < s->n_endpoints; k++)
@@ -183,9 +179,8 @@ const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const stru
 /* The task of SERVICE in T's slot for which FITS holds. */
 static const struct task *mate(const struct rec *r, const struct task *t, const char *service,
                                bool (*fits)(const struct task *o, const struct task *t)) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (o->st && o->st->spec->slot == t->st->spec->slot &&
             str_eq(o->st->spec->service, service) && str_eq(o->st->spec->app, t->st->spec->app) &&
@@ -216,9 +211,8 @@ static const struct task *last_before(const struct rec *r, const struct task *t,
                                       const struct task *next) {
     const struct task *last = NULL;
     uint64_t before = next ? next->st->spec->assigned_idx : UINT64_MAX;
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, &key, &value);) {
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (!o->st || (gone && o->state != TASK_GONE)) continue;
         const Orlop__TaskSpec *s = o->st->spec;
@@ -258,9 +252,8 @@ static bool depends_on(const struct task *o, const struct task *t) {
 }
 
 bool rec__dependants_live(const struct rec *r, const struct task *t) {
-    const char *key;
     void *value;
-    for (size_t i = 0; t->st && map_next(&r->tasks, &i, &key, &value);) {
+    for (size_t i = 0; t->st && map_next(&r->tasks, &i, NULL, &value);) {
         const struct task *o = value;
         bool lives = o->state >= TASK_PREPARING && o->state <= TASK_CLOSING;
         if (o != t && lives && depends_on(o, t)) return true;

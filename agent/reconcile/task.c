@@ -57,8 +57,7 @@ static Orlop__TaskState not_started(const struct task *t) {
 /* Told means never taken back: STOPPING only when the next agent, too, would end this attempt.
  * Attempt 0: what a reboot ended for good. */
 static bool ends_for_sure(const struct task *t) {
-    return !t->st || !t->st->in_set || t->st->want == ORLOP__WANT__WANT_STOP || t->run.exited ||
-           t->attempt == 0;
+    return task_must_stop(t) || t->run.exited || t->attempt == 0;
 }
 
 static Orlop__TaskState ending(const struct task *t) {
@@ -164,9 +163,12 @@ bool task_holds(const struct task *t) {
     return t->dirty != 0 || (t->state >= TASK_PREPARING && t->state <= TASK_CLOSING);
 }
 
+bool task_must_stop(const struct task *t) {
+    return !t->st || !t->st->in_set || t->st->want == ORLOP__WANT__WANT_STOP;
+}
+
 bool task_leaves(const struct task *t) {
-    return !t->st || !t->st->in_set || t->st->want == ORLOP__WANT__WANT_STOP ||
-           (t->state >= TASK_SAVING && t->state != TASK_HALTED);
+    return task_must_stop(t) || (t->state >= TASK_SAVING && t->state != TASK_HALTED);
 }
 
 void task_sandbox_name(const char *id, uint64_t boot, uint32_t attempt,

@@ -165,6 +165,7 @@ void task_published_ports(const struct task *t, struct task_ports *ret);
 bool task_has_parts(const struct task *t);
 /* Something of it may hold its address and volumes. */
 bool task_holds(const struct task *t);
+bool task_must_stop(const struct task *t); /* the scheduler says so, or knows nothing of it */
 /* It is on its way out: nobody wants it to go on. */
 bool task_leaves(const struct task *t);
 

@@ -36,17 +36,15 @@ void astore_release(struct astore_object *o) {
 }
 
 static void clear_objects(struct map *m) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(m, &i, &key, &value);) object_free(value);
+    for (size_t i = 0; map_next(m, &i, NULL, &value);) object_free(value);
     map_fini(m);
     *m = (struct map){0};
 }
 
 void store_tables_fini(struct store_tables *t) {
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&t->tasks, &i, &key, &value);) task_free(value);
+    for (size_t i = 0; map_next(&t->tasks, &i, NULL, &value);) task_free(value);
     map_fini(&t->tasks);
     clear_objects(&t->networks);
     clear_objects(&t->services);
@@ -182,9 +180,8 @@ static int put_wanted(struct store_tables *t, const Orlop__StoreWanted *sw) {
     const Orlop__Wanted *w = sw->set;
     if (!w || !w->to) return -EBADMSG;
     if (w->full) {
-        const char *key;
         void *value;
-        for (size_t i = 0; map_next(&t->tasks, &i, &key, &value);)
+        for (size_t i = 0; map_next(&t->tasks, &i, NULL, &value);)
             ((struct astore_task *) value)->in_set = false;
         clear_objects(&t->networks);
         clear_objects(&t->services);
@@ -333,10 +330,9 @@ static int dump_head(const struct store_tables *t, struct buf *b) {
 /* The messages of MAP's objects as an array for a repeated field; the caller's (mem_free). */
 static void **messages(const struct map *m, size_t *ret_n) {
     void **v = mem_array(map_len(m) + 1, sizeof *v);
-    const char *key;
     void *value;
     size_t n = 0;
-    for (size_t i = 0; v && map_next(m, &i, &key, &value);)
+    for (size_t i = 0; v && map_next(m, &i, NULL, &value);)
         v[n++] = ((struct astore_object *) value)->message;
     *ret_n = n;
     return v;
@@ -400,9 +396,8 @@ static int dump_task(const struct astore_task *k, struct buf *b) {
 int store_tables_dump(const struct store_tables *t, struct buf *b) {
     int r = dump_head(t, b);
     if (r == 0) r = dump_view(t, b);
-    const char *key;
     void *value;
-    for (size_t i = 0; r == 0 && map_next(&t->tasks, &i, &key, &value);) r = dump_task(value, b);
+    for (size_t i = 0; r == 0 && map_next(&t->tasks, &i, NULL, &value);) r = dump_task(value, b);
     return r;
 }
 
@@ -421,10 +416,9 @@ uint8_t *store_tables_pack_attempt(const struct astore_task *t, size_t *ret_len)
 }
 
 int store_tables_dump_attempts(const struct store_tables *t, struct buf *b) {
-    const char *key;
     void *value;
     int r = 0;
-    for (size_t i = 0; r == 0 && map_next(&t->tasks, &i, &key, &value);) {
+    for (size_t i = 0; r == 0 && map_next(&t->tasks, &i, NULL, &value);) {
         const struct astore_task *k = value;
         if (!k->last.boot) continue;
         size_t len;
