@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* agent/session/internal.h - between the files of the session: the conversation (session.c), what it says
- * (say.c), streams to all schedulers (links.c), sets on their way to disk (sets.c).
+ * (say.c), streams to all schedulers (links.c), sets on their way to disk (sets.c), this machine's
+ * addresses and routes (survey.c).
  *
  * Thread   [loop]
  */
@@ -39,6 +40,16 @@ struct sets {
     bool storing, storing_full;
 };
 
+struct survey {
+    uv_work_t work;
+    enum {
+        SURVEY_NONE,
+        SURVEY_RUNS,
+        SURVEY_OUTDATED /* it runs, and another is to follow */
+    } state;
+    struct inventory_net known, found; /* the loop's; the job's */
+};
+
 struct asession {
     struct core *core;
     struct aview *view;
@@ -52,15 +63,15 @@ struct asession {
     enum stage stage;
     uint64_t inc, number; /* of that Welcome */
     uint64_t n_heartbeat, applied_idx;
-    uint64_t reaches;               /* session__reaches() of the last Hello */
     bool leased;                    /* as the newest answer said */
     int64_t sent_ms[SESSION__SENT]; /* of the last heartbeats, by their numbers; CLOCK_BOOTTIME */
     bool report_due, applied_due, resync_due, status_due;
     struct list untold; /* tasks whose status is to be told */
     struct sets sets;
+    struct survey survey;
     uv_timer_t heartbeat, status;
     bool closing;
-    int open_handles; /* timers, and streams while closing */
+    int open_handles; /* timers, the survey, and streams while closing */
 };
 
 /* What is due, in order, until the streams take no more. */
@@ -71,8 +82,7 @@ void session__lost(struct asession *s); /* the leader's stream has closed */
 void session__unref(struct asession *s);
 void session__drop(struct down *d);
 
-/* What this machine reaches now; the hash is of its addresses, too. */
-uint64_t session__reaches(struct reaches *ret);
+void survey_first(struct asession *s); /* blocks: the agent starts */
 
 /* say.c: false = not now. */
 bool say_hello(struct link *l);

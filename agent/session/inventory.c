@@ -80,19 +80,18 @@ void inventory_addresses(struct inventory_addresses *ret) {
     freeifaddrs(list);
 }
 
-static int add_addresses(struct arena *a, Orlop__Inventory *inv) {
+static int add_addresses(struct arena *a, const struct inventory_addresses *l,
+                         Orlop__Inventory *inv) {
     char ip[STR_IPV4_MAX];
-    struct inventory_addresses l;
-    inventory_addresses(&l);
-    if (l.more)
+    if (l->more)
         log_warn("session.addresses",
                  "what=\"this machine has more than %d addresses\" next=\"by the others tenants' "
                  "containers on other machines reach its programs\"",
                  INVENTORY_ADDRESSES_MAX);
-    inv->addresses = arena_alloc(a, (l.n + 1) * sizeof *inv->addresses);
+    inv->addresses = arena_alloc(a, (l->n + 1) * sizeof *inv->addresses);
     if (!inv->addresses) return -ENOMEM;
-    for (size_t i = 0; i < l.n; i++) {
-        inv->addresses[i] = arena_strdup(a, str_from_ipv4(l.v[i], ip));
+    for (size_t i = 0; i < l->n; i++) {
+        inv->addresses[i] = arena_strdup(a, str_from_ipv4(l->v[i], ip));
         if (!inv->addresses[i]) return -ENOMEM;
         inv->n_addresses++;
     }
@@ -114,7 +113,7 @@ static int add_reaches(struct arena *a, const struct reaches *r, Orlop__Inventor
     return 0;
 }
 
-int inventory_fill(struct arena *a, const struct reaches *reaches, Orlop__Inventory *inv) {
+int inventory_fill(struct arena *a, const struct inventory_net *net, Orlop__Inventory *inv) {
     struct utsname u;
     if (uname(&u) < 0) return -errno;
     orlop__inventory__init(inv);
@@ -131,6 +130,6 @@ int inventory_fill(struct arena *a, const struct reaches *reaches, Orlop__Invent
     inv->cpu_millis = cpus > 0 ? (uint64_t) cpus * 1000 : 1000;
     if (!inv->hostname || !inv->arch || !inv->kernel || !inv->cgroup_mode || !inv->version)
         return -ENOMEM;
-    int r = add_addresses(a, inv);
-    return r < 0 ? r : add_reaches(a, reaches, inv);
+    int r = add_addresses(a, &net->addresses, inv);
+    return r < 0 ? r : add_reaches(a, &net->reaches, inv);
 }

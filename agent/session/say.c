@@ -33,18 +33,9 @@ static void say_address(const struct core *core, Orlop__Inventory *inv) {
         (ProtobufCBinaryData){sizeof core->address.v6, (uint8_t *) (uintptr_t) core->address.v6};
 }
 
-uint64_t session__reaches(struct reaches *ret) {
-    struct err err = {0};
-    if (reach_look(ret, &err) < 0) log_warn("session.routes", "err=\"%s\"", err.text);
-    struct inventory_addresses own;
-    inventory_addresses(&own);
-    return str_hash(ret->v, ret->n * sizeof *ret->v) ^ str_hash(own.v, own.n * sizeof *own.v);
-}
-
 bool say_hello(struct link *l) {
     const struct core *core = l->session->core;
     const struct astore_info *i = astore_info(core->store);
-    struct reaches reaches;
     struct arena a;
     arena_init(&a, 1 << 20);
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
@@ -60,8 +51,8 @@ bool say_hello(struct link *l) {
     h.boot_id = arena_strdup(&a, i->boot_id);
     h.acked = &acked;
     h.inventory = &inv;
-    l->session->reaches = session__reaches(&reaches);
-    if (!h.node || !h.store.data || !h.boot_id || inventory_fill(&a, &reaches, &inv) < 0)
+    if (!h.node || !h.store.data || !h.boot_id ||
+        inventory_fill(&a, &l->session->survey.known, &inv) < 0)
         core_fatal("no memory for Hello", -ENOMEM);
     memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
     say_address(core, &inv);
@@ -75,6 +66,7 @@ bool say_hello(struct link *l) {
     up.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
     up.hello = &h;
     bool sent = send_on(l, &up);
+    if (sent) asession_reaches(l->session); /* of resolv.conf the kernel tells nothing */
     arena_fini(&a);
     return sent;
 }

@@ -73,16 +73,6 @@ void asession_heartbeat(struct asession *s) {
     if (s && s->stage >= S_REPORTED) say_heartbeat(s);
 }
 
-void asession_reaches(struct asession *s) {
-    struct reaches r;
-    if (!s || s->closing || session__reaches(&r) == s->reaches) return;
-    log_info(
-        "session.routes",
-        "what=\"this machine has other addresses or routes than before\" next=\"a new session\"");
-    for (size_t i = 0; i < SESSION_LINKS_MAX; i++)
-        if (s->links[i].stream) bus_cancel(s->links[i].stream);
-}
-
 static void on_heartbeat(uv_timer_t *t) {
     asession_heartbeat(t->data);
 }
@@ -233,6 +223,7 @@ int asession_new(struct core *core, struct aview *view, struct afirewall *firewa
     s->firewall = firewall;
     s->ops = ops;
     s->ctx = ctx;
+    survey_first(s);
     list_init(&s->untold);
     list_init(&s->sets.waiting);
     uv_timer_t *timers[] = {&s->heartbeat, &s->status, &s->reopen};

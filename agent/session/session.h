@@ -45,7 +45,7 @@ void asession_conn_up(struct asession *s, struct bus_conn *c);
 void asession_conn_down(struct asession *s, struct bus_conn *c); /* harmless when it was not up */
 void asession_status(struct asession *s, struct task *t);        /* it has changed */
 void asession_applied(struct asession *s, uint64_t idx);
-/* This machine has other addresses than it has said, or reaches others: a new Hello tells it, if that is so. */
+/* This machine may have other addresses than it has said, or reach others: a new Hello tells it, if that is so. */
 void asession_reaches(struct asession *s);
 void asession_heartbeat(struct asession *s); /* now: it has news */
 void asession_look(struct asession *s);      /* something that Hello waits for may have happened */
@@ -53,8 +53,8 @@ void asession_look(struct asession *s);      /* something that Hello waits for m
 struct bus_conn *asession_conn(const struct asession *s);
 void asession_close(struct asession *s);
 
-/* inventory.c: what this machine has; strings in the arena. */
-must_use int inventory_fill(struct arena *a, const struct reaches *reaches, Orlop__Inventory *ret);
+/* inventory.c: what this machine has. */
+
 /* IPv4 ones by which others may reach this machine: not those of our own devices. */
 enum { INVENTORY_ADDRESSES_MAX = 64 };
 struct inventory_addresses {
@@ -62,7 +62,14 @@ struct inventory_addresses {
     size_t n;
     bool more; /* than there is room for */
 };
-void inventory_addresses(struct inventory_addresses *ret);
+void inventory_addresses(struct inventory_addresses *ret); /* [any]; may wait for the kernel */
+struct inventory_net {
+    struct reaches reaches;
+    struct inventory_addresses addresses;
+};
+/* Strings are in the arena. */
+must_use int inventory_fill(struct arena *a, const struct inventory_net *net,
+                            Orlop__Inventory *ret);
 uint64_t inventory_memory_used(void);
 /* CPU in use since the last call, per mille of all. */
 uint32_t inventory_cpu_permille(void);

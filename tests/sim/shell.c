@@ -470,8 +470,8 @@ int reach_look(struct reaches *ret, struct err *err) {
     return 0;
 }
 
-int inventory_fill(struct arena *a, const struct reaches *reaches, Orlop__Inventory *ret) {
-    (void) reaches;
+int inventory_fill(struct arena *a, const struct inventory_net *net, Orlop__Inventory *ret) {
+    (void) net;
     orlop__inventory__init(ret);
     ret->hostname = arena_strdup(a, "host");
     ret->memory_bytes = UINT64_C(4) << 30;

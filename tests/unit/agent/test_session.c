@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,6 +48,8 @@ static struct world {
     struct bus_conn *first; /* to s[0] */
     struct schedulers *schedulers;
     unsigned leases;
+    uv_sem_t kernel; /* it answers about routes */
+    atomic_bool slow, moved;
 } w;
 
 /* --- stand-ins for parts of the agent -------------------------------------------------------- */
@@ -75,6 +78,15 @@ void aview_changed(struct aview *v) {
 void afirewall_tell(struct afirewall *f, Orlop__Firewall *ret) {
     (void) f;
     orlop__firewall__init(ret);
+}
+
+int __wrap_reach_look(struct reaches *ret, struct err *err);
+int __wrap_reach_look(struct reaches *ret, struct err *err) {
+    (void) err;
+    if (atomic_exchange(&w.slow, false)) uv_sem_wait(&w.kernel);
+    *ret = (struct reaches){0};
+    if (w.moved) reach_add(ret, 0x0a010000, 16, "eth0");
+    return 0;
 }
 
 static void perform(void *ctx, const struct rec_action *action) {
@@ -426,6 +438,20 @@ static void test_members_are_kept_and_followed(void **state) {
     arena_fini(&a);
 }
 
+static void test_no_heartbeat_waits_for_the_kernels_routes(void **state) {
+    (void) state;
+    UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos && !w.core.jobs);
+    assert_int_equal(uv_sem_init(&w.kernel, 0), 0);
+    w.slow = w.moved = true;
+    asession_reaches(w.session);
+    welcome(&w.s[1], 1, 10);
+    UNTIL(w.s[1].beats);
+    assert_int_equal(w.s[1].hellos, 1);
+    uv_sem_post(&w.kernel);
+    UNTIL(w.s[1].hellos == 2); /* it has another route */
+    uv_sem_destroy(&w.kernel);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
 int main(void) {
@@ -434,6 +460,7 @@ int main(void) {
         TEST(test_lost_leader_gives_the_others_another_turn),
         TEST(test_no_lease_before_the_set_is_stored),
         TEST(test_a_late_end_of_a_stream_is_its_own),
+        TEST(test_no_heartbeat_waits_for_the_kernels_routes),
         TEST(test_members_are_kept_and_followed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
