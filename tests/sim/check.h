@@ -34,6 +34,7 @@ struct check_task {
     bool alone;                       /* on_partition: stop */
     bool moved;                       /* made beside one that was to leave its node */
     bool bad;                         /* its image: ends soon, and not well */
+    bool stopped_away;                /* while its node was down: without a drain */
     bool told_end;                    /* the agent has told an end of it */
     bool final, lost, orphaned, gone; /* committed */
     uint64_t boot;                    /* committed status, which never falls */

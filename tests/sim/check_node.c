@@ -228,8 +228,8 @@ void check_signal(const struct sandbox *s, int signal) {
     if (!must_end(s->task)) sim_violated("I11", "task %s is wanted and is told to stop", s->task);
     if (halting() || !c || c->forced || check_agent_forces(s->task)) return;
     const struct check_task *t = check_task(s->task);
-    /* What was lost with its node, or fenced there, others hear of later. */
-    for (unsigned i = 0; i < sim.machines && !t->orphaned && !t->alone; i++) {
+    /* What was lost with its node, or fenced or stopped while that was down, others hear of later. */
+    for (unsigned i = 0; i < sim.machines && !t->orphaned && !t->alone && !t->stopped_away; i++) {
         char name[16];
         snprintf(name, sizeof name, "n%u", i + 1);
         const struct node *n = state_node(&check_truth, name);

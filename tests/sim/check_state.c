@@ -226,6 +226,9 @@ static void on_change(void *ctx, const struct change *c) {
     case CHANGE_TASK_DRAINING:
         draining(c);
         return;
+    case CHANGE_TASK_STOPPING:
+        if (c->task->node && !c->task->node->up) check_task(c->task->id)->stopped_away = true;
+        return;
     case CHANGE_TASK_STATE:
         state_changed(c);
         return;
