@@ -110,17 +110,6 @@ static bool is_usual(const struct field *f, const json_t *v) {
     return create_is_default(v);
 }
 
-/* What is left of FROM has no place here. */
-static int refuse_rest(const char *name, json_t *from, struct err *err) {
-    const char *key;
-    json_t *v;
-    json_object_foreach(from, key, v) {
-        if (!create_is_default(v))
-            return err_say(err, -EINVAL, "%s.%.64s is not supported by Orlop", name, key);
-    }
-    return 0;
-}
-
 static int take_fields(const char *name, json_t *from, json_t *service, struct err *err) {
     for (size_t i = 0; i < array_len(fields); i++) {
         const struct field *f = &fields[i];
@@ -138,9 +127,8 @@ static int take_fields(const char *name, json_t *from, json_t *service, struct e
             else
                 json_decref(value);
         }
-        (void) json_object_del(from, f->from);
     }
-    return refuse_rest(name, from, err);
+    return 0;
 }
 
 /* --- the file ---------------------------------------------------------------------------------- */
@@ -213,11 +201,6 @@ static void read_words(const json_t *config, struct buf *ret) {
             (void) buf_printf(ret, "%s%s", ret->len ? "," : "", w->word);
 }
 
-static void drop_words(json_t *config, json_t *host) {
-    for (const struct docker_word *w = docker_words; w->field; w++)
-        (void) json_object_del(w->of_host ? host : config, w->field);
-}
-
 static void mark(Orlop__App *app, const char *words, struct arena *a) {
     Orlop__Service *s = app->services[0];
     Orlop__KeyValue *label = need(arena_alloc(a, sizeof *label));
@@ -239,16 +222,15 @@ static void name_it(Orlop__App *app) {
         s->hostname = s->container_name;
 }
 
-/* FILE's one service, without what is left of the body. */
+/* FILE's one service. */
 static int fill(json_t *file, json_t *config, const struct docker_wish *w, struct err *err) {
     json_t *service = json_object_get(json_object_get(file, "services"), w->container);
     json_t *host = create_take(config, "HostConfig"),
            *networking = create_take(config, "NetworkingConfig");
     int r = create_ports(config, host, w->image, service, err);
     if (!r) r = create_mounts(config, host, file, service, err);
-    if (!r) r = create_networks(host, networking, file, service, err);
+    if (!r) create_networks(host, networking, file, service);
     if (!r) create_block_devices(host, service);
-    drop_words(config, host);
     if (!r) r = take_fields("Config", config, service, err);
     if (!r) r = take_fields("HostConfig", host, service, err);
     json_decref(host);
@@ -258,8 +240,8 @@ static int fill(json_t *file, json_t *config, const struct docker_wish *w, struc
 
 int docker_create(const json_t *body, const struct docker_wish *w, struct arena *a,
                   Orlop__App **ret, json_t *warnings, struct err *err) {
-    if (!json_is_object(body)) return err_say(err, -EINVAL, "the body is no JSON object");
-    json_t *config = need(json_deep_copy(body));
+    json_t *config = shape_read(body, create_shape, err);
+    if (!config) return -EINVAL;
     json_t *file = need(json_pack("{s:{s:{s:s}}, s:{}, s:{}}", "services", w->container,
                                   "container_name", w->container, "volumes", "networks"));
     struct buf words;

@@ -28,11 +28,6 @@ bool create_is_default(const json_t *v) {
            (json_is_array(v) && !json_array_size(v)) || (json_is_object(v) && !json_object_size(v));
 }
 
-static const char *text_of(const json_t *v, const char *key) {
-    const char *text = json_string_value(json_object_get(v, key));
-    return text ? text : "";
-}
-
 json_t *create_nothing(const json_t *v) {
     (void) v;
     return need(json_null());
@@ -96,7 +91,8 @@ json_t *create_ulimits(const json_t *v) {
             json_decref(out);
             return NULL;
         }
-        create_set(out, text_of(each, "Name"), json_pack("{s:O, s:O}", "soft", soft, "hard", hard));
+        create_set(out, shape_text(each, "Name"),
+                   json_pack("{s:O, s:O}", "soft", soft, "hard", hard));
     }
     return out;
 }
@@ -105,9 +101,10 @@ json_t *create_devices(const json_t *v) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(v, i, each) {
-        const char *access = text_of(each, "CgroupPermissions");
-        create_push(out, json_sprintf("%s:%s:%s", text_of(each, "PathOnHost"),
-                                      text_of(each, "PathInContainer"), *access ? access : "rwm"));
+        const char *access = shape_text(each, "CgroupPermissions");
+        create_push(out,
+                    json_sprintf("%s:%s:%s", shape_text(each, "PathOnHost"),
+                                 shape_text(each, "PathInContainer"), *access ? access : "rwm"));
     }
     return out;
 }
@@ -121,8 +118,8 @@ json_t *create_device_requests(const json_t *v) {
                *options = json_object_get(each, "Options"),
                *first = json_array_get(json_object_get(each, "Capabilities"), 0);
         json_int_t count = json_integer_value(json_object_get(each, "Count"));
-        if (*text_of(each, "Driver"))
-            create_set(one, "driver", json_string(text_of(each, "Driver")));
+        if (*shape_text(each, "Driver"))
+            create_set(one, "driver", json_string(shape_text(each, "Driver")));
         if (count) create_set(one, "count", count < 0 ? json_string("all") : json_integer(count));
         if (!create_is_default(ids)) create_set(one, "device_ids", json_deep_copy(ids));
         if (!create_is_default(options)) create_set(one, "options", json_deep_copy(options));
@@ -134,7 +131,7 @@ json_t *create_device_requests(const json_t *v) {
 
 json_t *create_restart(const json_t *v) {
     json_int_t most = json_integer_value(json_object_get(v, "MaximumRetryCount"));
-    const char *name = text_of(v, "Name");
+    const char *name = shape_text(v, "Name");
     if (!json_is_object(v)) return NULL;
     return most ? json_sprintf("%s:%lld", name, (long long) most)
                 : json_string(*name ? name : "no");
@@ -142,7 +139,7 @@ json_t *create_restart(const json_t *v) {
 
 json_t *create_logging(const json_t *v) {
     json_t *options = json_object_get(v, "Config"), *out = need(json_object());
-    if (*text_of(v, "Type")) create_set(out, "driver", json_string(text_of(v, "Type")));
+    if (*shape_text(v, "Type")) create_set(out, "driver", json_string(shape_text(v, "Type")));
     if (!create_is_default(options)) create_set(out, "options", json_deep_copy(options));
     return out;
 }

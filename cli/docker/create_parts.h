@@ -7,6 +7,11 @@
 #include <stdbool.h>
 
 #include "runtime/base/err.h"
+#include "shape.h"
+
+/* The body, and parts of it that other bodies have, too. All below takes what they have read. */
+extern const struct shape create_shape[], create_health_shape[], create_ulimit_shape[],
+    create_mount_shape[], create_driver_shape[], create_endpoint_shape[], create_restart_shape[];
 
 void create_set(json_t *to, const char *key, json_t *value); /* takes VALUE */
 void create_push(json_t *list, json_t *value);               /* the same */
@@ -33,8 +38,7 @@ must_use int create_ports(json_t *config, json_t *host, const json_t *image, jso
                           struct err *err);
 must_use int create_mounts(json_t *config, json_t *host, json_t *file, json_t *service,
                            struct err *err);
-must_use int create_networks(json_t *host, json_t *networking, json_t *file, json_t *service,
-                             struct err *err);
+void create_networks(json_t *host, json_t *networking, json_t *file, json_t *service);
 void create_block_devices(json_t *host, json_t *service);
 
 /* The network of a container that asks for none. */

@@ -8,26 +8,6 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-static const char *text_of(const json_t *v, const char *key) {
-    const char *text = json_string_value(json_object_get(v, key));
-    return text ? text : "";
-}
-
-static bool is_flag(const json_t *v, const char *key) {
-    return json_is_true(json_object_get(v, key));
-}
-
-/* What is left of an object is not supported. */
-static int refuse_rest(const char *of, const json_t *from, struct err *err) {
-    const char *key;
-    json_t *v;
-    json_object_foreach((json_t *) (uintptr_t) from, key, v) {
-        if (!create_is_default(v))
-            return err_say(err, -EINVAL, "%s.%.64s is not supported by Orlop", of, key);
-    }
-    return 0;
-}
-
 /* --- ports ------------------------------------------------------------------------------------- */
 
 /* "80/tcp" */
@@ -39,7 +19,7 @@ static int add_port(json_t *ports, const char *name, const json_t *at, struct er
         return err_say(err, -EINVAL, "HostConfig.PortBindings: \"%.64s\" is no port", name);
     json_t *one = need(json_pack("{s:i, s:s}", "target", (int) target, "protocol",
                                  name[n] ? name + n + 1 : "tcp"));
-    const char *address = text_of(at, "HostIp"), *published = text_of(at, "HostPort");
+    const char *address = shape_text(at, "HostIp"), *published = shape_text(at, "HostPort");
     if (*address) create_set(one, "host_ip", json_string(address));
     if (*published && !str_eq(published, "0")) create_set(one, "published", json_string(published));
     create_push(ports, one);
@@ -77,7 +57,7 @@ int create_ports(json_t *config, json_t *host, const json_t *image, json_t *serv
                  struct err *err) {
     json_t *bindings = create_take(host, "PortBindings"), *ports = need(json_array()),
            *expose = need(json_array()), *exposed = create_take(config, "ExposedPorts");
-    bool publish = is_flag(host, "PublishAllPorts");
+    bool publish = shape_flag(host, "PublishAllPorts");
     if (publish && json_is_object(json_object_get(image, "ExposedPorts")))
         ensure(json_object_update_missing(exposed, json_object_get(image, "ExposedPorts")) == 0);
     int r = add_bindings(ports, bindings, err);
@@ -106,7 +86,8 @@ static void name_volume(json_t *file, const char *name, json_t *options) {
         create_set(one, "labels", pairs ? pairs : json_deep_copy(labels));
     }
     if (!create_is_default(more)) create_set(one, "driver_opts", json_deep_copy(more));
-    if (*text_of(driver, "Name")) create_set(one, "driver", json_string(text_of(driver, "Name")));
+    if (*shape_text(driver, "Name"))
+        create_set(one, "driver", json_string(shape_text(driver, "Name")));
     create_set(volumes, name, one);
 }
 
@@ -123,22 +104,23 @@ static int add_bind(json_t *file, json_t *volumes, const char *text, struct err 
 }
 
 static json_t *bind_options(const json_t *from) {
-    json_t *out = need(json_pack("{s:b}", "create_host_path", is_flag(from, "CreateMountpoint")));
-    if (*text_of(from, "Propagation"))
-        create_set(out, "propagation", json_string(text_of(from, "Propagation")));
-    const char *recursive = is_flag(from, "NonRecursive")             ? "disabled"
-                            : is_flag(from, "ReadOnlyNonRecursive")   ? "writable"
-                            : is_flag(from, "ReadOnlyForceRecursive") ? "readonly"
-                                                                      : NULL;
+    json_t *out =
+        need(json_pack("{s:b}", "create_host_path", shape_flag(from, "CreateMountpoint")));
+    if (*shape_text(from, "Propagation"))
+        create_set(out, "propagation", json_string(shape_text(from, "Propagation")));
+    const char *recursive = shape_flag(from, "NonRecursive")             ? "disabled"
+                            : shape_flag(from, "ReadOnlyNonRecursive")   ? "writable"
+                            : shape_flag(from, "ReadOnlyForceRecursive") ? "readonly"
+                                                                         : NULL;
     if (recursive) create_set(out, "recursive", json_string(recursive));
     return out;
 }
 
 static json_t *volume_options(const json_t *from) {
     json_t *out = need(json_object());
-    if (is_flag(from, "NoCopy")) create_set(out, "nocopy", json_true());
-    if (*text_of(from, "Subpath"))
-        create_set(out, "subpath", json_string(text_of(from, "Subpath")));
+    if (shape_flag(from, "NoCopy")) create_set(out, "nocopy", json_true());
+    if (*shape_text(from, "Subpath"))
+        create_set(out, "subpath", json_string(shape_text(from, "Subpath")));
     return out;
 }
 
@@ -151,11 +133,13 @@ static json_t *tmpfs_options(const json_t *from) {
 }
 
 static void add_mount(json_t *file, json_t *volumes, json_t *m) {
-    const char *type = text_of(m, "Type"), *source = text_of(m, "Source");
+    const char *type = shape_text(m, "Type"), *source = shape_text(m, "Source"),
+               *hint = shape_text(m, "Consistency");
     json_t *options = json_object_get(m, "VolumeOptions"),
-           *out = need(json_pack("{s:s, s:s}", "type", type, "target", text_of(m, "Target")));
+           *out = need(json_pack("{s:s, s:s}", "type", type, "target", shape_text(m, "Target")));
     if (*source) create_set(out, "source", json_string(source));
-    if (is_flag(m, "ReadOnly")) create_set(out, "read_only", json_true());
+    if (shape_flag(m, "ReadOnly")) create_set(out, "read_only", json_true());
+    if (*hint && !str_eq(hint, "default")) create_set(out, "consistency", json_string(hint));
     if (str_eq(type, "volume")) name_volume(file, source, options);
     if (str_eq(type, "bind"))
         create_set(out, type, bind_options(json_object_get(m, "BindOptions")));
@@ -172,7 +156,7 @@ static bool is_target(const json_t *volumes, const char *path) {
         const char *text = json_string_value(each), *at = text ? strchr(text, ':') : NULL;
         size_t n = at ? strcspn(at + 1, ":") : 0;
         if (at ? strlen(path) == n && strncmp(at + 1, path, n) == 0
-               : str_eq(text ? text : text_of(each, "target"), path))
+               : str_eq(text ? text : shape_text(each, "target"), path))
             return true;
     }
     return false;
@@ -214,59 +198,33 @@ static bool is_bridge(const char *name) {
     return !*name || str_eq(name, "default") || str_eq(name, CREATE_BRIDGE);
 }
 
-/* What Docker itself says of an endpoint: clients that make a container anew send it back. */
-static void drop_answers(json_t *endpoint) {
-    static const char *const names[] = {
-        "NetworkID",   "EndpointID",        "Gateway",  "IPAddress",           "IPPrefixLen",
-        "IPv6Gateway", "GlobalIPv6Address", "DNSNames", "GlobalIPv6PrefixLen", "GwPriority"};
-    for (size_t i = 0; i < array_len(names); i++) (void) json_object_del(endpoint, names[i]);
-}
-
-static int add_network(json_t *file, json_t *networks, const char *name, json_t *endpoint,
-                       struct err *err) {
+static void add_network(json_t *file, json_t *networks, const char *name, const json_t *endpoint) {
     bool bridge = is_bridge(name);
-    json_t *out = need(json_object()), *ipam = create_take(endpoint, "IPAMConfig"),
-           *aliases = json_object_get(endpoint, "Aliases");
-    const char *key = bridge ? CREATE_BRIDGE : name, *mac = text_of(endpoint, "MacAddress");
+    json_t *out = need(json_object()), *aliases = json_object_get(endpoint, "Aliases");
+    const char *key = bridge ? CREATE_BRIDGE : name, *mac = shape_text(endpoint, "MacAddress"),
+               *address = shape_text(json_object_get(endpoint, "IPAMConfig"), "IPv4Address");
     if (json_array_size(aliases)) create_set(out, "aliases", json_deep_copy(aliases));
-    if (*text_of(ipam, "IPv4Address"))
-        create_set(out, "ipv4_address", json_string(text_of(ipam, "IPv4Address")));
+    if (*address) create_set(out, "ipv4_address", json_string(address));
     if (*mac) create_set(out, "mac_address", json_string(mac));
     create_set(networks, key, out);
     create_set(json_object_get(file, "networks"), key,
                bridge ? json_object() : json_pack("{s:b, s:s}", "external", 1, "name", name));
-    drop_answers(endpoint);
-    (void) json_object_del(ipam, "IPv4Address");
-    (void) json_object_del(endpoint, "Aliases");
-    (void) json_object_del(endpoint, "MacAddress");
-    int r = refuse_rest("NetworkingConfig.EndpointsConfig", endpoint, err);
-    if (!r) r = refuse_rest("NetworkingConfig.EndpointsConfig.IPAMConfig", ipam, err);
-    json_decref(ipam);
-    return r;
 }
 
-int create_networks(json_t *host, json_t *networking, json_t *file, json_t *service,
-                    struct err *err) {
-    json_t *mode = json_incref(json_object_get(host, "NetworkMode")), *endpoint,
-           *endpoints = create_take(networking, "EndpointsConfig"), *networks;
-    const char *name = json_string_value(mode), *key;
-    int r = 0;
-    if (!name) name = "";
-    (void) json_object_del(host, "NetworkMode");
+void create_networks(json_t *host, json_t *networking, json_t *file, json_t *service) {
+    const char *name = shape_text(host, "NetworkMode"), *key;
     if (str_eq(name, "none") || str_eq(name, "host") || str_starts(name, "container:")) {
         create_set(service, "network_mode", json_string(name));
     } else {
-        networks = need(json_object());
-        json_object_foreach(endpoints, key, endpoint) {
-            if (!r) r = add_network(file, networks, key, endpoint, err);
+        json_t *networks = need(json_object()), *endpoint;
+        json_object_foreach(json_object_get(networking, "EndpointsConfig"), key, endpoint) {
+            add_network(file, networks, key, endpoint);
         }
-        if (!r && !json_object_get(networks, is_bridge(name) ? CREATE_BRIDGE : name))
-            r = add_network(file, networks, name, NULL, err);
+        if (!json_object_get(networks, is_bridge(name) ? CREATE_BRIDGE : name))
+            add_network(file, networks, name, NULL);
         create_set(service, "networks", networks);
     }
-    json_decref(mode);
-    json_decref(endpoints);
-    return r ? r : refuse_rest("NetworkingConfig", networking, err);
+    (void) json_object_del(host, "NetworkMode");
 }
 
 /* --- disks ------------------------------------------------------------------------------------- */
@@ -285,7 +243,7 @@ void create_block_devices(json_t *host, json_t *service) {
         json_t *all = need(json_array());
         json_array_foreach(json_object_get(host, lists[i][0]), k, each) {
             json_t *rate = json_object_get(each, i ? "Rate" : "Weight");
-            create_push(all, json_pack("{s:s, s:O}", "path", text_of(each, "Path"), lists[i][2],
+            create_push(all, json_pack("{s:s, s:O}", "path", shape_text(each, "Path"), lists[i][2],
                                        rate ? rate : json_null()));
         }
         if (json_array_size(all)) create_set(out, lists[i][1], json_incref(all));

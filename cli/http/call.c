@@ -25,7 +25,8 @@ struct ask {
     size_t request_len;
     const ProtobufCMessageDescriptor *desc;
     void **ret;
-    bool may_miss; /* it is no error that there is none */
+    bool may_miss;   /* it is no error that there is none */
+    struct err *why; /* NULL: a refusal ends the call */
     struct buf got;
 };
 
@@ -58,7 +59,8 @@ static void go_on(struct call *c) {
 static void settle(struct ask *a, const struct err *err) {
     struct call *c = a->call;
     struct err why = *err;
-    if (why.code == -ENOENT && a->may_miss) {
+    if (a->why) *a->why = why;
+    if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss)) {
         why.code = 0;
         *a->ret = NULL;
     } else if (!why.code) {
@@ -115,8 +117,9 @@ static void send_ask(struct ask *a) {
     if (r < 0) (void) uv_timer_start(&a->timer, on_not_sent, 0, 0); /* never within call_ask */
 }
 
-static void ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                const ProtobufCMessageDescriptor *desc, void *ret, bool may_miss) {
+/* It is never answered within this. */
+static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                       const ProtobufCMessageDescriptor *desc, void *ret) {
     struct ask *a = need(mem_zalloc(sizeof *a));
     a->call = c;
     a->orlop = c->orlop;
@@ -124,23 +127,28 @@ static void ask(struct call *c, uint32_t method, const ProtobufCMessage *request
     a->request = need(pb_pack(request, &a->request_len));
     a->desc = desc;
     a->ret = ret;
-    a->may_miss = may_miss;
     a->deadline_ms = clock_mono_ms() + PATIENCE_MS;
     buf_init(&a->got, CALL_BYTES);
     ensure(uv_timer_init(c->orlop->loop, &a->timer) == 0);
     a->timer.data = a;
     list_add_tail(&c->asks, &a->in_call);
     send_ask(a);
+    return a;
 }
 
 void call_ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
               const ProtobufCMessageDescriptor *desc, void *ret) {
-    ask(c, method, request, desc, ret, false);
+    (void) ask(c, method, request, desc, ret);
 }
 
 void call_ask_if(struct call *c, uint32_t method, const ProtobufCMessage *request,
                  const ProtobufCMessageDescriptor *desc, void *ret) {
-    ask(c, method, request, desc, ret, true);
+    ask(c, method, request, desc, ret)->may_miss = true;
+}
+
+void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request,
+              const ProtobufCMessageDescriptor *desc, void *ret, struct err *why) {
+    ask(c, method, request, desc, ret)->why = why;
 }
 
 void call_then(struct call *c, void (*next)(struct call *c)) {
@@ -316,6 +324,7 @@ static void on_gone(void *ctx) {
     }
     call_feed_stop(c);
     if (c->fini) c->fini(c);
+    json_decref(c->body);
     buf_fini(&c->up.waiting);
     arena_fini(&c->arena);
     mem_free(c);
@@ -405,6 +414,25 @@ void call_fail(struct call *c, const struct err *err) {
         call_refuse(c, 404, "No such %s: %s", c->kind, c->name);
     else
         call_refuse(c, status_of(err->code), "%s", err->text[0] ? err->text : err_text(err->code));
+}
+
+json_t *call_body(struct call *c, const struct shape *members) {
+    const char *text = http_body(c->http);
+    struct err err = {0};
+    json_error_t why;
+    json_t *sent = json_loads(*text ? text : "{}", JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &why);
+    if (json_is_null(sent)) sent = need(json_object()); /* as Go writes what is missing */
+    if (sent)
+        c->body = shape_read(sent, members, &err);
+    else
+        (void) err_say(&err, -EINVAL, "the body is no JSON, at byte %d", why.position);
+    json_decref(sent);
+    if (!c->body) call_fail(c, &err);
+    return c->body;
+}
+
+char *call_text(struct call *c, const char *text) {
+    return need(arena_strdup(&c->arena, text));
 }
 
 json_t *call_filters(struct call *c, const char *known) {

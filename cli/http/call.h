@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "api.pb-c.h"
+#include "cli/docker/shape.h"
 #include "proto/arena.h"
 #include "proto/bus/bus.h"
 #include "route.h"
@@ -48,7 +49,8 @@ struct call {
     struct {
         struct buf waiting; /* that Orlop has not taken yet */
         bool raw, eof;
-    } up; /* call_upload */
+    } up;         /* call_upload */
+    json_t *body; /* call_body */
     struct err err;
     void (*next)(struct call *c);
     void (*fini)(struct call *c); /* of what the handler has in DATA; NULL allowed */
@@ -65,6 +67,9 @@ void call_ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
 /* The same, but where there is no such thing *RET is NULL, and C goes on. */
 void call_ask_if(struct call *c, uint32_t method, const ProtobufCMessage *request,
                  const ProtobufCMessageDescriptor *desc, void *ret);
+/* The same, but however it is refused: *WHY says how, *RET is NULL, and C goes on. */
+void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request,
+              const ProtobufCMessageDescriptor *desc, void *ret, struct err *why);
 void call_then(struct call *c, void (*next)(struct call *c));
 
 /* All that was answered so far is freed: for calls that ask again and again. */
@@ -92,6 +97,10 @@ void call_request_id(struct call *c, Orlop__RequestId *id);
 /* BODY is taken. */
 void call_answer(struct call *c, unsigned status, json_t *body);
 void call_answer_text(struct call *c, unsigned status, const char *type, const char *text);
+/* The body, as MEMBERS allow it; none is {}. It lives as long as C. NULL: it is wrong, and answered. */
+must_use json_t *call_body(struct call *c, const struct shape *members);
+/* A copy that lives as the answers do. */
+char *call_text(struct call *c, const char *text);
 /* The `filters` of the request; NULL: they are wrong, and it is answered. KNOWN as for route_filters. */
 must_use json_t *call_filters(struct call *c, const char *known);
 /* {"message": "..."} */

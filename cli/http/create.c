@@ -9,13 +9,14 @@
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/create.h"
+#include "cli/docker/create_parts.h"
 #include "cli/link/container.h"
 #include "docker.h"
 #include "proto/check.h"
 #include "runtime/base/mem.h"
 
 struct new {
-    json_t *body, *warnings;
+    json_t *warnings;
     char name[CHECK_RESOURCE_NAME_MAX + 1], app[CHECK_NAME_MAX + 1];
     const Orlop__TaskInspectAnswer *taken, *made;
     const Orlop__ImageInfo *image, *inspected;
@@ -24,7 +25,6 @@ struct new {
 
 static void fini(struct call *c) {
     struct new *n = c->data;
-    json_decref(n->body);
     json_decref(n->warnings);
 }
 
@@ -85,8 +85,7 @@ static bool is_for(const char *platform, const Orlop__ImageInfo *m) {
 
 static void make(struct call *c) {
     struct new *n = c->data;
-    const char *image = json_string_value(json_object_get(n->body, "Image")),
-               *platform = http_query(c->http, "platform");
+    const char *image = shape_text(c->body, "Image"), *platform = http_query(c->http, "platform");
     if (n->taken) {
         const Orlop__TaskInfo *t = n->taken->info;
         call_refuse(c, 409,
@@ -106,7 +105,7 @@ static void make(struct call *c) {
         .container = n->name, .app = n->app, .image = json_object_get(document, "config")};
     Orlop__App *app = NULL;
     struct err err = {0};
-    int r = docker_create(n->body, &wish, &c->arena, &app, n->warnings, &err);
+    int r = docker_create(c->body, &wish, &c->arena, &app, n->warnings, &err);
     json_decref(document);
     if (r < 0) {
         call_fail(c, &err);
@@ -128,8 +127,8 @@ void docker_create_container(struct call *c) {
     const char *name = http_query(c->http, "name");
     c->fini = fini;
     n->warnings = need(json_array());
-    n->body = json_loads(http_body(c->http), JSON_REJECT_DUPLICATES, NULL);
-    const char *image = json_string_value(json_object_get(n->body, "Image"));
+    if (!call_body(c, create_shape)) return;
+    const char *image = shape_text(c->body, "Image");
     if (str_empty(image)) {
         call_refuse(c, 400, "Config.Image: the body names no image");
         return;

@@ -49,6 +49,8 @@ void docker_pause(struct call *c);
 void docker_unpause(struct call *c);
 void docker_rename(struct call *c);
 void docker_remove_container(struct call *c);
+/* T has --rm, and has run to its end: it goes, whatever is said to it. */
+bool docker_is_leaving(const Orlop__TaskInfo *t);
 /* Of a container by itself; where there is none it is gone already. */
 void docker_remove_app(struct call *c, char *app, const Orlop__WriteAnswer **ret);
 
@@ -83,6 +85,8 @@ void docker_read_archive(struct call *c);
 void docker_write_archive(struct call *c);
 
 /* make.c */
+/* FROM: an object of texts, or NULL. They live as the answers of C do. */
+Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n);
 void docker_create_network(struct call *c);
 void docker_remove_network(struct call *c);
 void docker_create_volume(struct call *c);

@@ -165,14 +165,13 @@ static void upgrade(struct call *c) {
 
 /* --- making one -------------------------------------------------------------------------------- */
 
-static bool are_texts(const json_t *list) {
-    json_t *each;
-    size_t i;
-    json_array_foreach(list, i, each) {
-        if (!json_is_string(each)) return false;
-    }
-    return !list || json_is_null(list) || json_is_array(list);
-}
+static const struct shape exec_shape[] = {
+    {"AttachStdin AttachStdout AttachStderr Tty Privileged", SHAPE_FLAG, NULL},
+    {"User WorkingDir", SHAPE_TEXT, NULL},
+    {"Cmd Env", SHAPE_TEXTS, NULL},
+    /* The client watches for its keys itself, and tells the size again; the others are the path's and the start's. */
+    {"DetachKeys ConsoleSize Container Detach", SHAPE_ANY, NULL},
+    {0}};
 
 static void keep(struct call *c) {
     struct console *k = c->data;
@@ -187,7 +186,7 @@ static void keep(struct call *c) {
     for (size_t i = 0; i < sizeof id; i++) snprintf(e->id + 2 * i, 3, "%02x", id[i]);
     e->task = need(mem_strdup(k->found->info->task));
     e->container = need(mem_strdup(container_id(k->found->info->container, k->found->info->task)));
-    e->config = need(json_loads(http_body(c->http), 0, NULL)); /* it was looked at */
+    e->config = json_incref(c->body);
     list_each_safe (it, &c->orlop->execs) {
         struct exec *old = list_entry(it, struct exec, link);
         n++;
@@ -199,10 +198,8 @@ static void keep(struct call *c) {
 
 void docker_make_exec(struct call *c) {
     struct console *k = begin(c);
-    json_t *body = json_loads(http_body(c->http), 0, NULL), *cmd = json_object_get(body, "Cmd");
-    bool fits = json_array_size(cmd) && are_texts(cmd) && are_texts(json_object_get(body, "Env"));
-    json_decref(body);
-    if (!fits) {
+    if (!call_body(c, exec_shape)) return;
+    if (!json_array_size(json_object_get(c->body, "Cmd"))) {
         call_refuse(c, 400, "No exec command specified");
         return;
     }
@@ -211,11 +208,6 @@ void docker_make_exec(struct call *c) {
 }
 
 /* --- running it -------------------------------------------------------------------------------- */
-
-static char *text_of(struct call *c, const json_t *config, const char *key) {
-    const char *text = json_string_value(json_object_get(config, key));
-    return need(arena_strdup(&c->arena, text ? text : ""));
-}
 
 static char **texts_of(struct call *c, const json_t *config, const char *key, size_t *ret_n) {
     json_t *list = json_object_get(config, key), *each;
@@ -232,6 +224,12 @@ static void on_detached(struct call *c) {
     call_answer_text(c, 200, "application/json", "");
 }
 
+/* The last row is what clients such as dockerode send along of their own options. */
+static const struct shape start_shape[] = {{"Detach Tty", SHAPE_FLAG, NULL},
+                                           {"ConsoleSize", SHAPE_ANY, NULL},
+                                           {"hijack stdin stdout stderr stream", SHAPE_FLAG, NULL},
+                                           {0}};
+
 void docker_start_exec(struct call *c) {
     struct console *k = begin(c);
     struct exec *e = find(c);
@@ -240,20 +238,19 @@ void docker_start_exec(struct call *c) {
         call_refuse(c, 409, "exec %s was started already", c->name);
         return;
     }
-    json_t *body = json_loads(http_body(c->http), 0, NULL);
-    bool detach = json_is_true(json_object_get(body, "Detach"));
-    json_decref(body);
+    if (!call_body(c, start_shape)) return;
+    bool detach = shape_flag(c->body, "Detach");
     Orlop__ExecRequest q = ORLOP__EXEC_REQUEST__INIT;
     q.task = e->task;
     q.argv = texts_of(c, e->config, "Cmd", &q.n_argv);
     q.env = texts_of(c, e->config, "Env", &q.n_env);
-    q.user = text_of(c, e->config, "User");
-    q.cwd = text_of(c, e->config, "WorkingDir");
-    q.privileged = json_is_true(json_object_get(e->config, "Privileged"));
-    k->tty = json_is_true(json_object_get(e->config, "Tty"));
-    k->streams[0] = json_is_true(json_object_get(e->config, "AttachStdin"));
-    k->streams[1] = json_is_true(json_object_get(e->config, "AttachStdout")) || k->tty;
-    k->streams[2] = json_is_true(json_object_get(e->config, "AttachStderr"));
+    q.user = call_text(c, shape_text(e->config, "User"));
+    q.cwd = call_text(c, shape_text(e->config, "WorkingDir"));
+    q.privileged = shape_flag(e->config, "Privileged");
+    k->tty = shape_flag(e->config, "Tty");
+    k->streams[0] = shape_flag(e->config, "AttachStdin");
+    k->streams[1] = shape_flag(e->config, "AttachStdout") || k->tty;
+    k->streams[2] = shape_flag(e->config, "AttachStderr");
     if (k->streams[0] && !detach && !http_wants_upgrade(c->http)) {
         call_refuse(c, 400, "standard input needs 'Connection: Upgrade' and 'Upgrade: tcp'");
         return;
@@ -286,9 +283,9 @@ void docker_inspect_exec(struct call *c) {
                 json_pack("{s:s, s:s, s:b, s:o, s:i, s:b, s:{s:O, s:o, s:b}}", "ID", e->id,
                           "ContainerID", e->container, "Running", e->started && !e->ended,
                           "ExitCode", e->ended ? json_integer(e->code) : json_null(), "Pid", 0,
-                          "OpenStdin", json_is_true(json_object_get(e->config, "AttachStdin")),
-                          "ProcessConfig", "entrypoint", json_array_get(cmd, 0), "arguments", more,
-                          "tty", json_is_true(json_object_get(e->config, "Tty"))));
+                          "OpenStdin", shape_flag(e->config, "AttachStdin"), "ProcessConfig",
+                          "entrypoint", json_array_get(cmd, 0), "arguments", more, "tty",
+                          shape_flag(e->config, "Tty")));
 }
 
 /* To the terminal of OF; NULL: there is none. */

@@ -64,6 +64,12 @@ static void look_again(struct call *c, void (*next)(struct call *c)) {
 
 /* --- removal ----------------------------------------------------------------------------------- */
 
+/* One that is restarted ends, too, but is not the current one of its container then. */
+bool docker_is_leaving(const Orlop__TaskInfo *t) {
+    return docker_made(t->service_labels, t->n_service_labels, "remove") &&
+           container_has_ended(t) && t->status->started_unix_ms && (t->current || t->stopped);
+}
+
 void docker_remove_app(struct call *c, char *app, const Orlop__WriteAnswer **ret) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
@@ -176,12 +182,15 @@ static void give(struct call *c) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id;
     note(o, t);
+    bool starts =
+        o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
     bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !life_concerns(o->verb, t)) ||
                 (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
     if (idle) {
         call_answer_text(c, 304, "text/plain", ""); /* it is so already */
         return;
     }
+    if (!why && starts && docker_is_leaving(t)) why = "is marked for removal and cannot be started";
     if (why) {
         call_refuse(c, 409, "container %s %s", t->name, why);
         return;

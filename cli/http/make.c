@@ -5,77 +5,56 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/docker/create_parts.h"
 #include "cli/docker/inspect.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 
 struct making {
-    json_t *body;
     char *name;
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *volumes;
     const Orlop__Empty *empty;
 };
 
-static void fini(struct call *c) {
-    json_decref(((struct making *) c->data)->body);
+static struct making *begin(struct call *c) {
+    return c->data = need(arena_alloc(&c->arena, sizeof(struct making)));
 }
 
-static struct making *begin(struct call *c) {
-    struct making *m = c->data = need(arena_alloc(&c->arena, sizeof *m));
-    c->fini = fini;
+/* NULL: it is answered. */
+static struct making *begin_with_body(struct call *c, const struct shape *members) {
+    struct making *m = begin(c);
+    if (!call_body(c, members)) return NULL;
+    m->name = call_text(c, shape_text(c->body, "Name"));
     return m;
 }
 
-static char *text_of(struct call *c, const json_t *from, const char *key) {
-    const char *text = json_string_value(json_object_get(from, key));
-    return need(arena_strdup(&c->arena, text ? text : ""));
-}
-
-/* False: a value is no text. */
-static bool read_pairs(struct call *c, const json_t *from, const char *key, Orlop__KeyValue ***ret,
-                       size_t *ret_n) {
-    json_t *all = json_object_get(from, key), *v;
+Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n) {
+    Orlop__KeyValue **all =
+        need(arena_alloc(&c->arena, (json_object_size(from) + 1) * sizeof *all));
     const char *name;
-    bool good = !all || json_is_null(all) || json_is_object(all);
-    *ret = need(arena_alloc(&c->arena, (json_object_size(all) + 1) * sizeof **ret));
-    *ret_n = 0;
-    json_object_foreach(all, name, v) {
-        Orlop__KeyValue *kv = (*ret)[(*ret_n)++] = need(arena_alloc(&c->arena, sizeof *kv));
-        orlop__key_value__init(kv);
-        kv->key = need(arena_strdup(&c->arena, name));
-        kv->value = text_of(c, all, name);
-        good &= json_is_string(v);
-    }
-    return good;
-}
-
-/* What of the body, or of a part of it, is neither among KNOWN nor a default is refused by its name. */
-static bool is_known(struct call *c, const char *what, const json_t *from, const char *known) {
-    const char *key;
     json_t *v;
-    json_object_foreach((json_t *) (uintptr_t) from, key, v) {
-        auto_free char *word = need(mem_printf(",%s,", key));
-        if (strstr(known, word) || create_is_default(v)) continue;
-        call_refuse(c, 400, "%s%.64s is not supported by Orlop", what, key);
-        return false;
+    *ret_n = 0;
+    json_object_foreach(from, name, v) {
+        Orlop__KeyValue *kv = all[(*ret_n)++] = need(arena_alloc(&c->arena, sizeof *kv));
+        orlop__key_value__init(kv);
+        kv->key = call_text(c, name);
+        kv->value = call_text(c, json_string_value(v));
     }
-    return true;
-}
-
-static struct making *begin_with_body(struct call *c, const char *known) {
-    struct making *m = begin(c);
-    m->body = json_loads(http_body(c->http), JSON_REJECT_DUPLICATES, NULL);
-    if (!json_is_object(m->body)) {
-        call_refuse(c, 400, "the body is no JSON object");
-        return NULL;
-    }
-    m->name = text_of(c, m->body, "Name");
-    return is_known(c, "", m->body, known) ? m : NULL;
+    return all;
 }
 
 /* --- networks ---------------------------------------------------------------------------------- */
+
+static const struct shape subnet_shape[] = {
+    {"Subnet Gateway IPRange", SHAPE_TEXT, NULL}, {"AuxiliaryAddresses", SHAPE_PAIRS, NULL}, {0}};
+static const struct shape ipam_shape[] = {
+    {"Driver", SHAPE_TEXT, NULL}, {"Config", SHAPE_OBJECTS, subnet_shape}, {0}};
+static const struct shape network_shape[] = {
+    {"Name Driver Scope", SHAPE_TEXT, NULL},
+    {"CheckDuplicate Internal Attachable EnableIPv4", SHAPE_FLAG, NULL},
+    {"IPAM", SHAPE_OBJECT, ipam_shape},
+    {"Labels", SHAPE_PAIRS, NULL},
+    {0}};
 
 static void say_network(struct call *c) {
     const struct making *m = c->data;
@@ -94,37 +73,32 @@ static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n
         call_refuse(c, 400, "IPAM.Config: a network of Orlop has one subnet");
         return false;
     }
-    n->subnet = text_of(c, one, "Subnet");
-    n->gateway = text_of(c, one, "Gateway");
-    n->ip_range = text_of(c, one, "IPRange");
+    n->subnet = call_text(c, shape_text(one, "Subnet"));
+    n->gateway = call_text(c, shape_text(one, "Gateway"));
+    n->ip_range = call_text(c, shape_text(one, "IPRange"));
     n->aux_addresses =
         need(arena_alloc(&c->arena, (json_object_size(aux) + 1) * sizeof *n->aux_addresses));
     json_object_foreach(aux, name, v) {
-        n->aux_addresses[n->n_aux_addresses++] = text_of(c, aux, name);
+        n->aux_addresses[n->n_aux_addresses++] = call_text(c, json_string_value(v));
     }
-    return is_known(c, "IPAM.", ipam, ",Driver,Config,") &&
-           is_known(c, "IPAM.Config.", one, ",Subnet,Gateway,IPRange,AuxiliaryAddresses,");
+    return true;
 }
 
 void docker_create_network(struct call *c) {
-    struct making *m = begin_with_body(
-        c, ",Name,CheckDuplicate,Driver,Scope,Internal,Attachable,IPAM,Labels,EnableIPv4,");
+    struct making *m = begin_with_body(c, network_shape);
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
     Orlop__RequestId id;
     if (!m) return;
-    const char *driver = json_string_value(json_object_get(m->body, "Driver"));
+    const char *driver = json_string_value(json_object_get(c->body, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
         call_refuse(c, 400, "Driver: Orlop has no networks of the kind %s", driver);
         return;
     }
-    if (!read_addresses(c, json_object_get(m->body, "IPAM"), &n)) return;
-    if (!read_pairs(c, m->body, "Labels", &n.labels, &n.n_labels)) {
-        call_refuse(c, 400, "Labels: their values are texts");
-        return;
-    }
+    if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
+    n.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &n.n_labels);
     n.name = n.key = m->name;
-    n.internal = json_is_true(json_object_get(m->body, "Internal"));
+    n.internal = json_is_true(json_object_get(c->body, "Internal"));
     call_request_id(c, &id);
     q.request = &id;
     q.network = &n;
@@ -151,6 +125,9 @@ void docker_remove_network(struct call *c) {
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */
+
+static const struct shape volume_shape[] = {
+    {"Name Driver", SHAPE_TEXT, NULL}, {"DriverOpts Labels", SHAPE_PAIRS, NULL}, {0}};
 
 static void say_volume(struct call *c) {
     const struct making *m = c->data;
@@ -180,19 +157,16 @@ static char *made_up_name(struct call *c) {
 }
 
 void docker_create_volume(struct call *c) {
-    struct making *m = begin_with_body(c, ",Name,Driver,DriverOpts,Labels,");
+    struct making *m = begin_with_body(c, volume_shape);
     Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
     if (!m) return;
-    const char *driver = json_string_value(json_object_get(m->body, "Driver"));
+    const char *driver = json_string_value(json_object_get(c->body, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "local")) {
         call_refuse(c, 400, "Driver: Orlop has no volumes of the kind %s", driver);
         return;
     }
-    if (!read_pairs(c, m->body, "Labels", &q.labels, &q.n_labels) ||
-        !read_pairs(c, m->body, "DriverOpts", &q.options, &q.n_options)) {
-        call_refuse(c, 400, "Labels and DriverOpts: their values are texts");
-        return;
-    }
+    q.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_labels);
+    q.options = docker_read_pairs(c, json_object_get(c->body, "DriverOpts"), &q.n_options);
     q.unnamed = !*m->name;
     if (q.unnamed) m->name = made_up_name(c);
     q.name = m->name;

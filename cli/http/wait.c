@@ -5,7 +5,6 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/docker/create.h"
 #include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
@@ -16,7 +15,7 @@ struct waiting {
     const Orlop__TaskInspectAnswer *found;
     const Orlop__WriteAnswer *written;
     bool next, removed;    /* until its next end, until it is no more */
-    char *name, *before;   /* BEFORE: its task when we came */
+    char *name, *before;   /* its id, which outlasts a new name; its task when we came */
     uint32_t attempt;      /* of that one */
     bool ran, ended, told; /* since then; TOLD: that it is to go */
     int code;
@@ -74,7 +73,7 @@ static void look(struct call *c) {
         return;
     }
     w->seen = w->found->mark;
-    if (w->ended && !w->told && docker_made(t->service_labels, t->n_service_labels, "remove")) {
+    if (w->ended && !w->told && docker_is_leaving(t)) {
         w->told = true;
         docker_remove_app(c, t->app, &w->written);
         call_then(c, look_again);
@@ -86,7 +85,7 @@ static void look(struct call *c) {
 static void begin(struct call *c) {
     struct waiting *w = c->data;
     const Orlop__TaskInfo *t = w->found->info;
-    w->name = need(mem_strdup(t->name));
+    w->name = need(mem_strdup(str_empty(t->container) ? t->name : t->container));
     w->before = need(mem_strdup(t->task));
     w->attempt = t->status ? t->status->attempt : 0;
     call_stream(c, "application/json");

@@ -186,7 +186,7 @@ static void remove_ended(struct plan *p, const struct service *svc) {
         plan__wake(p, at);
 }
 
-/* App.remove_ended. One that was made and never started has no node. */
+/* App.remove_ended. One that was made and never started stays, though a copy into it may have given it a node. */
 static void remove_ended_app(struct plan *p, const struct app *a) {
     int64_t at = 0;
     void *value;
@@ -194,7 +194,8 @@ static void remove_ended_app(struct plan *p, const struct app *a) {
         const struct service *svc = value;
         if (list_empty(&svc->tasks)) return;
         const struct task *t = list_entry(svc->tasks.prev, struct task, service_link);
-        if (!rule_final(t) || !t->node || !(rule_over(t) || svc->n_resting)) return;
+        bool tried = t->node && (t->assigned_idx || rule_started(t));
+        if (!rule_final(t) || !tried || !(rule_over(t) || svc->n_resting)) return;
         if (t->ended_ms + PLAN_ENDED_MS > at) at = t->ended_ms + PLAN_ENDED_MS;
     }
     if (p->now_ms >= at)

@@ -146,6 +146,65 @@ assert web.labels == {"a": "b"} and web.attrs["HostConfig"]["Binds"] == ["mine:/
 assert web.ports == {"80/tcp": [{"HostIp": "127.0.0.1", "HostPort": "8091"}]}
 assert client.containers.get("alone").attrs["Mounts"][0]["Name"] == "mine"
 PY
+post() { ask -w ' %{http_code}' -H 'Content-Type: application/json' -d "$2" "http://d/$1" | tr -d '\n'; }
+expect_match "a wrong type" 'Binds has to be a list of texts"} 400$' "$(post containers/create '{"Image":"busybox","HostConfig":{"Binds":"/a:/b"}}')"
+expect_match "of an exec" 'User has to be a text"} 400$' "$(post containers/alone/exec '{"Cmd":["true"],"User":1}')"
+expect_match "of a network" 'Internal has to be true or false"} 400$' "$(post networks/create '{"Name":"n","Internal":"yes"}')"
+expect_match "of a volume" 'Name has to be a text"} 400$' "$(post volumes/create '{"Name":1}')"
+python3 - <<'PY' || fail "what starts and ends while a client looks"
+import docker, io, socket, tarfile
+client = docker.from_env()
+api = client.api
+def wait(c, condition):  # begun, when this returns
+    return api._post(api._url("/containers/{0}/wait", c.id), params={"condition": condition}, stream=True)
+def status(ask):
+    try:
+        ask()
+    except docker.errors.APIError as e:
+        return e.status_code
+
+# Made with --rm, and copied into: it stays until it has run, longer than the one below that ends meanwhile.
+unstarted = client.containers.create("busybox", "true", auto_remove=True)
+tar = io.BytesIO()
+with tarfile.open(fileobj=tar, mode="w") as t:
+    t.addfile(tarfile.TarInfo("file"))
+unstarted.put_archive("/", tar.getvalue())
+short = client.containers.create("busybox", "true", auto_remove=True)
+events = client.events(decode=True, filters={"container": short.id})
+short.start()
+while next(events)["Action"] != "die":
+    pass
+assert status(short.start) in (404, 409) and status(short.restart) in (404, 409)
+
+# A restart is an end for who waits for the next one, and none for who waits for the removal.
+again = client.containers.run("busybox", ["sh", "-c", "trap 'exit 7' TERM; echo ready; sleep inf & wait"], detach=True, auto_remove=True)
+next(again.logs(stream=True, follow=True))
+ended, removed = wait(again, "next-exit"), wait(again, "removed")
+again.restart()
+assert ended.json() == {"StatusCode": 7}
+again.rename("renamed")
+assert again.exec_run("true").exit_code == 0
+again.kill()
+assert removed.json() == {"StatusCode": 137}
+
+# Attached before each start, as GitLab's runner does it for each stage.
+stage = client.containers.create("busybox", "sh", stdin_open=True)
+for code in 3, 4:
+    attached = stage.attach_socket(params={"stdin": 1, "stdout": 1, "stream": 1})
+    ended = wait(stage, "next-exit")
+    stage.start()
+    attached._sock.sendall(b"echo stage %d; exit %d\n" % (code, code))
+    attached._sock.shutdown(socket.SHUT_WR)
+    assert b"".join(data for _, data in docker.utils.socket.frames_iter(attached, False)) == b"stage %d\n" % code
+    assert ended.json() == {"StatusCode": code}
+stage.remove()
+
+while next(events)["Action"] != "destroy":
+    pass
+removed = wait(unstarted, "removed")
+unstarted.start()
+assert removed.json() == {"StatusCode": 0}
+PY
 expect_match "orlop ps knows it" "^alone +busybox " "$(orlop ps | grep alone)"
 expect_match "and why" "^alone is running" "$(orlop why alone)"
 expect "and it answers" 404 "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8091/)"

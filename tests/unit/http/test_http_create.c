@@ -144,7 +144,7 @@ static void test_labels_of_a_volume_are_text(void **state) {
         "{\"Image\":\"busybox\",\"HostConfig\":{\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"v\","
         "\"Target\":\"/v\",\"VolumeOptions\":{\"Labels\":{\"a\":[1]}}}]}}");
     assert_true(m.result < 0);
-    assert_non_null(strstr(m.err.text, "labels"));
+    assert_non_null(strstr(m.err.text, "Labels.a has to be a text"));
     unmake(&m);
 }
 
@@ -278,7 +278,7 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
         const char *body, *name;
     } cases[] = {
         {"[]", "the body"},
-        {"{\"Image\":\"a\",\"NetworkDisabled\":true}", "Config.NetworkDisabled"},
+        {"{\"Image\":\"a\",\"NetworkDisabled\":true}", "NetworkDisabled"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"CgroupParent\":\"/x\"}}", "CgroupParent"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"Links\":[\"b\"]}}", "HostConfig.Links"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"VolumesFrom\":[\"b\"]}}", "HostConfig.VolumesFrom"},
@@ -286,12 +286,12 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
         {"{\"Image\":\"a\",\"HostConfig\":{\"Binds\":[\"a\"]}}", "HostConfig.Binds"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"PortBindings\":{\"x/tcp\":null}}}",
          "HostConfig.PortBindings"},
-        {"{\"Image\":\"a\",\"HostConfig\":{\"Memory\":\"x\"}}", "Memory"},
+        {"{\"Image\":\"a\",\"HostConfig\":{\"Memory\":\"x\"}}", "HostConfig.Memory"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"NetworkMode\":\"container:b\"}}",
          "HostConfig.NetworkMode"},
         {"{\"Image\":\"a\",\"NetworkingConfig\":{\"EndpointsConfig\":{\"n\":{\"DriverOpts\":{\"a\":"
          "\"b\"}}}}}",
-         "NetworkingConfig.EndpointsConfig.DriverOpts"},
+         "NetworkingConfig.EndpointsConfig.n.DriverOpts"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
@@ -301,6 +301,53 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
             fail_msg("%s: \"%s\"", cases[i].name, m.err.text);
         unmake(&m);
     }
+}
+
+/* With ' for ". */
+static void make_quoted(struct made *m, const char *members) {
+    auto_free char *text = mem_printf("{'Image':'a',%s}", members);
+    for (char *p = text; *p; p++)
+        if (*p == '\'') *p = '"';
+    make_text(m, text);
+}
+
+static void test_a_wrong_type_is_refused_wherever_it_is(void **state) {
+    static const char *const cases[][2] = {
+        {"'HostConfig':{'Binds':'/a:/b'}", "HostConfig.Binds has to be a list of texts"},
+        {"'HostConfig':{'Binds':[1]}", "HostConfig.Binds[0] has to be a text"},
+        {"'HostConfig':['x']", "HostConfig has to be an object"},
+        {"'HostConfig':{'AutoRemove':'yes'}", "HostConfig.AutoRemove has to be true or false"},
+        {"'HostConfig':{'NetworkMode':1}", "HostConfig.NetworkMode has to be a text"},
+        {"'HostConfig':{'Tmpfs':['/t']}", "HostConfig.Tmpfs has to be an object of texts"},
+        {"'HostConfig':{'Ulimits':{'nofile':1}}", "HostConfig.Ulimits has to be a list of objects"},
+        {"'HostConfig':{'PortBindings':{'80':[{'HostPort':80}]}}",
+         "HostConfig.PortBindings.80[0].HostPort has to be a text"},
+        {"'HostConfig':{'Mounts':[{'Type':'bind','Source':'/a','Target':'/b','ReadOnly':1}]}",
+         "HostConfig.Mounts[0].ReadOnly has to be true or false"},
+        {"'HostConfig':{'Mounts':[{'Type':'bind','Source':'/a','Target':'/b','RO':true}]}",
+         "HostConfig.Mounts[0].RO is not supported by Orlop"},
+        {"'ExposedPorts':['80']", "ExposedPorts has to be an object"},
+        {"'Healthcheck':{'Interval':'1s'}",
+         "Healthcheck.Interval has to be a whole number that is not negative"},
+        {"'image':'b'", "image is there twice"},
+    };
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct made m;
+        make_quoted(&m, cases[i][0]);
+        assert_string_equal(m.err.text, cases[i][1]);
+        assert_int_equal(m.result, -EINVAL);
+        unmake(&m);
+    }
+}
+
+static void test_names_are_read_whatever_their_case(void **state) {
+    struct made m;
+    (void) state;
+    make_quoted(&m, "'hostconfig':{'NanoCPUs':1000000000,'Binds':''}");
+    assert_string_equal(m.err.text, "");
+    assert_int_equal(m.app->services[0]->resources->cpu_limit_millis, 1000);
+    unmake(&m);
 }
 
 /* --- paths ------------------------------------------------------------------------------------- */
@@ -375,6 +422,8 @@ int main(void) {
         cmocka_unit_test(test_a_container_can_be_made_again_from_its_inspection),
         cmocka_unit_test(test_inspection_gives_back_what_was_sent),
         cmocka_unit_test(test_what_has_no_place_is_refused_by_its_name),
+        cmocka_unit_test(test_a_wrong_type_is_refused_wherever_it_is),
+        cmocka_unit_test(test_names_are_read_whatever_their_case),
         cmocka_unit_test(test_a_path_is_what_its_tar_begins_with),
         cmocka_unit_test(test_the_network_of_an_address_is_found_among_many),
     };
