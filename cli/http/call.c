@@ -244,10 +244,20 @@ void call_upgrade(struct call *c, const char *type,
         http_stream(c->http, 200, type, on_drained);
 }
 
+/* Orlop keeps the answer to the last write of each of its clients alone: so calls that write at the same time are different
+ * clients to it. It remembers only so many of them, which is why the next call takes the same number again. */
 void call_request_id(struct call *c, Orlop__RequestId *id) {
+    struct orlop *o = c->orlop;
+    if (!c->writer) c->writer = memchr(o->writers, false, sizeof o->writers);
+    if (!c->writer)
+        c->writer = o->writers; /* shared: at worst one of the two is told to ask again */
+    *c->writer = true;
+    uint16_t number = (uint16_t) (c->writer - o->writers);
+    memcpy(c->id, o->id, sizeof c->id);
+    memcpy(c->id, &number, sizeof number);
     orlop__request_id__init(id);
-    id->client = (ProtobufCBinaryData){.len = sizeof c->orlop->id, .data = c->orlop->id};
-    id->number = ++c->orlop->writes;
+    id->client = (ProtobufCBinaryData){.len = sizeof c->id, .data = c->id};
+    id->number = ++o->writes;
 }
 
 void call_stream(struct call *c, const char *type) {
@@ -324,6 +334,7 @@ static void on_gone(void *ctx) {
     }
     call_feed_stop(c);
     if (c->fini) c->fini(c);
+    if (c->writer) *c->writer = false;
     json_decref(c->body);
     buf_fini(&c->up.waiting);
     arena_fini(&c->arena);

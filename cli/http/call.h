@@ -33,7 +33,8 @@ struct orlop {
     size_t coming;  /* bytes of answers */
     uint8_t id[16]; /* of us, in RequestId */
     uint64_t writes;
-    struct list execs, consoles; /* exec.c */
+    bool writers[HTTP_CONNECTIONS_MAX]; /* call_request_id: which numbers calls have */
+    struct list execs, consoles;        /* exec.c */
 };
 
 struct call {
@@ -51,6 +52,8 @@ struct call {
         bool raw, eof;
     } up;         /* call_upload */
     json_t *body; /* call_body */
+    bool *writer; /* in orlop.writers; NULL: it has not written */
+    uint8_t id[16];
     struct err err;
     void (*next)(struct call *c);
     void (*fini)(struct call *c); /* of what the handler has in DATA; NULL allowed */
@@ -91,7 +94,7 @@ void call_upload(struct call *c, bool raw);
 /* The client's connection becomes a plain stream, or only an answer where it has not asked for that. */
 void call_upgrade(struct call *c, const char *type,
                   bool (*input)(void *c, const char *data, size_t n));
-/* For a write: fresh, and the same one however often it is asked. */
+/* For a write: fresh, and the same one however often it is asked. A call has one write under way at a time. */
 void call_request_id(struct call *c, Orlop__RequestId *id);
 
 /* BODY is taken. */
