@@ -20,7 +20,8 @@
  *          volumes have gone
  *   6      a tenant's quota of volumes counts those, too, that no app has
  *   7      an app may have its published ports only while it runs; a container gets another name;
- *          another CA ends the tokens of before
+ *          another CA ends the tokens of before; a container that does not run is changed in place; an
+ *          apply may name the revision that it changes
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -41,6 +42,7 @@ enum {
     RULES_TENANT_IS_EMPTY = 5,
     RULES_VOLUMES_LEFT = 6,
     RULES_PORTS_AT_RUN = 7,
+    RULES_IN_PLACE = 7,
     RULES_RENAME = 7,
     RULES_TOKENS_END = 7,
     RULES_NEWEST = RULES_RENAME,

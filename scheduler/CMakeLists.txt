@@ -5,7 +5,7 @@ add_subdirectory(raft)
 add_library(orlop_scheduler_core STATIC
   plan/address.c plan/assign.c plan/fit.c plan/foresee.c plan/gate.c plan/place.c plan/place_node.c plan/place_why.c plan/plan.c plan/rebalance.c plan/reconcile.c plan/roll.c
   state/apply_identity.c
-  state/apply.c state/apply_app.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
+  state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
   state/apply_restore.c state/apply_run.c state/restore_running.c
   state/blocks.c state/changes.c state/logins_apart.c state/rules_may.c state/tables.c
   state/contents.c state/images.c state/index.c state/logins.c state/members.c state/names.c state/net.c state/order.c state/restore.c state/rules.c state/snapshot.c state/spec.c

@@ -143,16 +143,9 @@ static void now(char ret[static 32]) {
     ensure(gmtime_r(&t, &tm) && strftime(ret, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) > 0);
 }
 
-int commit_config(struct client *c, const Orlop__TaskInspectAnswer *from,
-                  const struct strv *changes, const char *author, const char *message,
-                  struct arena *a, json_t **ret) {
-    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    q.name = from->info->image_digest;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
-                        &answer);
-    if (r) return r;
-    const Orlop__ImageInfo *image = answer;
+json_t *commit_config_of(const Orlop__ImageInfo *image, const Orlop__Service *spec,
+                         const struct strv *changes, const char *author, const char *message,
+                         const char **ret_wrong) {
     json_t *old = json_loads(image->config_json, 0, NULL), *all = need(json_object());
     json_t *config = json_object_get(old, "config");
     char created[32];
@@ -167,12 +160,27 @@ int commit_config(struct client *c, const Orlop__TaskInspectAnswer *from,
     set(all, "config", json_is_object(config) ? json_deep_copy(config) : json_object());
     json_decref(old);
     config = json_object_get(all, "config");
-    take_service(config, from->spec);
-    for (size_t i = 0; i < changes->n && !r; i++)
-        if (!commit_change(config, changes->v[i]))
-            r = cli_fail(EXIT_USAGE, "--change: '%s' is nothing that an image can say",
-                         changes->v[i]);
-    *ret = all;
-    if (r) json_decref(all);
-    return r;
+    take_service(config, spec);
+    for (size_t i = 0; i < changes->n; i++) {
+        if (commit_change(config, changes->v[i])) continue;
+        *ret_wrong = changes->v[i];
+        json_decref(all);
+        return NULL;
+    }
+    return all;
+}
+
+int commit_config(struct client *c, const Orlop__TaskInspectAnswer *from,
+                  const struct strv *changes, const char *author, const char *message,
+                  struct arena *a, json_t **ret) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = from->info->image_digest;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
+                        &answer);
+    if (r) return r;
+    const char *wrong = "";
+    *ret = commit_config_of(answer, from->spec, changes, author, message, &wrong);
+    return *ret ? 0
+                : cli_fail(EXIT_USAGE, "--change: '%s' is nothing that an image can say", wrong);
 }

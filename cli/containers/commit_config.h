@@ -15,6 +15,10 @@
 must_use int commit_config(struct client *c, const Orlop__TaskInspectAnswer *from,
                            const struct strv *changes, const char *author, const char *message,
                            struct arena *a, json_t **ret);
+/* The same without I/O, of IMAGE and SPEC. NULL: *RET_WRONG is the change that is none. */
+json_t *commit_config_of(const Orlop__ImageInfo *image, const Orlop__Service *spec,
+                         const struct strv *changes, const char *author, const char *message,
+                         const char **ret_wrong);
 /* One of them. False: it is none that an image can have. */
 must_use bool commit_change(json_t *config, const char *line);
 

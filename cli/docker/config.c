@@ -164,7 +164,7 @@ static void rates(json_t *to, const Orlop__Resources *r) {
     }
 }
 
-static void limits(json_t *to, const Orlop__Resources *r) {
+void docker_add_limits(json_t *to, const Orlop__Resources *r) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     if (!r) r = &none;
     const struct {
@@ -309,7 +309,7 @@ json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,
     create_set(j, "CgroupnsMode", json_string(s->host_cgroup ? "host" : "private"));
     create_set(j, "OomScoreAdj", json_integer(s->oom_score_adj));
     create_set(j, "ShmSize", number(s->shm_size_bytes ? s->shm_size_bytes : DEFAULT_SHM_BYTES));
-    limits(j, s->resources);
+    docker_add_limits(j, s->resources);
     devices(j, s);
     mounts(j, s, x->app);
     flags(j, s, true);

@@ -84,3 +84,13 @@ json_t *docker_event_message(json_t *event, const Orlop__Event *e) {
                           (json_int_t) (e->time_unix_ms / 1000), "timeNano",
                           (json_int_t) e->time_unix_ms * 1000000));
 }
+
+json_t *docker_network_message(const Orlop__Event *e) {
+    bool made = str_eq(e->kind, "network.created");
+    if (!made && !str_eq(e->kind, "network.removed")) return NULL;
+    return need(json_pack("{s:s, s:s, s:{s:s, s:{s:s, s:s}}, s:s, s:I, s:I}", "Type", "network",
+                          "Action", made ? "create" : "destroy", "Actor", "ID", e->name,
+                          "Attributes", "name", e->name, "type", "overlay", "scope", "local",
+                          "time", (json_int_t) (e->time_unix_ms / 1000), "timeNano",
+                          (json_int_t) e->time_unix_ms * 1000000));
+}

@@ -18,4 +18,7 @@ json_t *docker_event_message(json_t *event, const Orlop__Event *e);
 /* One of them as text, without a newline. */
 void docker_event_line(const json_t *event, struct buf *out);
 
+/* The same of a network that was made by hand, or removed. NULL: E is about something else. */
+json_t *docker_network_message(const Orlop__Event *e);
+
 #endif

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/duration.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "shape.h"
 
 static void set(json_t *to, const char *key, json_t *value) {
     ensure(json_object_set_new(to, key, need(value)) == 0);
@@ -76,7 +78,7 @@ json_t *docker_image(const Orlop__ImageInfo *m) {
     return image;
 }
 
-static json_t *labels_of(const Orlop__ImageInfo *m) {
+json_t *docker_image_labels(const Orlop__ImageInfo *m) {
     json_t *labels = need(json_object());
     for (size_t i = 0; i < m->n_labels; i++) {
         const char *equals = strchr(m->labels[i], '=');
@@ -92,5 +94,30 @@ json_t *docker_listed_image(const Orlop__ImageInfo *m) {
                           "ParentId", "", "RepoTags", tags_of(m), "RepoDigests", digests_of(m),
                           "Created", (json_int_t) (m->created_unix_ms / 1000), "Size",
                           (json_int_t) m->size_bytes, "SharedSize", -1, "Containers", -1, "Labels",
-                          labels_of(m)));
+                          docker_image_labels(m)));
+}
+
+static json_t *step_of(const Orlop__ImageInfo *m, const json_t *step, bool last) {
+    const char *created = shape_text(step, "created");
+    int64_t ns = 0;
+    if (!strchr(created, 'T') || duration_parse_time(created, 0, &ns) < 0)
+        ns = m->created_unix_ms * 1000000;
+    json_int_t size = shape_flag(step, "empty_layer") ? 0
+                      : m->n_layers == 1              ? (json_int_t) m->size_bytes
+                                                      : -1;
+    return need(json_pack("{s:s, s:I, s:s, s:o, s:I, s:s}", "Id", last ? m->digest : "<missing>",
+                          "Created", (json_int_t) (ns / 1000000000), "CreatedBy",
+                          shape_text(step, "created_by"), "Tags", last ? tags_of(m) : json_null(),
+                          "Size", size, "Comment", shape_text(step, "comment")));
+}
+
+json_t *docker_image_history(const Orlop__ImageInfo *m) {
+    json_t *doc = json_loads(m->config_json, 0, NULL), *steps = json_object_get(doc, "history"),
+           *list = need(json_array());
+    size_t n =
+        json_array_size(steps) ? json_array_size(steps) : m->n_layers; /* it need not tell any */
+    for (size_t i = n; i-- > 0;)
+        ensure(json_array_append_new(list, step_of(m, json_array_get(steps, i), i == n - 1)) == 0);
+    json_decref(doc);
+    return list;
 }

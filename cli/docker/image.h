@@ -12,4 +12,8 @@ json_t *docker_image(const Orlop__ImageInfo *m);
 /* The same in a list. */
 json_t *docker_listed_image(const Orlop__ImageInfo *m);
 
+json_t *docker_image_labels(const Orlop__ImageInfo *m);
+/* Its steps, the newest first. `Size` is -1 where a step has made one of several layers: nobody has kept theirs. */
+json_t *docker_image_history(const Orlop__ImageInfo *m);
+
 #endif

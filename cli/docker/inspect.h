@@ -32,6 +32,7 @@ json_t *docker_exposed(const Orlop__Service *s);
 json_t *docker_texts(char *const *v, size_t n);
 json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n);
 /* config.c */
+void docker_add_limits(json_t *host_config, const Orlop__Resources *r); /* R may be NULL */
 json_t *docker_config(const Orlop__TaskInfo *t, const Orlop__Service *s);
 json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,
                            const struct docker_around *around);

@@ -2,12 +2,22 @@
 #include "member.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/cli.h"
 #include "cli/duration.h"
 
-enum { BLOCK = 512, MODE_AT = 100, SIZE_AT = 124, MTIME_AT = 136, TYPE_AT = 156, LINK_AT = 157 };
+enum {
+    BLOCK = 512,
+    MODE_AT = 100,
+    SIZE_AT = 124,
+    MTIME_AT = 136,
+    TYPE_AT = 156,
+    LINK_AT = 157,
+    SUM_AT = 148,
+    MAGIC_AT = 257
+};
 
 /* Octal digits, or with its first bit set a number of 95 bits, of which the last 64 count. */
 static uint64_t number(const uint8_t *p, size_t n) {
@@ -26,7 +36,7 @@ int docker_member_read(const uint8_t *data, size_t n, struct docker_member *ret)
         uint64_t size = number(data + SIZE_AT, 12),
                  whole = BLOCK + (size + BLOCK - 1) / BLOCK * BLOCK;
         char type = (char) data[TYPE_AT];
-        if (memcmp(data + 257, "ustar", 5) != 0) return -EINVAL;
+        if (memcmp(data + MAGIC_AT, "ustar", 5) != 0) return -EINVAL;
         if (!strchr("xgLK", type) || !type) {
             *ret = (struct docker_member){.type = type ? type : '0',
                                           .mode = (uint32_t) number(data + MODE_AT, 8),
@@ -69,4 +79,20 @@ json_t *docker_member_stat(const struct docker_member *m, const char *name) {
     return need(json_pack("{s:s, s:I, s:I, s:s, s:s}", "name", name, "size", (json_int_t) m->size,
                           "mode", (json_int_t) go_mode(m), "mtime",
                           duration_stamp(s * 1000000000, stamp), "linkTarget", m->link));
+}
+
+void docker_member_write(const char *name, uint64_t size, uint8_t ret[static DOCKER_TAR_BLOCK]) {
+    char *text = memset(ret, 0, BLOCK);
+    unsigned sum = 0;
+    snprintf(text, MODE_AT, "%s", name);
+    for (size_t at = MODE_AT; at < SIZE_AT; at += 8) /* its mode, its owner, its group */
+        snprintf(text + at, 8, "%07o", at == MODE_AT ? 0644u : 0);
+    ret[SIZE_AT] = 0x80; /* octal digits end at 8 GiB */
+    for (size_t i = 0; i < sizeof size; i++) ret[MTIME_AT - 1 - i] = (uint8_t) (size >> (8 * i));
+    snprintf(text + MTIME_AT, 12, "%011o", 0u);
+    memset(text + SUM_AT, ' ', 8);
+    text[TYPE_AT] = '0';
+    snprintf(text + MAGIC_AT, 8, "ustar  ");
+    for (size_t i = 0; i < BLOCK; i++) sum += ret[i];
+    snprintf(text + SUM_AT, 7, "%06o", sum & 0777777);
 }

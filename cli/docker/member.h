@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/member.h - the first member of a tar, as Docker's API describes a path of a container. [any] Pure. */
+/* cli/docker/member.h - members of a tar: the first one, as Docker's API describes a path of a container. [any] Pure. */
 #ifndef ORLOP_CLI_DOCKER_MEMBER_H
 #define ORLOP_CLI_DOCKER_MEMBER_H
 
@@ -21,5 +21,9 @@ struct docker_member {
 must_use int docker_member_read(const uint8_t *data, size_t n, struct docker_member *ret);
 /* {"name", "size", "mode", "mtime", "linkTarget"}, with the mode as Go has it. A new reference. */
 json_t *docker_member_stat(const struct docker_member *m, const char *name);
+
+/* The other way: the header of a file of SIZE bytes. NAME has less than 100. */
+enum { DOCKER_TAR_BLOCK = 512 };
+void docker_member_write(const char *name, uint64_t size, uint8_t ret[static DOCKER_TAR_BLOCK]);
 
 #endif

@@ -1,5 +1,7 @@
 # Everything but main: tests link it.
-add_library(orlop_http_core STATIC archive.c call.c containers.c create.c docker.c events.c exec.c images.c life.c live.c logs.c make.c route.c server.c system.c things.c wait.c worker.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c)
+list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
+add_library(orlop_http_core STATIC ${sources})
 target_link_libraries(orlop_http_core PUBLIC orlop_cli orlop_confine PRIVATE PkgConfig::libmicrohttpd)
 
 add_executable(orlop-http main.c)

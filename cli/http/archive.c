@@ -28,9 +28,9 @@ static void fini(struct call *c) {
 }
 
 /* False: it is answered. */
-static bool begin(struct call *c, Orlop__CopyRequest *q) {
+static bool begin(struct call *c, const char *path, Orlop__CopyRequest *q) {
     struct archive *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
-    const char *path = http_query(c->http, "path"), *slash = path ? strrchr(path, '/') : NULL;
+    const char *slash = path ? strrchr(path, '/') : NULL;
     c->fini = fini;
     buf_init(&x->head, HEAD_MAX);
     buf_init(&x->notes, NOTES_MAX);
@@ -121,7 +121,7 @@ static void on_read_over(struct call *c, const struct err *err) {
 
 static void read_path(struct call *c, bool only_look) {
     Orlop__CopyRequest q;
-    if (!begin(c, &q)) return;
+    if (!begin(c, http_query(c->http, "path"), &q)) return;
     ((struct archive *) c->data)->only_look = only_look;
     call_feed(c, ORLOP__METHOD__COPY, &q.base, on_message, on_read_over);
 }
@@ -132,6 +132,14 @@ void docker_stat_path(struct call *c) {
 
 void docker_read_archive(struct call *c) {
     read_path(c, false);
+}
+
+void docker_export(struct call *c) {
+    Orlop__CopyRequest q;
+    if (!begin(c, "/", &q)) return;
+    c->kind = "container";
+    q.one_mount = true;
+    call_feed(c, ORLOP__METHOD__COPY, &q.base, on_message, on_read_over);
 }
 
 /* --- writing ----------------------------------------------------------------------------------- */
@@ -146,7 +154,7 @@ static void on_write_over(struct call *c, const struct err *err) {
 
 void docker_write_archive(struct call *c) {
     Orlop__CopyRequest q;
-    if (!begin(c, &q)) return;
+    if (!begin(c, http_query(c->http, "path"), &q)) return;
     q.write = q.into = q.owners = true;
     call_upload(c, false);
     call_feed(c, ORLOP__METHOD__COPY, &q.base, on_message, on_write_over);

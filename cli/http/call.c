@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
@@ -156,6 +157,38 @@ void call_then(struct call *c, void (*next)(struct call *c)) {
     if (list_empty(&c->asks)) go_on(c);
 }
 
+struct removal {
+    const Orlop__AppStatusAnswer *status;
+    char *app;
+    int64_t deadline_ms;
+    void (*next)(struct call *c);
+};
+
+static void look_at_removal(struct call *c) {
+    struct removal *r = c->removal;
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    int64_t left_ms = r->deadline_ms - clock_mono_ms();
+    if (r->status && (!r->status->revision || !r->status->removing || left_ms <= 0)) {
+        r->next(c);
+        return;
+    }
+    q.app = r->app;
+    q.hold_ms = r->status ? (uint32_t) left_ms : 0;
+    q.seen_mark = r->status ? r->status->mark : 0;
+    q.seen_idx = r->status && r->status->version ? r->status->version->idx : 0;
+    call_ask(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+             &r->status);
+    call_then(c, look_at_removal);
+}
+
+void call_await_removal(struct call *c, char *app, int64_t patience_ms,
+                        void (*next)(struct call *c)) {
+    c->removal = need(arena_alloc(&c->arena, sizeof *c->removal));
+    *c->removal =
+        (struct removal){.app = app, .deadline_ms = clock_mono_ms() + patience_ms, .next = next};
+    call_then(c, look_at_removal);
+}
+
 /* --- streams ----------------------------------------------------------------------------------- */
 
 struct feed {
@@ -196,6 +229,10 @@ static void on_feed_writable(void *ctx, struct bus_stream *s) {
 
 int call_send(struct call *c, const ProtobufCMessage *m) {
     return c->feed ? bus_send_pb(c->feed->stream, m) : -EPIPE;
+}
+
+int call_send_bytes(struct call *c, const void *data, size_t n) {
+    return c->feed ? bus_send(c->feed->stream, data, n) : -EPIPE;
 }
 
 void call_send_end(struct call *c) {
@@ -269,7 +306,7 @@ void call_stream(struct call *c, const char *type) {
 static int send_piece(struct call *c) {
     struct buf *b = &c->up.waiting;
     Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
-    if (c->up.raw) return bus_send(c->feed->stream, b->data, b->len);
+    if (c->up.raw) return call_send_bytes(c, b->data, b->len);
     m.what_case = ORLOP__EXEC_INPUT__WHAT_DATA;
     m.data = (ProtobufCBinaryData){.len = b->len, .data = (uint8_t *) b->data};
     return call_send(c, &m.base);

@@ -54,6 +54,7 @@ struct call {
     json_t *body; /* call_body */
     bool *writer; /* in orlop.writers; NULL: it has not written */
     uint8_t id[16];
+    struct removal *removal; /* call_await_removal */
     struct err err;
     void (*next)(struct call *c);
     void (*fini)(struct call *c); /* of what the handler has in DATA; NULL allowed */
@@ -75,6 +76,11 @@ void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request,
               const ProtobufCMessageDescriptor *desc, void *ret, struct err *why);
 void call_then(struct call *c, void (*next)(struct call *c));
 
+/* APP has been told to go: NEXT goes on when its networks, volumes and secrets are free of it, or after PATIENCE_MS, as a
+ * node that is silent would keep it for ever. */
+void call_await_removal(struct call *c, char *app, int64_t patience_ms,
+                        void (*next)(struct call *c));
+
 /* All that was answered so far is freed: for calls that ask again and again. */
 void call_forget(struct call *c);
 
@@ -88,6 +94,7 @@ void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
 void call_feed_stop(struct call *c);
 /* Upwards on the same stream: as bus_send, and -EPIPE when there is none. */
 must_use int call_send(struct call *c, const ProtobufCMessage *m);
+must_use int call_send_bytes(struct call *c, const void *data, size_t n);
 void call_send_end(struct call *c);
 /* The request's body goes upwards on the feed: as it is (RAW), or as the input of a program. */
 void call_upload(struct call *c, bool raw);

@@ -22,6 +22,7 @@ struct look {
     json_t *filters;
     uint32_t limit; /* 0: all */
     bool ended;     /* those too */
+    void (*then)(struct call *c, json_t *list, const Orlop__VolumeListAnswer *volumes);
 };
 
 static void fini(struct call *c) {
@@ -146,7 +147,13 @@ static void answer_list(struct call *c) {
         if (is_shown(l->filters, one)) ensure(json_array_append(list, one) == 0);
         json_decref(one);
     }
-    call_answer(c, 200, list);
+    if (!l->then) {
+        call_answer(c, 200, list);
+        return;
+    }
+    fini(c);
+    c->fini = NULL;
+    l->then(c, list, l->volumes);
 }
 
 static void ask_specs(struct call *c) {
@@ -157,8 +164,24 @@ static void ask_specs(struct call *c) {
     call_then(c, answer_list);
 }
 
-void docker_list_containers(struct call *c) {
+static void ask_list(struct call *c, struct look *l) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    q.all = true;
+    call_ask(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &l->tasks);
+    ask_around(c, l);
+    call_then(c, ask_specs);
+}
+
+void docker_gather_containers(struct call *c,
+                              void (*then)(struct call *c, json_t *list,
+                                           const Orlop__VolumeListAnswer *volumes)) {
+    struct look *l = begin(c);
+    l->ended = true;
+    l->then = then;
+    ask_list(c, l);
+}
+
+void docker_list_containers(struct call *c) {
     struct look *l = begin(c);
     const char *limit = http_query(c->http, "limit");
     l->filters = call_filters(c, known);
@@ -169,10 +192,7 @@ void docker_list_containers(struct call *c) {
     }
     l->ended = route_flag(http_query(c->http, "all"), false) || l->limit ||
                json_object_get(l->filters, "status") || json_object_get(l->filters, "exited");
-    q.all = true;
-    call_ask(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &l->tasks);
-    ask_around(c, l);
-    call_then(c, ask_specs);
+    ask_list(c, l);
 }
 
 /* --- one --------------------------------------------------------------------------------------- */

@@ -27,6 +27,9 @@ void docker_plugin(struct call *c);
 /* containers.c */
 void docker_list_containers(struct call *c);
 void docker_inspect_container(struct call *c);
+/* All of them as a list has them, which THEN takes; from there on `data` and `fini` of C are its own. */
+void docker_gather_containers(struct call *c, void (*then)(struct call *c, json_t *list,
+                                                           const Orlop__VolumeListAnswer *volumes));
 /* The container that the path names: "web", "/web", an id. The client gets a 404 where there is none. */
 void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret);
 
@@ -71,8 +74,35 @@ void docker_resize_container(struct call *c);
 Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
                                    const Orlop__Service *spec);
 
-/* images.c */
+/* amend.c */
+void docker_update_container(struct call *c);
+void docker_connect(struct call *c);
+void docker_disconnect(struct call *c);
+
+/* commit.c, usage.c */
+void docker_commit(struct call *c);
+void docker_show_usage(struct call *c);
+
+/* prune.c */
+void docker_prune_containers(struct call *c);
+void docker_prune_images(struct call *c);
+void docker_prune_networks(struct call *c);
+void docker_prune_volumes(struct call *c);
+void docker_prune_builds(struct call *c);
+
+/* registry.c */
+void docker_login(struct call *c);
+void docker_ask_registry(struct call *c);
 void docker_pull_image(struct call *c);
+void docker_push_image(struct call *c);
+/* `X-Registry-Auth`, for the registry of IMAGE; *RET is NULL without one. False: it is wrong, and answered. */
+must_use bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin **ret);
+
+/* images.c */
+/* Of "nginx" and "1.25", or a digest, or NULL. */
+char *docker_image_name(struct call *c, const char *name, const char *tag);
+json_t *docker_removed_images(const Orlop__ImageRemoveAnswer *a);
+void docker_create_image(struct call *c);
 void docker_tag_image(struct call *c);
 void docker_remove_image(struct call *c);
 void docker_save_image(struct call *c);
@@ -83,6 +113,7 @@ void docker_load_images(struct call *c);
 void docker_stat_path(struct call *c);
 void docker_read_archive(struct call *c);
 void docker_write_archive(struct call *c);
+void docker_export(struct call *c);
 
 /* make.c */
 /* FROM: an object of texts, or NULL. They live as the answers of C do. */
@@ -95,6 +126,7 @@ void docker_remove_volume(struct call *c);
 /* things.c */
 void docker_list_images(struct call *c);
 void docker_inspect_image(struct call *c);
+void docker_show_history(struct call *c);
 void docker_list_networks(struct call *c);
 void docker_inspect_network(struct call *c);
 void docker_list_volumes(struct call *c);

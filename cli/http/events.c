@@ -27,9 +27,12 @@ static int add_text(const char *text, size_t n, void *http) {
     return 0;
 }
 
-static bool is_about(const json_t *f, const json_t *more, const char *id) {
-    const char *name = json_string_value(json_object_get(more, "name"));
-    return route_allows(f, "container", name) || route_allows(f, "container", id);
+/* The filters `container` and `network` are each for events of that type alone. */
+static bool is_about(const json_t *f, const char *kind, const json_t *m) {
+    const json_t *actor = json_object_get(m, "Actor");
+    if (!str_eq(shape_text(m, "Type"), kind)) return !json_object_get(f, kind);
+    return route_allows(f, kind, shape_text(json_object_get(actor, "Attributes"), "name")) ||
+           route_allows(f, kind, shape_text(actor, "ID"));
 }
 
 /* "health_status: healthy" is meant by "health_status", too. */
@@ -40,26 +43,30 @@ static bool is_action(const json_t *f, const char *action) {
 
 static bool is_meant(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
-    return route_allows(f, "type", "container") && route_allows(f, "scope", "local") &&
-           is_action(f, json_string_value(json_object_get(m, "Action"))) &&
-           is_about(f, more, json_string_value(json_object_get(actor, "ID"))) &&
-           route_allows(f, "image", json_string_value(json_object_get(more, "image"))) &&
+    return route_allows(f, "type", shape_text(m, "Type")) && route_allows(f, "scope", "local") &&
+           is_action(f, shape_text(m, "Action")) && is_about(f, "container", m) &&
+           is_about(f, "network", m) && route_allows(f, "image", shape_text(more, "image")) &&
            route_allows_labels(f, more);
 }
 
-static void write_event(struct call *c, const Orlop__Event *e) {
+/* M is taken; NULL: there is none. */
+static void write_message(struct call *c, json_t *m) {
     const struct events *ev = c->data;
+    if (m && is_meant(ev->filters, m)) {
+        (void) json_dump_callback(m, add_text, c->http, JSON_COMPACT);
+        http_write(c->http, "\n", 1);
+    }
+    json_decref(m);
+}
+
+static void write_event(struct call *c, const Orlop__Event *e) {
     json_t *all = docker_events(e), *each;
     size_t i;
     json_array_foreach(all, i, each) {
-        json_t *m = docker_event_message(each, e);
-        if (is_meant(ev->filters, m)) {
-            (void) json_dump_callback(m, add_text, c->http, JSON_COMPACT);
-            http_write(c->http, "\n", 1);
-        }
-        json_decref(m);
+        write_message(c, docker_event_message(each, e));
     }
     json_decref(all);
+    write_message(c, docker_network_message(e));
 }
 
 static void on_message(struct call *c, const uint8_t *body, size_t len) {
@@ -96,7 +103,15 @@ static void fini(struct call *c) {
     uv_close((uv_handle_t *) &ev->end, on_timer_closed);
 }
 
-static const char known[] = ",container,event,image,label,scope,type,";
+static const char known[] = ",container,event,image,label,network,scope,type,";
+
+/* Who asks for other types alone would wait for ever. */
+static bool types_are_told(struct call *c, const json_t *filters) {
+    if (route_allows(filters, "type", "container") || route_allows(filters, "type", "network"))
+        return true;
+    call_refuse(c, 400, "filter 'type': Orlop tells of containers and networks alone");
+    return false;
+}
 
 /* Events tell of no other labels, so that a filter for them would hide all in silence. */
 static bool labels_are_known(struct call *c, const json_t *filters) {
@@ -123,8 +138,8 @@ void docker_follow_events(struct call *c) {
     ev->end.data = c;
     c->fini = fini;
     ev->filters = call_filters(c, known);
-    if (!ev->filters || !labels_are_known(c, ev->filters) || !docker_time(c, "since", &since) ||
-        !docker_time(c, "until", &ev->until_ns))
+    if (!ev->filters || !types_are_told(c, ev->filters) || !labels_are_known(c, ev->filters) ||
+        !docker_time(c, "since", &since) || !docker_time(c, "until", &ev->until_ns))
         return;
     q.since_unix_ms = (since ? since : now) / 1000000;
     q.follow = !ev->until_ns || ev->until_ns > now;

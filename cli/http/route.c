@@ -172,10 +172,10 @@ bool route_allows_image(const json_t *filters, const char *name, const char *ima
            (!*tag && route_allows(filters, name, latest));
 }
 
-bool route_allows_labels(const json_t *filters, const json_t *labels) {
+static bool has_labels(const json_t *wanted, const json_t *labels) {
     json_t *each;
     size_t i;
-    json_array_foreach(json_object_get(filters, "label"), i, each) {
+    json_array_foreach(wanted, i, each) {
         const char *text = json_string_value(each), *equals = strchr(text, '=');
         auto_free char *key =
             need(mem_strndup(text, equals ? (size_t) (equals - text) : strlen(text)));
@@ -183,4 +183,13 @@ bool route_allows_labels(const json_t *filters, const json_t *labels) {
         if (!value || (equals && !str_eq(equals + 1, value))) return false;
     }
     return true;
+}
+
+bool route_allows_labels(const json_t *filters, const json_t *labels) {
+    return has_labels(json_object_get(filters, "label"), labels);
+}
+
+bool route_allows_other_labels(const json_t *filters, const json_t *labels) {
+    const json_t *unwanted = json_object_get(filters, "label!");
+    return !unwanted || !has_labels(unwanted, labels);
 }

@@ -74,13 +74,25 @@ static void answer_image(struct call *c) {
     call_answer(c, 200, docker_image(((struct things *) c->data)->answer));
 }
 
-void docker_inspect_image(struct call *c) {
+static void ask_image(struct call *c, void (*next)(struct call *)) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct things *t = begin(c);
     c->kind = "image";
     q.name = c->name;
     call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &t->answer);
-    call_then(c, answer_image);
+    call_then(c, next);
+}
+
+void docker_inspect_image(struct call *c) {
+    ask_image(c, answer_image);
+}
+
+static void answer_history(struct call *c) {
+    call_answer(c, 200, docker_image_history(((struct things *) c->data)->answer));
+}
+
+void docker_show_history(struct call *c) {
+    ask_image(c, answer_history);
 }
 
 /* --- networks ---------------------------------------------------------------------------------- */

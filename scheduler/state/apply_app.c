@@ -223,6 +223,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (!e) e = quota_check(s, a, p->app, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = spec_seal(p);
+    if (!e) e = apply__check_in_place(s, a, p, r, asked, why);
     if (!e) e = apply__check_spec(s, a, p, r->create && (!a || a->removing), why);
     if (e < 0) {
         spec_unref(p);
@@ -297,6 +298,7 @@ static int take_in(struct state *s, struct app **a, const char *name, struct spe
     if (e < 0) return e;
     e = find_or_add(s, *a, name, p, a);
     if (!e) e = apply__take_spec(s, *a, p, r, why);
+    if (!e && r->in_place) apply__take_in_place(s, *a);
     if (!e) e = note_origin(*a, r);
     return e < 0 ? -ENOMEM : 0; /* it was checked before */
 }

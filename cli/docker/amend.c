@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "amend.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "create.h"
+#include "create_parts.h"
+#include "inspect.h"
+#include "runtime/base/mem.h"
+
+const struct shape docker_update_shape[] = {{"Memory MemoryReservation MemorySwap NanoCpus "
+                                             "CpuShares CpuQuota CpuPeriod PidsLimit BlkioWeight",
+                                             SHAPE_INTEGER, NULL},
+                                            {"CpusetCpus", SHAPE_TEXT, NULL},
+                                            {"RestartPolicy", SHAPE_OBJECT, create_restart_shape},
+                                            {0}};
+const struct shape docker_connect_shape[] = {
+    {"Container", SHAPE_TEXT, NULL}, {"EndpointConfig", SHAPE_OBJECT, create_endpoint_shape}, {0}};
+const struct shape docker_disconnect_shape[] = {
+    {"Container", SHAPE_TEXT, NULL}, {"Force", SHAPE_FLAG, NULL}, {0}};
+
+/* What `create` would make of BODY, which is taken, in the place of APP. */
+static int make_like(const Orlop__App *app, json_t *body, struct arena *a, Orlop__App **ret,
+                     struct err *err) {
+    const struct docker_wish wish = {.container = app->services[0]->name, .app = app->name};
+    json_t *warnings = need(json_array());
+    create_set(need(body), "Image", json_string(app->services[0]->image));
+    int r = docker_create(body, &wish, a, ret, warnings, err);
+    json_decref(warnings);
+    json_decref(body);
+    return r;
+}
+
+int docker_amend_limits(Orlop__App *app, json_t *body, struct arena *a, struct err *err) {
+    Orlop__Service *s = app->services[0];
+    Orlop__App *made = NULL;
+    json_t *host = need(json_object()), *v;
+    const char *key;
+    docker_add_limits(host, s->resources);
+    if (shape_integer(body, "CpuQuota")) (void) json_object_del(host, "NanoCpus");
+    json_object_foreach(body, key, v) {
+        if (!create_is_default(v)) create_set(host, key, json_incref(v));
+    }
+    int r = make_like(app, json_pack("{s:o}", "HostConfig", host), a, &made, err);
+    if (r < 0) return r;
+    s->resources = made->services[0]->resources;
+    if (*shape_text(json_object_get(body, "RestartPolicy"), "Name"))
+        s->restart = made->services[0]->restart;
+    return 0;
+}
+
+/* Its own network has two names. NULL: APP is not in that one. */
+static Orlop__Network **find(Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_networks; i++)
+        if (str_eq(app->networks[i]->key, name) || str_eq(app->networks[i]->name, name))
+            return &app->networks[i];
+    return NULL;
+}
+
+static void *longer(struct arena *a, const void *list, size_t n) {
+    void *more = need(arena_alloc(a, (n + 1) * sizeof(void *)));
+    return n ? memcpy(more, list, n * sizeof(void *)) : more;
+}
+
+int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint, struct arena *a,
+                         struct err *err) {
+    Orlop__Service *s = app->services[0];
+    Orlop__App *made = NULL;
+    if (str_eq(s->network_mode, "host"))
+        return err_say(err, -EINVAL, "container %s has the host's network, and no other",
+                       s->container_name);
+    if (find(app, network))
+        return err_say(err, -EEXIST, "endpoint with name %s already exists in network %s",
+                       s->container_name, network);
+    if (!str_is_utf8(network, strlen(network)))
+        return err_say(err, -ENOENT, "no network has such a name");
+    int r = make_like(app,
+                      json_pack("{s:{s:s}, s:{s:{s:O?}}}", "HostConfig", "NetworkMode", network,
+                                "NetworkingConfig", "EndpointsConfig", network, endpoint),
+                      a, &made, err);
+    if (r < 0) return r;
+    if (!made->n_networks) return err_say(err, -EINVAL, "%s is no network to connect to", network);
+    app->networks = longer(a, app->networks, app->n_networks);
+    app->networks[app->n_networks++] = made->networks[0];
+    s->networks = longer(a, s->networks, s->n_networks);
+    s->networks[s->n_networks++] = made->services[0]->networks[0];
+    s->network_mode = made->services[0]->network_mode;
+    return 0;
+}
+
+int docker_amend_disconnect(Orlop__App *app, const char *network, struct arena *a,
+                            struct err *err) {
+    Orlop__Service *s = app->services[0];
+    Orlop__Network **at = find(app, network);
+    size_t n = 0;
+    if (!at)
+        return err_say(err, -EINVAL, "container %s is not connected to network %s",
+                       s->container_name, network);
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (!str_eq(s->networks[i]->network, (*at)->key)) s->networks[n++] = s->networks[i];
+    s->n_networks = n;
+    *at = app->networks[--app->n_networks];
+    if (!n) s->network_mode = need(arena_strdup(a, "none"));
+    return 0;
+}

@@ -1,0 +1,367 @@
+// SPDX-License-Identifier: Apache-2.0
+/* An image of a container's files, as `orlop commit` makes it: one layer, taken in as an archive of `docker save`.
+ *
+ * An archive says how long a layer is before the layer, and a worker has no file to keep one in. So the files are read twice:
+ *
+ *     pause -> read: length, digest -> the archive's head, read again and pass it on, its end -> the image -> unpause
+ *
+ * Where they differ the second time, the import is given up before its end. */
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "bus.pb-c.h"
+#include "cli/cli.h"
+#include "cli/containers/commit_config.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/member.h"
+#include "docker.h"
+#include "runtime/base/mem.h"
+
+enum {
+    PIECE = 64 << 10,
+    AHEAD_MAX = 16 << 20,
+    PAUSE_HOLD_MS = 50,
+    DIGEST_MAX = 72,
+    NOTES_MAX = 4096
+};
+
+/* One reading of the files. It outlives its call until its stream is closed. */
+struct reading {
+    struct call *call; /* NULL: nobody wants it any more */
+    struct bus_stream *stream;
+    EVP_MD_CTX *hash;
+    uint64_t bytes;
+    size_t held; /* for which Orlop has no credit yet */
+    struct buf notes;
+    bool whole;
+};
+
+struct commit {
+    const Orlop__TaskInspectAnswer *found, *now;
+    const Orlop__ImageInfo *image;
+    const Orlop__AppLifeAnswer *told;
+    char *name;
+    json_t *config;
+    struct reading *reading;
+    uint64_t bytes;
+    char digest[DIGEST_MAX]; /* "": the files are read for the first time */
+    struct buf out, made;    /* what the import has not taken yet; its answer */
+    bool paused, last;       /* by us; OUT has the archive's end */
+    struct err why;
+};
+
+/* --- the container ----------------------------------------------------------------------------- */
+
+static void order_for(struct call *c, Orlop__LifeVerb verb, Orlop__AppLifeRequest *q,
+                      Orlop__RequestId *id) {
+    const struct commit *x = c->data;
+    orlop__app_life_request__init(q);
+    call_request_id(c, id);
+    q->request = id;
+    q->app = x->found->info->app;
+    q->names = &x->found->info->name;
+    q->n_names = 1;
+    q->verb = verb;
+}
+
+static void tell(struct call *c, Orlop__LifeVerb verb, void (*next)(struct call *c)) {
+    struct commit *x = c->data;
+    Orlop__AppLifeRequest q;
+    Orlop__RequestId id;
+    order_for(c, verb, &q, &id);
+    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &x->told);
+    call_then(c, next);
+}
+
+static void stop_reading(struct commit *x) {
+    if (!x->reading) return;
+    x->reading->call = NULL;
+    bus_cancel(x->reading->stream);
+    x->reading = NULL;
+}
+
+/* A client that has left must not leave the container paused. */
+static void fini(struct call *c) {
+    static const struct bus_stream_ops nobody = {0};
+    struct commit *x = c->data;
+    Orlop__AppLifeRequest q;
+    Orlop__RequestId id;
+    struct bus_stream *s;
+    stop_reading(x);
+    if (x->paused) {
+        order_for(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, &q, &id);
+        (void) !bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &nobody, NULL, &s);
+    }
+    json_decref(x->config);
+    buf_fini(&x->out);
+    buf_fini(&x->made);
+}
+
+static void answer(struct call *c) {
+    struct commit *x = c->data;
+    const Orlop__ImageInfo *m =
+        arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->made), x->made.len);
+    x->paused = false;
+    if (x->why.code)
+        call_fail(c, &x->why);
+    else if (!m || !*m->digest)
+        call_refuse(c, 500, "Orlop's answer is malformed");
+    else
+        call_answer(c, 201, json_pack("{s:s}", "Id", m->digest));
+}
+
+static void finish(struct call *c, const struct err *why) {
+    struct commit *x = c->data;
+    x->why = *why;
+    stop_reading(x);
+    call_feed_stop(c);
+    if (x->paused)
+        tell(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, answer);
+    else
+        answer(c);
+}
+
+/* --- the archive ------------------------------------------------------------------------------- */
+
+static void add_header(struct buf *to, const char *name, uint64_t size) {
+    uint8_t block[DOCKER_TAR_BLOCK];
+    docker_member_write(name, size, block);
+    (void) buf_add(to, block, sizeof block);
+}
+
+static void add_zeros(struct buf *to, size_t n) {
+    while (n--) (void) buf_putc(to, 0);
+}
+
+/* DOC is taken. */
+static void add_document(struct buf *to, const char *name, json_t *doc) {
+    auto_free char *text = need(json_dumps(need(doc), JSON_COMPACT));
+    size_t n = strlen(text);
+    add_header(to, name, n);
+    (void) buf_add(to, text, n);
+    add_zeros(to, -n % DOCKER_TAR_BLOCK);
+    json_decref(doc);
+}
+
+static void pass_on(struct call *c) {
+    struct commit *x = c->data;
+    struct err why = {0};
+    if (buf_error(&x->out)) {
+        (void) err_set(&why, buf_error(&x->out), "make the image's archive");
+        finish(c, &why);
+        return;
+    }
+    while (x->out.len) {
+        size_t n = x->out.len < PIECE ? x->out.len : PIECE;
+        if (call_send_bytes(c, x->out.data, n) < 0)
+            return; /* until it takes more, or says why not */
+        buf_consume(&x->out, n);
+    }
+    if (x->last) call_send_end(c);
+    if (x->reading && x->reading->held) bus_consumed(x->reading->stream, x->reading->held);
+    if (x->reading) x->reading->held = 0;
+}
+
+static void on_made(struct call *c, const uint8_t *body, size_t len) {
+    (void) buf_add(&((struct commit *) c->data)->made, body,
+                   len); /* too long: it does not unpack */
+}
+
+static void read_files(struct call *c);
+
+static void begin_archive(struct call *c) {
+    struct commit *x = c->data;
+    Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
+    q.name = x->name;
+    create_set(x->config, "rootfs",
+               json_pack("{s:s, s:[s]}", "type", "layers", "diff_ids", x->digest));
+    add_document(&x->out, "config.json", json_incref(x->config));
+    add_document(&x->out, "manifest.json",
+                 json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
+    add_header(&x->out, "layer.tar", x->bytes);
+    c->writable = pass_on;
+    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_made, finish);
+    if (c->feed) read_files(c);
+}
+
+static void end_archive(struct call *c) {
+    struct commit *x = c->data;
+    add_zeros(&x->out, -x->bytes % DOCKER_TAR_BLOCK + 2 * DOCKER_TAR_BLOCK);
+    x->last = true;
+    pass_on(c);
+}
+
+/* --- the files --------------------------------------------------------------------------------- */
+
+static void on_files(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct reading *r = ctx;
+    struct arena a;
+    if (!r->call) return;
+    struct commit *x = r->call->data;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR)
+        (void) buf_add(&r->notes, m->err.data, m->err.len); /* its beginning is enough */
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
+        r->whole = !m->exit->code;
+        bus_end(s);
+    }
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) {
+        ensure(EVP_DigestUpdate(r->hash, m->out.data, m->out.len) == 1);
+        r->bytes += m->out.len;
+        if (*x->digest && r->bytes <= x->bytes) {
+            (void) buf_add(&x->out, m->out.data, m->out.len);
+            pass_on(r->call);
+        }
+        if (r->call && x->out.len) {
+            bus_stream_hold(s);
+            r->held += len;
+        }
+    }
+    arena_fini(&a);
+}
+
+static void files_are_read(struct call *c, struct reading *r, const struct err *err) {
+    struct commit *x = c->data;
+    struct err why = *err;
+    unsigned char sum[EVP_MAX_MD_SIZE];
+    char digest[DIGEST_MAX] = "sha256:";
+    ensure(EVP_DigestFinal_ex(r->hash, sum, NULL) == 1);
+    for (size_t i = 0; i < 32; i++) snprintf(digest + strlen("sha256:") + 2 * i, 3, "%02x", sum[i]);
+    x->reading = NULL;
+    if (!r->whole) {
+        if (!why.code)
+            (void) err_say(&why, -EIO, "%s",
+                           r->notes.len ? buf_str(&r->notes) : "its files were cut off");
+        finish(c, &why);
+    } else if (!*x->digest) {
+        memcpy(x->digest, digest, sizeof digest);
+        x->bytes = r->bytes;
+        begin_archive(c);
+    } else if (str_eq(x->digest, digest)) {
+        end_archive(c);
+    } else {
+        (void) err_say(&why, -EBUSY, "the files of %s change while they are read: let it be paused",
+                       x->found->info->name);
+        finish(c, &why);
+    }
+}
+
+static void free_reading(struct reading *r) {
+    EVP_MD_CTX_free(r->hash);
+    buf_fini(&r->notes);
+    mem_free(r);
+}
+
+static void on_files_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct reading *r = ctx;
+    (void) s;
+    if (r->call) files_are_read(r->call, r, err);
+    free_reading(r);
+}
+
+static void read_files(struct call *c) {
+    static const struct bus_stream_ops ops = {on_files, NULL, NULL, on_files_closed};
+    struct commit *x = c->data;
+    struct reading *r = need(mem_zalloc(sizeof *r));
+    Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
+    struct err why = {0};
+    r->call = c;
+    r->hash = need(EVP_MD_CTX_new());
+    ensure(EVP_DigestInit_ex(r->hash, EVP_sha256(), NULL) == 1);
+    buf_init(&r->notes, NOTES_MAX);
+    q.task = x->found->info->task;
+    q.path = call_text(c, "/");
+    q.one_mount = true;
+    int e = bus_request_pb(c->orlop->conn, ORLOP__METHOD__COPY, &q.base, &ops, r, &r->stream);
+    if (e == 0) {
+        x->reading = r;
+        return;
+    }
+    free_reading(r);
+    (void) err_set(&why, e, "ask Orlop");
+    finish(c, &why);
+}
+
+/* --- the request ------------------------------------------------------------------------------- */
+
+static bool runs(const Orlop__TaskInfo *t) {
+    return t->status && t->status->state == ORLOP__TASK_STATE__RUNNING && !t->paused;
+}
+
+/* A pause is no step that Orlop would tell of at once. */
+static void await_pause(struct call *c) {
+    struct commit *x = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    if (x->now && (!runs(x->now->info) || *x->now->info->unknown)) {
+        read_files(c);
+        return;
+    }
+    q.task = x->found->info->task;
+    q.hold_ms = PAUSE_HOLD_MS;
+    q.seen_mark = x->now ? x->now->mark : 0;
+    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+             &x->now);
+    call_then(c, await_pause);
+}
+
+/* NULL: it is missing. An image's config is JSON, which has UTF-8 alone. */
+static const char *query_text(struct call *c, const char *name) {
+    const char *text = http_query(c->http, name);
+    if (str_empty(text)) return NULL;
+    char *copy = call_text(c, text);
+    str_make_printable(copy, "\n\t");
+    return copy;
+}
+
+/* Each `changes` may have several lines. */
+static void read_changes(struct call *c, struct strv *ret) {
+    struct strv all = {0};
+    http_query_each(c->http, "changes", &all);
+    for (size_t i = 0; i < all.n; i++)
+        for (char *rest = all.v[i], *line; (line = strsep(&rest, "\n"));)
+            if (*line) ensure(strv_add(ret, line) == 0);
+    strv_fini(&all);
+}
+
+static void make_config(struct call *c) {
+    struct commit *x = c->data;
+    struct strv changes = {0};
+    const char *wrong = "";
+    read_changes(c, &changes);
+    x->config = commit_config_of(x->image, x->found->spec, &changes, query_text(c, "author"),
+                                 query_text(c, "comment"), &wrong);
+    if (!x->config) call_refuse(c, 400, "changes: '%s' is nothing that an image can say", wrong);
+    strv_fini(&changes);
+    if (!x->config) return;
+    x->paused = route_flag(http_query(c->http, "pause"), true) && runs(x->found->info);
+    if (x->paused)
+        tell(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
+    else
+        read_files(c);
+}
+
+static void ask_image(struct call *c) {
+    struct commit *x = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    c->kind = NULL;
+    q.name = x->found->info->image_digest;
+    call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &x->image);
+    call_then(c, make_config);
+}
+
+void docker_commit(struct call *c) {
+    static const struct shape nothing[] = {{0}}; /* `changes` says the same as a Config would */
+    struct commit *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    const char *container = http_query(c->http, "container"), *name = http_query(c->http, "repo");
+    c->fini = fini;
+    buf_init(&x->out, AHEAD_MAX);
+    buf_init(&x->made, CALL_BYTES);
+    if (!call_body(c, nothing)) return;
+    snprintf(c->name, sizeof c->name, "%s", container ? container : "");
+    x->name =
+        str_empty(name) ? call_text(c, "") : docker_image_name(c, name, http_query(c->http, "tag"));
+    docker_find_container(c, &x->found);
+    call_then(c, ask_image);
+}

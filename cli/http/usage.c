@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What takes room: `docker system df`. Orlop measures images alone: a volume's size is -1, which is "not known" to Docker's
+ * clients, and a container has none. */
+#include "bus.pb-c.h"
+#include "cli/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/image.h"
+#include "cli/docker/inspect.h"
+#include "docker.h"
+#include "runtime/base/mem.h"
+
+struct room {
+    json_t *containers;
+    json_t *users; /* an image's digest, a volume's name -> how many containers have it */
+    const Orlop__VolumeListAnswer *volumes;
+    const Orlop__ImageListAnswer *images;
+    const Orlop__ImageUsageAnswer *usage;
+};
+
+static void fini(struct call *c) {
+    struct room *r = c->data;
+    json_decref(r->containers);
+    json_decref(r->users);
+}
+
+static void add_user(json_t *users, const char *of) {
+    create_set(users, of, json_integer(shape_integer(users, of) + 1));
+}
+
+static json_t *count_users(const json_t *containers) {
+    json_t *users = need(json_object()), *each, *mount;
+    size_t i, k;
+    json_array_foreach(containers, i, each) {
+        add_user(users, shape_text(each, "ImageID"));
+        json_array_foreach(json_object_get(each, "Mounts"), k, mount) {
+            add_user(users, shape_text(mount, "Name"));
+        }
+    }
+    return users;
+}
+
+static json_t *image_of(const struct room *r, const Orlop__ImageInfo *m) {
+    json_t *j = docker_listed_image(m);
+    create_set(j, "Containers", json_integer(shape_integer(r->users, m->digest)));
+    for (size_t i = 0; i < r->usage->n_images; i++) {
+        const Orlop__ImageUsage *u = r->usage->images[i];
+        if (!str_eq(u->digest, m->digest)) continue;
+        create_set(j, "Size", json_integer((json_int_t) (u->own_bytes + u->shared_bytes)));
+        create_set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
+    }
+    return j;
+}
+
+static void answer(struct call *c) {
+    const struct room *r = c->data;
+    json_t *images = need(json_array()), *volumes = need(json_array());
+    for (size_t i = 0; i < r->images->n_images; i++)
+        create_push(images, image_of(r, r->images->images[i]));
+    for (size_t i = 0; i < r->volumes->n_volumes; i++) {
+        const Orlop__VolumeInfo *v = r->volumes->volumes[i];
+        json_t *j = docker_volume(v);
+        create_set(
+            j, "UsageData",
+            json_pack("{s:i, s:I}", "Size", -1, "RefCount", shape_integer(r->users, v->name)));
+        create_push(volumes, j);
+    }
+    call_answer(c, 200,
+                json_pack("{s:I, s:o, s:O, s:o, s:n}", "LayersSize", (json_int_t) r->usage->bytes,
+                          "Images", images, "Containers", r->containers, "Volumes", volumes,
+                          "BuildCache"));
+}
+
+static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeListAnswer *volumes) {
+    struct room *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    *r = (struct room){
+        .containers = containers, .users = count_users(containers), .volumes = volumes};
+    c->fini = fini;
+    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+             &r->images);
+    call_ask(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &orlop__image_usage_answer__descriptor,
+             &r->usage);
+    call_then(c, answer);
+}
+
+void docker_show_usage(struct call *c) {
+    docker_gather_containers(c, ask_images);
+}

@@ -1,0 +1,84 @@
+#!/bin/bash
+# Docker's API around containers, with the program `docker`: images made of them, a registry, changes in place, pruning.
+. "$(dirname "$0")/../lib/node.sh"
+. "$test_root/tests/lib/registry.sh"
+export DOCKER_HOST=unix://$ORLOP_RUN_DIR/docker.sock DOCKER_CONFIG=$test_dir/docker
+unset DOCKER_CONTEXT DOCKER_TLS_VERIFY
+command -v docker >/dev/null || { echo "SKIP: needs the program docker"; exit 77; }
+PATH=$ORLOP_BUILD/cli:$PATH
+test_cleanup() { registry_stop_all; }
+quiet() { "$@" >"$test_dir/out" 2>&1 || fail "$*: $(cat "$test_dir/out")"; }
+began=$(date +%s)
+
+registry_start reg 5000 login
+orlop dev --detach --docker-api || fail "dev --docker-api"
+import busybox
+
+# Images of a container.
+quiet docker run -d --name web --init -e KEPT=yes busybox sleep inf
+quiet docker exec web sh -c 'echo written >/file'
+expect "docker export" written "$(docker export web | tar -xO --wildcards '*file' --no-wildcards-match-slash --exclude='*/*/*')"
+image=localhost:5000/team/made:1
+quiet docker commit -m why -c 'CMD cat /file; echo $KEPT' -c 'LABEL made=here' web $image
+expect "it goes on after its commit" "went on" "$(docker exec web echo went on)"
+expect "docker commit" "written yes" "$(docker run --rm $image | xargs)"
+expect "docker history" "orlop commit why" "$(docker history --format '{{.CreatedBy}} {{.Comment}}' $image)"
+expect_code 1 docker commit -c 'RUN true' web
+expect_match "a change that is none" "'RUN true' is nothing that an image can say" "$out"
+docker export web | quiet docker import - flat:1
+expect "docker import" written "$(docker run --pull never --rm flat:1 cat /file)"
+
+# A registry.
+expect_code 1 docker login -u "$registry_user" --password-stdin localhost:5000 <<<wrong
+expect_code 1 docker push $image
+quiet docker login -u "$registry_user" --password-stdin localhost:5000 <<<"$registry_password"
+quiet docker push $image
+digest=$(docker inspect -f '{{.Id}}' $image)
+expect_match "docker push" "digest: $digest" "$(cat "$test_dir/out")"
+quiet docker rmi flat:1
+auth=$(printf '{"username":"%s","password":"%s"}' "$registry_user" "$registry_password" | basenc -w0 --base64url)
+expect_match "what its name means there" "\"digest\":\"$digest\"" \
+    "$(curl -sS --unix-socket "$ORLOP_RUN_DIR/docker.sock" -H "X-Registry-Auth: $auth" http://d/distribution/$image/json)"
+
+# In place: it keeps its id and its files.
+quiet docker network create --subnet 10.99.0.0/24 --label keep=no side
+id=$(docker inspect -f '{{.Id}}' web)
+expect_code 1 docker update --memory 64m web
+expect_match "one that runs" "only while it is stopped" "$out"
+quiet docker stop web
+quiet docker update --memory 64m --restart on-failure:2 web
+quiet docker network connect --alias other --ip 10.99.0.9 side web
+expect_code 1 docker network connect side web
+expect_code 1 docker network connect nowhere web
+quiet docker network disconnect bridge web
+expect "it has not started by that" exited "$(docker inspect -f '{{.State.Status}}' web)"
+quiet docker start web
+expect "docker update" "$id 67108864 on-failure" "$(docker inspect -f '{{.Id}} {{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}}' web)"
+expect_match "and so the kernel has it" "/ 64MiB" "$(docker stats --no-stream --format '{{.MemUsage}}' web)"
+expect "its files, and its one address" "written 10.99.0.9/24" "$(docker exec web sh -c "cat /file; ip -o -4 addr show scope global | awk '{print \$4}'" | xargs)"
+quiet docker create --name fresh --label keep=no -v named:/named busybox nslookup other
+quiet docker network connect side fresh
+quiet docker network disconnect bridge fresh
+expect_match "one that has never run finds it there" "10.99.0.9" "$(docker start -a fresh)"
+
+# What takes room, and what nobody uses.
+expect "docker system df" "Images 2 1 Containers 2 1 Local Volumes 1 1" "$(docker system df --format '{{.Type}} {{.TotalCount}} {{.Active}}' | head -3 | xargs)"
+quiet docker create --name kept --label keep=yes busybox true
+quiet docker network create --label keep=no idle
+quiet docker network create --label keep=yes wanted
+quiet docker volume create --label keep=no idle
+unnamed=$(docker volume create)
+quiet docker container prune -f --filter until=1h
+expect "none is so old" "fresh kept web" "$(docker ps -a --format '{{.Names}}' | sort | xargs)"
+quiet docker container prune -f --filter 'label!=keep=yes'
+expect "docker container prune" "kept web" "$(docker ps -a --format '{{.Names}}' | sort | xargs)"
+expect "docker network prune" "Deleted Networks: idle" "$(docker network prune -f --filter label=keep=no | xargs)"
+expect_match "docker volume prune" "^Deleted Volumes: $unnamed Total" "$(docker volume prune -f | xargs)"
+expect_match "and with names" "^Deleted Volumes: idle Total" "$(docker volume prune -af --filter label=keep | xargs)"
+quiet docker image prune -af --filter label=made=elsewhere
+quiet docker inspect $image
+expect_match "docker image prune" "deleted: $digest" "$(docker image prune -af --filter label=made=here)"
+quiet docker system prune -f
+expect "docker system prune" "web side" "$( (docker ps -a --format '{{.Names}}' && docker network ls -q) | xargs)"
+expect "events of networks" "create destroy" "$(docker events --since "$began" --until "$(date +%s.%N)" --filter network=idle --format '{{.Action}}' | xargs)"
+expect_code 1 docker events --filter type=volume
