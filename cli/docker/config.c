@@ -86,12 +86,19 @@ static json_t *bind_options(const Orlop__Mount *m) {
     return j;
 }
 
-static json_t *one_mount(const Orlop__Mount *m, const char *source) {
+json_t *docker_mount(const Orlop__Mount *m, const char *source) {
     json_t *j = need(json_pack("{s:s, s:s}", "Source", source, "Target", m->target));
     if (m->read_only) create_set(j, "ReadOnly", json_true());
     if (m->kind == ORLOP__MOUNT__KIND__BIND) {
         create_set(j, "Type", json_string("bind"));
         create_set(j, "BindOptions", bind_options(m));
+    } else if (m->kind == ORLOP__MOUNT__KIND__TMPFS) {
+        create_set(j, "Type", json_string("tmpfs"));
+        create_set(j, "TmpfsOptions",
+                   json_pack("{s:o, s:o}", "SizeBytes", number(m->tmpfs_size_bytes), "Mode",
+                             number(m->tmpfs_mode)));
+    } else if (m->kind == ORLOP__MOUNT__KIND__IMAGE) {
+        create_set(j, "Type", json_string("image"));
     } else {
         create_set(j, "Type", json_string("volume"));
         create_set(j, "VolumeOptions",
@@ -135,7 +142,7 @@ static void mounts(json_t *to, const Orlop__Service *s, const Orlop__App *app) {
             create_push(binds,
                         json_sprintf("%s:%s%s", source, m->target, m->read_only ? ":ro" : ""));
         else
-            create_push(others, one_mount(m, source));
+            create_push(others, docker_mount(m, source));
     }
     create_set(to, "Binds", or_null(json_array_size(binds), binds));
     if (json_array_size(others)) create_set(to, "Mounts", json_incref(others));

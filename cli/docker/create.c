@@ -5,14 +5,11 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/compose/compose.h"
 #include "create_parts.h"
 #include "proto/check.h"
 #include "proto/value.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
-
-enum { YAML_MAX = 8 << 20 };
 
 /* FROM, of Config or HostConfig, is the key TO. */
 static const struct field {
@@ -131,57 +128,15 @@ static int take_fields(const char *name, json_t *from, json_t *service, struct e
     return 0;
 }
 
-/* --- the file ---------------------------------------------------------------------------------- */
-
-static int add_text(const char *text, size_t n, void *to) {
-    for (size_t i = 0; i < n; i++) {
-        if (text[i] == '$') (void) buf_putc(to, '$'); /* nothing of it is a variable */
-        (void) buf_putc(to, text[i]);
-    }
-    return 0;
-}
-
-/* "services.web.mem_limit" is HostConfig.Memory. */
-static const char *field_of(const char *path, const char *service) {
-    size_t n = strlen("services.") + strlen(service) + 1;
-    const char *key = strlen(path) > n ? path + n : "";
+/* "mem_limit" is HostConfig.Memory. */
+static const char *field_of(const char *key) {
     size_t len = strcspn(key, ".[");
     for (size_t i = 0; len && i < array_len(parts); i++)
         if (strlen(parts[i][0]) == len && strncmp(parts[i][0], key, len) == 0) return parts[i][1];
     for (size_t i = 0; len && i < array_len(fields); i++)
         if (fields[i].to && strlen(fields[i].to) == len && strncmp(fields[i].to, key, len) == 0)
             return fields[i].from;
-    return path;
-}
-
-/* The first error, and all warnings. */
-static int read_issues(const struct compose_project *p, const char *service, json_t *warnings,
-                       struct err *err) {
-    const struct compose_issue *all;
-    size_t n = compose_issues(p, &all);
-    for (size_t i = 0; i < n; i++) {
-        const char *field = field_of(all[i].path, service);
-        if (!all[i].warning) return err_say(err, -EINVAL, "%s: %s", field, all[i].text);
-        create_push(warnings, json_sprintf("%s: %s", field, all[i].text));
-    }
-    return 0;
-}
-
-static int load(const json_t *file, const struct docker_wish *w, struct arena *a, Orlop__App **ret,
-                json_t *warnings, struct err *err) {
-    struct compose_project *p = NULL;
-    struct buf text;
-    buf_init(&text, YAML_MAX);
-    (void) json_dump_callback(file, add_text, &text, JSON_COMPACT);
-    const struct compose_options o = {
-        .more = buf_str(&text), .no_files = true, .project_name = w->app};
-    int r = buf_error(&text);
-    if (!r) r = compose_load(&o, &p);
-    if (!r) r = compose_to_manifest(p, a, ret);
-    int wrong = p ? read_issues(p, w->container, warnings, err) : 0;
-    compose_project_free(p);
-    buf_fini(&text);
-    return wrong ? wrong : r < 0 ? err_set(err, r, "read what is to be made") : 0;
+    return NULL;
 }
 
 /* --- all of it --------------------------------------------------------------------------------- */
@@ -203,12 +158,7 @@ static void read_words(const json_t *config, struct buf *ret) {
 
 static void mark(Orlop__App *app, const char *words, struct arena *a) {
     Orlop__Service *s = app->services[0];
-    Orlop__KeyValue *label = need(arena_alloc(a, sizeof *label));
-    orlop__key_value__init(label);
-    label->key = need(arena_strdup(a, DOCKER_MADE));
-    label->value = need(arena_strdup(a, words));
-    s->service_labels = need(arena_alloc(a, sizeof(void *)));
-    s->service_labels[s->n_service_labels++] = label;
+    create_add_label(s, DOCKER_MADE, words, a);
     app->ports_at_run = true;
     app->remove_ended = docker_made(s->service_labels, 1, "remove");
 }
@@ -248,7 +198,9 @@ int docker_create(const json_t *body, const struct docker_wish *w, struct arena 
     buf_init(&words, 256);
     read_words(config, &words);
     int r = fill(file, config, w, err);
-    if (!r) r = load(file, w, a, ret, warnings, err);
+    const struct create_file what = {
+        .file = file, .app = w->app, .service = w->container, .field_of = field_of};
+    if (!r) r = create_load(&what, a, ret, warnings, err);
     if (!r) mark(*ret, buf_str(&words), a);
     if (!r) name_it(*ret);
     if (!r) r = check_app(*ret, err);

@@ -6,6 +6,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "manifest.pb-c.h"
+#include "proto/arena.h"
 #include "runtime/base/err.h"
 #include "shape.h"
 
@@ -40,6 +42,19 @@ must_use int create_mounts(json_t *config, json_t *host, json_t *file, json_t *s
                            struct err *err);
 void create_networks(json_t *host, json_t *networking, json_t *file, json_t *service);
 void create_block_devices(json_t *host, json_t *service);
+
+/* create_load.c: a Compose file with one service. */
+struct create_file {
+    const json_t *file;
+    const char *app, *service;
+    const char *(*field_of)(
+        const char *key); /* of the body, for a key such as "ports[1]"; NULL: not known */
+};
+/* As docker_create. */
+must_use int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret,
+                         json_t *warnings, struct err *err);
+void create_add_label(Orlop__Service *s, const char *key, const char *value,
+                      struct arena *a); /* to deploy.labels */
 
 /* The network of a container that asks for none. */
 #define CREATE_BRIDGE "bridge"

@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
+#include "cli/docker/service.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
 #include "cli/screen/render.h"
@@ -28,8 +29,7 @@ json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n) {
     return object;
 }
 
-/* Go's zero for what has not happened. */
-static json_t *stamp(int64_t unix_ms) {
+json_t *docker_stamp(int64_t unix_ms) {
     char text[DURATION_STAMP_MAX];
     return need(json_string(unix_ms > 0 ? duration_stamp(unix_ms * 1000000, text)
                                         : "0001-01-01T00:00:00Z"));
@@ -46,8 +46,8 @@ static json_t *state(const Orlop__TaskInfo *t) {
         "{s:s, s:b, s:b, s:b, s:b, s:b, s:i, s:i, s:s, s:o, s:o}", "Status", word, "Running", runs,
         "Paused", str_eq(word, "paused"), "Restarting", str_eq(word, "restarting"), "OOMKilled",
         (int) s->oom, "Dead", 0, "Pid", runs ? (int) s->pid : 0, "ExitCode", (int) s->exit_code,
-        "Error", s->exit_known ? "" : s->reason, "StartedAt", stamp(s->started_unix_ms),
-        "FinishedAt", stamp(s->ended_unix_ms)));
+        "Error", s->exit_known ? "" : s->reason, "StartedAt", docker_stamp(s->started_unix_ms),
+        "FinishedAt", docker_stamp(s->ended_unix_ms)));
     if (s->health) {
         json_t *log = need(json_array());
         if (*s->health_output)
@@ -155,10 +155,21 @@ void docker_add_labels(json_t *to, const char *app, const char *service, unsigne
     set(to, "com.docker.compose.service", json_string(service));
 }
 
+static json_t *add_swarm_labels(json_t *to, const Orlop__TaskInfo *t) {
+    char id[SWARM_ID_MAX];
+    swarm_service_id(t->app, t->service, id);
+    set(to, "com.docker.swarm.node.id", json_string(t->node));
+    set(to, "com.docker.swarm.service.id", json_string(id));
+    set(to, "com.docker.swarm.service.name", json_string(t->service));
+    set(to, "com.docker.swarm.task.id", json_string(t->task));
+    return to;
+}
+
 /* Docker Compose takes for its own what has a hash: here the revision of the app, which is another one after each change. */
 json_t *docker_labels(const Orlop__TaskInfo *t) {
     json_t *labels = docker_pairs(t->labels, t->n_labels);
     if (docker_made(t->service_labels, t->n_service_labels, NULL)) return labels;
+    if (swarm_made(t->service_labels, t->n_service_labels)) return add_swarm_labels(labels, t);
     docker_add_labels(labels, t->app, t->service, t->slot);
     set(labels, "com.docker.compose.config-hash", json_sprintf("%u", (unsigned) t->revision));
     set(labels, "com.docker.compose.oneoff", json_string(t->oneoff ? "True" : "False"));
@@ -231,13 +242,13 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
     json_t *network = need(json_pack(
         "{s:o, s:o, s:s}", "Ports", all_ports, "Networks", docker_networks_of(t, s, around),
         "IPAddress", t->n_addresses ? str_from_ipv4(t->addresses[0]->address, quad) : ""));
-    return need(json_pack("{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id",
-                          container_id(t->container, t->task), "Created", stamp(t->created_unix_ms),
-                          "State", state(t), "Image", t->image_digest, "Name",
-                          json_sprintf("/%s", t->name), "Command", t->command, "RestartCount",
-                          t->status ? (int) t->status->restarts : 0, "HostConfig",
-                          docker_host_config(t, s, around), "Mounts", docker_mounts(s, around),
-                          "Config", docker_config(t, s), "NetworkSettings", network));
+    return need(json_pack(
+        "{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id",
+        container_id(t->container, t->task), "Created", docker_stamp(t->created_unix_ms), "State",
+        state(t), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
+        t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
+        docker_host_config(t, s, around), "Mounts", docker_mounts(s, around), "Config",
+        docker_config(t, s), "NetworkSettings", network));
 }
 
 /* --- the others ------------------------------------------------------------------------------ */
@@ -261,10 +272,10 @@ json_t *docker_service(const Orlop__App *app, const Orlop__Service *s) {
 }
 
 json_t *docker_volume(const Orlop__VolumeInfo *v) {
-    return need(json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o}", "Name", v->name, "Driver", "local",
-                          "Mountpoint", v->path, "Scope", "local", "CreatedAt",
-                          stamp(v->created_unix_ms), "Labels", docker_pairs(v->labels, v->n_labels),
-                          "Options", docker_pairs(v->options, v->n_options)));
+    return need(json_pack(
+        "{s:s, s:s, s:s, s:s, s:o, s:o, s:o}", "Name", v->name, "Driver", "local", "Mountpoint",
+        v->path, "Scope", "local", "CreatedAt", docker_stamp(v->created_unix_ms), "Labels",
+        docker_pairs(v->labels, v->n_labels), "Options", docker_pairs(v->options, v->n_options)));
 }
 
 json_t *docker_network(const Orlop__NetworkInfo *n) {
@@ -274,11 +285,11 @@ json_t *docker_network(const Orlop__NetworkInfo *n) {
         set(containers, container_id(n->containers[i]->container, n->containers[i]->task),
             json_pack("{s:s, s:o}", "Name", n->containers[i]->name, "IPv4Address",
                       json_sprintf("%s%s", n->containers[i]->address, bits ? bits : "")));
-    return need(json_pack("{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}", "Name",
-                          n->name, "Id", n->name, "Created", stamp(n->created_unix_ms), "Scope",
-                          "swarm", "Driver", "overlay", "Internal", (int) n->internal, "IPAM",
-                          "Config", "Subnet", n->subnet, "Gateway", n->gateway, "Containers",
-                          containers, "Labels", docker_pairs(n->labels, n->n_labels)));
+    return need(json_pack(
+        "{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}", "Name", n->name, "Id",
+        n->name, "Created", docker_stamp(n->created_unix_ms), "Scope", "swarm", "Driver", "overlay",
+        "Internal", (int) n->internal, "IPAM", "Config", "Subnet", n->subnet, "Gateway", n->gateway,
+        "Containers", containers, "Labels", docker_pairs(n->labels, n->n_labels)));
 }
 
 json_t *docker_node(const Orlop__NodeInfo *n) {

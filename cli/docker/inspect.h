@@ -31,7 +31,9 @@ json_t *docker_ports(const Orlop__TaskInfo *t); /* that are published */
 json_t *docker_exposed(const Orlop__Service *s);
 json_t *docker_texts(char *const *v, size_t n);
 json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n);
+json_t *docker_stamp(int64_t unix_ms); /* Go's zero for what has not happened */
 /* config.c */
+json_t *docker_mount(const Orlop__Mount *m, const char *source);
 void docker_add_limits(json_t *host_config, const Orlop__Resources *r); /* R may be NULL */
 json_t *docker_config(const Orlop__TaskInfo *t, const Orlop__Service *s);
 json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,

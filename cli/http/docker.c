@@ -7,6 +7,7 @@ const char *const docker_headers[][2] = {{"Api-Version", ROUTE_VERSION},
                                          {"Docker-Experimental", "false"},
                                          {"Builder-Version", "1"}, /* not BuildKit's gRPC */
                                          {"Ostype", "linux"},
+                                         {"Swarm", "active/manager"},
                                          {NULL, NULL}};
 
 /* The first that fits. Without a handler: what Docker has and Orlop does not, and what to do instead. */
@@ -85,16 +86,34 @@ static const struct function {
     {"POST", "/session", NULL, "'orlop build' builds"},
     {"POST", "/grpc", NULL, "'orlop build' builds"},
     {"POST", "/commit", docker_commit, NULL},
+    {"GET", "/swarm", docker_inspect_swarm, NULL},
+    {"GET", "/swarm/unlockkey", NULL, "a cluster is not locked"},
+    {"POST", "/swarm/*", NULL,
+     "every machine is a swarm already; 'orlop init' and 'orlop join' make one of several"},
+    {"GET", "/nodes", docker_list_nodes, NULL},
+    {"GET", "/nodes/*", docker_inspect_node, NULL},
+    {"POST", "/nodes/*/update", docker_update_node, NULL},
+    {"DELETE", "/nodes/*", docker_remove_node, NULL},
+    {"GET", "/services", docker_list_services, NULL},
+    {"POST", "/services/create", docker_create_service, NULL},
+    {"GET", "/services/*/logs", docker_read_service_logs, NULL},
+    {"GET", "/services/*", docker_inspect_service, NULL},
+    {"POST", "/services/*/update", docker_update_service, NULL},
+    {"DELETE", "/services/*", docker_remove_service, NULL},
+    {"GET", "/tasks", docker_show_tasks, NULL},
+    {"GET", "/tasks/*/logs", docker_read_task_logs, NULL},
+    {"GET", "/tasks/*", docker_show_tasks, NULL},
+    {"GET", "/secrets", docker_list_contents, NULL},
+    {"POST", "/secrets/create", docker_create_content, NULL},
+    {"GET", "/secrets/*", docker_inspect_content, NULL},
+    {"POST", "/secrets/*/update", docker_update_content, NULL},
+    {"DELETE", "/secrets/*", docker_remove_content, NULL},
+    {"GET", "/configs", docker_list_contents, NULL},
+    {"POST", "/configs/create", docker_create_content, NULL},
+    {"GET", "/configs/*", docker_inspect_content, NULL},
+    {"POST", "/configs/*/update", docker_update_content, NULL},
+    {"DELETE", "/configs/*", docker_remove_content, NULL},
 };
-
-/* Whole parts of the API: Docker itself says 503 for them on a machine that is in no swarm. */
-static const char *const swarm[] = {"/swarm", "/nodes",   "/services",
-                                    "/tasks", "/secrets", "/configs"};
-
-static bool is_of(const char *part, const char *path) {
-    size_t n = strlen(part);
-    return str_starts(path, part) && (!path[n] || path[n] == '/');
-}
 
 static const struct function *find(const char *method, const char *path,
                                    char name[static ROUTE_NAME_MAX]) {
@@ -115,14 +134,6 @@ bool docker_streams(const char *method, const char *path) {
 static void refuse_path(struct call *c) {
     struct err err = {0};
     const char *path = route_path(http_path(c->http), &err);
-    for (size_t i = 0; path && i < sizeof swarm / sizeof *swarm; i++)
-        if (is_of(swarm[i], path)) {
-            call_refuse(c, 501,
-                        "%s is not supported by Orlop; 'orlop node ls', 'orlop app ls' and 'orlop "
-                        "secret ls' show a cluster",
-                        path);
-            return;
-        }
     if (path)
         call_refuse(c, 404, "page not found");
     else

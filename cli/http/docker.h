@@ -36,6 +36,12 @@ void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret)
 /* events.c, logs.c */
 void docker_follow_events(struct call *c);
 void docker_read_logs(struct call *c);
+/* Of a service, or of one of its tasks. From there on `data` and `fini` of C are its own. */
+struct docker_source {
+    const char *app, *service, *task; /* TASK NULL: all */
+    bool tty;
+};
+void docker_read_logs_of(struct call *c, const struct docker_source *source);
 /* A point in time in the query, as clients write it; 0 where it is missing. False: it is wrong, and answered. */
 must_use bool docker_time(struct call *c, const char *name, int64_t *ret_ns);
 
@@ -131,5 +137,32 @@ void docker_list_networks(struct call *c);
 void docker_inspect_network(struct call *c);
 void docker_list_volumes(struct call *c);
 void docker_inspect_volume(struct call *c);
+
+/* services.c, deploy.c */
+void docker_list_services(struct call *c);
+void docker_inspect_service(struct call *c);
+void docker_show_tasks(struct call *c);
+void docker_read_service_logs(struct call *c);
+void docker_read_task_logs(struct call *c);
+void docker_create_service(struct call *c);
+void docker_update_service(struct call *c);
+void docker_remove_service(struct call *c);
+
+/* nodes.c */
+json_t *docker_swarm_info(const Orlop__NodeListAnswer *all); /* for `info` */
+void docker_inspect_swarm(struct call *c);
+void docker_list_nodes(struct call *c);
+void docker_inspect_node(struct call *c);
+void docker_update_node(struct call *c);
+void docker_remove_node(struct call *c);
+/* Who changes something of a swarm names the version that it has read. False: that is not NOW, and it is answered. */
+must_use bool docker_check_version(struct call *c, uint64_t now);
+
+/* contents.c: secrets or configs, as the path says */
+void docker_list_contents(struct call *c);
+void docker_inspect_content(struct call *c);
+void docker_create_content(struct call *c);
+void docker_update_content(struct call *c);
+void docker_remove_content(struct call *c);
 
 #endif

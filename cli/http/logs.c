@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a container prints. Who follows it is told of its end, which Orlop's logs do not have, as another container may
+/* What a container, or a service, prints. Who follows a container is told of its end, which Orlop's logs do not have, as another container may
  * take its place: `ended` looks at the container meanwhile, and then the lines that are left are read. */
 #include <arpa/inet.h>
 #include <stdio.h>
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/service.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
 #include "cli/screen/log_place.h"
@@ -14,7 +15,7 @@
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 
-enum { HOLD_MS = 30000 };
+enum { HOLD_MS = 30000, EARLY_MAX = 32 << 20 };
 
 struct logs {
     const Orlop__TaskInspectAnswer *found;
@@ -26,6 +27,13 @@ struct logs {
     bool follow, stamps, tty;
     bool streams[3]; /* asked for: 1 stdout, 2 stderr */
     bool within[3];  /* a line whose end has not come */
+    /* Of a service, with `details`: each line says whose it is. */
+    char service[SWARM_ID_MAX];
+    json_t *nodes; /* task -> its node */
+    const Orlop__TaskListAnswer *tasks;
+    struct buf
+        early; /* a batch with lines of a task that is not among NODES, and those behind it */
+    bool over; /* and nothing follows them */
 };
 
 static void fini(struct call *c) {
@@ -34,6 +42,8 @@ static void fini(struct call *c) {
     void *place;
     for (size_t i = 0; map_next(&l->places, &i, &task, &place);) mem_free(place);
     map_fini(&l->places);
+    json_decref(l->nodes);
+    buf_fini(&l->early);
     mem_free(l->app);
     mem_free(l->name);
     mem_free(l);
@@ -60,28 +70,74 @@ static void write_line(struct call *c, const Orlop__LogLine *line) {
         duration_stamp(line->time_unix_ns, stamp);
         stamp[strlen(stamp)] = ' '; /* it has room, and zeros behind it */
     }
-    l->within[stream] = line->partial;
-    size_t n = strlen(stamp);
-    const uint32_t head[2] = {htonl(stream << 24), htonl((uint32_t) (n + line->text.len))};
+    auto_free char *whose =
+        l->nodes ? need(mem_printf("com.docker.swarm.node.id=%s,com.docker.swarm.service.id=%s,com."
+                                   "docker.swarm.task.id=%s ",
+                                   shape_text(l->nodes, line->task), l->service, line->task))
+                 : NULL;
+    l->within[stream] = line->partial && !l->nodes; /* a client wants to know it of each frame */
+    size_t n = strlen(stamp), more = whose ? strlen(whose) : 0;
+    const uint32_t head[2] = {htonl(stream << 24), htonl((uint32_t) (n + more + line->text.len))};
     if (!l->tty) http_write(c->http, head, sizeof head);
     http_write(c->http, stamp, n);
+    if (whose) http_write(c->http, whose, more);
     http_write(c->http, line->text.data, line->text.len);
 }
 
-/* Docker's clients have no place for the notes: a container's logs are its lines alone. */
-static void on_message(struct call *c, const uint8_t *body, size_t len) {
+/* Docker's clients have no place for the notes: a container's logs are its lines alone. False: nothing was written, as
+ * the node of a task has to be asked for first, unless that is just what we have done (ASKED). */
+static bool write_batch(struct call *c, const uint8_t *body, size_t len, bool asked) {
+    struct logs *l = c->data;
     struct arena a;
+    bool known = true;
     arena_init(&a, CALL_ARENA_MAX);
     const Orlop__LogBatch *batch = arena_unpack(&a, &orlop__log_batch__descriptor, body, len);
-    for (size_t i = 0; batch && i < batch->n_lines; i++)
-        if (is_new(c->data, batch->lines[i])) write_line(c, batch->lines[i]);
+    for (size_t i = 0; batch && l->nodes && !asked && i < batch->n_lines; i++)
+        known &= json_object_get(l->nodes, batch->lines[i]->task) != NULL;
+    for (size_t i = 0; batch && known && i < batch->n_lines; i++)
+        if (is_new(l, batch->lines[i])) write_line(c, batch->lines[i]);
     arena_fini(&a);
+    return known;
+}
+
+static void write_early(struct call *c) {
+    struct logs *l = c->data;
+    json_object_clear(l->nodes);
+    for (size_t i = 0; l->tasks && i < l->tasks->n_tasks; i++)
+        ensure(json_object_set_new(l->nodes, l->tasks->tasks[i]->task,
+                                   json_string(l->tasks->tasks[i]->node)) == 0);
+    call_forget(c);
+    /* Messages behind each other are one message, whose lines are those of all. */
+    (void) write_batch(c, (const uint8_t *) buf_str(&l->early), l->early.len, true);
+    if (buf_error(&l->early)) {
+        call_feed_stop(c);
+        http_break(c->http);
+    } else if (l->over) {
+        http_end(c->http);
+    }
+    buf_reset(&l->early);
+}
+
+static void on_message(struct call *c, const uint8_t *body, size_t len) {
+    struct logs *l = c->data;
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    bool asking = l->early.len > 0;
+    if (!asking && write_batch(c, body, len, false)) return;
+    (void) buf_add(&l->early, body, len);
+    if (asking) return;
+    q.app = l->app;
+    q.all = true;
+    call_ask_if(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
+                &l->tasks);
+    call_then(c, write_early);
 }
 
 static void on_over(struct call *c, const struct err *err) {
+    struct logs *l = c->data;
+    l->over = !err->code;
     if (err->code)
         http_break(c->http);
-    else
+    else if (!l->early.len)
         http_end(c->http);
 }
 
@@ -150,6 +206,12 @@ static void ended(struct call *c) {
 
 /* --- the request ------------------------------------------------------------------------------- */
 
+static void begin_answer(struct call *c) {
+    const struct logs *l = c->data;
+    call_stream(c, l->tty ? "application/vnd.docker.raw-stream"
+                          : "application/vnd.docker.multiplexed-stream");
+}
+
 static void begin(struct call *c) {
     struct logs *l = c->data;
     const Orlop__TaskInspectAnswer *t = l->found;
@@ -158,8 +220,7 @@ static void begin(struct call *c) {
     l->name = need(mem_strdup(t->info->name));
     l->tty = t->spec && t->spec->tty;
     l->seen = t->mark;
-    call_stream(c, l->tty ? "application/vnd.docker.raw-stream"
-                          : "application/vnd.docker.multiplexed-stream");
+    begin_answer(c);
     q.follow = l->follow && !container_has_ended(t->info);
     q.tail = l->tail;
     ask_lines(c, &l->name, 1, &q);
@@ -179,7 +240,8 @@ static bool parse_tail(struct call *c, int32_t *ret) {
     return true;
 }
 
-void docker_read_logs(struct call *c) {
+/* NULL: it is answered. */
+static struct logs *read_query(struct call *c) {
     struct logs *l = c->data = need(mem_zalloc(sizeof *l));
     c->fini = fini;
     l->streams[1] = route_flag(http_query(c->http, "stdout"), false);
@@ -188,12 +250,34 @@ void docker_read_logs(struct call *c) {
     l->follow = route_flag(http_query(c->http, "follow"), false);
     if (!l->streams[1] && !l->streams[2]) {
         call_refuse(c, 400, "Bad parameters: you must choose at least one stream");
-        return;
+        return NULL;
     }
     if (!parse_tail(c, &l->tail) || !docker_time(c, "since", &l->since_ns) ||
         !docker_time(c, "until", &l->until_ns))
-        return;
+        return NULL;
     if (l->follow && !l->tail && !l->since_ns) l->since_ns = clock_unix_ns();
+    return l;
+}
+
+void docker_read_logs(struct call *c) {
+    struct logs *l = read_query(c);
+    if (!l) return;
     docker_find_container(c, &l->found);
     call_then(c, begin);
+}
+
+void docker_read_logs_of(struct call *c, const struct docker_source *source) {
+    struct logs *l = read_query(c);
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    if (!l) return;
+    l->app = need(mem_strdup(source->app));
+    l->name = need(mem_strdup(source->task ? source->task : source->service));
+    l->tty = source->tty;
+    buf_init(&l->early, EARLY_MAX);
+    swarm_service_id(source->app, source->service, l->service);
+    if (route_flag(http_query(c->http, "details"), false)) l->nodes = need(json_object());
+    begin_answer(c);
+    q.follow = l->follow;
+    q.tail = l->tail;
+    ask_lines(c, &l->name, 1, &q);
 }

@@ -162,6 +162,15 @@ bool route_allows_part(const json_t *filters, const char *name, const char *valu
     return !values;
 }
 
+bool route_allows_beginning(const json_t *filters, const char *name, const char *value) {
+    json_t *values = json_object_get(filters, name), *each;
+    size_t i;
+    json_array_foreach(values, i, each) {
+        if (str_starts(value, json_string_value(each))) return true;
+    }
+    return !values;
+}
+
 bool route_allows_image(const json_t *filters, const char *name, const char *image) {
     const char *slash = strrchr(image, '/'); /* before it there may be the port of a registry */
     const char *tag = slash ? slash : image;
@@ -172,7 +181,7 @@ bool route_allows_image(const json_t *filters, const char *name, const char *ima
            (!*tag && route_allows(filters, name, latest));
 }
 
-static bool has_labels(const json_t *wanted, const json_t *labels) {
+bool route_has_labels(const json_t *wanted, const json_t *labels) {
     json_t *each;
     size_t i;
     json_array_foreach(wanted, i, each) {
@@ -186,10 +195,10 @@ static bool has_labels(const json_t *wanted, const json_t *labels) {
 }
 
 bool route_allows_labels(const json_t *filters, const json_t *labels) {
-    return has_labels(json_object_get(filters, "label"), labels);
+    return route_has_labels(json_object_get(filters, "label"), labels);
 }
 
 bool route_allows_other_labels(const json_t *filters, const json_t *labels) {
     const json_t *unwanted = json_object_get(filters, "label!");
-    return !unwanted || !has_labels(unwanted, labels);
+    return !unwanted || !route_has_labels(unwanted, labels);
 }

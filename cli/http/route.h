@@ -32,10 +32,13 @@ json_t *route_filters(const char *text, const char *known, struct err *err);
 bool route_allows(const json_t *filters, const char *name, const char *value);
 /* The same for `label`: each "KEY" or "KEY=VALUE" must be in LABELS, an object. */
 bool route_allows_labels(const json_t *filters, const json_t *labels);
+bool route_has_labels(const json_t *values, const json_t *labels); /* of a filter of another name */
 /* For `label!`: LABELS has not all of them. */
 bool route_allows_other_labels(const json_t *filters, const json_t *labels);
 /* For `name` and `id`: one of the values is a part of VALUE, its beginning ("^we"), its end ("b$") or all of it. */
 bool route_allows_part(const json_t *filters, const char *name, const char *value);
+/* For the same in Swarm's part: VALUE begins with one of the values. */
+bool route_allows_beginning(const json_t *filters, const char *name, const char *value);
 /* For images: IMAGE as it is written, or without its tag or digest; or with "latest", which goes without saying. */
 bool route_allows_image(const json_t *filters, const char *name, const char *image);
 

@@ -97,13 +97,13 @@ static void answer_info(struct call *c) {
     json_t *more = json_pack(
         "{s:i, s:i, s:i, s:i, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:n, s:{s:[s], s:[s], s:n, s:[s, "
         "s, s]}, "
-        "s:{s:s, s:b}}",
+        "s:o}",
         "Containers", t.containers, "ContainersRunning", t.running, "ContainersPaused", t.paused,
         "ContainersStopped", t.stopped, "Images", (int) i->images->n_images, "NCPU",
         (int) (t.cpu_millis / 1000), "MemTotal", (json_int_t) t.memory_bytes, "MemoryLimit", 1,
         "CpuCfsQuota", 1, "PidsLimit", 1, "IPv4Forwarding", 1, "Warnings", "Plugins", "Volume",
         "local", "Network", "overlay", "Authorization", "Log", "json-file", "journald", "syslog",
-        "Swarm", "LocalNodeState", "inactive", "ControlAvailable", 0);
+        "Swarm", docker_swarm_info(i->nodes));
     ensure(j && more && json_object_update(j, more) == 0);
     json_decref(more);
     call_answer(c, 200, j);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Secrets and configs in the store. What is in them is never answered. */
 #include <errno.h>
+#include <openssl/crypto.h>
 
 #include "handlers.h"
 #include "proto/tenant.h"
@@ -9,9 +10,42 @@
 #include "scheduler/state/contents.h"
 #include "write.h"
 
+static bool has_label(const Orlop__StoredContent *m, const Orlop__KeyValue *label) {
+    for (size_t i = 0; i < m->n_labels; i++)
+        if (str_eq(m->labels[i]->key, label->key)) return str_eq(m->labels[i]->value, label->value);
+    return false;
+}
+
+static bool is_same(const Orlop__StoredContent *have, const Orlop__StoredContent *sent) {
+    bool same = have->n_labels == sent->n_labels && have->data.len == sent->data.len &&
+                CRYPTO_memcmp(have->data.data, sent->data.data, sent->data.len) == 0;
+    for (size_t i = 0; same && i < have->n_labels; i++) same = has_label(sent, have->labels[i]);
+    return same;
+}
+
+/* It tells no more than who may create one finds out by mounting it. */
+static void compare(const struct state *s, struct bus_stream *stream,
+                    const Orlop__ContentCreateRequest *r) {
+    static const Orlop__WriteAnswer same = ORLOP__WRITE_ANSWER__INIT;
+    const Orlop__StoredContent *m = r->content;
+    const struct stored_content *c = contents_find(s, r->tenant, m->config, m->name);
+    const char *kind = m->config ? "config" : "secret";
+    if (!c)
+        bus_fail(stream, -ENOENT, "there is no %s %.255s", kind, m->name);
+    else if (!is_same(c->m, m))
+        bus_fail(stream, -EEXIST,
+                 "%s %s has other data or labels, and is never changed: choose another name", kind,
+                 m->name);
+    else
+        bus_answer_pb(stream, &same.base);
+}
+
 void api__content_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__ContentCreateRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_CONTENT_CREATE, req, r->request);
+    if (r->compare && r->content)
+        compare(&s->state, stream, r);
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_CONTENT_CREATE, req, r->request);
 }
 
 void api__content_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

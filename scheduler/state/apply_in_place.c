@@ -8,6 +8,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "slots.h"
+#include "update.h"
 
 /* Without what a start makes anew. The rest has made the container's files. */
 static uint8_t *pack_lasting(const Orlop__Service *def, size_t *ret_len) {
@@ -63,7 +64,7 @@ void apply__take_in_place(struct state *s, struct app *a) {
     void *value;
     for (size_t i = 0; s->rules >= RULES_IN_PLACE && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
-        state__end_update(svc);
+        update_end(svc);
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
             if (t->newer) continue;

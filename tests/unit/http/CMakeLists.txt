@@ -1,5 +1,6 @@
 orlop_unit_test(test_http_create SOURCES test_http_create.c LIBS orlop_cli)
 orlop_unit_test(test_http_route SOURCES test_http_route.c LIBS orlop_http_core)
+orlop_unit_test(test_http_service SOURCES test_http_service.c LIBS orlop_cli)
 orlop_unit_test(test_http_server SOURCES test_http_server.c LIBS orlop_http_core)
 orlop_unit_test(test_http_confine SOURCES test_http_confine.c LIBS orlop_http_core)
 set_tests_properties(unit/test_http_confine PROPERTIES SKIP_RETURN_CODE 77)

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What a body has become is read as every Compose file is. */
+#include <errno.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "cli/compose/compose.h"
+#include "create_parts.h"
+#include "runtime/base/buf.h"
+#include "runtime/base/mem.h"
+
+enum { YAML_MAX = 8 << 20 };
+
+static int add_text(const char *text, size_t n, void *to) {
+    for (size_t i = 0; i < n; i++) {
+        if (text[i] == '$') (void) buf_putc(to, '$'); /* nothing of it is a variable */
+        (void) buf_putc(to, text[i]);
+    }
+    return 0;
+}
+
+/* The first error, and all warnings. */
+static int read_issues(const struct compose_project *p, const struct create_file *f,
+                       json_t *warnings, struct err *err) {
+    const struct compose_issue *all;
+    auto_free char *own = need(mem_printf("services.%s.", f->service));
+    size_t n = compose_issues(p, &all);
+    for (size_t i = 0; i < n; i++) {
+        const char *field =
+            str_starts(all[i].path, own) ? f->field_of(all[i].path + strlen(own)) : NULL;
+        if (!field) field = all[i].path;
+        if (!all[i].warning) return err_say(err, -EINVAL, "%s: %s", field, all[i].text);
+        create_push(warnings, json_sprintf("%s: %s", field, all[i].text));
+    }
+    return 0;
+}
+
+int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, json_t *warnings,
+                struct err *err) {
+    struct compose_project *p = NULL;
+    struct buf text;
+    buf_init(&text, YAML_MAX);
+    (void) json_dump_callback(f->file, add_text, &text, JSON_COMPACT);
+    const struct compose_options o = {
+        .more = buf_str(&text), .no_files = true, .project_name = f->app};
+    int r = buf_error(&text);
+    if (!r) r = compose_load(&o, &p);
+    if (!r) r = compose_to_manifest(p, a, ret);
+    int wrong = p ? read_issues(p, f, warnings, err) : 0;
+    compose_project_free(p);
+    buf_fini(&text);
+    return wrong ? wrong : r < 0 ? err_set(err, r, "read what is to be made") : 0;
+}
+
+void create_add_label(Orlop__Service *s, const char *key, const char *value, struct arena *a) {
+    Orlop__KeyValue *label = need(arena_alloc(a, sizeof *label)),
+                    **all = need(arena_alloc(a, (s->n_service_labels + 1) * sizeof *all));
+    orlop__key_value__init(label);
+    label->key = need(arena_strdup(a, key));
+    label->value = need(arena_strdup(a, value));
+    for (size_t i = 0; i < s->n_service_labels; i++) all[i] = s->service_labels[i];
+    all[s->n_service_labels++] = label;
+    s->service_labels = all;
+}

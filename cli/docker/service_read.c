@@ -1,0 +1,379 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The specification of a service as a Compose file. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/cli.h"
+#include "create.h"
+#include "create_parts.h"
+#include "proto/check.h"
+#include "runtime/base/image_name.h"
+#include "runtime/base/mem.h"
+#include "service.h"
+
+#define TASK "TaskTemplate."
+#define CONTAINER "TaskTemplate.ContainerSpec."
+
+/* --- paths with dots in them ------------------------------------------------------------------- */
+
+static json_t *get(const json_t *from, const char *path) {
+    size_t n = strcspn(path, ".");
+    json_t *v = json_object_getn(from, path, n);
+    return v && path[n] ? get(v, path + n + 1) : v;
+}
+
+/* VALUE is taken. */
+static void put(json_t *to, const char *path, json_t *value) {
+    size_t n = strcspn(path, ".");
+    if (!path[n]) {
+        create_set(to, path, value);
+        return;
+    }
+    if (!json_object_getn(to, path, n))
+        ensure(json_object_setn_new(to, path, n, json_object()) == 0);
+    put(json_object_getn(to, path, n), path + n + 1, value);
+}
+
+/* --- values ------------------------------------------------------------------------------------ */
+
+static json_t *digits(const json_t *n) {
+    return json_sprintf("%lld", (long long) json_integer_value(n));
+}
+
+static json_t *duration(const json_t *ns) {
+    return json_sprintf("%lldus", (long long) json_integer_value(ns) / 1000);
+}
+
+/* As clients send it back, "nginx:latest" for "nginx": another spelling would replace the tasks. */
+static json_t *image(const json_t *name) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    const char *text = json_string_value(name);
+    bool plain = !strchr(text, '@') && !str_starts(text, "sha256:") &&
+                 image_name_parse(text, &full, hex, NULL) == 0 && full;
+    return json_string(plain ? image_name_short(full) : text);
+}
+
+/* As lines of /etc/hosts: "10.0.0.2 db db.local". */
+static json_t *hosts(const json_t *lines) {
+    json_t *out = need(json_array()), *each;
+    size_t i;
+    json_array_foreach(lines, i, each) {
+        const char *line = json_string_value(each), *at = line + strcspn(line, " ");
+        int address = (int) (at - line);
+        do { /* without a name the file's reader says what is wrong */
+            at += strspn(at, " ");
+            int n = (int) strcspn(at, " ");
+            create_push(out, json_sprintf("%.*s=%.*s", n, at, address, line));
+            at += n;
+        } while (at[strspn(at, " ")]);
+    }
+    return out;
+}
+
+static json_t *seccomp(const json_t *mode) {
+    if (str_eq(json_string_value(mode), "default")) return json_array();
+    return str_eq(json_string_value(mode), "unconfined") ? json_pack("[s]", "seccomp=unconfined")
+                                                         : NULL;
+}
+
+static json_t *preferences(const json_t *list) {
+    json_t *out = need(json_array()), *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        create_push(
+            out, json_pack("{s:s}", "spread", shape_text(get(each, "Spread"), "SpreadDescriptor")));
+    }
+    return out;
+}
+
+static json_t *forced(const json_t *count) {
+    return json_pack("{s:o}", SWARM_FORCED, digits(count));
+}
+
+static json_t *ports(const json_t *list) {
+    static const char *const texts[][2] = {
+        {"Protocol", "protocol"}, {"PublishMode", "mode"}, {"Name", "name"}};
+    json_t *out = need(json_array()), *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        json_t *one = need(json_pack("{s:I}", "target", shape_integer(each, "TargetPort")));
+        json_int_t published = shape_integer(each, "PublishedPort");
+        if (published) create_set(one, "published", json_sprintf("%lld", (long long) published));
+        for (size_t k = 0; k < array_len(texts); k++)
+            if (*shape_text(each, texts[k][0]))
+                create_set(one, texts[k][1], json_string(shape_text(each, texts[k][0])));
+        create_push(out, one);
+    }
+    return out;
+}
+
+/* Without a number all are replaced at once, as with Swarm. */
+static json_t *update(const json_t *from) {
+    static const char *const same[][2] = {{"FailureAction", "failure_action"}, {"Order", "order"}},
+                             *const times[][2] = {{"Delay", "delay"}, {"Monitor", "monitor"}};
+    json_t *out =
+        need(json_pack("{s:I, s:f}", "parallelism", shape_integer(from, "Parallelism"),
+                       "max_failure_ratio", json_number_value(get(from, "MaxFailureRatio"))));
+    for (size_t i = 0; i < 2; i++) {
+        if (*shape_text(from, same[i][0]))
+            create_set(out, same[i][1], json_string(shape_text(from, same[i][0])));
+        if (shape_integer(from, times[i][0]))
+            create_set(out, times[i][1], duration(get(from, times[i][0])));
+    }
+    return out;
+}
+
+static json_t *only_default(const json_t *v) {
+    return str_eq(json_string_value(v), "default") ? json_null() : NULL;
+}
+
+static json_t *only_container(const json_t *v) {
+    return str_eq(json_string_value(v), "container") ? json_null() : NULL;
+}
+
+/* Swarm would fill it in; here it would reach the program as it is. */
+static json_t *environment(const json_t *list) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        if (strstr(json_string_value(each), "{{")) return NULL;
+    }
+    return json_deep_copy(list);
+}
+
+/* The member FROM is the key TO of the service. Those without TURN and TAKEN are as they are. */
+static const struct field {
+    const char *from, *to;
+    json_t *(*turn)(const json_t *value);
+    const char *refusal; /* where TURN gives NULL */
+    bool taken;          /* by a function further down: the row only names it in messages */
+} fields[] = {
+    {"Labels", "deploy.labels", create_pairs, "a label needs a name", false},
+    {CONTAINER "Image", "image", image, "", false},
+    {CONTAINER "Labels", "labels", create_pairs, "a label needs a name", false},
+    {CONTAINER "Command", "entrypoint", create_words, "", false},
+    {CONTAINER "Args", "command", NULL, NULL, false},
+    {CONTAINER "Env", "environment", environment, "templates ({{...}}) are not supported by Orlop",
+     false},
+    {CONTAINER "Hostname", "hostname", NULL, NULL, false},
+    {CONTAINER "Dir", "working_dir", NULL, NULL, false},
+    {CONTAINER "User", "user", NULL, NULL, false},
+    {CONTAINER "Groups", "group_add", NULL, NULL, false},
+    {CONTAINER "Init", "init", NULL, NULL, false},
+    {CONTAINER "TTY", "tty", NULL, NULL, false},
+    {CONTAINER "OpenStdin", "stdin_open", NULL, NULL, false},
+    {CONTAINER "ReadOnly", "read_only", NULL, NULL, false},
+    {CONTAINER "StopSignal", "stop_signal", NULL, NULL, false},
+    {CONTAINER "StopGracePeriod", "stop_grace_period", NULL, NULL, true},
+    {CONTAINER "Healthcheck", "healthcheck", create_health, "", false},
+    {CONTAINER "Hosts", "extra_hosts", hosts, "", false},
+    {CONTAINER "DNSConfig.Nameservers", "dns", NULL, NULL, false},
+    {CONTAINER "DNSConfig.Search", "dns_search", NULL, NULL, false},
+    {CONTAINER "DNSConfig.Options", "dns_opt", NULL, NULL, false},
+    {CONTAINER "Sysctls", "sysctls", NULL, NULL, false},
+    {CONTAINER "CapabilityAdd", "cap_add", NULL, NULL, false},
+    {CONTAINER "CapabilityDrop", "cap_drop", NULL, NULL, false},
+    {CONTAINER "Ulimits", "ulimits", create_ulimits, "each has Soft and Hard", false},
+    {CONTAINER "OomScoreAdj", "oom_score_adj", NULL, NULL, false},
+    {CONTAINER "Privileges.Seccomp.Mode", "security_opt", seccomp,
+     "only \"default\" and \"unconfined\" are supported by Orlop", false},
+    {CONTAINER "Isolation", NULL, only_default, "only \"default\" is supported by Orlop", false},
+    {CONTAINER "Mounts", "volumes", NULL, NULL, true},
+    {CONTAINER "Secrets", "secrets", NULL, NULL, true},
+    {CONTAINER "Configs", "configs", NULL, NULL, true},
+    {TASK "Resources.Limits.NanoCPUs", "deploy.resources.limits.cpus", create_cpus, "", false},
+    {TASK "Resources.Limits.MemoryBytes", "deploy.resources.limits.memory", digits, "", false},
+    {TASK "Resources.Limits.Pids", "deploy.resources.limits.pids", NULL, NULL, false},
+    {TASK "Resources.Reservations.NanoCPUs", "deploy.resources.reservations.cpus", create_cpus, "",
+     false},
+    {TASK "Resources.Reservations.MemoryBytes", "deploy.resources.reservations.memory", digits, "",
+     false},
+    {TASK "RestartPolicy.Condition", "deploy.restart_policy.condition", NULL, NULL, true},
+    {TASK "RestartPolicy.Delay", "deploy.restart_policy.delay", duration, "", false},
+    {TASK "RestartPolicy.MaxAttempts", "deploy.restart_policy.max_attempts", NULL, NULL, false},
+    {TASK "RestartPolicy.Window", "deploy.restart_policy.window", duration, "", false},
+    {TASK "Placement.Constraints", "deploy.placement.constraints", NULL, NULL, false},
+    {TASK "Placement.Preferences", "deploy.placement.preferences", preferences, "", false},
+    {TASK "Placement.MaxReplicas", "deploy.placement.max_replicas_per_node", NULL, NULL, false},
+    {TASK "Networks", "networks", NULL, NULL, true},
+    {TASK "LogDriver.Name", "logging.driver", NULL, NULL, false},
+    {TASK "LogDriver.Options", "logging.options", NULL, NULL, false},
+    {TASK "ForceUpdate", "annotations", forced, "", false},
+    {TASK "Runtime", NULL, only_container, "only \"container\" is supported by Orlop", false},
+    {"Mode", "deploy.replicas", NULL, NULL, true},
+    {"UpdateConfig", "deploy.update_config", update, "", false},
+    {"RollbackConfig", "deploy.rollback_config", update, "", false},
+    {"EndpointSpec.Mode", "deploy.endpoint_mode", NULL, NULL, false},
+    {"EndpointSpec.Ports", "ports", ports, "", false},
+};
+
+static int take_fields(const json_t *spec, json_t *service, struct err *err) {
+    for (size_t i = 0; i < array_len(fields); i++) {
+        const struct field *f = &fields[i];
+        const json_t *v = get(spec, f->from);
+        if (f->taken || create_is_default(v)) continue;
+        json_t *value = f->turn ? f->turn(v) : need(json_deep_copy(v));
+        if (!value) return err_say(err, -EINVAL, "%s: %s", f->from, f->refusal);
+        if (f->to)
+            put(service, f->to, value);
+        else
+            json_decref(value);
+    }
+    return 0;
+}
+
+static const char *field_of(const char *key) {
+    for (size_t i = 0; i < array_len(fields); i++) {
+        const char *to = fields[i].to;
+        if (to && str_starts(key, to) && strchr(".[", key[strlen(to)])) return fields[i].from;
+    }
+    return NULL;
+}
+
+/* --- what takes more than a row ---------------------------------------------------------------- */
+
+static int take_mode(const json_t *spec, json_t *service, struct err *err) {
+    const json_t *mode = get(spec, "Mode"), *job = get(mode, "ReplicatedJob");
+    const char *condition = shape_text(get(spec, TASK "RestartPolicy"), "Condition");
+    json_t *replicas = job ? get(job, "MaxConcurrent") : get(mode, "Replicated.Replicas");
+    bool is_job = job || get(mode, "GlobalJob");
+    if (json_object_size(mode) > 1) return err_say(err, -EINVAL, "Mode: a service has one");
+    if (get(job, "TotalCompletions") &&
+        shape_integer(job, "TotalCompletions") != (replicas ? json_integer_value(replicas) : 1))
+        return err_say(
+            err, -EINVAL,
+            "Mode.ReplicatedJob.MaxConcurrent: with Orlop all of TotalCompletions run at once");
+    put(service, "deploy.mode",
+        json_string(job                   ? "replicated-job"
+                    : is_job              ? "global-job"
+                    : get(mode, "Global") ? "global"
+                                          : "replicated"));
+    if (replicas) put(service, "deploy.replicas", json_incref(replicas));
+    if (!*condition || str_eq(condition, "any")) condition = is_job ? "on-failure" : "any";
+    put(service, "deploy.restart_policy.condition", json_string(condition));
+    return 0;
+}
+
+/* KEY is "secrets" or "configs", WORD "Secret" or "Config". The id of one is its name. */
+static int take_contents(const json_t *list, const char *key, const char *word, json_t *file,
+                         json_t *service, struct err *err) {
+    auto_free char *by_id = need(mem_printf("%sID", word)),
+                   *by_name = need(mem_printf("%sName", word));
+    json_t *uses = need(json_array()), *all = need(json_object()), *each;
+    size_t i;
+    create_set(service, key, uses);
+    create_set(file, key, all);
+    json_array_foreach(list, i, each) {
+        const json_t *as = get(each, "File");
+        const char *name = shape_text(each, *shape_text(each, by_id) ? by_id : by_name),
+                   *path = shape_text(as, "Name");
+        if (!check_is_name(name, CHECK_RESOURCE_NAME_MAX) || !*path)
+            return err_say(err, -EINVAL, CONTAINER "%ss[%zu] needs a %s and a File.Name", word, i,
+                           by_id);
+        const char *folder = *path == '/' ? "" : *key == 's' ? "/run/secrets/" : "/";
+        json_t *one = need(json_pack("{s:s, s:o, s:s, s:s}", "source", name, "target",
+                                     json_sprintf("%s%s", folder, path), "uid",
+                                     *shape_text(as, "UID") ? shape_text(as, "UID") : "0", "gid",
+                                     *shape_text(as, "GID") ? shape_text(as, "GID") : "0"));
+        if (shape_integer(as, "Mode"))
+            create_set(one, "mode",
+                       json_sprintf("0%llo", (unsigned long long) shape_integer(as, "Mode")));
+        create_push(uses, one);
+        create_set(all, name, json_pack("{s:b, s:s}", "external", 1, "name", name));
+    }
+    return 0;
+}
+
+/* As those of a container by itself: without any it has a network of its own. */
+static void take_networks(const json_t *spec, json_t *file, json_t *service) {
+    const json_t *own = get(spec, TASK "Networks"),
+                 *list = json_array_size(own) ? own : get(spec, "Networks");
+    json_t *endpoints = need(json_object()), *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        create_set(endpoints, shape_text(each, "Target"), json_incref(each));
+    }
+    json_t *host =
+        need(json_pack("{s:s, s:o}", "NetworkMode", shape_text(json_array_get(list, 0), "Target"),
+                       "EndpointsConfig", endpoints));
+    create_networks(host, host, file, service);
+    json_decref(host);
+}
+
+static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct err *err) {
+    json_t *host = need(json_pack("{s:O?}", "Mounts", get(spec, CONTAINER "Mounts")));
+    int r = create_mounts(NULL, host, file, service, err);
+    json_decref(host);
+    return r;
+}
+
+/* NULL: ERR says why not. */
+static json_t *file_of(const json_t *spec, struct err *err) {
+    const json_t *grace = get(spec, CONTAINER "StopGracePeriod");
+    json_t *service = need(json_object());
+    json_t *file = need(json_pack("{s:{s:o}, s:{}, s:{}}", "services", shape_text(spec, "Name"),
+                                  service, "volumes", "networks"));
+    int r = take_fields(spec, service, err);
+    if (grace) put(service, "stop_grace_period", duration(grace)); /* 0, too, is a wish */
+    take_networks(spec, file, service);
+    if (!r) r = take_mode(spec, service, err);
+    if (!r) r = take_mounts(spec, file, service, err);
+    if (!r)
+        r = take_contents(get(spec, CONTAINER "Secrets"), "secrets", "Secret", file, service, err);
+    if (!r)
+        r = take_contents(get(spec, CONTAINER "Configs"), "configs", "Config", file, service, err);
+    if (!r) return file;
+    json_decref(file);
+    return NULL;
+}
+
+/* --- all of it --------------------------------------------------------------------------------- */
+
+void swarm_app_name(const char *name, char ret[static SWARM_APP_MAX]) {
+    char id[SWARM_ID_MAX];
+    swarm_service_id("", name, id);
+    snprintf(ret, SWARM_APP_MAX, "service-%.8s", id);
+}
+
+int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, json_t *warnings,
+                       struct err *err) {
+    const char *name = shape_text(spec, "Name");
+    char app[SWARM_APP_MAX];
+    if (!check_is_name(name, CHECK_NAME_MAX))
+        return err_say(err, -EINVAL, "Name: it has up to %d of [a-zA-Z0-9][a-zA-Z0-9_.-]",
+                       CHECK_NAME_MAX);
+    if (create_is_default(get(spec, CONTAINER "Image")))
+        return err_say(err, -EINVAL, CONTAINER "Image: which one?");
+    if (json_object_get(get(spec, "Labels"), DOCKER_MADE) ||
+        json_object_get(get(spec, "Labels"), SWARM_MADE))
+        return err_say(err, -EINVAL, "Labels: " DOCKER_MADE " and " SWARM_MADE " are Orlop's own");
+    json_t *file = file_of(spec, err);
+    if (!file) return -EINVAL;
+    swarm_app_name(name, app);
+    const struct create_file what = {
+        .file = file, .app = app, .service = name, .field_of = field_of};
+    int r = create_load(&what, a, ret, warnings, err);
+    json_decref(file);
+    if (r < 0) return r;
+    create_add_label((*ret)->services[0], SWARM_MADE, "", a);
+    return check_app(*ret, err);
+}
+
+/* Clients send the members of an object back in an order of their own. */
+static json_t *without_replicas(const json_t *spec) {
+    auto_free char *text = need(json_dumps(spec, JSON_SORT_KEYS));
+    json_t *sorted = need(json_loads(text, 0, NULL)), *file = file_of(sorted, NULL),
+           *service = json_object_get(get(file, "services"), shape_text(spec, "Name"));
+    (void) json_object_del(get(service, "deploy"), "replicas");
+    json_decref(sorted);
+    return file;
+}
+
+bool swarm_only_scales(const json_t *before, const json_t *after) {
+    json_t *a = without_replicas(before), *b = without_replicas(after);
+    bool same = json_equal(a, b);
+    json_decref(a);
+    json_decref(b);
+    return same;
+}

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The specification of a service, member by member as service_read.c takes it: who changes one sends the rest back. */
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "cli/cli.h"
+#include "create_parts.h"
+#include "inspect.h"
+#include "runtime/base/mem.h"
+#include "service.h"
+
+bool swarm_made(Orlop__KeyValue *const *service_labels, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (str_eq(service_labels[i]->key, SWARM_MADE)) return true;
+    return false;
+}
+
+void swarm_service_id(const char *app, const char *service, char ret[static SWARM_ID_MAX]) {
+    auto_free char *both = need(mem_printf("%s/%s", app, service));
+    unsigned char sum[EVP_MAX_MD_SIZE];
+    ensure(EVP_Digest(both, strlen(both), sum, NULL, EVP_sha256(), NULL) == 1);
+    for (size_t i = 0; i < SWARM_ID_MAX - 1; i++) ret[i] = "0123456789abcdef"[sum[i] & 15];
+    ret[SWARM_ID_MAX - 1] = '\0';
+}
+
+/* VALUE is taken. As Docker, we leave out what says nothing. */
+static void say(json_t *to, const char *key, json_t *value) {
+    if (create_is_default(need(value)))
+        json_decref(value);
+    else
+        create_set(to, key, value);
+}
+
+static json_t *number(uint64_t n) {
+    return json_integer((json_int_t) n);
+}
+
+static json_t *nanoseconds(uint64_t ms) {
+    return number(ms * 1000000);
+}
+
+/* --- ContainerSpec ----------------------------------------------------------------------------- */
+
+static void add_volume(json_t *mount, const Orlop__App *app, const char *key) {
+    json_t *options = json_object_get(mount, "VolumeOptions");
+    for (size_t i = 0; i < app->n_volumes; i++) {
+        const Orlop__Volume *v = app->volumes[i];
+        if (!str_eq(v->key, key)) continue;
+        json_t *more = docker_pairs(v->options, v->n_options), *driver = need(json_object());
+        if (v->size_bytes)
+            create_set(more, "size", json_sprintf("%lu", (unsigned long) v->size_bytes));
+        say(driver, "Options", more);
+        say(options, "DriverConfig", driver);
+        say(options, "Labels", docker_pairs(v->labels, v->n_labels));
+        create_set(mount, "Source", json_string(v->name));
+    }
+}
+
+static json_t *mounts(const Orlop__App *app, const Orlop__Service *s) {
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < s->n_mounts; i++) {
+        json_t *one = docker_mount(s->mounts[i], s->mounts[i]->source);
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+            add_volume(one, app, s->mounts[i]->source);
+        create_push(list, one);
+    }
+    return list;
+}
+
+static json_t *contents(const Orlop__App *app, const Orlop__Service *s, bool config) {
+    Orlop__ContentUse *const *uses = config ? s->configs : s->secrets;
+    Orlop__Content *const *all = config ? app->configs : app->secrets;
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < (config ? s->n_configs : s->n_secrets); i++) {
+        const Orlop__ContentUse *u = uses[i];
+        const char *name = u->source, *path = u->target;
+        for (size_t k = 0; k < (config ? app->n_configs : app->n_secrets); k++)
+            if (str_eq(all[k]->name, u->source) && *all[k]->external) name = all[k]->external;
+        if (!config && str_starts(path, "/run/secrets/")) path += strlen("/run/secrets/");
+        create_push(list, json_pack("{s:s, s:s, s:{s:s, s:o, s:o, s:i}}",
+                                    config ? "ConfigID" : "SecretID", name,
+                                    config ? "ConfigName" : "SecretName", name, "File", "Name",
+                                    path, "UID", json_sprintf("%u", u->uid), "GID",
+                                    json_sprintf("%u", u->gid), "Mode", (int) u->mode));
+    }
+    return list;
+}
+
+static json_t *hosts(const Orlop__Service *s) {
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < s->n_extra_hosts; i++)
+        create_push(list, json_sprintf("%s %s", s->extra_hosts[i]->value, s->extra_hosts[i]->key));
+    return list;
+}
+
+/* Much of it is what a container by itself has, by other names. */
+static json_t *container(const Orlop__App *app, const Orlop__Service *s, const json_t *config,
+                         const json_t *host) {
+    static const char *const of_config[][2] = {{"Image", "Image"},
+                                               {"Command", "Entrypoint"},
+                                               {"Args", "Cmd"},
+                                               {"Env", "Env"},
+                                               {"Hostname", "Hostname"},
+                                               {"Dir", "WorkingDir"},
+                                               {"User", "User"},
+                                               {"TTY", "Tty"},
+                                               {"OpenStdin", "OpenStdin"},
+                                               {"StopSignal", "StopSignal"},
+                                               {"Healthcheck", "Healthcheck"}};
+    static const char *const of_host[][2] = {
+        {"Groups", "GroupAdd"},         {"Init", "Init"},
+        {"ReadOnly", "ReadonlyRootfs"}, {"Sysctls", "Sysctls"},
+        {"CapabilityAdd", "CapAdd"},    {"CapabilityDrop", "CapDrop"},
+        {"Ulimits", "Ulimits"},         {"OomScoreAdj", "OomScoreAdj"}};
+    json_t *j = need(json_object()), *dns = need(json_object()), *rights = need(json_object());
+    for (size_t i = 0; i < array_len(of_config); i++)
+        say(j, of_config[i][0], json_pack("O?", json_object_get(config, of_config[i][1])));
+    for (size_t i = 0; i < array_len(of_host); i++)
+        say(j, of_host[i][0], json_pack("O?", json_object_get(host, of_host[i][1])));
+    if (s->has_stop_grace) create_set(j, "StopGracePeriod", nanoseconds(s->stop_grace_ms));
+    say(dns, "Nameservers", docker_texts(s->dns, s->n_dns));
+    say(dns, "Search", docker_texts(s->dns_search, s->n_dns_search));
+    say(dns, "Options", docker_texts(s->dns_options, s->n_dns_options));
+    say(j, "DNSConfig", dns);
+    say(rights, "NoNewPrivileges", json_boolean(!s->new_privileges && !s->privileged));
+    if (s->seccomp_unconfined) say(rights, "Seccomp", json_pack("{s:s}", "Mode", "unconfined"));
+    say(j, "Privileges", rights);
+    say(j, "Labels", docker_pairs(s->labels, s->n_labels));
+    say(j, "Hosts", hosts(s));
+    say(j, "Mounts", mounts(app, s));
+    say(j, "Secrets", contents(app, s, false));
+    say(j, "Configs", contents(app, s, true));
+    return j;
+}
+
+/* --- TaskTemplate ------------------------------------------------------------------------------ */
+
+static json_t *resources(const Orlop__Resources *r) {
+    json_t *j = need(json_object()), *limits = need(json_object()), *reserved = need(json_object());
+    if (r) {
+        say(limits, "NanoCPUs", number(r->cpu_limit_millis * 1000000));
+        say(limits, "MemoryBytes", number(r->memory_limit_bytes));
+        say(limits, "Pids", number(r->pids_limit));
+        say(reserved, "NanoCPUs", number(r->cpu_reservation_millis * 1000000));
+        say(reserved, "MemoryBytes", number(r->memory_reservation_bytes));
+    }
+    say(j, "Limits", limits);
+    say(j, "Reservations", reserved);
+    return j;
+}
+
+static json_t *restart(const Orlop__RestartPolicy *r) {
+    static const char *const words[] = {"none", "none", "any", "on-failure", "any"};
+    json_t *j =
+        need(json_pack("{s:s}", "Condition",
+                       words[r && (size_t) r->condition < array_len(words) ? r->condition : 0]));
+    if (!r) return j;
+    say(j, "Delay", nanoseconds(r->delay_ms));
+    say(j, "Window", nanoseconds(r->window_ms));
+    say(j, "MaxAttempts", number(r->max_attempts));
+    return j;
+}
+
+static json_t *placement(const Orlop__Placement *p) {
+    json_t *j = need(json_object());
+    if (!p) return j;
+    json_t *preferences = need(json_array());
+    for (size_t i = 0; i < p->n_spread; i++)
+        create_push(preferences,
+                    json_pack("{s:{s:s}}", "Spread", "SpreadDescriptor", p->spread[i]));
+    say(j, "Constraints", docker_texts(p->constraints, p->n_constraints));
+    say(j, "Preferences", preferences);
+    say(j, "MaxReplicas", number(p->max_replicas_per_node));
+    return j;
+}
+
+/* Without the one that a service gets because it has named none. */
+static json_t *networks(const Orlop__App *app, const Orlop__Service *s, bool made) {
+    json_t *list = need(json_array());
+    if (*s->network_mode) create_push(list, json_pack("{s:s}", "Target", s->network_mode));
+    for (size_t i = 0; i < s->n_networks; i++)
+        for (size_t k = 0; k < app->n_networks; k++) {
+            const Orlop__Network *n = app->networks[k];
+            if (!str_eq(n->key, s->networks[i]->network) ||
+                (made && !n->external && s->n_networks == 1 && !s->networks[i]->n_aliases))
+                continue;
+            json_t *one = need(json_pack("{s:s}", "Target", made ? n->key : n->name));
+            say(one, "Aliases", docker_texts(s->networks[i]->aliases, s->networks[i]->n_aliases));
+            create_push(list, one);
+        }
+    return list;
+}
+
+static uint64_t forced(const Orlop__Service *s) {
+    uint64_t n = 0;
+    for (size_t i = 0; i < s->n_annotations; i++)
+        if (str_eq(s->annotations[i]->key, SWARM_FORCED))
+            (void) !str_to_u64(s->annotations[i]->value, INT64_MAX, &n);
+    return n;
+}
+
+static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool made) {
+    static const Orlop__TaskInfo nobody = ORLOP__TASK_INFO__INIT;
+    const struct docker_around around = {.app = app};
+    json_t *config = docker_config(&nobody, s), *host = docker_host_config(&nobody, s, &around);
+    json_t *j = need(json_pack(
+        "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, config, host),
+        "Resources", resources(s->resources), "RestartPolicy", restart(s->restart), "Placement",
+        placement(s->placement), "ForceUpdate", number(forced(s)), "Runtime", "container"));
+    say(j, "Networks", networks(app, s, made));
+    if (s->logging)
+        say(j, "LogDriver",
+            json_pack("{s:s, s:O}", "Name", s->logging->driver, "Options",
+                      json_object_get(json_object_get(host, "LogConfig"), "Config")));
+    json_decref(config);
+    json_decref(host);
+    return j;
+}
+
+/* --- the rest ---------------------------------------------------------------------------------- */
+
+static json_t *mode(const Orlop__Service *s) {
+    if (s->mode == ORLOP__SERVICE__MODE__GLOBAL) return json_pack("{s:{}}", "Global");
+    if (s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB) return json_pack("{s:{}}", "GlobalJob");
+    if (s->mode == ORLOP__SERVICE__MODE__REPLICATED_JOB)
+        return json_pack("{s:{s:i, s:i}}", "ReplicatedJob", "MaxConcurrent", (int) s->replicas,
+                         "TotalCompletions", (int) s->replicas);
+    return json_pack("{s:{s:i}}", "Replicated", "Replicas", (int) s->replicas);
+}
+
+static json_t *update(const Orlop__UpdateConfig *u) {
+    static const char *const actions[] = {"pause", "continue", "rollback"};
+    if (!u) return json_null();
+    return json_pack(
+        "{s:i, s:o, s:s, s:o, s:f, s:s}", "Parallelism", (int) u->parallelism, "Delay",
+        nanoseconds(u->delay_ms), "FailureAction",
+        actions[(size_t) u->failure_action < array_len(actions) ? u->failure_action : 0], "Monitor",
+        nanoseconds(u->monitor_ms), "MaxFailureRatio", u->max_failure_permille / 1000.0, "Order",
+        u->start_first ? "start-first" : "stop-first");
+}
+
+static json_t *endpoint(const Orlop__Service *s) {
+    json_t *j = need(json_pack("{s:s}", "Mode", s->no_vip ? "dnsrr" : "vip")),
+           *ports = need(json_array());
+    for (size_t i = 0; i < s->n_ports; i++) {
+        const Orlop__Port *p = s->ports[i];
+        create_push(ports,
+                    json_pack("{s:s, s:i, s:i, s:s}", "Protocol",
+                              p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp",
+                              "TargetPort", (int) p->target, "PublishedPort", (int) p->published,
+                              "PublishMode", p->host ? "host" : "ingress"));
+    }
+    say(j, "Ports", ports);
+    return j;
+}
+
+json_t *swarm_spec(const Orlop__App *app, const Orlop__Service *s) {
+    bool made = swarm_made(s->service_labels, s->n_service_labels);
+    json_t *labels = docker_pairs(s->service_labels, s->n_service_labels);
+    (void) json_object_del(labels, SWARM_MADE);
+    if (!made) create_set(labels, SWARM_STACK, json_string(app->name));
+    json_t *j = need(json_pack(
+        "{s:o, s:o, s:o, s:o, s:o}", "Name",
+        made ? json_string(s->name) : json_sprintf("%s_%s", app->name, s->name), "Labels", labels,
+        "TaskTemplate", task(app, s, made), "Mode", mode(s), "EndpointSpec", endpoint(s)));
+    say(j, "UpdateConfig", update(s->update));
+    say(j, "RollbackConfig", update(s->rollback));
+    return j;
+}

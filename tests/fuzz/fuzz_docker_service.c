@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Bodies of POST /services/create. What is taken pleases the scheduler's check, and is shown in members that a client may send
+ * back. */
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cli/docker/service.h"
+#include "proto/check.h"
+#include "runtime/base/mem.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void show(const Orlop__App *app, const json_t *sent) {
+    struct err err = {0};
+    json_t *shown = swarm_spec(app, app->services[0]),
+           *again = shape_read(shown, swarm_service_shape, &err);
+    ensure(again);
+    (void) swarm_only_scales(shown, sent);
+    json_decref(again);
+    json_decref(shown);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    struct err err = {0};
+    struct arena a;
+    Orlop__App *app = NULL;
+    json_t *body = json_loadb((const char *) data, size, JSON_REJECT_DUPLICATES, NULL),
+           *spec = body ? shape_read(body, swarm_service_shape, &err) : NULL,
+           *warnings = json_array();
+    arena_init(&a, 64 << 20);
+    if (spec && swarm_read_service(spec, &a, &app, warnings, &err) == 0) {
+        ensure(check_app(app, &err) == 0);
+        show(app, spec);
+    } else if (body) {
+        ensure(err.text[0]);
+        if (spec) (void) swarm_only_scales(spec, spec); /* as for a service of a Compose file */
+    }
+    arena_fini(&a);
+    json_decref(warnings);
+    json_decref(spec);
+    json_decref(body);
+    return 0;
+}
