@@ -308,11 +308,15 @@ static int advance(struct source *s) {
     struct request *q = s->request;
     if (s->done || s->has_head || s->dry) return 0;
     bool live = q->follow && q->logs->ops->task_state(q->logs->ctx, s->task) == LOGS_TASK_LIVE;
+    /* A task may have begun and ended since on_timer looked for its log. */
+    struct err why = {0};
+    int r = !s->reader && !live && q->follow ? open_reader(s, -1, &why) : 0;
+    if (r < 0) return err_say(&q->err, r, "%s", why.text);
     if (!s->reader) {
         if (!live) source_done(s);
         return 0;
     }
-    int r = log_reader_next(s->reader, !live, &s->head, &q->err);
+    r = log_reader_next(s->reader, !live, &s->head, &q->err);
     if (r < 0) return r;
     s->has_head = r == 1;
     s->dry = r == 0 && live && s->waiter.dir;

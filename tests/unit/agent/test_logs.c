@@ -179,6 +179,25 @@ static void test_logs_follow_until_the_task_ends(void **state) {
     sink_close(&a);
 }
 
+/* The other task's line says that the request has looked for both logs. */
+static void test_logs_follow_a_task_that_ends_as_soon_as_its_log_appears(void **state) {
+    (void) state;
+    struct sink a = writer_of("1.1.1");
+    put(&a, LOG_STDOUT, "other\n", 1);
+    t.state = LOGS_TASK_LIVE;
+    ask_logs((const char *[]){"1.1.1", "1.1.2"}, 2, true, -1);
+    streams_run_until(streams_have_output);
+    struct sink b = writer_of("1.1.2");
+    put(&b, LOG_STDOUT, "short\n", 2000000);
+    t.state = LOGS_TASK_ENDED;
+    logs_task_changed(t.logs, "1.1.1");
+    logs_task_changed(t.logs, "1.1.2");
+    streams_run_until(streams_closed);
+    assert_string_equal(streams.out, "1.1.1: other\n1.1.2: short\n");
+    sink_close(&a);
+    sink_close(&b);
+}
+
 static void test_logs_of_an_unknown_task_are_refused(void **state) {
     (void) state;
     ask_logs((const char *[]){"9.9.9"}, 1, true, -1);
@@ -317,6 +336,7 @@ int main(void) {
         T(test_logs_tail_and_a_task_without_a_log),
         T(test_logs_tail_is_of_a_container_not_of_each_task),
         T(test_logs_follow_until_the_task_ends),
+        T(test_logs_follow_a_task_that_ends_as_soon_as_its_log_appears),
         T(test_logs_of_an_unknown_task_are_refused),
         T(test_logs_slow_reader_gets_all_in_the_end),
         T(test_logs_that_are_waited_for_cost_little),
