@@ -37,6 +37,14 @@ static inline void list_del(struct list *n) {
     n->next->prev = n->prev;
     list_init(n);
 }
+/* All of FROM, in its order, behind what TO has. */
+static inline void list_move_all(struct list *to, struct list *from) {
+    while (!list_empty(from)) {
+        struct list *first = from->next;
+        list_del(first);
+        list_add_tail(to, first);
+    }
+}
 #define list_entry(ptr, type, member) container_of(ptr, type, member)
 #define list_each(it, head) for (struct list *it = (head)->next; it != (head); it = it->next)
 /* The body may delete IT. */

@@ -163,8 +163,10 @@ int storelog_open(struct storelog *l, int dirfd, const char *name, storelog_cb c
     if (r < 0) return r;
     new.fd = fd;
     new.stale = *ret_torn;
-    if (*ret_torn && ((r = clear_end(&new)) < 0 || fsync(fd) < 0))
-        return err_set(err, r < 0 ? r : -errno, "undo the torn end of %s", name);
+    if (*ret_torn && (r = clear_end(&new)) < 0)
+        return err_set(err, r, "undo the torn end of %s", name);
+    /* A writer that was killed may not have synced what was just read, or the file's name. */
+    if (fsync(fd) < 0 || fsync(dirfd) < 0) return err_set(err, -errno, "sync %s", name);
     fd = -1;
     *l = new;
     return 0;
