@@ -25,17 +25,9 @@ int confirm_ask(struct confirm *c, confirm_cb cb, void *ctx) {
     return 0;
 }
 
-static void move_all(struct list *from, struct list *to) {
-    while (!list_empty(from)) {
-        struct list *first = from->next;
-        list_del(first);
-        list_add_tail(to, first);
-    }
-}
-
 bool confirm_begin(struct confirm *c) {
     if (confirm_is_open(c) || list_empty(&c->waiting)) return false;
-    move_all(&c->waiting, &c->asked);
+    list_move_all(&c->asked, &c->waiting);
     c->round++;
     c->n_said = 0;
     return true;
@@ -56,7 +48,7 @@ void confirm_note(struct confirm *c, uint64_t round, uint64_t id) {
 static void tell(struct list *questions, int status) {
     struct list due;
     list_init(&due);
-    move_all(questions, &due);
+    list_move_all(&due, questions);
     while (!list_empty(&due)) {
         struct question *q = list_entry(due.next, struct question, link);
         list_del(&q->link);

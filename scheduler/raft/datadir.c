@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
@@ -98,13 +99,19 @@ int datadir_set_recover(int dirfd, bool on, struct err *err) {
     int r = 0;
     if (on)
         r = fd_replace_file(dirfd, RECOVER, "", 0, 0600);
-    else if (unlinkat(dirfd, RECOVER, 0) < 0 && errno != ENOENT)
+    else if ((unlinkat(dirfd, RECOVER, 0) < 0 && errno != ENOENT) || fsync(dirfd) < 0)
         r = -errno;
     return r < 0 ? err_set(err, r, on ? "write " RECOVER : "delete " RECOVER) : 0;
 }
 
 bool datadir_is_recovering(int dirfd) {
     return faccessat(dirfd, RECOVER, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+bool datadir_is_full(int dirfd, uint64_t reserve) {
+    struct statvfs v;
+    if (fstatvfs(dirfd, &v) < 0) return false; /* the next write will say what is wrong */
+    return (uint64_t) v.f_bavail * v.f_frsize < reserve;
 }
 
 void datadir_reserve(int dirfd) {

@@ -32,6 +32,7 @@ must_use int datadir_set_member(int dirfd, const struct datadir_member *m, struc
 must_use int datadir_set_recover(int dirfd, bool on, struct err *err);
 bool datadir_is_recovering(int dirfd);
 
+bool datadir_is_full(int dirfd, uint64_t reserve); /* fewer bytes than that are free */
 /* Hold 16 MiB of the disk, or what there is, for a start when nothing else is free; give it back. */
 void datadir_reserve(int dirfd);
 void datadir_release(int dirfd);

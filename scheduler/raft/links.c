@@ -67,7 +67,8 @@ static struct peer *find_or_make(struct links *l, uint64_t id) {
     if (p) return p;
     p = mem_zalloc(sizeof *p);
     if (!p) return NULL;
-    *p = (struct peer){.links = l, .id = id, .all.links = l, .snapshot.links = l};
+    *p =
+        (struct peer){.links = l, .id = id, .all.links = l, .snapshot = {.links = l, .ends = true}};
     list_init(&p->all.queue);
     list_init(&p->snapshot.queue);
     list_init(&p->inlets);
@@ -148,7 +149,9 @@ static int open_way(struct peer *p, struct way *w) {
     Orlop__RaftOpen open = ORLOP__RAFT_OPEN__INIT;
     open.from = p->links->self;
     if (!p->conn) return -ENOTCONN;
-    return bus_request_pb(p->conn, ORLOP__METHOD__RAFT, &open.base, &way_ops, w, &w->stream);
+    int r = bus_request_pb(p->conn, ORLOP__METHOD__RAFT, &open.base, &way_ops, w, &w->stream);
+    if (r == 0 && !w->ends) bus_stream_urgent(w->stream);
+    return r;
 }
 
 void links_connect(struct links *l, uint64_t id, struct bus_conn *conn) {
@@ -159,21 +162,14 @@ void links_connect(struct links *l, uint64_t id, struct bus_conn *conn) {
         drop_way(&p->snapshot, RAFT_NOCONNECTION);
     }
     p->conn = conn;
-    if (!conn) return;
-    if (open_way(p, &p->all) < 0) return; /* the connection breaks, or the next send tries again */
-    bus_stream_urgent(p->all.stream);
+    (void) open_way(p, &p->all); /* if not, the connection breaks, or the next send tries again */
 }
 
 /* The way of a message of this size to P; NULL: there is none now. */
 static struct way *way_for(struct peer *p, const struct rpc_out *out) {
-    if (!out->snapshot.base) {
-        if (!p->all.stream && open_way(p, &p->all) == 0) bus_stream_urgent(p->all.stream);
-        return p->all.stream ? &p->all : NULL;
-    }
-    if (p->snapshot.stream) return NULL; /* one at a time */
-    if (open_way(p, &p->snapshot) < 0) return NULL;
-    p->snapshot.ends = true;
-    return &p->snapshot;
+    struct way *w = out->snapshot.base ? &p->snapshot : &p->all;
+    if (w->stream) return w->ends ? NULL : w; /* one snapshot at a time */
+    return open_way(p, w) == 0 ? w : NULL;
 }
 
 void links_send(struct links *l, uint64_t to, struct rpc_out *out, struct raft_io_send *req) {
@@ -195,11 +191,7 @@ void links_send(struct links *l, uint64_t to, struct rpc_out *out, struct raft_i
 void links_turn(struct links *l) {
     struct list due;
     list_init(&due);
-    while (!list_empty(&l->done)) {
-        struct list *first = l->done.next;
-        list_del(first);
-        list_add_tail(&due, first);
-    }
+    list_move_all(&due, &l->done);
     while (!list_empty(&due)) {
         struct parcel *p = list_entry(due.next, struct parcel, link);
         list_del(&p->link);

@@ -82,16 +82,11 @@ static void run(void *ctx) {
 /* --- answers --------------------------------------------------------------------------------- */
 
 static void tell_written(struct raftio *io) {
-    struct list done;
-    list_init(&done);
     while (!list_empty(&io->writing)) {
-        struct list *n = io->writing.next;
-        list_del(n);
-        list_add_tail(&done, n);
-    }
-    while (!list_empty(&done)) {
-        struct raftio_request *q = list_entry(done.next, struct raftio_request, node);
+        struct raftio_request *q = list_entry(io->writing.next, struct raftio_request, node);
         list_del(&q->node);
+        io->appends--;
+        io->written_term = q->entries[q->n - 1].term;
         q->appended(q->append, 0);
         mem_free(q);
     }
@@ -102,6 +97,8 @@ static void end_save(struct raftio *io, int status) {
     raftlog_save_stop(&io->save);
     raft_free(io->save.base.conf.base); /* of one that was not written */
     io->saving = NULL;
+    if (q->kind == INSTALL && status == 0) io->written_term = q->save.base.term;
+    if (q->kind == INSTALL) io->installing = false;
     q->put_done(q->put, status);
     mem_free(q);
 }
@@ -140,6 +137,7 @@ static void tell_read(struct raftio *io) {
     struct raftio_request *q = io->reading;
     struct raft_snapshot *s = io->status == 0 ? make_snapshot(&q->base, &q->state) : NULL;
     io->reading = NULL;
+    io->read_term = q->base.term;
     if (!s) log_warn("log.snapshot", "err=\"it cannot be read: %s\"", err_text(io->status));
     q->got(q->get, s, s ? 0 : io->status == -EBADMSG ? RAFT_CORRUPT : RAFT_IOERR);
     raft_free(q->base.conf.base);
@@ -232,9 +230,7 @@ static void finish_close(struct raftio *io) {
         list_del(n);
         cancel(list_entry(n, struct raftio_request, node));
     }
-    lane_close(io->lane);
-    raftlog_close(&io->log);
-    raftlog_found_fini(&io->found);
+    raftio_abandon(io);
     closed(io->closed_ctx);
 }
 
@@ -291,37 +287,43 @@ int raftio_append(struct raftio *io, struct raft_io_append *req, const struct ra
                                              .append = req,
                                              .appended = cb});
     if (r == 0) io->next += n;
+    if (r == 0) io->appends++;
     return r;
 }
 
 /* Nothing is written for it: the entries that come next take the place of those on the disk. Until they do,
  * a start finds them as if nobody had asked. */
-int raftio_truncate(struct raftio *io, raft_index from) {
+int raftio_truncate(struct raft_io *face, raft_index from) {
+    struct raftio *io = face->impl;
     if (from < io->next) io->next = from;
     return 0;
 }
 
 int raftio_put(struct raftio *io, unsigned trailing, struct raft_io_snapshot_put *req,
                const struct raft_snapshot *s, raft_io_snapshot_put_cb cb) {
+    ensure(s->n_bufs == 1);
     struct raftio_request q = {.kind = trailing ? 0 : INSTALL, .put = req, .put_done = cb};
     q.save = (struct raftlog_save){
         .base = {.index = s->index, .term = s->term, .conf_index = s->configuration_index},
-        .bufs = s->bufs,
-        .n_bufs = s->n_bufs,
+        .state = s->bufs[0],
         .trailing = trailing,
         .fd = -1};
     int r = raft_configuration_encode(&s->configuration, &q.save.base.conf);
     if (r != 0) return r;
     r = add(io, &q);
-    if (r != 0)
+    if (r != 0) {
         raft_free(q.save.base.conf.base);
-    else if (!trailing)
-        io->next = s->index + 1;
-    return r;
+        return r;
+    }
+    io->snapshot_index = s->index;
+    io->snapshot_term = s->term;
+    if (!trailing) io->next = s->index + 1;
+    if (!trailing) io->installing = true;
+    return 0;
 }
 
-int raftio_get(struct raftio *io, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb) {
-    return add(io, &(struct raftio_request){.kind = GET, .get = req, .got = cb});
+int raftio_get(struct raft_io *face, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb) {
+    return add(face->impl, &(struct raftio_request){.kind = GET, .get = req, .got = cb});
 }
 
 int raftio_load(struct raftio *io, struct raft_snapshot **snapshot, raft_index *start,
@@ -346,6 +348,9 @@ int raftio_open(struct raftio *io, uv_loop_t *loop, int dirfd, struct strv *said
     int r = raftlog_open(&io->log, dirfd, &io->found, said, err);
     if (r < 0) return r;
     io->next = io->log.next;
+    io->snapshot_index = io->log.newest.index;
+    io->snapshot_term = io->log.newest.term;
+    io->written_term = io->found.n ? io->found.entries[io->found.n - 1].term : io->log.newest.term;
     r = lane_new(loop, run, after, io, &io->lane);
     if (r == 0) return 0;
     raftlog_found_fini(&io->found);

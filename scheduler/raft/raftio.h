@@ -29,8 +29,13 @@ struct raftio {
     struct raftio_request *reading;
     struct raftio_request *saving; /* the snapshot, */
     struct raftlog_save save;
-    int64_t save_ms; /* not before that, as the disk is full */
-    uint64_t next;   /* index of the next entry that is asked for */
+    int64_t save_ms;                        /* not before that, as the disk is full */
+    uint64_t next;                          /* index of the next entry that is asked for */
+    uint64_t snapshot_index, snapshot_term; /* of the one that was asked for last, or found */
+    uint64_t read_term;                     /* of the one that was read last */
+    uint64_t written_term; /* of the entry or snapshot that was written last; 0: there is none */
+    unsigned appends;      /* requests with entries that are not answered yet */
+    bool installing;       /* a leader's snapshot, likewise */
     bool busy, save_turn;
     bool full;       /* no room is made ahead for a while */
     int64_t full_ms; /* since then */
@@ -53,14 +58,15 @@ int raftio_load(struct raftio *io, struct raft_snapshot **snapshot, raft_index *
                 struct raft_entry **entries, size_t *n);
 int raftio_append(struct raftio *io, struct raft_io_append *req, const struct raft_entry *entries,
                   unsigned n, raft_io_append_cb cb);
-int raftio_truncate(struct raftio *io, raft_index from);
+/* FACE->impl is the raftio. */
+int raftio_truncate(struct raft_io *face, raft_index from);
 int raftio_put(struct raftio *io, unsigned trailing, struct raft_io_snapshot_put *req,
                const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb);
-int raftio_get(struct raftio *io, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb);
+int raftio_get(struct raft_io *face, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb);
 void raftio_tick(struct raftio *io); /* now and then */
+/* Before anything was asked for; also one that did not open. */
+void raftio_abandon(struct raftio *io);
 /* Entries that were asked for are written first; a snapshot is given up. */
-void raftio_abandon(
-    struct raftio *io); /* before anything was asked for; also one that did not open */
 void raftio_close(struct raftio *io, void (*closed)(void *ctx), void *ctx);
 
 #endif

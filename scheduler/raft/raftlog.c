@@ -15,10 +15,10 @@
 #include "runtime/base/mem.h"
 
 enum {
-    RECORD_BYTES = 16 << 20, /* from there on a new one begins */
-    SPARE_BYTES = 1 << 20,   /* of memory that is kept for the next record */
-    KEEP_BYTES = 8 << 20,    /* of entries that a snapshot makes needless */
-    PIECE_BYTES = 4 << 20,   /* of a snapshot, then others may write */
+    RECORD_BYTES = 16 * RAFTLOG_MIB, /* from there on a new one begins */
+    SPARE_BYTES = 1 * RAFTLOG_MIB,   /* of memory that is kept for the next record */
+    KEEP_BYTES = 8 * RAFTLOG_MIB,    /* of entries that a snapshot makes needless */
+    PIECE_BYTES = 4 * RAFTLOG_MIB,   /* of a snapshot, then others may write */
 };
 
 static const char new_snapshot[] = "snapshot.new";
@@ -148,7 +148,6 @@ int raftlog_read(int dirfd, const struct raftlog_base *b, struct raft_buffer *re
 
 void raftlog_save_stop(struct raftlog_save *s) {
     fd_close(&s->fd);
-    s->buf = 0;
     s->at = 0;
 }
 
@@ -158,19 +157,12 @@ static int write_piece(const struct raftlog *l, struct raftlog_save *s) {
         s->fd = openat(l->dirfd, new_snapshot,
                        O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (s->fd < 0) return -errno;
-    for (size_t left = PIECE_BYTES; left && s->buf < s->n_bufs;) {
-        const struct raft_buffer *b = &s->bufs[s->buf];
-        size_t n = b->len - s->at < left ? b->len - s->at : left;
-        int r = fd_write_all(s->fd, (const char *) b->base + s->at, n);
-        if (r < 0) return r;
-        s->at += n;
-        left -= n;
-        if (s->at < b->len) continue;
-        s->buf++;
-        s->at = 0;
-    }
+    size_t n = s->state.len - s->at < PIECE_BYTES ? s->state.len - s->at : PIECE_BYTES;
+    int r = fd_write_all(s->fd, (const char *) s->state.base + s->at, n);
+    if (r < 0) return r;
     if (fsync(s->fd) < 0) return -errno;
-    return s->buf < s->n_bufs;
+    s->at += n;
+    return s->at < s->state.len;
 }
 
 /* The record from which on IDX and all behind it can be read. */

@@ -21,10 +21,14 @@
 #include "runtime/base/storelog.h"
 #include "runtime/base/str.h"
 
+#ifndef RAFTLOG_MIB /* the simulator's is smaller */
+#define RAFTLOG_MIB (1 << 20)
+#endif
+
 enum {
     RAFTLOG_SNAPSHOT_MAX = 1 << 30,
-    RAFTLOG_ROOM = 2 << 20,  /* written ahead */
-    RAFTLOG_LONG = 32 << 20, /* time for a snapshot, however few entries there are */
+    RAFTLOG_ROOM = 2 * RAFTLOG_MIB,  /* written ahead */
+    RAFTLOG_LONG = 32 * RAFTLOG_MIB, /* time for a snapshot, however few entries there are */
 };
 
 /* A snapshot; index 0: none. */
@@ -84,12 +88,9 @@ must_use int raftlog_sync(struct raftlog *l, struct err *err);
 /* A snapshot on its way to the disk, piece by piece, so that entries can be written in between. */
 struct raftlog_save {
     struct raftlog_base base; /* its CONF is taken over at the end */
-    const struct raft_buffer *bufs;
-    unsigned n_bufs;
-    unsigned
-        trailing; /* entries that stay although the snapshot has them; 0: it replaces the log */
-    int fd;       /* -1: begins */
-    unsigned buf;
+    struct raft_buffer state; /* borrowed */
+    unsigned trailing;        /* entries that stay although it has them; 0: it replaces the log */
+    int fd;                   /* -1: begins */
     size_t at;
 };
 /* 1: there is more to do; 0: done. On failure it begins again. */

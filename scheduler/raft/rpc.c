@@ -2,18 +2,10 @@
 #include "rpc.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "conf.h"
 #include "runtime/base/mem.h"
-
-/* The same numbers in all versions, under names of their own in each. */
-#define APPEND 1
-#define APPENDED RPC_APPENDED
-#define VOTE 3
-#define VOTED 4
-#define SNAPSHOT 5
-#define TIMEOUT_NOW 6
 
 enum { WORD = 8, HEAD_BUDGET = 8 << 20, PAYLOAD_MIN = 4096 };
 
@@ -143,17 +135,17 @@ int rpc_encode(const struct raft_message *a, struct rpc_out *ret) {
     struct libraft_extra extra = libraft_extra(a);
     m.version = extra.version;
     switch ((int) a->type) {
-    case APPEND:
+    case RPC_APPEND:
         return encode_append(&a->append_entries, &m, ret);
-    case APPENDED:
+    case RPC_APPENDED:
         return encode_appended(&a->append_entries_result, &extra, &m, ret);
-    case VOTE:
+    case RPC_VOTE:
         return encode_vote(&a->request_vote, &m, ret);
-    case VOTED:
+    case RPC_VOTED:
         return encode_voted(&a->request_vote_result, &extra, &m, ret);
-    case SNAPSHOT:
+    case RPC_SNAPSHOT:
         return encode_snapshot(&a->install_snapshot, &m, ret);
-    case TIMEOUT_NOW:
+    case RPC_TIMEOUT_NOW:
         return encode_timeout(&a->timeout_now, &m, ret);
     default:
         return -ENOTSUP;
@@ -331,11 +323,7 @@ static int decode_snapshot(struct rpc_in *in, struct raft_install_snapshot *ret)
                                           .conf_index = a->conf_index};
     raft_configuration_init(&ret->conf);
     for (size_t i = 0; i < a->n_servers; i++) {
-        char address[24];
-        snprintf(address, sizeof address, "%llu", (unsigned long long) a->servers[i]->id);
-        if (raft_configuration_add(&ret->conf, a->servers[i]->id, address,
-                                   (int) a->servers[i]->role) == 0)
-            continue;
+        if (conf_add(&ret->conf, a->servers[i]->id, (int) a->servers[i]->role) == 0) continue;
         raft_configuration_close(&ret->conf);
         return -ENOMEM;
     }
@@ -347,7 +335,7 @@ static int decode_snapshot(struct rpc_in *in, struct raft_install_snapshot *ret)
 static void decode_small(const Orlop__RaftMessage *m, struct raft_message *ret) {
     struct libraft_extra extra = {.version = m->version};
     if (m->what_case == ORLOP__RAFT_MESSAGE__WHAT_APPENDED) {
-        ret->type = APPENDED;
+        ret->type = RPC_APPENDED;
         ret->append_entries_result =
             (struct raft_append_entries_result){.term = m->term,
                                                 .rejected = m->appended->rejected,
@@ -355,7 +343,7 @@ static void decode_small(const Orlop__RaftMessage *m, struct raft_message *ret) 
         extra.features = m->appended->features;
         extra.capacity = m->appended->capacity;
     } else if (m->what_case == ORLOP__RAFT_MESSAGE__WHAT_VOTE) {
-        ret->type = VOTE;
+        ret->type = RPC_VOTE;
         ret->request_vote = (struct raft_request_vote){.term = m->term,
                                                        .candidate_id = m->vote->candidate,
                                                        .last_log_index = m->vote->last_index,
@@ -363,14 +351,14 @@ static void decode_small(const Orlop__RaftMessage *m, struct raft_message *ret) 
                                                        .disrupt_leader = m->vote->disrupt_leader,
                                                        .pre_vote = m->vote->pre_vote};
     } else if (m->what_case == ORLOP__RAFT_MESSAGE__WHAT_VOTED) {
-        ret->type = VOTED;
+        ret->type = RPC_VOTED;
         ret->request_vote_result =
             (struct raft_request_vote_result){.term = m->term, .vote_granted = m->voted->granted};
         extra.features = m->voted->features;
         extra.capacity = m->voted->capacity;
         extra.pre_vote = m->voted->pre_vote;
     } else {
-        ret->type = TIMEOUT_NOW;
+        ret->type = RPC_TIMEOUT_NOW;
         ret->timeout_now = (struct raft_timeout_now){.term = m->term,
                                                      .last_log_index = m->timeout_now->last_index,
                                                      .last_log_term = m->timeout_now->last_term};
@@ -383,10 +371,10 @@ int rpc_decode(struct rpc_in *in, uint64_t from, const char *address, struct raf
     *ret = (struct raft_message){.server_id = from, .server_address = address};
     switch (m->what_case) {
     case ORLOP__RAFT_MESSAGE__WHAT_APPEND:
-        ret->type = APPEND;
+        ret->type = RPC_APPEND;
         return decode_append(in, &ret->append_entries);
     case ORLOP__RAFT_MESSAGE__WHAT_SNAPSHOT:
-        ret->type = SNAPSHOT;
+        ret->type = RPC_SNAPSHOT;
         return decode_snapshot(in, &ret->install_snapshot);
     case ORLOP__RAFT_MESSAGE__WHAT_APPENDED:
     case ORLOP__RAFT_MESSAGE__WHAT_VOTE:
@@ -404,12 +392,19 @@ int rpc_decode(struct rpc_in *in, uint64_t from, const char *address, struct raf
 }
 
 void rpc_free(struct raft_message *m) {
-    if ((int) m->type == APPEND && m->append_entries.n_entries) {
+    if ((int) m->type == RPC_APPEND && m->append_entries.n_entries) {
         raft_free(m->append_entries.entries[0].batch);
         raft_free(m->append_entries.entries);
     }
-    if ((int) m->type == SNAPSHOT) {
+    if ((int) m->type == RPC_SNAPSHOT) {
         raft_configuration_close(&m->install_snapshot.conf);
         raft_free(m->install_snapshot.data.base);
     }
+}
+
+void rpc_drop_entries(struct raft_message *m) {
+    rpc_free(m);
+    m->append_entries.entries = NULL;
+    m->append_entries.n_entries = 0;
+    rpc_bound_commit(&m->append_entries);
 }

@@ -24,7 +24,13 @@ enum {
     RPC_PAYLOAD_MAX = 1 << 30, /* the largest snapshot that a start reads (raftlog.h) */
 };
 
-#define RPC_APPENDED 2 /* C-Raft's type of an answer to entries, in all versions */
+/* C-Raft's types of message: the same numbers in all versions, under names of their own in each. */
+#define RPC_APPEND 1
+#define RPC_APPENDED 2
+#define RPC_VOTE 3
+#define RPC_VOTED 4
+#define RPC_SNAPSHOT 5
+#define RPC_TIMEOUT_NOW 6
 
 /* --- out */
 
@@ -72,6 +78,7 @@ must_use int rpc_decode(struct rpc_in *in, uint64_t from, const char *address,
  * another one here. C-Raft 0.15 takes all that it has for committed when a message has no entries, as
  * those of 0.22 often have; rpc_decode has done it. */
 void rpc_bound_commit(struct raft_append_entries *a);
+void rpc_drop_entries(struct raft_message *m); /* it is a heartbeat then */
 /* What rpc_decode gave, when C-Raft does not get it after all. */
 void rpc_free(struct raft_message *m);
 

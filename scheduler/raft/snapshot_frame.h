@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/snapshot_frame.h - a checksum and the index around a snapshot's bytes, because
- * raft 0.15 hands a damaged snapshot on as it is.
+/* scheduler/raft/snapshot_frame.h - a checksum and the index in front of a snapshot's bytes: on the disk,
+ * on its way to another member, and in a backup.
  *
  * Thread   [any].
  */

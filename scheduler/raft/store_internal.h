@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/store_internal.h - what store.c and store_members.c share. */
+/* scheduler/raft/store_internal.h - what store.c and store_*.c share. */
 #ifndef ORLOP_SCHEDULER_RAFT_STORE_INTERNAL_H
 #define ORLOP_SCHEDULER_RAFT_STORE_INTERNAL_H
 
+#include "conf.h"
 #include "confirm.h"
+#include "datadir.h"
 #include "libraft.h"
 #include "links.h"
 #include "raftio.h"
@@ -37,7 +39,6 @@ struct store {
     void *ctx;
     int dirfd;
     uint64_t id;
-    char address[24]; /* C-Raft wants one: it is the number */
     struct raft raft;
     struct raft_io io;
     struct raftio disk;
@@ -46,8 +47,8 @@ struct store {
     bool fresh;    /* a joined member that has stored nothing yet */
     bool no_entry; /* the same, of its log */
     bool recovering, retired;
-    bool hurry;      /* the log is long: a snapshot behind the next entry */
-    bool installing; /* a leader's snapshot */
+    bool hurry; /* the log is long: a snapshot behind the next entry */
+    struct conf_history confs;
     struct raft_fsm fsm;
     struct raft_apply requests[STORE__BATCH_MAX];
     uv_idle_t pump;     /* active while something is queued and nothing in flight */
@@ -74,26 +75,52 @@ struct store {
     unsigned ticks, pace_ms, election_ms;
     int64_t led_ms; /* somebody led, or could not be elected */
     raft_io_tick_cb on_tick;
-    raft_io_recv_cb on_message;
-    /* How far the log is known to be the leader's, in its term: store__vouch. */
-    uint64_t vouched, vouched_term, offered, offered_term;
-    bool offering, answered;
     struct raft_change change;
     store_change_cb change_cb; /* not NULL: one is under way */
     void *change_ctx;
     struct raft_transfer transfer;
     void (*transfer_cb)(void *ctx);
     void *transfer_ctx;
+
+    /* store_messages.c */
+    raft_io_recv_cb on_message;
+    struct raft_message held; /* a leader's snapshot that waits for the disk; type 0: none */
+    /* How far the log is known to be the leader's, in its term. */
+    uint64_t vouched, vouched_term, offered, offered_term;
+    bool offering, answered;
+    uint64_t leader_heard_ms;
 };
 
-bool store__disk_is_full(int dirfd, uint64_t reserve);
+/* store.c */
+_Noreturn void
+store__fail(const char *why); /* a write has failed: nothing may follow, no answer either */
+
+/* store_files.c */
+must_use int store__open_files(struct store *s, const char *dir, bool fresh, struct err *err);
+int store__set_term(struct raft_io *io, raft_term term);
+int store__set_vote(struct raft_io *io, raft_id id);
+void store__note_entries(struct store *s);
+
+/* store_propose.c */
+void store__init_proposals(struct store *s);
+void store__next_batch(struct store *s); /* once a loop turn */
+void store__abort_proposals(struct store *s, struct list *which);
+void store__wake(struct store *s); /* store__turn comes soon */
+
+/* store_members.c */
 void store__yield(struct store *s); /* our disk is full: somebody with room leads */
-void store__wake(struct store *s);  /* store__turn comes soon */
 void store__init_members(struct store *s);
 void store__set_times(struct store *s);
-void store__vouch(struct store *s, uint64_t term, uint64_t idx);
 void store__turn(struct store *s);   /* once a loop turn */
 void store__follow(struct store *s); /* we lead no more */
 void store__close_members(struct store *s);
+void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessage *m);
+
+/* store_messages.c */
+void store__deliver(void *ctx, uint64_t from, struct rpc_in *in);
+int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m,
+                raft_io_send_cb cb);
+void store__settle(struct store *s); /* behind all that C-Raft may have done as a follower */
+bool store__is_writing(const struct store *s); /* a leader's entries or snapshot */
 
 #endif

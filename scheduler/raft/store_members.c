@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a member has to do with the others: messages, the pace of time, confirmations, membership.
+/* What a member has to do with the others: the pace of time, confirmations, membership.
  * Elections and what the log has are C-Raft's. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 
+#include "conf.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "store_internal.h"
 
-enum {
-    SNAPSHOT_MS = 60000,
-    FOLLOWER_RESERVE_BYTES = STORE_RESERVE_BYTES / 2, /* a leader refuses before that */
-};
+enum { SNAPSHOT_MS = 60000 };
 
 static const struct raft_configuration *conf_of(const struct store *s) {
     return &s->raft.configuration;
@@ -60,8 +57,13 @@ static size_t count_said(const struct store *s) {
     return n;
 }
 
+/* `leading` follows only at the end of the turn in which C-Raft has learnt of a newer term. */
+static bool still_leads(const struct store *s) {
+    return s->leading && s->raft.state == RAFT_LEADER;
+}
+
 static void settle_confirm(struct store *s) {
-    while (s->leading && confirm_is_open(&s->confirm) && count_said(s) > voters(s) / 2) {
+    while (still_leads(s) && confirm_is_open(&s->confirm) && count_said(s) > voters(s) / 2) {
         confirm_end(&s->confirm, 0);
         if (confirm_begin(&s->confirm)) ask_voters(s);
     }
@@ -76,7 +78,7 @@ int store_confirm(struct store *s, confirm_cb cb, void *ctx) {
     return 0;
 }
 
-static void take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessage *m) {
+void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessage *m) {
     if (m->what_case == ORLOP__RAFT_MESSAGE__WHAT_CONFIRM) {
         Orlop__RaftMessage a = ORLOP__RAFT_MESSAGE__INIT;
         a.what_case = ORLOP__RAFT_MESSAGE__WHAT_CONFIRMED;
@@ -89,95 +91,6 @@ static void take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessag
             confirm_note(&s->confirm, m->confirmed, from);
         settle_confirm(s);
     }
-}
-
-/* --- messages -------------------------------------------------------------------------------- */
-
-/* On a full disk we go on hearing the leader, but take no entries: it sends them again later. */
-static void leave_entries(struct store *s, struct raft_message *m, size_t bytes) {
-    if (m->append_entries.n_entries == 0) return;
-    if (!store__disk_is_full(s->dirfd, FOLLOWER_RESERVE_BYTES)) {
-        s->vital_left = STORE__VITAL_BYTES;
-        return;
-    }
-    if (bytes <= s->vital_left) {
-        s->vital_left -= bytes;
-        return;
-    }
-    rpc_free(m);
-    m->append_entries.entries = NULL;
-    m->append_entries.n_entries = 0;
-    rpc_bound_commit(&m->append_entries);
-}
-
-/* A follower may have entries behind those that its leader has compared: of another leader, and to go.
- * C-Raft 0.15 answers with the end of its log all the same, which is right only when the leader's own
- * last entry was compared. So it is said no further than was vouched for. */
-void store__vouch(struct store *s, uint64_t term, uint64_t idx) {
-    if (term < s->vouched_term) return;
-    if (term > s->vouched_term) s->vouched = 0;
-    s->vouched_term = term;
-    if (idx > s->vouched) s->vouched = idx;
-}
-
-static void bound_answer(struct store *s, struct raft_append_entries_result *r) {
-    if (s->offering) s->answered = true;
-    if (r->rejected) return;
-    if (s->offering && r->term == s->offered_term) store__vouch(s, r->term, s->offered);
-    uint64_t known = r->term == s->vouched_term ? s->vouched : 0;
-    if (r->last_log_index > known) r->last_log_index = known;
-}
-
-/* What is neither refused nor answered at once is being written. */
-static void offer(struct store *s, struct raft_message *m, uint64_t term, uint64_t last,
-                  bool entries) {
-    s->offered = last;
-    s->offered_term = term;
-    s->offering = true;
-    s->answered = false;
-    s->on_message(&s->io, m);
-    s->offering = false;
-    if (entries && !s->answered && !s->installing) store__vouch(s, term, last);
-}
-
-static void deliver(void *ctx, uint64_t from, struct rpc_in *in) {
-    struct store *s = ctx;
-    const Orlop__RaftMessage *w = in->message;
-    struct raft_message m;
-    char address[sizeof s->address];
-    if (s->closing || s->retired || !s->on_message) return;
-    if (w->what_case == ORLOP__RAFT_MESSAGE__WHAT_VOTE && w->vote->candidate != from) return;
-    snprintf(address, sizeof address, "%llu", (unsigned long long) from);
-    int r = rpc_decode(in, from, address, &m);
-    if (r == -ENOMSG) take_confirm(s, from, w);
-    if (r < 0) return;
-    if (w->what_case == ORLOP__RAFT_MESSAGE__WHAT_APPEND) leave_entries(s, &m, w->payload);
-    /* It cannot have what its snapshot, still under way, is to bring: not a reason to send another. */
-    if (w->what_case == ORLOP__RAFT_MESSAGE__WHAT_APPENDED && w->appended->rejected &&
-        links_sends_snapshot(&s->links, from))
-        m.append_entries_result.rejected = UINT64_MAX;
-    if (w->what_case == ORLOP__RAFT_MESSAGE__WHAT_APPEND)
-        offer(s, &m, w->term, m.append_entries.prev_log_index + m.append_entries.n_entries, true);
-    else if (w->what_case == ORLOP__RAFT_MESSAGE__WHAT_SNAPSHOT)
-        offer(s, &m, w->term, w->snapshot->last_index, false);
-    else
-        s->on_message(&s->io, &m);
-}
-
-static int send_message(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m,
-                        raft_io_send_cb cb) {
-    struct store *s = container_of(io, struct store, io);
-    struct rpc_out out;
-    struct raft_message bounded = *m;
-    if ((int) m->type == RPC_APPENDED) bound_answer(s, &bounded.append_entries_result);
-    int r = rpc_encode(&bounded, &out);
-    if (r < 0) {
-        log_warn("raft.send", "member=%llu type=%d error=%d", m->server_id, (int) m->type, r);
-        return r == -ENOMEM ? RAFT_NOMEM : RAFT_NOCONNECTION;
-    }
-    req->cb = cb;
-    links_send(&s->links, m->server_id, &out, req);
-    return 0;
 }
 
 /* --- time ------------------------------------------------------------------------------------ */
@@ -215,14 +128,16 @@ static void on_tick(uv_timer_t *t) {
     raftio_tick(&s->disk);
     if (s->retired) return;
     pace_elections(s);
-    s->on_tick(&s->io);
+    store__settle(s);
+    /* C-Raft 0.15 stands for election with what is not on its disk, and forgets that it was being written. */
+    if (!store__is_writing(s)) s->on_tick(&s->io);
     libraft_finish(&s->raft);
     if (s->closing) return; /* by who was called back */
     if (is_alone(s)) return;
     if (confirm_is_open(&s->confirm)) ask_voters(s); /* a question may have been lost */
     if (++s->ticks % STORE__ALIVE_TICKS) return;
     Orlop__RaftMessage m = ORLOP__RAFT_MESSAGE__INIT;
-    m.no_room = store__disk_is_full(s->dirfd, STORE_RESERVE_BYTES);
+    m.no_room = datadir_is_full(s->dirfd, STORE_RESERVE_BYTES);
     for (unsigned i = 0; i < conf_of(s)->n; i++)
         if (conf_of(s)->servers[i].id != s->id) send_plain(s, conf_of(s)->servers[i].id, &m);
 }
@@ -261,11 +176,9 @@ static void on_changed(struct raft_change *req, int status) {
 }
 
 static int change(struct store *s, enum store_change what, uint64_t id) {
-    char address[sizeof s->address];
-    snprintf(address, sizeof address, "%llu", (unsigned long long) id);
     switch (what) {
     case STORE_ADD:
-        return raft_add(&s->raft, &s->change, id, address, on_changed);
+        return raft_add(&s->raft, &s->change, id, conf_address(id).text, on_changed);
     case STORE_LEARN:
         return raft_assign(&s->raft, &s->change, id, RAFT_STANDBY, on_changed);
     case STORE_PROMOTE:
@@ -366,10 +279,10 @@ uint64_t store_id(const struct store *s) {
 /* --- for store.c ----------------------------------------------------------------------------- */
 
 void store__init_members(struct store *s) {
-    links_init(&s->links, s->id, deliver, s);
+    links_init(&s->links, s->id, store__deliver, s);
     confirm_init(&s->confirm);
     s->io.start = start;
-    s->io.send = send_message;
+    s->io.send = store__send;
     s->io.random = random_between;
 }
 
@@ -383,6 +296,7 @@ void store__set_times(struct store *s) {
 }
 
 void store__turn(struct store *s) {
+    store__settle(s);
     links_turn(&s->links);
     keep_pace(s);
     settle_confirm(s);
@@ -395,4 +309,5 @@ void store__follow(struct store *s) {
 void store__close_members(struct store *s) {
     confirm_end_all(&s->confirm, -ESHUTDOWN);
     links_close(&s->links);
+    rpc_free(&s->held);
 }

@@ -68,17 +68,18 @@ static int write_anew(struct term_files *f, size_t i, int dirfd, const struct er
 int term_open(struct term_files *f, int dirfd, struct strv *said, struct err *err) {
     struct err why[TERM_FILES] = {0};
     int r[TERM_FILES];
+    struct term t[TERM_FILES] = {0};
     *f = TERM_CLOSED;
     for (size_t i = 0; i < TERM_FILES; i++) {
-        struct term t = {0};
-        r[i] = open_one(&f->file[i], dirfd, names[i], &t, &why[i]);
+        r[i] = open_one(&f->file[i], dirfd, names[i], &t[i], &why[i]);
         if (r[i] < 0 && r[i] != -EBADMSG) return err_say(err, r[i], "%s", why[i].text);
-        if (r[i] == 0 && is_newer(&t, &f->now)) f->now = t;
+        if (r[i] == 0 && is_newer(&t[i], &f->now)) f->now = t[i];
     }
     if (r[0] < 0 && r[1] < 0) return err_say(err, -EBADMSG, "%s, and %s", why[0].text, why[1].text);
     for (size_t i = 0; i < TERM_FILES; i++)
         if (r[i] < 0 && (r[i] = write_anew(f, i, dirfd, &why[i], said, err)) < 0) return r[i];
-    return 0;
+    bool differ = is_newer(&t[0], &t[1]) || is_newer(&t[1], &t[0]);
+    return differ ? term_save(f, &f->now, err) : 0; /* either is to be enough */
 }
 
 void term_close(struct term_files *f) {

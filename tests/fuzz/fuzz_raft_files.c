@@ -12,9 +12,9 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
-#include "scheduler/raft/carry.h"
+#include "scheduler/raft/old/carry.h"
+#include "scheduler/raft/old/segment.h"
 #include "scheduler/raft/raftlog.h"
-#include "scheduler/raft/segment.h"
 #include "scheduler/raft/snapshot_frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -102,8 +102,7 @@ static struct raft_buffer snapshot_of(uint64_t idx) {
 static void save(struct raftlog *l, uint64_t idx, uint64_t term, unsigned trailing) {
     struct raft_buffer buf = snapshot_of(idx);
     struct raftlog_save s = {.base = {.index = idx, .term = term, .conf_index = 1, .conf = alone()},
-                             .bufs = &buf,
-                             .n_bufs = 1,
+                             .state = buf,
                              .trailing = trailing,
                              .fd = -1};
     while (raftlog_save_step(l, &s, NULL) == 1) append(l, 1);
@@ -206,7 +205,9 @@ static void make_first(void) {
     buf_fini(&record);
     raft_free(conf.base);
     shared->term = 1;
-    shared->now = (struct state){.next = 2, .committed = 1};
+    memset(&shared->now, 0, sizeof shared->now);
+    shared->now.next = 2;
+    shared->now.committed = 1;
     shared->now.terms[1] = 1;
     shared->after = shared->now;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/segment.h - the bytes of libraft's files, read as strictly as they were written.
+/* scheduler/raft/old/segment.h - the bytes of libraft's files, read as strictly as they were written.
  *
  * Role     says of a segment's bytes how far they are whole, and what lies behind: nothing, a write
  *          that a power loss cut short, or damage. raft 0.15 takes all three for the end of an open
@@ -17,8 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "libraft.h"
 #include "runtime/base/err.h"
+#include "scheduler/raft/libraft.h"
 
 enum { SEGMENT_BATCH_MAX = 4096, SEGMENT_BYTES = 4 << 20 };
 

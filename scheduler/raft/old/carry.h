@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/carry.h - a log that libraft has written, up to 0.2: read once, and written anew (raftlog.h).
+/* scheduler/raft/old/carry.h - a log that libraft has written, up to 0.2: read once, and written anew (raftlog.h).
  *
  * Role     reads all of it, whole or not at all. What a power loss cut short is left behind, a damaged file that
  *          others make up for is kept aside, each with a sentence; anything else refuses the start with file

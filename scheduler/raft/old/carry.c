@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 #include "carry_term.h"
-#include "raftlog.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "scheduler/raft/raftlog.h"
+#include "scheduler/raft/snapshot_frame.h"
 #include "segment.h"
-#include "snapshot_frame.h"
 
 enum { NAME_SIZE = 80, FILE_BYTES_MAX = 1 << 30 };
 

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What a store keeps beside its entries (term, vote, whose log it is), and how a start finds or makes all of it. */
+#include <errno.h>
+#include <string.h>
+
+#include "conf.h"
+#include "old/carry.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+#include "store_internal.h"
+
+/* Who cannot store a term or a vote takes no part any more: what is held for a start is for this, too. */
+static int save_term(struct store *s, const struct term *t) {
+    struct err err = {0};
+    int r = term_save(&s->term, t, &err);
+    if (r == -ENOSPC) {
+        datadir_release(s->dirfd);
+        s->reserved = false;
+        r = term_save(&s->term, t, &err);
+    }
+    if (r < 0) store__fail(err.text);
+    return 0;
+}
+
+/* What a joined member stores first is the term that it hears: from then on its directory counts. */
+int store__set_term(struct raft_io *io, raft_term term) {
+    struct store *s = container_of(io, struct store, io);
+    struct err err = {0};
+    int r = save_term(s, &(struct term){.term = term});
+    if (r == 0 && s->fresh && datadir_ready(s->dirfd, &err) < 0) store__fail(err.text);
+    s->fresh = false;
+    return r;
+}
+
+int store__set_vote(struct raft_io *io, raft_id id) {
+    struct store *s = container_of(io, struct store, io);
+    return save_term(s, &(struct term){.term = s->term.now.term, .vote = id});
+}
+
+/* Its disk has entries from now on, and a start that finds none is to be refused. */
+void store__note_entries(struct store *s) {
+    if (!s->no_entry || !s->disk.written_term) return;
+    struct err err = {0};
+    if (datadir_set_member(s->dirfd, &(struct datadir_member){s->id, false}, &err) < 0)
+        store__fail(err.text);
+    s->no_entry = false;
+}
+
+/* --- the log's begin ------------------------------------------------------------------------- */
+
+/* An entry that says that we are the only member, behind all that the log has. */
+static int go_on_alone(struct store *s, struct strv *said, struct err *err) {
+    struct raftlog log;
+    struct raftlog_found found;
+    struct raft_configuration conf;
+    struct raft_entry e = {.type = RAFT_CHANGE};
+    /* A Raft of one leads in the term that it finds, which may have been another member's. */
+    int r = term_save(&s->term, &(struct term){.term = s->term.now.term + 1}, err);
+    if (r == 0) r = raftlog_open(&log, s->dirfd, &found, said, err);
+    if (r < 0) return r;
+    e.term = s->term.now.term;
+    raft_configuration_init(&conf);
+    if (conf_add(&conf, s->id, RAFT_VOTER) != 0 || raft_configuration_encode(&conf, &e.buf) != 0)
+        r = err_set(err, -ENOMEM, "go on alone");
+    if (r == 0) r = raftlog_add(&log, log.next, &e, 1, err);
+    if (r == 0) r = raftlog_sync(&log, err);
+    raft_configuration_close(&conf);
+    raft_free(e.buf.base);
+    raftlog_found_fini(&found);
+    raftlog_close(&log);
+    return r;
+}
+
+static int make_empty(int dirfd, struct err *err) {
+    struct buf none;
+    buf_init(&none, STORELOG_RECORD_MAX);
+    int r = term_make(dirfd, &(struct term){0}, err);
+    if (r == 0) r = raftlog_make(dirfd, &none, err);
+    buf_fini(&none);
+    return r;
+}
+
+/* What would let a vote be given twice, or entries be written in the place of others. */
+static int check_found(const struct store *s, struct err *err) {
+    uint64_t last = s->disk.written_term;
+    if (!last && !s->no_entry)
+        return err_say(err, -EBADMSG,
+                       "it was in use but is empty now; restore the directory from a backup");
+    if (last > s->term.now.term)
+        return err_say(
+            err, -EBADMSG,
+            "term-1 and term-2 are of another log: their term is older than the entries");
+    return 0;
+}
+
+static void on_failed(void *ctx, const struct err *err) {
+    (void) ctx;
+    store__fail(err->text);
+}
+
+int store__open_files(struct store *s, const char *dir, bool fresh, struct err *err) {
+    struct strv said = {0}; /* what was lost or made up for */
+    bool founds = fresh && !s->no_entry;
+    int r = 0;
+    s->recovering = !fresh && datadir_is_recovering(s->dirfd);
+    if (fresh)
+        r = make_empty(s->dirfd, err);
+    else if (!raftlog_exists(s->dirfd))
+        r = carry_over(s->dirfd, s->no_entry, &said, err);
+    if (r == 0) r = term_open(&s->term, s->dirfd, &said, err);
+    if (r == 0 && (founds || s->recovering)) r = go_on_alone(s, &said, err);
+    if (r == 0 && founds) r = datadir_ready(s->dirfd, err);
+    if (r == 0) r = raftio_open(&s->disk, s->loop, s->dirfd, &said, on_failed, s, err);
+    if (r == 0) carry_clean(s->dirfd);
+    for (size_t i = 0; i < said.n; i++)
+        log_warn("log.damage", "dir=\"%s\" what=\"%s\"", dir, said.v[i]);
+    strv_fini(&said);
+    if (r == 0) r = check_found(s, err);
+    return r < 0 ? err_wrap(err, r, "the log in %s", dir) : 0;
+}
+
+int store_recover(struct store *s, struct err *err) {
+    return datadir_set_recover(s->dirfd, true, err);
+}
+
+bool store_is_recovering(const struct store *s) {
+    return s->recovering;
+}
+
+void store_recovered(struct store *s) {
+    struct err err = {0};
+    s->recovering = false;
+    if (datadir_set_recover(s->dirfd, false, &err) < 0) store__fail(err.text);
+}
+
+int store_join(const char *dir, uint64_t id, struct err *err) {
+    bool fresh;
+    auto_fd int dirfd = datadir_open(dir, &fresh, err);
+    if (dirfd < 0) return dirfd;
+    if (!fresh) return err_say(err, -EEXIST, "%s has a log already", dir);
+    return datadir_set_member(dirfd, &(struct datadir_member){id, true}, err);
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Messages on their way into C-Raft and out of it, and what is put right there. Each correction is for a fault of 0.15
+ * or 0.22 that tests/sim/raft shows when it is taken out. */
+#include <errno.h>
+#include <string.h>
+
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+#include "store_internal.h"
+
+enum { FOLLOWER_RESERVE_BYTES = STORE_RESERVE_BYTES / 2 }; /* a leader refuses before that */
+
+bool store__is_writing(const struct store *s) {
+    return s->raft.state == RAFT_FOLLOWER && (s->disk.appends || s->disk.installing);
+}
+
+/* --- how much of the leader's log we have ------------------------------------------------------ */
+
+/* A follower may have entries behind those that its leader has compared: of another leader, and to go.
+ * C-Raft 0.15 answers with the end of its log all the same, which is right only when the leader's own
+ * last entry was compared. So it is said no further than was vouched for. */
+static void vouch(struct store *s, uint64_t term, uint64_t idx) {
+    if (term < s->vouched_term) return;
+    if (term > s->vouched_term) s->vouched = 0;
+    s->vouched_term = term;
+    if (idx > s->vouched) s->vouched = idx;
+}
+
+static void bound_answer(struct store *s, struct raft_append_entries_result *r) {
+    if (s->offering) s->answered = true;
+    if (r->rejected) return;
+    if (s->offering && r->term == s->offered_term) vouch(s, r->term, s->offered);
+    uint64_t known = r->term == s->vouched_term ? s->vouched : 0;
+    if (r->last_log_index > known) r->last_log_index = known;
+}
+
+/* What is neither refused nor answered at once is being written. */
+static void offer(struct store *s, struct raft_message *m, uint64_t term, uint64_t last) {
+    s->offered = last;
+    s->offered_term = term;
+    s->offering = true;
+    s->answered = false;
+    /* It would take a change of the members back by itself, and 0.15 crashes where a snapshot has the one before. */
+    if (term >= s->raft.current_term) s->raft.configuration_uncommitted_index = 0;
+    s->on_message(&s->io, m);
+    s->offering = false;
+    if (!s->answered) vouch(s, term, last);
+}
+
+/* --- as a follower --------------------------------------------------------------------------- */
+
+static bool has_room_for(struct store *s, size_t bytes) {
+    if (!datadir_is_full(s->dirfd, FOLLOWER_RESERVE_BYTES)) {
+        s->vital_left = STORE__VITAL_BYTES;
+        return true;
+    }
+    if (bytes > s->vital_left) return false;
+    s->vital_left -= bytes;
+    return true;
+}
+
+/* What our snapshot has is committed, so the leader has the same. C-Raft does not find those entries any more: it would
+ * refuse them for ever, or add them behind its last one. */
+static void skip_what_the_snapshot_has(struct store *s, struct raft_message *m) {
+    struct raft_append_entries *a = &m->append_entries;
+    if (a->prev_log_index >= s->disk.snapshot_index) return;
+    uint64_t known = s->disk.snapshot_index - a->prev_log_index;
+    if (known >= a->n_entries) {
+        rpc_drop_entries(m);
+    } else {
+        a->n_entries -= (unsigned) known;
+        memmove(a->entries, a->entries + known, a->n_entries * sizeof *a->entries);
+    }
+    a->prev_log_index = s->disk.snapshot_index;
+    a->prev_log_term = s->disk.snapshot_term;
+}
+
+/* On a full disk, and while a snapshot is installed, we go on hearing the leader but take no entries: it sends them again. */
+static void take_entries(struct store *s, struct raft_message *m, size_t bytes) {
+    struct raft_append_entries *a = &m->append_entries;
+    if (a->term >= s->raft.current_term) skip_what_the_snapshot_has(s, m);
+    if (a->n_entries && (s->disk.installing || s->held.type || !has_room_for(s, bytes)))
+        rpc_drop_entries(m);
+    if (s->disk.installing) a->leader_commit = 0; /* the state is not the snapshot's yet */
+    offer(s, m, a->term, a->prev_log_index + a->n_entries);
+}
+
+/* A leader's snapshot waits until nothing else is being written: 0.15 would drop it and 0.22 crash. */
+static void take_held_snapshot(struct store *s) {
+    if (!s->held.type || s->disk.appends || s->disk.installing || s->disk.saving) return;
+    struct raft_message m = s->held;
+    const struct conf_address address = conf_address(m.server_id);
+    s->held.type = 0;
+    m.server_address = address.text;
+    offer(s, &m, m.install_snapshot.term, m.install_snapshot.last_index);
+}
+
+/* The members are those of the log's last entry that names them, committed or not (conf.h). */
+static void take_members(struct store *s) {
+    struct raft *raft = &s->raft;
+    struct raft_configuration conf;
+    if (raft->state != RAFT_FOLLOWER || !s->confs.n) return;
+    if (!s->confs.changed && !raft->configuration_uncommitted_index) return;
+    if (conf_copy(&conf_at(&s->confs, UINT64_MAX)->conf, &conf) < 0)
+        store__fail("the members cannot be noted");
+    raft_configuration_close(&raft->configuration);
+    raft->configuration = conf;
+    raft->configuration_uncommitted_index = 0;
+    s->confs.changed = false;
+}
+
+void store__settle(struct store *s) {
+    if (s->closing) return;
+    take_held_snapshot(s);
+    take_members(s);
+}
+
+/* --- elections ------------------------------------------------------------------------------- */
+
+/* 0.15 gives the member that it hands over to its vote also when another one has got it. */
+static bool has_voted_for_another(const struct store *s, const struct raft_request_vote *v) {
+    return !v->pre_vote && v->term == s->raft.current_term && s->raft.voted_for &&
+           s->raft.voted_for != v->candidate_id;
+}
+
+/* Who is asked for its vote has one: the entry that says so may not have come yet, and where the second voter is the one
+ * that lacks it, nobody could ever lead again. C-Raft refuses, and takes the last leader for the present one. */
+static void vote(struct store *s, struct raft_message *m) {
+    struct raft *raft = &s->raft;
+    struct raft_server *self = NULL;
+    for (unsigned i = 0; i < raft->configuration.n; i++)
+        if (raft->configuration.servers[i].id == s->id) self = &raft->configuration.servers[i];
+    if (!self || self->role == RAFT_VOTER || raft->state != RAFT_FOLLOWER) {
+        s->on_message(&s->io, m);
+        return;
+    }
+    int role = self->role;
+    if (uv_now(s->loop) - s->leader_heard_ms > STORE__ELECTION_MS)
+        m->request_vote.disrupt_leader = true;
+    self->role = RAFT_VOTER;
+    s->on_message(&s->io, m);
+    self->role = role;
+}
+
+/* --- as the leader --------------------------------------------------------------------------- */
+
+static void take_answer(struct store *s, struct raft_message *m) {
+    struct raft_append_entries_result *r = &m->append_entries_result;
+    /* It cannot have what its snapshot, still under way, is to bring: not a reason to send another. */
+    if (r->rejected && links_sends_snapshot(&s->links, m->server_id)) r->rejected = UINT64_MAX;
+    /* 0.15 commits the last entry on our disk when a majority has it, also one of an earlier term, which another
+     * leader may still replace (figure 8 of Raft's paper). */
+    if (!r->rejected && s->disk.written_term != s->raft.current_term) r->last_log_index = 0;
+    s->on_message(&s->io, m);
+}
+
+/* --- in and out ------------------------------------------------------------------------------ */
+
+void store__deliver(void *ctx, uint64_t from, struct rpc_in *in) {
+    struct store *s = ctx;
+    const Orlop__RaftMessage *w = in->message;
+    struct raft_message m;
+    const struct conf_address address = conf_address(from);
+    if (s->closing || s->retired || !s->on_message) return;
+    if (w->what_case == ORLOP__RAFT_MESSAGE__WHAT_VOTE && w->vote->candidate != from) return;
+    int r = rpc_decode(in, from, address.text, &m);
+    if (r == -ENOMSG) store__take_confirm(s, from, w);
+    if (r < 0) return;
+    take_members(s);
+    switch ((int) m.type) {
+    case RPC_APPEND:
+        if (w->term >= s->raft.current_term) s->leader_heard_ms = uv_now(s->loop);
+        take_entries(s, &m, w->payload);
+        break;
+    case RPC_SNAPSHOT:
+        rpc_free(&s->held);
+        s->held = m;
+        break;
+    case RPC_APPENDED:
+        take_answer(s, &m);
+        break;
+    case RPC_VOTE:
+        if (!has_voted_for_another(s, &m.request_vote)) vote(s, &m);
+        break;
+    default:
+        if ((int) m.type != RPC_TIMEOUT_NOW || !store__is_writing(s)) s->on_message(&s->io, &m);
+    }
+    store__settle(s);
+}
+
+int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m,
+                raft_io_send_cb cb) {
+    struct store *s = container_of(io, struct store, io);
+    struct rpc_out out;
+    struct raft_message right = *m;
+    if ((int) m->type == RPC_APPENDED) bound_answer(s, &right.append_entries_result);
+    /* 0.22 gives a snapshot that is newer than it had expected the term of the older one. */
+    if ((int) m->type == RPC_SNAPSHOT) right.install_snapshot.last_term = s->disk.read_term;
+    int r = rpc_encode(&right, &out);
+    if (r < 0) {
+        log_warn("raft.send", "member=%llu type=%d error=%d", m->server_id, (int) m->type, r);
+        return r == -ENOMEM ? RAFT_NOMEM : RAFT_NOCONNECTION;
+    }
+    req->cb = cb;
+    links_send(&s->links, m->server_id, &out, req);
+    return 0;
+}

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+/* How a proposal travels: store_propose() queues it; the next loop turn puts all that is queued
+ * into one raft_apply; when the disk has it, raft calls apply() once per proposal, in order, and
+ * each proposal's callback runs right behind its apply. Only then is the next raft_apply made.
+ *
+ * Failure: a full disk is looked for before raft sees the batch, whose proposals are then refused.
+ * After a write that failed all the same the process ends: nobody knows what of it is on the disk. The
+ * next process reads what is really there; who had asked does not know, and asks again.
+ *
+ * An entry is {u64 length, bytes, zeros up to a whole word}: members of releases up to 0.2 refuse others,
+ * as the disk code that they have loses them. */
+#include <errno.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "snapshot_frame.h"
+#include "store_internal.h"
+
+enum { BATCH_BYTES_MAX = 16 << 20 };
+
+static void finish(struct store *s, struct list *from, int status, uint64_t idx) {
+    struct proposal *p = list_entry(from->next, struct proposal, in_queue);
+    list_del(&p->in_queue);
+    s->queued--;
+    if (p->cb) p->cb(p->ctx, status, idx);
+    mem_free(p->data);
+    mem_free(p);
+}
+
+static void finish_all(struct store *s, struct list *from, int status) {
+    while (!list_empty(from)) finish(s, from, status, 0);
+}
+
+enum { WORD = 8 };
+
+static size_t entry_size(size_t len) {
+    return WORD + (len + WORD - 1) / WORD * WORD;
+}
+
+static void entry_fill(uint8_t *entry, const uint8_t *data, size_t len) {
+    uint64_t head = len;
+    memset(entry, 0, entry_size(len));
+    memcpy(entry, &head, sizeof head);
+    if (len) memcpy(entry + WORD, data, len);
+}
+
+/* The bytes inside; a length that does not fit is of a damaged entry, which applies as nothing. */
+static const uint8_t *entry_data(const struct raft_buffer *buf, size_t *ret_len) {
+    uint64_t head = 0;
+    if (buf->len >= WORD) memcpy(&head, buf->base, sizeof head);
+    *ret_len = buf->len >= WORD && head <= buf->len - WORD ? (size_t) head : 0;
+    return (const uint8_t *) buf->base + (buf->len >= WORD ? WORD : 0);
+}
+
+/* An entry that is applied once we do not lead any more may be another leader's in the place of ours: 0.22
+ * tells who waits only after it has applied what the new leader has sent. */
+static bool is_in_flight(const struct store *s, uint64_t idx) {
+    return s->in_flight && idx >= s->flight_idx && !list_empty(&s->flight) &&
+           s->raft.state == RAFT_LEADER && s->raft.current_term == s->flight_term;
+}
+
+static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result) {
+    struct store *s = fsm->data;
+    uint64_t idx = raft_last_applied(&s->raft) + 1;
+    *result = NULL;
+    size_t len;
+    const uint8_t *data = entry_data(buf, &len);
+    s->ops->apply(s->ctx, idx, data, len);
+    if (is_in_flight(s, idx)) {
+        ensure(idx == s->flight_idx);
+        s->flight_idx++;
+        finish(s, &s->flight, 0, idx);
+    }
+    return 0;
+}
+
+static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs) {
+    struct store *s = fsm->data;
+    auto_free uint8_t *state = NULL;
+    size_t len;
+    if (s->ops->snapshot(s->ctx, &state, &len) < 0) return RAFT_NOMEM;
+    struct snapshot_frame frame;
+    snapshot_frame_fill(&frame, raft_last_applied(&s->raft), state, len);
+    struct raft_buffer *buf = raft_malloc(sizeof *buf);
+    uint8_t *data = raft_malloc(sizeof frame + len);
+    if (!buf || !data) {
+        raft_free(buf);
+        raft_free(data);
+        return RAFT_NOMEM;
+    }
+    memcpy(data, &frame, sizeof frame);
+    memcpy(data + sizeof frame, state, len);
+    *buf = (struct raft_buffer){data, sizeof frame + len};
+    *bufs = buf;
+    *n_bufs = 1;
+    return 0;
+}
+
+/* On success raft gives BUF's memory to us. */
+static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf) {
+    struct store *s = fsm->data;
+    struct snapshot_frame frame;
+    if (snapshot_frame_check(buf->base, buf->len, &frame) < 0) return RAFT_CORRUPT;
+    const uint8_t *data = (const uint8_t *) buf->base + sizeof frame;
+    if (s->ops->restore(s->ctx, frame.idx, data, (size_t) frame.len) < 0) return RAFT_CORRUPT;
+    raft_free(buf->base);
+    return 0;
+}
+
+static void on_pump(uv_idle_t *h);
+
+static void pump_later(struct store *s) {
+    if (!s->closing && !s->in_flight && !list_empty(&s->queue)) uv_idle_start(&s->pump, on_pump);
+}
+
+void store__wake(struct store *s) {
+    uv_idle_start(&s->pump, on_pump);
+}
+
+static void on_applied(struct raft_apply *req, int status, void *result) {
+    (void) result;
+    struct store *s = req->data;
+    /* On success the callback comes with the *first* entry of the batch: the batch is over when its
+     * last one was applied, which fsm_apply sees. */
+    if (status == 0) return;
+    if (!s->closing && status != RAFT_LEADERSHIPLOST) store__fail(raft_strerror(status));
+    s->in_flight = false;
+    finish_all(s, &s->flight, -ECONNABORTED);
+    pump_later(s);
+}
+
+/* Of a full disk there is what the log has ahead of it: for the vital ones. */
+static void refuse_queue(struct store *s) {
+    struct list vital;
+    list_init(&vital);
+    while (!list_empty(&s->queue)) {
+        struct proposal *p = list_entry(s->queue.next, struct proposal, in_queue);
+        if (!p->vital || p->len > s->vital_left) {
+            finish(s, &s->queue, -ENOSPC, 0);
+            continue;
+        }
+        s->vital_left -= p->len;
+        list_del(&p->in_queue);
+        list_add_tail(&vital, &p->in_queue);
+    }
+    list_move_all(&s->queue, &vital);
+}
+
+/* Move proposals from the queue into BUFS; they keep their data until raft has taken its copy. */
+static unsigned take_batch(struct store *s, struct raft_buffer *bufs) {
+    unsigned n = 0;
+    size_t bytes = 0;
+    while (n < STORE__BATCH_MAX && !list_empty(&s->queue)) {
+        struct proposal *p = list_entry(s->queue.next, struct proposal, in_queue);
+        if (n && bytes + p->len > BATCH_BYTES_MAX) break;
+        void *copy = raft_malloc(entry_size(p->len));
+        if (!copy) break;
+        entry_fill(copy, p->data, p->len);
+        bufs[n++] = (struct raft_buffer){copy, entry_size(p->len)};
+        bytes += p->len;
+        list_del(&p->in_queue);
+        list_add_tail(&s->flight, &p->in_queue);
+        mem_free(p->data);
+        p->data = NULL;
+    }
+    return n;
+}
+
+static void give_batch(struct store *s) {
+    struct raft_buffer bufs[STORE__BATCH_MAX];
+    unsigned n = take_batch(s, bufs);
+    if (n == 0) {
+        finish_all(s, &s->queue, -ENOMEM);
+        return;
+    }
+    s->in_flight = true;
+    s->flight_idx = raft_last_index(&s->raft) + 1;
+    s->flight_term = s->raft.current_term;
+    s->requests[0].data = s;
+    int r = libraft_apply(&s->raft, s->requests, bufs, n, on_applied);
+    if (r == 0) return;
+    if (r != RAFT_NOTLEADER) store__fail(raft_strerror(r));
+    s->in_flight = false;
+    for (unsigned i = 0; i < n; i++) raft_free(bufs[i].base);
+    finish_all(s, &s->flight, -ECONNABORTED);
+}
+
+static void on_pump(uv_idle_t *h) {
+    struct store *s = container_of(h, struct store, pump);
+    uv_idle_stop(h);
+    store__turn(s);
+    if (s->in_flight || s->closing || list_empty(&s->queue)) return;
+    bool full = datadir_is_full(s->dirfd, STORE_RESERVE_BYTES);
+    if (full) refuse_queue(s);
+    if (!full) s->vital_left = STORE__VITAL_BYTES;
+    if (!list_empty(&s->queue)) give_batch(s);
+    if (full) store__yield(s); /* behind the batch: who hands over takes no entries */
+}
+
+void store__next_batch(struct store *s) {
+    if (list_empty(&s->flight)) s->in_flight = false; /* the batch is applied */
+    pump_later(s);
+}
+
+void store__abort_proposals(struct store *s, struct list *which) {
+    finish_all(s, which, -ECONNABORTED);
+}
+
+void store__init_proposals(struct store *s) {
+    list_init(&s->queue);
+    list_init(&s->flight);
+    s->vital_left = STORE__VITAL_BYTES;
+    s->fsm = (struct raft_fsm){.version = 1,
+                               .data = s,
+                               .apply = fsm_apply,
+                               .snapshot = fsm_snapshot,
+                               .restore = fsm_restore};
+}
+
+static int propose(struct store *s, bool vital, const uint8_t *data, size_t len, store_cb cb,
+                   void *cb_ctx) {
+    if (s->closing) return -ESHUTDOWN;
+    if (s->queued >= STORE_QUEUE_MAX) return -EAGAIN;
+    struct proposal *p = mem_zalloc(sizeof *p);
+    uint8_t *copy = mem_dup(data, len);
+    if (!p || !copy) {
+        mem_free(p);
+        mem_free(copy);
+        return -ENOMEM;
+    }
+    *p = (struct proposal){.data = copy, .len = len, .vital = vital, .cb = cb, .ctx = cb_ctx};
+    list_add_tail(&s->queue, &p->in_queue);
+    s->queued++;
+    pump_later(s);
+    return 0;
+}
+
+int store_propose(struct store *s, const uint8_t *data, size_t len, store_cb cb, void *cb_ctx) {
+    return propose(s, false, data, len, cb, cb_ctx);
+}
+
+int store_propose_vital(struct store *s, const uint8_t *data, size_t len, store_cb cb,
+                        void *cb_ctx) {
+    return propose(s, true, data, len, cb, cb_ctx);
+}
