@@ -17,3 +17,5 @@ foreach(half IN ITEMS 1-5000 5001-10000)
 endforeach()
 add_test(NAME sim/scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_scripts.sh $<TARGET_FILE:sim>)
 set_tests_properties(sim/scenarios PROPERTIES LABELS sim TIMEOUT 120)
+
+add_subdirectory(raft)

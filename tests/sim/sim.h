@@ -22,7 +22,9 @@
 
 /* The machines have an agent, a keeper, disks and a kernel each; the first ones have a scheduler too.
  * What happens at one, and all that follows from it, happens with sim.machine set to it. */
-enum { SIM_MACHINES = 3 };
+#ifndef SIM_MACHINES
+#define SIM_MACHINES 3
+#endif
 
 /* Who runs, allocates and dies. The world is what does not: keeper's sandboxes, disks, clients. */
 enum sim_role { SIM_WORLD, SIM_AGENT, SIM_SCHED };
