@@ -37,6 +37,7 @@ static struct stat the_dir;
 static int dir = -1;
 static unsigned steps, cut_at;
 static uint64_t chance;
+static bool only_kill;
 
 static unsigned below(unsigned n) {
     chance = chance * 6364136223846793005u + 1442695040888963407u;
@@ -130,6 +131,7 @@ static struct content content_of(ino_t ino) {
 
 static _Noreturn void cut(void) {
     static struct content left[FILES];
+    if (only_kill) _exit(POWER_CUT);
     apply_changes(n_changes ? below((unsigned) n_changes + 1) : 0);
     for (size_t i = 0; i < n_names; i++)
         if (synced_names[i].ino) left[i] = content_of(synced_names[i].ino);
@@ -147,6 +149,10 @@ static _Noreturn void cut(void) {
 
 static void step(void) {
     if (dir >= 0 && steps++ == cut_at) cut();
+}
+
+void power_only_kill(void) {
+    only_kill = true;
 }
 
 void power_begin(int dirfd, unsigned at, uint64_t seed) {

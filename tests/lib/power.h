@@ -15,5 +15,7 @@
 enum { POWER_CUT = 99 };
 
 void power_begin(int dirfd, unsigned step, uint64_t seed);
+/* Before power_begin: the process is killed at that step instead, and the directory stays as it is. */
+void power_only_kill(void);
 
 #endif

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Logs that release 0.2 has written (libraft/: shut down, or killed; with snapshots and without) open whole, and also
- * when the power is cut at any step of that, or a byte of theirs is damaged: then all is there, or a sentence names the
- * file. Never other entries than those that were written. */
+/* Logs that release 0.2 has written (libraft/: shut down, or killed; with snapshots and without), and those of whole nodes of
+ * 0.1 and 0.2 (integration/stored), open whole; also when the start is killed or its power is cut at any step, or a byte of
+ * theirs is damaged: then all is there, or a sentence names the file. Never other entries than those that were written. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/raft/carry.h"
+#include "scheduler/raft/old/carry.h"
 #include "scheduler/raft/store.h"
 #include "tests/lib/damage.h"
 #include "tests/lib/power.h"
@@ -105,7 +105,7 @@ static int disk;
 
 static void copy_sample(const char *name, off_t open_bytes) {
     char path[512];
-    snprintf(path, sizeof path, "%s/%s", SAMPLES_DIR, name);
+    snprintf(path, sizeof path, "%s/%s", *name == '/' ? "" : SAMPLES_DIR, name);
     damage_temp_dir(dir);
     disk = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *d = opendir(path);
@@ -174,32 +174,52 @@ static void test_older_logs_open_whole(void **state) {
     }
 }
 
-static int carry_in_child(unsigned cut_at) {
+static int start_in_child(unsigned cut_at, bool only_kill) {
     pid_t pid = fork();
     if (pid == 0) {
-        struct strv said = {0};
+        struct machine m = {0};
+        uv_loop_init(&m.loop);
+        if (only_kill) power_only_kill();
         power_begin(disk, cut_at, cut_at);
-        if (carry_over(disk, false, &said, NULL) < 0) _exit(1);
-        carry_clean(disk);
-        _exit(0);
+        _exit(store_open(&m.loop, dir, &ops, &m, &m.store, NULL) < 0);
     }
     int status;
     assert_int_equal(waitpid(pid, &status, 0), pid);
     return WEXITSTATUS(status);
 }
 
-static void test_older_logs_survive_power_cuts(void **state) {
+/* What is applied of the log in `dir`, which is deleted then. */
+static uint64_t value_of_copy(uint64_t entries) {
+    struct machine m;
+    struct err err = {0};
+    if (open_machine(&m, &err) < 0) fail_msg("%s", err.text);
+    assert_int_equal(m.count, entries);
+    close_machine(&m);
+    expect_no_old_files();
+    drop_copy();
+    return m.value;
+}
+
+static void cut_each_step(const struct sample *s, bool only_kill) {
+    unsigned at = 0;
+    copy_sample(s->name, SHORT_BYTES);
+    uint64_t whole = value_of_copy(s->entries);
+    for (int code = POWER_CUT; code == POWER_CUT; at++) {
+        copy_sample(s->name, SHORT_BYTES);
+        code = start_in_child(at, only_kill);
+        assert_true(code == 0 || code == POWER_CUT);
+        assert_int_equal(value_of_copy(s->entries), whole);
+    }
+    assert_true(at > 10);
+}
+
+static void test_older_logs_survive_kills_and_power_cuts(void **state) {
+    static const struct sample nodes[] = {{STORED_DIR "/0.1.0/raft", 25},
+                                          {STORED_DIR "/0.2.0/raft", 42}};
     (void) state;
-    for (size_t i = 0; i < array_len(samples); i++) {
-        unsigned at = 0;
-        for (int code = POWER_CUT; code == POWER_CUT; at++) {
-            copy_sample(samples[i].name, SHORT_BYTES);
-            code = carry_in_child(at);
-            assert_true(code == 0 || code == POWER_CUT);
-            expect_whole(&samples[i], 0);
-            drop_copy();
-        }
-        assert_true(at > 10);
+    for (int only_kill = 0; only_kill < 2; only_kill++) {
+        for (size_t i = 0; i < array_len(samples); i++) cut_each_step(&samples[i], only_kill);
+        for (size_t i = 0; i < array_len(nodes); i++) cut_each_step(&nodes[i], only_kill);
     }
 }
 
@@ -279,7 +299,7 @@ static void test_older_logs_say_what_is_damaged(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_older_logs_open_whole),
-        cmocka_unit_test(test_older_logs_survive_power_cuts),
+        cmocka_unit_test(test_older_logs_survive_kills_and_power_cuts),
         cmocka_unit_test(test_older_logs_say_what_is_damaged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
