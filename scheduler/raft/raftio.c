@@ -86,6 +86,7 @@ static void tell_written(struct raftio *io) {
         struct raftio_request *q = list_entry(io->writing.next, struct raftio_request, node);
         list_del(&q->node);
         io->appends--;
+        if (io->save_behind) io->save_behind--;
         io->written_term = q->entries[q->n - 1].term;
         q->appended(q->append, 0);
         mem_free(q);
@@ -179,13 +180,13 @@ static void begin_save(struct raftio *io, struct raftio_request *q) {
     io->saving = q;
     io->save = q->save;
     io->save_ms = 0;
+    io->save_behind = q->kind == INSTALL ? 0 : io->appends;
 }
 
-/* Others may have committed entries that are still to be written here: a snapshot that has them waits for
- * them, or the log would end before it. */
+/* Others may have committed entries that are still to be written here: a snapshot waits for all that were asked for
+ * before it, or the log would end before it, or with entries that have been replaced. */
 static bool is_due(const struct raftio *io) {
-    return io->saving && !io->closed &&
-           (!io->save.trailing || io->log.next > io->save.base.index) &&
+    return io->saving && !io->closed && !io->save_behind &&
            (!io->save_ms || clock_mono_ms() >= io->save_ms);
 }
 
