@@ -29,6 +29,7 @@ struct raftio {
     struct raftio_request *reading;
     struct raftio_request *saving; /* the snapshot, */
     struct raftlog_save save;
+    unsigned save_behind;                   /* behind so many requests with entries, */
     int64_t save_ms;                        /* not before that, as the disk is full */
     uint64_t next;                          /* index of the next entry that is asked for */
     uint64_t snapshot_index, snapshot_term; /* of the one that was asked for last, or found */

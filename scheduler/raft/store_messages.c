@@ -194,6 +194,9 @@ int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_
     struct rpc_out out;
     struct raft_message right = *m;
     if ((int) m->type == RPC_APPENDED) bound_answer(s, &right.append_entries_result);
+    /* A pre-vote is refused in the term that it asks for: who has the longest log would never hear of a newer one. */
+    if ((int) m->type == RPC_VOTED && m->request_vote_result.term < s->raft.current_term)
+        right.request_vote_result.term = s->raft.current_term;
     /* 0.22 gives a snapshot that is newer than it had expected the term of the older one. */
     if ((int) m->type == RPC_SNAPSHOT) right.install_snapshot.last_term = s->disk.read_term;
     int r = rpc_encode(&right, &out);
