@@ -134,6 +134,7 @@ static void fetch(struct agent *a, struct prepare_job *j) {
                                           .name = image_name(spec->spec, j->missing),
                                           .logins = spec->logins,
                                           .n_logins = spec->n_logins,
+                                          .image_bytes = spec->image_bytes,
                                           .machines = host_is_known(&a->core.address)};
     j->retry = agent_images_want(a->image_requests, asession_conn(a->session), &w, &why);
     j->err = why;

@@ -84,8 +84,11 @@ static char *key_of(const struct agent_images_wanted *w) {
 
 static int begin_pull(struct fetch *f, const struct agent_images_wanted *w, struct err *err) {
     static const struct pull_ops ops = {.over = on_pulled};
-    const struct pull_order o = {
-        .name = w->name, .digest = w->digest, .login = login_of(w), .owner = w->app};
+    const struct pull_order o = {.name = w->name,
+                                 .digest = w->digest,
+                                 .login = login_of(w),
+                                 .owner = w->app,
+                                 .image_bytes = w->image_bytes};
     f->from_registry = true;
     f->over = false;
     return pull_start(f->owner, &o, &ops, f, &f->pull, err);
@@ -101,8 +104,8 @@ static int begin(struct agent_images *a, struct bus_conn *c, const struct agent_
     }
     f->owner = a;
     snprintf(f->digest, sizeof f->digest, "%s", w->digest);
-    int r =
-        w->machines ? agent_images__fetch(a, c, f->digest, on_over, f, err) : begin_pull(f, w, err);
+    int r = w->machines ? agent_images__fetch(a, c, f->digest, w, on_over, f, err)
+                        : begin_pull(f, w, err);
     if (r < 0) end(f);
     return r;
 }
@@ -130,7 +133,7 @@ static bool go_on(struct fetch *f, const struct agent_images_wanted *w, struct e
         return true;
     }
     /* Who speaks with registries has tried as often as it helps, unless it had to give way. */
-    bool again = !f->from_registry || f->result == -EAGAIN;
+    bool again = f->from_registry ? f->result == -EAGAIN : f->result != -EDQUOT;
     *why = f->err;
     end(f);
     return again;

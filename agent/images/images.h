@@ -60,7 +60,8 @@ struct agent_images_wanted {
     const char *name; /* as the app writes it: where its registry is */
     Orlop__RegistryLogin *const *logins;
     size_t n_logins;
-    bool machines; /* there are others, which are asked first */
+    uint64_t image_bytes; /* TaskSpec's */
+    bool machines;        /* there are others, which are asked first */
 };
 
 /* A task wants an image that is not here: have it brought from another machine, over C (NULL: no scheduler is

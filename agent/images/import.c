@@ -46,6 +46,7 @@ struct import {
 
     /* Of one that we fetch; else "" and the answer goes to the stream. */
     char digest[IMAGE_DIGEST_MAX];
+    struct images_share share;
     agent_images_over over;
     void *ctx;
     struct source *source;   /* NULL: it is not fetched, or has come */
@@ -61,6 +62,7 @@ static void free_if_over(struct import *m) {
     fd_close(&m->read_fd);
     image_info_fini(&m->info);
     buf_fini(&m->pending);
+    strv_fini(&m->share.in_use);
     mem_free(m->name);
     mem_free(m);
 }
@@ -91,7 +93,7 @@ static void on_staged(void *ctx, int stage) {
 static void run(void *ctx) {
     struct import *m = ctx;
     struct image_store *s = m->owner->store;
-    const struct image_arrival a = {is_whole, on_staged, m};
+    const struct image_arrival a = {is_whole, on_staged, m, m->share.of};
     m->result = *m->digest
                     ? image_import_digest(s, m->read_fd, m->digest, &a, &m->info, &m->err)
                     : image_import_if(s, m->read_fd, m->name, is_whole, m, &m->info, &m->err);
@@ -214,6 +216,7 @@ static void tell_over(struct import *m) {
     arrival_over(m->arrival);
     m->source = NULL;
     m->arrival = NULL;
+    if (m->result >= 0) agent_images__shed(m->owner, &m->share.of);
     m->over(m->ctx, broken ? code : m->result, broken ? &m->refused : &m->err);
     if (m->stream) bus_cancel(m->stream);
 }
@@ -326,11 +329,13 @@ static struct import *fetched_new(struct agent_images *a, const char *digest) {
 }
 
 int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *digest,
-                        agent_images_over over, void *ctx, struct err *err) {
+                        const struct agent_images_wanted *w, agent_images_over over, void *ctx,
+                        struct err *err) {
     if (a->imports >= AGENT_IMAGES_IMPORTS_MAX)
         return err_say(err, -EAGAIN, "its image waits for %u others that are fetched", a->imports);
     struct import *m = fetched_new(a, digest);
     if (!m) return err_set(err, -ENOMEM, "fetch an image");
+    if (w && w->image_bytes) agent_images__share_init(&m->share, a, w->app, w->image_bytes);
     int r = start(m);
     if (r < 0) {
         source_end(m->source, false);

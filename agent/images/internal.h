@@ -8,6 +8,7 @@
 #include "api.pb-c.h"
 #include "images.pb-c.h"
 #include "proto/arena.h"
+#include "proto/tenant.h"
 #include "runtime/base/list.h"
 #include "runtime/base/map.h"
 
@@ -35,6 +36,18 @@ struct agent_images {
 };
 
 void agent_images__unref(struct agent_images *a);
+
+/* shed.c: for whom an image comes, with all that this refers to. It is not moved; IN_USE is its owner's to free. */
+struct images_share {
+    struct image_share of;
+    char tenant[TENANT_NAME_MAX + 1];
+    struct strv in_use;
+};
+/* APP: a full name (proto/tenant.h), or "". */
+void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
+                              uint64_t bytes);
+/* An image has come for SHARE: what is beyond it goes, soon. */
+void agent_images__shed(struct agent_images *a, const struct image_share *share);
 
 /* call.c: one request in the pool; the first member of what is known of it. */
 struct images_call;
@@ -98,10 +111,11 @@ void agent_images__collect(struct agent_images *a, struct bus_conn *c);
 bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t method,
                         const uint8_t *body, size_t len);
 
-/* Ask C for DIGEST, and import it. OVER comes once, later, unless this fails. */
+/* Ask C for DIGEST, and import it. OVER comes once, later, unless this fails. W: who wants it; NULL: no task. */
 typedef void (*agent_images_over)(void *ctx, int result, const struct err *err);
 must_use int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *digest,
-                                 agent_images_over over, void *ctx, struct err *err);
+                                 const struct agent_images_wanted *w, agent_images_over over,
+                                 void *ctx, struct err *err);
 void agent_images__stop_fetches(struct agent_images *a);   /* soon */
 void agent_images__forget_fetches(struct agent_images *a); /* none is under way */
 

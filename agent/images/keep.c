@@ -48,7 +48,7 @@ static void answer(struct images_call *call) {
     }
     k->missing = false;
     int r = a->imports ? err_say(&err, -EBUSY, "images that are wanted at once come first")
-                       : agent_images__fetch(a, bus_stream_conn(call->stream), k->digest,
+                       : agent_images__fetch(a, bus_stream_conn(call->stream), k->digest, NULL,
                                              on_fetched, k, &err);
     call->working = r == 0;
     if (r < 0) bus_fail(call->stream, r, "%s", err.text);

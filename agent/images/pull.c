@@ -32,6 +32,7 @@ struct pull {
     /* The thread's: */
     struct arena arena; /* of what follows */
     struct image_pull_request request;
+    struct images_share share;
     const Orlop__ImageRef *ask;
     bool push, try_login;
     int result;
@@ -84,7 +85,7 @@ static bool on_stopped(void *ctx) {
 /* DIGEST is what the name means here, if HERE. A tenant may not know it from its registry: that it is here is due to
  * somebody's login. */
 static bool is_good_enough(struct pull *p, bool here, const char *digest) {
-    if (!here || p->request.tenant) return false;
+    if (!here || p->request.share.tenant) return false;
     if (strchr(p->request.name, '@') || p->ask->ask == ORLOP__IMAGE_REF__ASK__MISSING) return true;
     int64_t age_ms = image_age_ms(p->owner->store, digest);
     return p->ask->ask == ORLOP__IMAGE_REF__ASK__STALE && age_ms >= 0 &&
@@ -125,7 +126,7 @@ static void run(void *ctx) {
                 : p->push    ? image_push(s, &p->request, &p->info, &p->err)
                 : p->ask     ? ask(p)
                              : image_pull(s, &p->request, &p->info, &p->err);
-    if (p->request.tenant && !p->try_login && p->result >= 0) p->result = keep_own_name(p);
+    if (p->request.share.tenant && !p->try_login && p->result >= 0) p->result = keep_own_name(p);
     atomic_store(&p->finished, true);
     uv_async_send(&p->wake);
 }
@@ -146,6 +147,7 @@ static void pull_free(struct pull *p) {
     forget(p->request.identity_token);
     arena_fini(&p->arena);
     image_info_fini(&p->info);
+    strv_fini(&p->share.in_use);
     uv_mutex_destroy(&p->mutex);
     share_give(&p->place);
     agent_images__unref(p->owner);
@@ -166,6 +168,7 @@ static void on_wake(uv_async_t *h) {
         p->result = err_say(&p->err, -EAGAIN,
                             "it has taken long, and other tenants wait for their images: the next "
                             "pull goes on with what has come");
+    if (p->result >= 0 && !p->ask && !p->try_login) agent_images__shed(p->owner, &p->share.of);
     p->ops->over(p->ctx, p->result, &p->err, &p->info, p->remote);
     uv_close((uv_handle_t *) h, on_wake_closed);
 }
@@ -183,8 +186,6 @@ static bool copy(struct pull *p, const struct pull_order *o) {
                          &q->user, &q->password, &q->identity_token};
     for (size_t i = 0; i < array_len(to); i++)
         if (from[i] && !(*to[i] = arena_strdup(&p->arena, from[i]))) return false;
-    size_t tenant = o->owner ? tenant_len(o->owner) : 0;
-    if (tenant && !(q->tenant = arena_strndup(&p->arena, o->owner, tenant))) return false;
     if (!o->ask) return true;
     Orlop__ImageRef bare = *o->ask;
     bare.login = NULL; /* it is above */
@@ -239,6 +240,8 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     p->owner = a;
     p->began_ms = clock_mono_ms();
     p->request.unnamed = tenant_len(owner) > 0; /* what a name means here is everybody's */
+    agent_images__share_init(&p->share, a, owner, o->image_bytes);
+    p->request.share = p->share.of;
     p->ops = ops;
     p->ctx = ctx;
     p->push = o->push;

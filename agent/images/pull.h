@@ -19,7 +19,8 @@ struct pull_order { /* borrowed; copied before pull_start returns */
     const Orlop__RegistryLogin *login; /* NULL: none */
     const Orlop__ImageRef *ask;        /* NULL: pull it */
     const char *owner;                 /* "<tenant>@" and more; else it is nobody's */
-    bool push, try_login;              /* instead */
+    uint64_t image_bytes; /* that the tenant's images may take here; 0: without limit */
+    bool push, try_login; /* instead */
     bool all_platforms;
 };
 

@@ -108,6 +108,7 @@ void agent_images__pull(struct agent_images *a, struct bus_stream *s,
           &(struct pull_order){.name = m->name,
                                .platform = m->platform,
                                .all_platforms = m->all_platforms,
+                               .image_bytes = m->image_bytes,
                                .login = m->login,
                                .owner = tenant_full(m->tenant, "", owner)});
 }

@@ -51,6 +51,7 @@ static bool is_kept(const struct image_store *s, const struct image_prune *p, co
     char digest[IMAGE_DIGEST_MAX];
     (void) snprintf(digest, sizeof digest, "sha256:%s", hex);
     if ((p->in_use && strv_has(p->in_use, digest)) || strv_has(&s->held, digest)) return true;
+    if (p->only && !strv_has(p->only, digest)) return true;
     for (size_t i = 0; i < p->n_keep; i++)
         if (str_eq(p->keep[i], digest)) return true;
     return false;

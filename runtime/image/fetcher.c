@@ -36,7 +36,7 @@ int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *
     auto_free char *full = NULL;
     struct fetch_login *l = &ret->login;
     memset(ret, 0, sizeof *ret);
-    ret->foreign = !str_empty(q->tenant);
+    ret->foreign = !str_empty(q->share.tenant);
     int r = image_name_parse(q->name, &full, ret->hex, err);
     if (r == 0) r = split(full, ret, err);
     if (r == 0 && !str_empty(q->digest)) r = image_digest_parse(q->digest, ret->hex, err);

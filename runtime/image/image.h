@@ -23,6 +23,8 @@
 enum {
     IMAGE_DIGEST_MAX = 72, /* "sha256:" + 64 + NUL */
     IMAGE_PLATFORMS_MAX = 256,
+    IMAGE_SHARE_IMAGES_MAX =
+        100, /* of one tenant, unless more are in use: the index has room for some thousand */
 };
 
 struct image_store;
@@ -59,6 +61,16 @@ struct image_info {
 };
 void image_info_fini(struct image_info *i);
 
+/* For whom an image comes (share.h). One that would not fit beside the tenant's images in use is refused, -EDQUOT. */
+struct image_share {
+    const char *tenant;        /* "<tenant>@"; NULL: for no tenant, and the rest says nothing */
+    uint64_t bytes;            /* that its images may take here; 0, UINT64_MAX: without limit */
+    const struct strv *in_use; /* digests */
+};
+/* Adds the digests of the tenant's images that are not in use and beyond its share: those that were used longest ago. */
+must_use int image_share_excess(struct image_store *s, const struct image_share *share,
+                                struct strv *ret);
+
 /* Import what FD (a pipe or file) holds: a tar of an OCI layout, of `docker save`, or of a root
  * file system (told apart by what is in it; also compressed by gzip or zstd). NAME "" = the names
  * inside
@@ -78,6 +90,7 @@ struct image_arrival {
     bool (*whole)(void *ctx);
     void (*staged)(void *ctx, int stage);
     void *ctx;
+    struct image_share share;
 };
 must_use int image_import_digest(struct image_store *s, int fd, const char *digest,
                                  const struct image_arrival *a, struct image_info *ret,
@@ -121,10 +134,9 @@ struct image_pull_request {
         *digest; /* of the manifest that it has to be, whatever the tag means now; optional */
     const char *platform;                         /* "linux/arm64"; optional */
     const char *user, *password, *identity_token; /* optional; never in a log or error */
-    bool all_platforms; /* keep those for others, too, unopened; push and save pass them on */
-    bool unnamed;       /* the name only says where it is; else the image gets it */
-    const char
-        *tenant; /* whose pull it is; NULL: no tenant's. runtime/image/fetch_protocol.h: foreign */
+    bool all_platforms;       /* keep those for others, too, unopened; push and save pass them on */
+    bool unnamed;             /* the name only says where it is; else the image gets it */
+    struct image_share share; /* whose pull it is; fetch_protocol.h: foreign */
     /* On the calling thread. `stopped` is asked now and then: true ends it, -ECANCELED. */
     void (*say)(void *ctx, const struct image_pull_news *n);
     bool (*stopped)(void *ctx);
@@ -193,6 +205,7 @@ struct image_prune {
     const struct strv *in_use;
     char *const *keep;
     size_t n_keep;
+    const struct strv *only; /* digests: no others go. NULL: any */
     bool all;
     uint64_t unused_ms;
     uint64_t

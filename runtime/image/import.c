@@ -13,12 +13,14 @@
 #include "runtime/image/import.h"
 #include "runtime/image/query.h"
 #include "runtime/image/reader.h"
+#include "runtime/image/share.h"
 
 struct import {
     struct image_store *store;
     bool (*whole)(void *ctx);
     void (*staged)(void *ctx, int stage); /* NULL: nobody reads along */
     void *ctx;
+    struct image_share share;
     bool ingesting; /* holds the store's lock */
 };
 
@@ -126,8 +128,10 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     int r = str_empty(name) ? 0 : image_name_parse(name, &full, NULL, err);
     if (r < 0) return r;
     r = image__stage_open(s, &g, err);
+    if (r == 0) r = image__share_room(s, &im.share, &g.room, err);
     if (r == 0 && im.staged) im.staged(im.ctx, g.dir);
     if (r == 0) r = image__read_archive(&g, fd, full, on_arrived, &im, err);
+    if (r == -EDQUOT && g.room) r = image__share_exceeded(&im.share, g.room, err);
     if (r == 0) r = image__stage_index(&g, &found, err);
     for (size_t i = 0; i < found.n; i++) { /* whatever its reader says */
         found.v[i].pulled = false;
@@ -136,7 +140,7 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     }
     if (r == 0 && full) r = check_names(&found, full, err);
     if (r == 0 && digest) r = check_digest(&found, digest, err);
-    if (r == 0) r = image__import_commit(&g, &found, ret, err);
+    if (r == 0) r = image__share_commit(&g, &im.share, &found, ret, err);
     if (r == 0 && (r = say_names(&found, ret, err)) < 0) image_info_fini(ret);
     if (r == 0 && strchr(found.v[0].platforms, ',')) /* of one alone nothing was left behind */
         memcpy(ret->platforms, found.v[0].platforms, sizeof ret->platforms);
@@ -154,7 +158,8 @@ int image_import_if(struct image_store *s, int fd, const char *name, bool (*whol
 
 int image_import_digest(struct image_store *s, int fd, const char *digest,
                         const struct image_arrival *a, struct image_info *ret, struct err *err) {
-    struct import im = {.store = s, .whole = a->whole, .staged = a->staged, .ctx = a->ctx};
+    struct import im = {
+        .store = s, .whole = a->whole, .staged = a->staged, .ctx = a->ctx, .share = a->share};
     if (!str_starts(digest, "sha256:")) return err_set(err, -EINVAL, "%s is no digest", digest);
     return import(s, fd, "fetched.invalid/image:latest", digest, im, ret, err);
 }

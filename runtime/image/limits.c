@@ -16,6 +16,17 @@ const struct image_limits image__limits_default = {
     .reserve_inodes = 10000,
 };
 
+void image__limits_narrow(struct image_limits *l, uint64_t room) {
+    if (room >= l->bytes) return;
+    l->bytes = room;
+    if (room / ENTRY_COST < l->entries) l->entries = room / ENTRY_COST;
+    l->of_share = true;
+}
+
+static int too_much(const struct image_budget *b) {
+    return b->left.of_share ? -EDQUOT : -EFBIG;
+}
+
 void image__budget_init(struct image_budget *b, const struct image_limits *l, int fs) {
     *b = (struct image_budget){.left = *l, .fs = fs};
 }
@@ -44,14 +55,14 @@ static int look(struct image_budget *b, uint64_t n, struct err *err) {
 
 int image__budget_bytes(struct image_budget *b, uint64_t n, struct err *err) {
     if (n > b->left.bytes)
-        return err_say(err, -EFBIG, "the image unpacks to more than the limit for one import");
+        return err_say(err, too_much(b), "the image unpacks to more than the limit for one import");
     b->left.bytes -= n;
     return look(b, n, err);
 }
 
 int image__budget_entry(struct image_budget *b, struct err *err) {
     if (b->left.entries == 0)
-        return err_say(err, -EFBIG, "the image has more files than the limit for one import");
+        return err_say(err, too_much(b), "the image has more files than the limit for one import");
     b->left.entries--;
     return look(b, ENTRY_COST, err);
 }

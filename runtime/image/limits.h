@@ -9,6 +9,7 @@
 #ifndef ORLOP_IMAGE_LIMITS_H
 #define ORLOP_IMAGE_LIMITS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "runtime/base/err.h"
@@ -34,10 +35,14 @@ struct image_limits {
     uint64_t ratio_free;    /* ... above this much output */
     uint64_t reserve_bytes; /* left free on the disk */
     uint64_t reserve_inodes;
+    bool of_share; /* bytes and entries are what a tenant has left: beyond them -EDQUOT */
 };
 
 /* What a store uses unless told otherwise. */
 extern const struct image_limits image__limits_default;
+
+/* L allows no more than ROOM bytes, and the entries that would take as many. */
+void image__limits_narrow(struct image_limits *l, uint64_t room);
 
 struct image_budget {
     struct image_limits left; /* bytes and entries go down */

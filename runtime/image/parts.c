@@ -13,7 +13,11 @@
 #include "runtime/base/mem.h"
 #include "runtime/image/digest.h"
 
-enum { DAY_S = 86400, PART_NAME_MAX = IMAGE_HEX_MAX + IMAGE_SOURCE_MAX };
+enum {
+    DAY_S = 86400,
+    PART_NAME_MAX = IMAGE_HEX_MAX + IMAGE_SOURCE_MAX,
+    TENANT_DIGITS = 8, /* with which all sources of one tenant begin */
+};
 
 int image__part_source(const char *tenant, const char *registry,
                        char ret[static IMAGE_SOURCE_MAX]) {
@@ -21,6 +25,8 @@ int image__part_source(const char *tenant, const char *registry,
     auto_free char *text = mem_printf("%s %s", tenant, registry);
     int r = text ? image__hash_bytes(text, strlen(text), hex) : -ENOMEM;
     if (r == 0) (void) snprintf(ret, IMAGE_SOURCE_MAX, "%.*s", IMAGE_SOURCE_MAX - 1, hex);
+    if (r == 0 && *tenant) r = image__hash_bytes(tenant, strlen(tenant), hex);
+    if (r == 0) memcpy(ret, hex, TENANT_DIGITS);
     return r;
 }
 
@@ -89,21 +95,49 @@ void image__part_drop(struct image_store *s, struct image_part p) {
     pthread_mutex_unlock(&s->mutex);
 }
 
-void image__parts_expire(struct image_store *s) {
-    int64_t now_s = clock_unix_ms() / 1000;
+/* Those that nobody fills, and that GOES says yes to. */
+static void sweep(struct image_store *s, bool (*goes)(void *ctx, int dir, const char *name),
+                  void *ctx) {
     auto_fd int dir = open_dir(s);
     DIR *d = dir < 0 ? NULL : fd_entries(dir);
     if (!d) return; /* there are none */
     pthread_mutex_lock(&s->mutex);
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        struct stat st;
         if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || strv_has(&s->loading, e->d_name))
             continue;
-        if (fstatat(dir, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-            now_s - st.st_mtime > (int64_t) IMAGE_PARTS_DAYS * DAY_S)
-            (void) unlinkat(dir, e->d_name, 0);
+        if (goes(ctx, dir, e->d_name)) (void) unlinkat(dir, e->d_name, 0);
     }
     (void) unlinkat(s->tmp, IMAGE_PARTS_NAME, AT_REMOVEDIR);
     pthread_mutex_unlock(&s->mutex);
     closedir(d);
+}
+
+static bool is_expired(void *ctx, int dir, const char *name) {
+    struct stat st;
+    (void) ctx;
+    return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+           clock_unix_ms() / 1000 - st.st_mtime > (int64_t) IMAGE_PARTS_DAYS * DAY_S;
+}
+
+void image__parts_expire(struct image_store *s) {
+    sweep(s, is_expired, NULL);
+}
+
+struct leaving {
+    const char *source;
+    bool (*wanted)(void *ctx, const char *name);
+    void *ctx;
+};
+
+static bool is_left_behind(void *ctx, int dir, const char *name) {
+    const struct leaving *l = ctx;
+    const char *dot = strchr(name, '.');
+    (void) dir;
+    if (!dot || strncmp(dot + 1, l->source, TENANT_DIGITS) != 0) return false;
+    return !str_eq(dot + 1, l->source) || !l->wanted(l->ctx, name);
+}
+
+void image__parts_leave(struct image_store *s, const char *source,
+                        bool (*wanted)(void *ctx, const char *name), void *ctx) {
+    sweep(s, is_left_behind, &(struct leaving){source, wanted, ctx});
 }

@@ -29,5 +29,9 @@ void image__part_give(struct image_store *s, struct image_part p, int *fd, bool 
 /* It is in the store now; nobody else takes it just now, or its file goes with that one. */
 void image__part_drop(struct image_store *s, struct image_part p);
 void image__parts_expire(struct image_store *s);
+/* Of the parts of SOURCE's tenant, from whichever registry, those stay that are being filled, or that WANTED says
+ * yes to: it is given names, which begin with the blob's hex. */
+void image__parts_leave(struct image_store *s, const char *source,
+                        bool (*wanted)(void *ctx, const char *name), void *ctx);
 
 #endif

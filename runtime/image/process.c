@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -33,7 +34,10 @@ int image__process_start(struct image_stage *g, const char *verb, const char *wh
                          struct image_process *ret, struct err *err) {
     auto_free char *own_verb = mem_strdup(verb);
     auto_free char *own_what = mem_strdup(what);
-    char *argv[] = {program_name, g->store->path, g->name, own_verb, own_what, NULL};
+    char room[24];
+    (void) snprintf(room, sizeof room, "%llu", (unsigned long long) g->room);
+    char *argv[] = {program_name, g->store->path,        g->name, own_verb,
+                    own_what,     g->room ? room : NULL, NULL};
     return own_verb && own_what ? spawn(argv, in, ret, err) : err_set(err, -ENOMEM, "import");
 }
 

@@ -24,6 +24,7 @@
 #include "runtime/image/platform.h"
 #include "runtime/image/platforms.h"
 #include "runtime/image/query.h"
+#include "runtime/image/share.h"
 
 enum { TICK_MS = 200, PROCESSES_MAX = 4, ROUNDS_MAX = 3 };
 
@@ -191,6 +192,35 @@ int pull__check_room(const struct pull *p, struct err *err) {
                    (unsigned long long) (room >> 20));
 }
 
+int pull__charge(struct pull *p, uint64_t bytes, struct err *err) {
+    if (!p->room) return 0;
+    if (bytes >= p->stage.room) return image__share_exceeded(&p->request->share, p->room, err);
+    p->stage.room -= bytes;
+    return 0;
+}
+
+static bool is_wanted(void *ctx, const char *hex) {
+    const struct pull *p = ctx;
+    for (size_t i = 0; i < p->n; i++)
+        if (str_starts(hex, p->blobs[i].hex)) return true;
+    return false;
+}
+
+/* All blobs are charged now, layers one after the other, as they are unpacked. What the tenant's other pulls have left
+ * behind counts for nothing, so it goes. */
+static int begin_share(struct pull *p, struct err *err) {
+    const struct image_share *share = &p->request->share;
+    int r = share->tenant ? image__share_layers(p->store, share, &p->own_layers) : 0;
+    if (r < 0) return err_set(err, r, "look at the tenant's images");
+    r = image__share_room(p->store, share, &p->room, err);
+    if (r < 0 || !p->room) return r;
+    p->stage.room = p->room;
+    p->processes_max = 1;
+    image__parts_leave(p->store, p->source, is_wanted, p);
+    for (size_t i = 0; r == 0 && i < p->n; i++) r = pull__charge(p, p->blobs[i].size, err);
+    return r;
+}
+
 /* --- the work -------------------------------------------------------------------------------- */
 
 static struct pull_blob *loading(struct pull *p, const char *hex) {
@@ -300,7 +330,8 @@ static int add_names(const struct pull *p, const struct fetch_image *i, const ch
     const char *name = unnamed ? NULL : full;
     int r = image__index_add(ret, f->hex, f->n, p->manifest.type, name);
     if (r == 0 && name) image__index_set_pulled(ret, name);
-    if (r < 0 || str_eq(f->hex, f->first)) return r;
+    /* A tenant asks its registry each time, and could make up any number of indexes. */
+    if (r < 0 || str_eq(f->hex, f->first) || p->request->share.tenant) return r;
     auto_free char *alias = mem_printf("%s/%s@sha256:%s", i->registry, i->repository, f->first);
     bool own = is_own_platform(i->platform);
     if (!alias) return -ENOMEM;
@@ -332,7 +363,7 @@ static int bring_and_commit(struct pull *p, const struct image_index *x, struct 
         if (r < 0) return r;
         pthread_mutex_lock(&p->store->ingest);
         bool all = has_all(p);
-        if (all) r = image__import_commit(&p->stage, x, ret, err);
+        if (all) r = image__share_commit(&p->stage, &p->request->share, x, ret, err);
         pthread_mutex_unlock(&p->store->ingest);
         if (all) return r;
     }
@@ -357,6 +388,7 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     p->processes_max = cpus < 1 ? 1 : cpus > PROCESSES_MAX ? PROCESSES_MAX : (unsigned) cpus;
     int r = pull__check_room(p, err);
     if (r == 0) r = image__stage_open(p->store, &p->stage, err);
+    if (r == 0) r = begin_share(p, err);
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
     if (r == 0 && p->request->all_platforms && f->index) r = begin_index(p, f, err);
     if (r == 0) r = bring_and_commit(p, x, ret, err);
@@ -423,7 +455,11 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     image__parts_expire(s);
     int r = image__fetcher_name(q, i, &full, err);
     if (r == 0) r = image__platform_parse(i->platform, &p.platform, err);
-    if (r == 0 && (r = image__part_source(q->tenant ? q->tenant : "", i->registry, p.source)) < 0)
+    if (r == 0 && q->share.tenant && q->all_platforms)
+        r = err_say(err, -EPERM,
+                    "a tenant pulls what this machine runs: leave out --all-platforms");
+    if (r == 0 &&
+        (r = image__part_source(q->share.tenant ? q->share.tenant : "", i->registry, p.source)) < 0)
         (void) err_set(err, r, "pull");
     if (r == 0) r = find(q, i, &p.fetcher, &f, err);
     explicit_bzero(&i->login, sizeof i->login);
@@ -432,6 +468,7 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     image__fetcher_end(&p.fetcher);
     image__manifest_fini(&p.manifest);
     mem_free(p.blobs);
+    strv_fini(&p.own_layers);
     found_fini(&f);
     return r;
 }

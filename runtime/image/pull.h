@@ -38,7 +38,9 @@ struct pull {
     struct image_manifest manifest;
     struct image_platform platform;
     unsigned processes_max;
-    int64_t heard_ms; /* of the fetcher */
+    struct strv own_layers; /* image__share_layers */
+    uint64_t room;          /* that the tenant's share leaves to this image; 0: there is no limit */
+    int64_t heard_ms;       /* of the fetcher */
 };
 
 /* D is wanted, too, unless it is already. -EFBIG: too much is. */
@@ -46,6 +48,9 @@ must_use int pull__add(struct pull *p, const struct image_descriptor *d, enum pu
                        struct err *err);
 /* Room for what is still to come? */
 must_use int pull__check_room(const struct pull *p, struct err *err);
+
+/* The image takes BYTES more of the tenant's share. -EDQUOT. */
+must_use int pull__charge(struct pull *p, uint64_t bytes, struct err *err);
 
 /* Whatever can be done for B now without waiting. */
 must_use int pull__advance(struct pull *p, struct pull_blob *b, struct err *err);

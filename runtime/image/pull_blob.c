@@ -53,8 +53,19 @@ static bool is_damaged(const struct pull *p, const struct pull_blob *b) {
     return read && image__store_read(p->store, b->hex, &text, &n, NULL) < 0;
 }
 
+/* A digest is no secret: what the store has by others' logins, a tenant gets from its own registry or not at all. DIFF: that
+ * the blob is said to unpack to; "": whichever. */
+static bool may_skip(const struct pull *p, const struct pull_blob *b, const char *diff) {
+    char pair[2 * IMAGE_HEX_MAX];
+    (void) snprintf(pair, sizeof pair, "%s/%s", b->hex, diff);
+    for (size_t i = 0; i < p->own_layers.n; i++)
+        if (str_starts(p->own_layers.v[i], pair)) return true;
+    return !p->request->share.tenant;
+}
+
 /* A link in our stage keeps it from the garbage. */
 static bool is_in_store(struct pull *p, const struct pull_blob *b) {
+    if (!may_skip(p, b, "")) return false;
     auto_fd int fd = openat(p->store->blobs, b->hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
     return fd >= 0 && fstat(fd, &st) == 0 && (uint64_t) st.st_size == b->size &&
@@ -104,14 +115,19 @@ static int check_config(const struct pull *p, const struct image_config_doc *c, 
     return 0;
 }
 
-/* The same blob may be there twice: it is loaded once, and unpacks to the same. */
-static void set_diffs(struct pull *p, const struct image_config_doc *c) {
-    for (size_t i = 0; i < p->manifest.n_layers; i++)
-        for (size_t k = 1; k < p->n; k++)
-            if (str_eq(p->blobs[k].hex, p->manifest.layers[i].hex))
-                (void) snprintf(p->blobs[k].diff, sizeof p->blobs[k].diff, "%s",
-                                c->diff_ids.v[i] + sizeof "sha256:" - 1);
+/* The same blob may be there twice: it is loaded once, and unpacks to the same. A diff id that no blob is checked against
+ * would give the image any layer of the store. */
+static int set_diffs(struct pull *p, const struct image_config_doc *c, struct err *err) {
+    for (size_t i = 0; i < p->manifest.n_layers; i++) {
+        const char *diff = c->diff_ids.v[i] + sizeof "sha256:" - 1;
+        struct pull_blob *b = p->blobs;
+        while (!str_eq(b->hex, p->manifest.layers[i].hex)) b++; /* list_blobs has added all */
+        if (b->kind != PULL_LAYER || (*b->diff && !str_eq(b->diff, diff)))
+            return err_say(err, -EBADMSG, "blob sha256:%.12s is said to be two things", b->hex);
+        (void) snprintf(b->diff, sizeof b->diff, "%s", diff);
+    }
     p->configured = true;
+    return 0;
 }
 
 /* mem_free. */
@@ -137,7 +153,7 @@ static int read_config(struct pull *p, struct pull_blob *b, struct err *err) {
     if (r < 0) return r;
     r = image__config_parse(text, b->size, "image config", &c, err);
     if (r == 0) r = check_config(p, &c, err);
-    if (r == 0) set_diffs(p, &c);
+    if (r == 0) r = set_diffs(p, &c, err);
     if (r == 0) become(p, b, IMAGE_LAYER_DONE);
     image__config_doc_fini(&c);
     return r;
@@ -179,7 +195,7 @@ static bool is_under_way(const struct pull *p, const char *diff) {
 static int begin_unpack(struct pull *p, struct pull_blob *b, struct err *err) {
     char what[2 * IMAGE_HEX_MAX];
     if (!p->configured || is_under_way(p, b->diff)) return 0;
-    if (!b->new &&image__stage_has_layer(&p->stage, b->diff)) {
+    if (!b->new &&may_skip(p, b, b->diff) && image__stage_has_layer(&p->stage, b->diff)) {
         become(p, b, IMAGE_LAYER_WAS_HERE);
         return 0;
     }
@@ -196,6 +212,8 @@ int pull__unpacked(struct pull *p, struct pull_blob *b, struct err *err) {
     int r = done && m.err.code < 0 ? err_say(err, m.err.code, "%s", m.err.text) : 0;
     b->state = IMAGE_LAYER_LOADED; /* there is no process to stop any more */
     r = image__process_end(&b->process, r, done, err);
+    if (p->room && r == -EDQUOT) r = pull__charge(p, UINT64_MAX, err);
+    if (p->room && r == 0) r = pull__charge(p, image__stage_layer_bytes(&p->stage, b->diff), err);
     if (r < 0) return r;
     b->new = false;
     become(p, b, IMAGE_LAYER_DONE);

@@ -40,6 +40,11 @@ void image__stage_discard(struct image_stage *g) {
         log_debug("image.discard", "err=\"%s\"", err_text(r)); /* the next open clears tmp/ */
 }
 
+void image__stage_budget(const struct image_stage *g, struct image_budget *ret) {
+    image__budget_init(ret, &g->store->limits, g->store->dir);
+    if (g->room) image__limits_narrow(&ret->left, g->room);
+}
+
 int image__stage_index(struct image_stage *g, struct image_index *ret, struct err *err) {
     struct stat st;
     if (fstatat(g->dir, "index.json", &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(st.st_mode))
@@ -94,6 +99,13 @@ int image__stage_open_layer(struct image_stage *g, const char *hex) {
 bool image__stage_has_layer(struct image_stage *g, const char *hex) {
     auto_fd int fd = image__stage_open_layer(g, hex);
     return fd >= 0;
+}
+
+uint64_t image__stage_layer_bytes(struct image_stage *g, const char *hex) {
+    char name[STAGED_NAME_MAX];
+    int fd =
+        openat(g->dir, staged('l', hex, name), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return fd < 0 ? 0 : image__tree_bytes(fd, 0);
 }
 
 int image__stage_layer(struct image_stage *g, const char *hex, struct err *err) {

@@ -18,10 +18,15 @@ struct image_stage {
     struct image_store *store;
     int dir; /* -1: none */
     char name[24];
+    uint64_t
+        room; /* bytes that a tenant's share leaves to the next process that fills it; 0: no limit */
 };
 
 must_use int image__stage_open(struct image_store *s, struct image_stage *ret, struct err *err);
 void image__stage_discard(struct image_stage *g); /* also after a commit, and twice */
+
+/* What one reading may write into it: the limits of the store, within its room. */
+void image__stage_budget(const struct image_stage *g, struct image_budget *ret);
 
 /* The images of the stage, as whoever filled it wrote them down; he has ended. */
 must_use int image__stage_index(struct image_stage *g, struct image_index *ret, struct err *err);
@@ -40,6 +45,8 @@ int image__stage_blob(struct image_stage *g, const char *hex);
 /* Does the staged blob HEX have its digest? -EBADMSG. */
 must_use int image__stage_check(struct image_stage *g, const char *hex);
 bool image__stage_has_layer(struct image_stage *g, const char *hex);
+/* What the layer takes on the disk, if it is in the stage; else 0. */
+uint64_t image__stage_layer_bytes(struct image_stage *g, const char *hex);
 /* An empty directory for the layer; its descriptor. */
 must_use int image__stage_layer(struct image_stage *g, const char *hex, struct err *err);
 /* The same for reading what is unpacked, of the stage or of the store; -ENOENT. */

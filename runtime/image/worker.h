@@ -5,6 +5,7 @@
  *          orlop-import STORE STAGE layers MANIFEST    unpacks what the store lacks
  *          orlop-import STORE STAGE layer BLOB/DIFF     checks and unpacks a blob that a pull has staged
  *          orlop-import STORE STAGE disk ""            its standard input is a folder: makes a file system of it
+ *          One more argument: the bytes that it may write, for a tenant.
  *          Descriptor 3 is a SOCK_SEQPACKET socket. Once the archive has arrived the worker says so
  *          and waits for the same back; it ends with `done` and how it went. Both are of one build.
  */

@@ -6,6 +6,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/blocks.h"
+#include "scheduler/state/images.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/tenants.h"
@@ -186,6 +187,8 @@ static void add_task(struct build *b, const struct task *t) {
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->orders;
     const Orlop__Tenant *tenant = tenants_find(b->r->s, t->spec->app->tenant);
     if (tenant) out->device_bytes = tenant->device_bytes;
+    if (tenant && !images_are_given(b->r->s, t->def->def))
+        out->image_bytes = tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
     add_contents(b, out, t);
     add_logins(b, out, t);
     b->bytes += orlop__task_spec__get_packed_size(out);

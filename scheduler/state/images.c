@@ -85,6 +85,14 @@ const Orlop__ImageName *images_given(const struct state *s, const char *image, c
                                                                                           : NULL;
 }
 
+bool images_are_given(const struct state *s, const Orlop__Service *d) {
+    bool all = images_given(s, d->image, d->image_digest) != NULL;
+    for (size_t i = 0; all && i < d->n_mounts; i++)
+        all = !*d->mounts[i]->image_digest ||
+              images_given(s, d->mounts[i]->source, d->mounts[i]->image_digest);
+    return all;
+}
+
 /* ---- what revisions know ---- */
 
 static bool is_called(const char *image, const char *full) {

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -56,11 +57,12 @@ int main(int argc, char *argv[]) {
     struct image_stage g = {0};
     struct err err = {0};
     /* With the thread that asked goes the lock under which we work. */
-    if (argc != 5 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || !agent_is_there()) {
+    if (argc < 5 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || !agent_is_there()) {
         (void) fputs("orlop-import is started by `orlop agent`\n", stderr);
         return 2;
     }
     int r = open_store(argv[1], argv[2], &s, &g, &err);
+    if (argc > 5) g.room = strtoull(argv[5], NULL, 10);
     if (r == 0 && str_eq(argv[3], "archive"))
         r = image__read_archive(&g, STDIN_FILENO, str_empty(argv[4]) ? NULL : argv[4], on_arrived,
                                 NULL, &err);

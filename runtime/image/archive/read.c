@@ -80,7 +80,7 @@ static int check_end(struct image_import *im, struct err *err) {
 static int spool(struct image_import *im, int fd, struct err *err) {
     auto_stream struct image_stream *s = NULL;
     struct image_budget budget; /* of its own: the unpacked bytes are counted apart */
-    image__budget_init(&budget, &im->stage->store->limits, im->stage->store->dir);
+    image__stage_budget(im->stage, &budget);
     im->spool = image__stage_file(im->stage, IMAGE_SPOOL_NAME, err);
     if (im->spool < 0) return im->spool;
     int r = image__stream_new_archive(fd, &budget, &s, err);
@@ -279,7 +279,7 @@ static void import_fini(struct image_import *im) {
 int image__read_archive(struct image_stage *g, int fd, const char *name,
                         int (*arrived)(void *ctx, struct err *err), void *ctx, struct err *err) {
     struct image_import im = {.stage = g, .name = name, .spool = -1};
-    image__budget_init(&im.budget, &g->store->limits, g->store->dir);
+    image__stage_budget(g, &im.budget);
     int r = spool(&im, fd, err);
     if (r == 0) r = arrived(ctx, err);
     if (r == 0) r = by_kind(&im, err);
@@ -292,7 +292,7 @@ int image__read_layers(struct image_stage *g, const char *manifest_hex, struct e
     struct image_manifest m = {0};
     struct image_config_doc c = {0};
     struct image_budget budget;
-    image__budget_init(&budget, &g->store->limits, g->store->dir);
+    image__stage_budget(g, &budget);
     int r = image__store_config(g->store, manifest_hex, &m, &c, NULL, err);
     if (r < 0) return r;
     r = unpack_layers(g, &budget, &m, &c, err);

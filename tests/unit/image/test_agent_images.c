@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <archive.h>
 #include <arpa/inet.h>
 #include <cmocka.h>
 #include <errno.h>
@@ -17,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/images/images.h"
+#include "agent/images/internal.h"
 #include "api.pb-c.h"
 #include "archive.h"
 #include "bus.pb-c.h"
@@ -60,7 +61,8 @@ struct rig {
         char not_from[16]; /* of the last question */
         uint8_t ticket[16];
     } play;
-    int deaf; /* see want() */
+    int deaf;             /* see want() */
+    uint64_t share_bytes; /* of the tenant whose task wants an image; 0: it is of none */
 };
 
 static void in_use(void *ctx, struct strv *ret) {
@@ -357,7 +359,11 @@ static bool want(struct rig *r, struct bus_conn *c, const char *digest, struct e
     }
     ensure(getsockname(r->deaf, (struct sockaddr *) &a, &len) == 0);
     (void) snprintf(name, sizeof name, "127.0.0.1:%u/app", ntohs(a.sin_port));
-    const struct agent_images_wanted w = {.digest = digest, .name = name, .machines = true};
+    const struct agent_images_wanted w = {.digest = digest,
+                                          .app = r->share_bytes ? "acme@shop" : "shop",
+                                          .name = name,
+                                          .image_bytes = r->share_bytes,
+                                          .machines = true};
     return agent_images_want(r->fetching, c, &w, why);
 }
 
@@ -459,11 +465,10 @@ struct registry {
     char index[400]; /* of its tag "all", which leads to the image */
 };
 
-static void registry_start(struct registry *g) {
+/* Its image is described. */
+static void registry_serve(struct registry *g) {
     static const char ok[] = "200 OK\r\n", with[] = "Authorization: Basic bWU6eA==\r\n";
     struct archive_image *im = &g->image;
-    archive_image_init(im, &(struct tar_entry){'0', "file", .data = "x"}, 1);
-    archive_image_describe(im, NULL);
     const struct buf *bodies[] = {&im->manifest, &im->manifest, &im->config, &im->layer};
     const char *const hex[] = {im->manifest_hex, "", im->config_hex, im->layer_hex};
     for (size_t i = 0; i < array_len(bodies); i++) {
@@ -490,6 +495,12 @@ static void registry_start(struct registry *g) {
     server_start(&g->server, g->script);
     (void) snprintf(g->name, sizeof g->name, "%s/app", g->server.host);
     (void) snprintf(g->digest, sizeof g->digest, "sha256:%s", im->manifest_hex);
+}
+
+static void registry_start(struct registry *g) {
+    archive_image_init(&g->image, &(struct tar_entry){'0', "file", .data = "x"}, 1);
+    archive_image_describe(&g->image, NULL);
+    registry_serve(g);
 }
 
 static void registry_end(struct registry *g) {
@@ -748,11 +759,13 @@ static void test_imports_beyond_the_limit_are_refused(void **state) {
     for (size_t i = 0; i < AGENT_IMAGES_IMPORTS_MAX; i++) until(r, &open[i].closed);
 }
 
+static char acme[] = "acme", globex[] = "globex", no_tenant[] = "";
+
 /* For tenants, too: a folder of certificates, an empty one. */
 static void admit_registry(const struct rig *r, const char *host) {
     auto_free char *dirs = mem_printf("%s/certs.d", r->store.dir);
     auto_free char *own = mem_printf("%s/%s", dirs, host);
-    assert_int_equal(mkdir(dirs, 0700), 0);
+    assert_true(mkdir(dirs, 0700) == 0 || errno == EEXIST);
     assert_int_equal(mkdir(own, 0700), 0);
     assert_int_equal(setenv("ORLOP_CERTS_DIRS", dirs, 1), 0);
 }
@@ -769,7 +782,7 @@ static void test_pulls_of_tenants_are_in_nobodys_way(void **state) {
     struct rig *r = rig_of(state);
     struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof a;
-    char name[64], acme[] = "acme", globex[] = "globex", third[] = "third", none[] = "";
+    char name[64], third[] = "third", none[] = "";
     auto_fd int silent = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(silent, (struct sockaddr *) &a, sizeof a), 0);
     assert_int_equal(listen(silent, 64), 0);
@@ -838,6 +851,176 @@ static void test_what_a_tenant_pulls_is_not_everybodys(void **state) {
     mem_free(g);
 }
 
+/* ---- what a tenant's images may take ---- */
+
+enum { MIB = 1 << 20 };
+
+/* A registry whose image has BYTES of LETTER; PACKED: they come as a few KiB. */
+static struct registry *registry_of(const struct rig *r, char letter, size_t bytes, bool packed) {
+    struct registry *g = mem_zalloc(sizeof *g);
+    auto_free char *data = mem_zalloc(bytes + 1);
+    memset(data, letter, bytes);
+    archive_image_init(&g->image, &(struct tar_entry){'0', "file", .data = data}, 1);
+    if (packed) archive_compress(&g->image.layer, ARCHIVE_FILTER_GZIP);
+    archive_image_describe(&g->image, NULL);
+    registry_serve(g);
+    admit_registry(r, g->server.host);
+    return g;
+}
+
+static void registries_end(struct registry **v, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        registry_end(v[i]);
+        mem_free(v[i]);
+    }
+}
+
+/* To its end, and to that of what it sheds. */
+static int pull_for(struct rig *r, char *tenant, char *name, uint64_t bytes, struct err *ret) {
+    Orlop__RegistryLogin l = ORLOP__REGISTRY_LOGIN__INIT;
+    Orlop__ImagePullRequest m = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    struct call q = {0};
+    l.user = (char[]){"me"};
+    l.password = (char[]){"x"};
+    m.name = name;
+    m.login = &l;
+    m.tenant = tenant;
+    m.image_bytes = bytes;
+    (void) call(r, &q, ORLOP__METHOD__IMAGE_PULL, &m.base, NULL);
+    while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+    buf_fini(&q.answer);
+    *ret = q.err;
+    return q.err.code;
+}
+
+static bool is_here(struct rig *r, const struct registry *g) {
+    char found[IMAGE_DIGEST_MAX];
+    return image_resolve(r->store.store, g->digest, found, NULL) == 0;
+}
+
+static void test_a_tenants_images_stay_within_its_share(void **state) {
+    struct rig *r = rig_of(state);
+    enum { FIRST, SECOND, THIRD, BOMB, LARGE, OTHERS, SHARE = 5 * MIB };
+    struct registry *g[] = {registry_of(r, 'a', 2 * MIB, true),  registry_of(r, 'b', 2 * MIB, true),
+                            registry_of(r, 'c', 2 * MIB, true),  registry_of(r, 'd', 4 * MIB, true),
+                            registry_of(r, 'e', 6 * MIB, false), registry_of(r, 'f', 10, true)};
+    struct err why;
+    assert_int_equal(pull_for(r, globex, g[OTHERS]->name, SHARE, &why), 0);
+    assert_int_equal(pull_for(r, acme, g[FIRST]->name, SHARE, &why), 0);
+    memcpy(r->used, g[FIRST]->digest, sizeof r->used);
+    assert_int_equal(pull_for(r, acme, g[SECOND]->name, SHARE, &why), 0);
+    assert_true(is_here(r, g[SECOND]));
+
+    /* The oldest that is not in use makes room. */
+    assert_int_equal(pull_for(r, acme, g[THIRD]->name, SHARE, &why), 0);
+    assert_false(is_here(r, g[SECOND]));
+    assert_true(is_here(r, g[FIRST]) && is_here(r, g[THIRD]) && is_here(r, g[OTHERS]));
+
+    assert_int_equal(pull_for(r, acme, g[LARGE]->name, SHARE, &why), -EDQUOT);
+    assert_int_equal(test_store_count(&r->store, "tmp"), 0); /* nothing was loaded */
+    assert_int_equal(pull_for(r, acme, g[BOMB]->name, SHARE, &why), -EDQUOT);
+    assert_non_null(strstr(why.text, "quota of disk of tenant acme: its images may take 5 MiB on a "
+                                     "node, packed and unpacked; 2 MiB are taken by those in use"));
+    assert_int_equal(test_store_count(&r->store, "tmp/parts"), 2);
+
+    /* What the last pull has left goes with the next one. */
+    assert_int_equal(pull_for(r, acme, g[SECOND]->name, SHARE, &why), 0);
+    assert_int_equal(test_store_count(&r->store, "tmp"), 0);
+    assert_int_equal(pull_for(r, no_tenant, g[BOMB]->name, 0, &why), 0);
+    registries_end(g, array_len(g));
+}
+
+static void test_what_comes_from_another_machine_counts_for_the_tenant(void **state) {
+    struct rig *r = rig_of(state);
+    struct buf tar;
+    struct call q = {0};
+    struct strv none = {0}, excess = {0};
+    char digest[IMAGE_DIGEST_MAX];
+    struct err why = {0};
+    rootfs(&tar, 2 * MIB);
+    if (import(r, &q, (char[]){"app"}, &tar) != 0) fail_msg("%s", q.err.text);
+    assert_int_equal(image_resolve(r->store.store, "app", digest, NULL), 0);
+    r->share_bytes = 3 * MIB;
+    assert_false(wait_for_image(r, digest, &why));
+    assert_int_equal(why.code, -EDQUOT);
+    r->share_bytes = 5 * MIB;
+    if (!wait_for_image(r, digest, &why)) fail_msg("%s", why.text);
+    assert_int_equal(
+        image_share_excess(r->lacking.store, &(struct image_share){"acme@", MIB, &none}, &excess),
+        0);
+    assert_true(strv_has(&excess, digest));
+    strv_fini(&excess);
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+}
+
+/* Each would be an entry of the store's index, which all share. */
+static void test_a_tenants_index_gets_no_entry(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'a', 10, false);
+    auto_free char *name = mem_printf("%s:all", g->name);
+    struct err why;
+    assert_int_equal(pull_for(r, acme, name, 0, &why), 0);
+    assert_int_equal(r->store.store->index.n, 1);
+    assert_null(r->store.store->index.v[0].name);
+    registries_end(&g, 1);
+}
+
+/* From now on G has its layer twice: as what it was said to be, and as what it is, which is the layer of OWN. */
+static void twice(const struct rig *r, struct registry *g, const struct registry *own) {
+    struct archive_image *im = &g->image;
+    char layer[256];
+    server_stop(&g->server);
+    server_free(&g->server);
+    buf_reset(&im->config);
+    buf_reset(&im->manifest);
+    buf_printf(&im->config,
+               "{\"architecture\":\"%s\",\"os\":\"linux\",\"rootfs\":{\"type\":\"layers\",\"diff_"
+               "ids\":[\"sha256:%s\",\"sha256:%s\"]}}",
+               image__arch(), im->diff_hex, own->image.diff_hex);
+    assert_int_equal(image__hash_bytes(im->config.data, im->config.len, im->config_hex), 0);
+    (void) snprintf(layer, sizeof layer,
+                    "{\"mediaType\":\"%s\",\"digest\":\"sha256:%s\",\"size\":%zu}",
+                    IMAGE_TYPE_LAYER, im->layer_hex, im->layer.len);
+    buf_printf(&im->manifest,
+               "{\"schemaVersion\":2,\"config\":{\"mediaType\":\"%s\",\"digest\":\"sha256:%s\","
+               "\"size\":%zu},\"layers\":[%s,%s]}",
+               IMAGE_TYPE_CONFIG, im->config_hex, im->config.len, layer, layer);
+    registry_serve(g);
+    admit_registry(r, g->server.host);
+}
+
+/* Its own manifest names a layer that another one's login has brought: by its blob, or by what that unpacks to. */
+static void test_a_tenant_gets_no_layer_by_its_id(void **state) {
+    struct rig *r = rig_of(state);
+    enum { PRIVATE, OWN, BY_BLOB, BY_DIFF };
+    struct registry *g[] = {registry_of(r, 'p', 10, false), registry_of(r, 'o', 10, false),
+                            mem_zalloc(sizeof **g), mem_zalloc(sizeof **g)};
+    struct err why;
+    archive_image_init(&g[BY_BLOB]->image, &(struct tar_entry){'0', "file", .data = "pppppppppp"},
+                       1);
+    archive_image_init(&g[BY_DIFF]->image, &(struct tar_entry){'0', "file", .data = "oooooooooo"},
+                       1);
+    memcpy(g[BY_DIFF]->image.diff_hex, g[PRIVATE]->image.diff_hex, IMAGE_HEX_MAX);
+    for (int i = BY_BLOB; i <= BY_DIFF; i++) {
+        buf_puts(&g[i]->image.config, " "); /* another image than PRIVATE */
+        archive_image_describe(&g[i]->image, NULL);
+        registry_serve(g[i]);
+        admit_registry(r, g[i]->server.host);
+    }
+    g[BY_BLOB]->script[3].head = "404 No\r\n";
+    assert_int_equal(pull_for(r, globex, g[PRIVATE]->name, 0, &why), 0);
+    assert_int_equal(pull_for(r, acme, g[OWN]->name, 0, &why), 0);
+    assert_int_equal(pull_for(r, acme, g[BY_BLOB]->name, 0, &why), -ENOENT);
+    assert_int_equal(pull_for(r, acme, g[BY_DIFF]->name, 0, &why), -EBADMSG);
+    assert_int_equal(pull_for(r, globex, g[BY_BLOB]->name, 0, &why), 0); /* it has had that layer */
+    twice(r, g[BY_DIFF], g[OWN]);
+    assert_int_equal(pull_for(r, acme, g[BY_DIFF]->name, 0, &why), -EBADMSG);
+    assert_non_null(strstr(why.text, "is said to be two things"));
+    assert_int_equal(fd_remove_tree(r->store.store->tmp, "parts"), 0);
+    registries_end(g, array_len(g));
+}
+
 static void test_remove_respects_use(void **state) {
     struct rig *r = rig_of(state);
     struct buf tar;
@@ -896,6 +1079,10 @@ int main(void) {
         T(test_imports_beyond_the_limit_are_refused),
         T(test_pulls_of_tenants_are_in_nobodys_way),
         T(test_what_a_tenant_pulls_is_not_everybodys),
+        T(test_a_tenants_images_stay_within_its_share),
+        T(test_what_comes_from_another_machine_counts_for_the_tenant),
+        T(test_a_tenants_index_gets_no_entry),
+        T(test_a_tenant_gets_no_layer_by_its_id),
         T(test_remove_respects_use),
         T(test_malformed_and_foreign_requests_are_refused),
     };

@@ -22,7 +22,7 @@ static struct {
 static int note(const struct image_pull_request *q) {
     asked.registry = true;
     asked.unnamed = q->unnamed;
-    asked.foreign = q->tenant && strcmp(q->tenant, "acme@") == 0;
+    asked.foreign = q->share.tenant && strcmp(q->share.tenant, "acme@") == 0;
     return 0;
 }
 
@@ -65,6 +65,15 @@ int64_t image_age_ms(struct image_store *s, const char *digest) {
 }
 void image_info_fini(struct image_info *i) {
     strv_fini(&i->names);
+}
+void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
+                              uint64_t bytes) {
+    (void) a, (void) bytes;
+    (void) snprintf(s->tenant, sizeof s->tenant, "%.*s", (int) tenant_len(app), app);
+    s->of.tenant = *s->tenant ? s->tenant : NULL;
+}
+void agent_images__shed(struct agent_images *a, const struct image_share *share) {
+    (void) a, (void) share;
 }
 void agent_images__unref(struct agent_images *a) {
     a->refs--;

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/image/share.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/map.h"
+#include "runtime/base/mem.h"
+#include "runtime/image/alias.h"
+#include "runtime/image/import.h"
+
+enum { PREFIX_LEN = sizeof "sha256:" - 1, MARK_MAX = 256 };
+
+static const char mark[] = "trusted.orlop.tenant";
+
+static bool is_limited(const struct image_share *share) {
+    return share->tenant && share->bytes && share->bytes != UINT64_MAX;
+}
+
+/* --- which images are the tenant's ----------------------------------------------------------- */
+
+struct own {
+    char digest[IMAGE_DIGEST_MAX];
+    bool in_use;
+    struct timespec used; /* last: the time of its config (query.c) */
+};
+
+/* TENANT NULL: as anybody's. */
+static bool is_marked(const struct image_store *s, const char *hex, const char *tenant) {
+    char whose[MARK_MAX];
+    auto_fd int fd = openat(s->blobs, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -1 : fgetxattr(fd, mark, whose, sizeof whose);
+    if (!tenant) return n >= 0;
+    return n == (ssize_t) strlen(tenant) && memcmp(whose, tenant, (size_t) n) == 0;
+}
+
+/* Entry I is the first of its image, which has no name that people gave. */
+static bool is_first_of_unnamed(const struct image_index *x, size_t i) {
+    for (size_t k = 0; k < x->n; k++) {
+        bool named = x->v[k].name && !image__is_alias(x->v[k].name);
+        if ((named || k < i) && str_eq(x->v[k].hex, x->v[i].hex)) return false;
+    }
+    return true;
+}
+
+static struct timespec last_use(struct image_store *s, const char *hex) {
+    struct image_manifest m = {0};
+    struct stat st;
+    bool known = image__store_manifest(s, hex, &m, NULL) == 0 &&
+                 fstatat(s->blobs, m.config.hex, &st, AT_SYMLINK_NOFOLLOW) == 0;
+    image__manifest_fini(&m);
+    return known ? st.st_mtim : (struct timespec){0};
+}
+
+/* Those in use first, then the one that was used last. */
+static int by_worth(const void *left, const void *right) {
+    const struct own *a = left, *b = right;
+    if (a->in_use != b->in_use) return a->in_use ? -1 : 1;
+    if (a->used.tv_sec != b->used.tv_sec) return a->used.tv_sec > b->used.tv_sec ? -1 : 1;
+    return (a->used.tv_nsec < b->used.tv_nsec) - (a->used.tv_nsec > b->used.tv_nsec);
+}
+
+/* *RET: mem_free. */
+static int list_own(struct image_store *s, const struct image_share *share, struct own **ret,
+                    size_t *ret_n) {
+    struct image_index x = {0};
+    size_t n = 0;
+    pthread_mutex_lock(&s->mutex);
+    int r = image__index_copy(&s->index, &x);
+    pthread_mutex_unlock(&s->mutex);
+    struct own *v = r < 0 ? NULL : mem_array(x.n + 1, sizeof *v);
+    for (size_t i = 0; v && i < x.n; i++) {
+        if (!is_marked(s, x.v[i].hex, share->tenant) || !is_first_of_unnamed(&x, i)) continue;
+        struct own *o = &v[n++];
+        (void) snprintf(o->digest, sizeof o->digest, "sha256:%s", x.v[i].hex);
+        o->in_use = strv_has(share->in_use, o->digest);
+        o->used = last_use(s, x.v[i].hex);
+    }
+    image__index_fini(&x);
+    if (!v) return -ENOMEM;
+    qsort(v, n, sizeof *v, by_worth);
+    *ret = v;
+    *ret_n = n;
+    return 0;
+}
+
+static int add_layers(struct image_store *s, const struct own *o, struct strv *ret) {
+    struct image_manifest m = {0};
+    struct image_config_doc c = {0};
+    int r = image__store_config(s, o->digest + PREFIX_LEN, &m, &c, NULL, NULL);
+    if (r < 0) return r == -ENOMEM ? r : 0; /* removed meanwhile, or damaged */
+    for (size_t i = 0; r == 0 && i < m.n_layers && i < c.diff_ids.n; i++) {
+        char pair[2 * IMAGE_HEX_MAX];
+        (void) snprintf(pair, sizeof pair, "%s/%s", m.layers[i].hex, c.diff_ids.v[i] + PREFIX_LEN);
+        r = strv_add(ret, pair);
+    }
+    image__manifest_fini(&m);
+    image__config_doc_fini(&c);
+    return r;
+}
+
+int image__share_layers(struct image_store *s, const struct image_share *share, struct strv *ret) {
+    auto_free struct own *v = NULL;
+    size_t n = 0;
+    int r = list_own(s, share, &v, &n);
+    for (size_t i = 0; r == 0 && i < n; i++) r = add_layers(s, &v[i], ret);
+    return r;
+}
+
+/* --- what they take -------------------------------------------------------------------------- */
+
+/* Files and folders of the store, each once. */
+struct scale {
+    struct map seen;
+    uint64_t bytes;
+};
+
+static int weigh_file(struct scale *w, int dir, const char *hex) {
+    char key[IMAGE_HEX_MAX + 16];
+    struct stat st;
+    (void) snprintf(key, sizeof key, "%d/%s", dir, hex);
+    if (map_get(&w->seen, key) || fstatat(dir, hex, &st, AT_SYMLINK_NOFOLLOW) < 0) return 0;
+    w->bytes += (uint64_t) st.st_blocks * 512;
+    int folder = S_ISDIR(st.st_mode) ? openat(dir, hex, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (folder >= 0) w->bytes += image__tree_bytes(folder, 0);
+    return map_set(&w->seen, key, w);
+}
+
+/* Its blobs, its layers as they are unpacked, and its disk for micro-VMs. */
+static int weigh(struct image_store *s, struct scale *w, const struct own *o) {
+    const char *hex = o->digest + PREFIX_LEN;
+    struct image_manifest m = {0};
+    struct image_config_doc c = {0};
+    int r = image__store_config(s, hex, &m, &c, NULL, NULL);
+    if (r < 0) return r == -ENOMEM ? r : 0; /* removed meanwhile, or damaged */
+    r = weigh_file(w, s->blobs, hex);
+    if (r == 0) r = weigh_file(w, s->blobs, m.config.hex);
+    if (r == 0) r = weigh_file(w, s->disks, hex);
+    for (size_t i = 0; r == 0 && i < m.n_layers; i++) r = weigh_file(w, s->blobs, m.layers[i].hex);
+    for (size_t i = 0; r == 0 && i < c.diff_ids.n; i++)
+        r = weigh_file(w, s->layers, c.diff_ids.v[i] + PREFIX_LEN);
+    image__manifest_fini(&m);
+    image__config_doc_fini(&c);
+    return r;
+}
+
+/* --- room ------------------------------------------------------------------------------------ */
+
+int image__share_exceeded(const struct image_share *share, uint64_t room, struct err *err) {
+    return err_say(err, -EDQUOT,
+                   "it would exceed the quota of disk of tenant %.*s: its images may take %llu MiB "
+                   "on a node, packed and unpacked; %llu MiB are taken by those in use",
+                   (int) strcspn(share->tenant, "@"), share->tenant,
+                   (unsigned long long) (share->bytes >> 20),
+                   (unsigned long long) ((share->bytes - room) >> 20));
+}
+
+int image__share_room(struct image_store *s, const struct image_share *share, uint64_t *ret,
+                      struct err *err) {
+    auto_free struct own *v = NULL;
+    struct scale w = {0};
+    size_t n = 0;
+    *ret = 0;
+    if (!is_limited(share)) return 0;
+    int r = list_own(s, share, &v, &n);
+    for (size_t i = 0; r == 0 && i < n && v[i].in_use; i++) r = weigh(s, &w, &v[i]);
+    map_fini(&w.seen);
+    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    if (w.bytes >= share->bytes) return image__share_exceeded(share, 0, err);
+    *ret = share->bytes - w.bytes;
+    return 0;
+}
+
+int image_share_excess(struct image_store *s, const struct image_share *share, struct strv *ret) {
+    auto_free struct own *v = NULL;
+    struct scale w = {0};
+    size_t n = 0;
+    bool full = false;
+    int r = list_own(s, share, &v, &n);
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        if (!full && is_limited(share)) r = weigh(s, &w, &v[i]);
+        full |= i >= IMAGE_SHARE_IMAGES_MAX || w.bytes > share->bytes; /* unweighed: 0 */
+        if (r == 0 && full && !v[i].in_use) r = strv_add(ret, v[i].digest);
+    }
+    map_fini(&w.seen);
+    return r;
+}
+
+/* Before the commit, so that no crash leaves an image without it. */
+static int set_mark(struct image_stage *g, const char *hex, const char *tenant, struct err *err) {
+    auto_fd int fd = image__stage_blob(g, hex);
+    int r = fd < 0 ? fd : fsetxattr(fd, mark, tenant, strlen(tenant), 0) < 0 ? -errno : 0;
+    return r < 0 ? err_set(err, r, "note whose image it is") : 0;
+}
+
+int image__share_commit(struct image_stage *g, const struct image_share *share,
+                        const struct image_index *found, struct image_info *ret, struct err *err) {
+    struct image_store *s = g->store;
+    pthread_mutex_lock(&s->mutex);
+    bool is_new = found->n && !image__index_by_hex(&s->index, found->v[0].hex);
+    pthread_mutex_unlock(&s->mutex);
+    /* Of two pulls at once the later one's manifest takes the place of the other's. */
+    bool marks = share->tenant && found->n && (is_new || is_marked(s, found->v[0].hex, NULL));
+    int r = marks ? set_mark(g, found->v[0].hex, share->tenant, err) : 0;
+    return r < 0 ? r : image__import_commit(g, found, ret, err);
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+/* runtime/image/share.h - what tenants have brought into the store, and how much more they may.
+ *
+ * Role     an image is a tenant's when it came for that tenant and has no name. An extended attribute of its manifest
+ *          says so, and goes with it. Nothing is counted ahead: what is on the disk is measured when it is asked for.
+ * Thread   [pool]; measuring takes as long as the tenant's images have files.
+ */
+#ifndef ORLOP_IMAGE_SHARE_H
+#define ORLOP_IMAGE_SHARE_H
+
+#include "runtime/image/stage.h"
+
+/* *RET: what may come beside the tenant's images that are in use; 0: there is no limit. -EDQUOT: nothing may. */
+must_use int image__share_room(struct image_store *s, const struct image_share *share,
+                               uint64_t *ret, struct err *err);
+/* -EDQUOT, with the sentence: an image does not fit into ROOM. */
+int image__share_exceeded(const struct image_share *share, uint64_t room, struct err *err);
+/* Adds "BLOB/DIFF" for each layer of the tenant's own images: what it has shown that it may have. */
+must_use int image__share_layers(struct image_store *s, const struct image_share *share,
+                                 struct strv *ret);
+/* As image__import_commit; an image that was not here is the tenant's from now on. Under ingest. */
+must_use int image__share_commit(struct image_stage *g, const struct image_share *share,
+                                 const struct image_index *found, struct image_info *ret,
+                                 struct err *err);
+
+#endif
