@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "check_service.h"
+#include "check_tenant.h"
 #include "runtime/base/map.h"
 #include "runtime/base/str.h"
 #include "template.h"
@@ -292,32 +293,6 @@ static int check_tenants_ranges(const Orlop__App *a, struct err *err) {
         a->tenant, (unsigned long long) n, CHECK_TENANT_RANGES);
 }
 
-static uint64_t bytes_of(const struct map *contents, Orlop__ContentUse *const *v, size_t n) {
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < n; i++) {
-        const Orlop__Content *c = map_get(contents, v[i]->source);
-        bytes += c ? c->data.len : 0;
-    }
-    return bytes;
-}
-
-/* What a service is includes what it uses: each scheduler reads all of it, and everybody waits for that. */
-static int check_tenants_uses(const struct check_refs *r, struct err *err) {
-    const Orlop__App *a = r->app;
-    uint64_t bytes = 0;
-    for (size_t i = 0; *a->tenant && i < a->n_services; i++) {
-        const Orlop__Service *s = a->services[i];
-        bytes += bytes_of(&r->secrets, s->secrets, s->n_secrets);
-        bytes += bytes_of(&r->configs, s->configs, s->n_configs);
-    }
-    if (bytes <= CHECK_TENANT_USES) return 0;
-    return err_say(
-        err, -EINVAL,
-        "tenant %s must not have secrets and configs of %llu MiB in one app, each counted for "
-        "every service that has it; at most %d MiB",
-        a->tenant, (unsigned long long) bytes >> 20, CHECK_TENANT_USES >> 20);
-}
-
 static int check_services(const Orlop__App *a, bool kept, size_t *ret_service, struct err *err) {
     struct check_refs refs = {.app = a, .kept = kept};
     struct map containers = {0};
@@ -338,7 +313,7 @@ static int check_services(const Orlop__App *a, bool kept, size_t *ret_service, s
                     LIMIT_REPLICAS);
     if (!r && !kept) r = check_app_targets(a, err);
     if (!r && !kept) r = check_tenants_ranges(a, err);
-    if (!r && !kept) r = check_tenants_uses(&refs, err);
+    if (!r && !kept) r = check__tenants_uses(&refs, err);
     if (!r && !kept && ports > LIMIT_PORTS)
         r = err_say(err, -EINVAL, "%zu published ports in all; at most %d", ports, LIMIT_PORTS);
     map_fini(&containers);
@@ -359,7 +334,8 @@ static int check(const Orlop__App *a, bool kept, size_t *ret_service, struct err
         return err_say(err, -EINVAL, "%zu services; 1 to %d are possible", a->n_services,
                        CHECK_SERVICES_MAX);
     size_t total = 0;
-    int r = check_networks(a, err);
+    int r = kept ? 0 : check__tenants_definitions(a, err);
+    if (!r) r = check_networks(a, err);
     if (!r) r = check_volumes(a, err);
     if (!r) r = check_contents(a->secrets, a->n_secrets, "secret", &total, err);
     if (!r) r = check_contents(a->configs, a->n_configs, "config", &total, err);

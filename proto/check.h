@@ -42,8 +42,13 @@ enum {
     CHECK_SECCOMP_ARGS_MAX = 6,
     CHECK_SECCOMP_ERRNO_MAX = 4095,
     CHECK_TENANT_RANGES = 1 << 20, /* ports that ranges of one app of a tenant have */
-    CHECK_TENANT_USES =
-        64 << 20, /* bytes of its secrets and configs, for each service that has them */
+    CHECK_TENANT_MENTIONS =
+        16384, /* of networks, mounts, secrets and configs by all services of such an app */
+    CHECK_TENANT_VOLUMES = 256,
+    CHECK_TENANT_TEMPLATES = 32, /* of these, with placeholders in their names */
+    CHECK_TENANT_DEFINITION =
+        16 << 10, /* packed: a network, a volume, a secret or config without its data */
+    CHECK_TENANT_USES = 64 << 20, /* bytes of all these, for each service that has them */
     CHECK_LOGINS_MAX = 64,
     CHECK_LOGIN_BYTES = 16 << 10, /* tokens are long */
 };

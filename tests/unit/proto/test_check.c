@@ -555,6 +555,53 @@ static void test_a_tenants_secrets_count_for_each_service(void **state) {
     if (check_app(&s.app, &err) < 0) fail_msg("%s", err.text);
 }
 
+static void refused_to_tenants(struct sound *s, const char *why) {
+    struct err err;
+    s->app.tenant = "acme";
+    assert_int_equal(check_app(&s->app, &err), -EINVAL);
+    if (!strstr(err.text, why)) fail_msg("%s", err.text);
+    if (check_app_kept(&s->app, &err) < 0) fail_msg("%s", err.text); /* an older log is read */
+    s->app.tenant = "";
+    if (check_app(&s->app, &err) < 0) fail_msg("%s", err.text);
+}
+
+/* Schedulers hash a volume's definition for each mount of it. */
+static void test_a_tenants_definitions_count_for_each_mention(void **state) {
+    enum { MOUNTS = 100, SERVICES = CHECK_TENANT_MENTIONS / MOUNTS + 1 };
+    static Orlop__Service all[SERVICES], *list[SERVICES];
+    static Orlop__Mount mounts[MOUNTS], *each[MOUNTS];
+    static char names[SERVICES][16], targets[MOUNTS][16], text[CHECK_TENANT_DEFINITION + 1];
+    Orlop__KeyValue label = ORLOP__KEY_VALUE__INIT, *labels[] = {&label};
+    struct sound s;
+    (void) state;
+    make(&s);
+    memset(text, 'x', CHECK_TENANT_DEFINITION);
+    label.key = "note";
+    label.value = text;
+    s.volume.labels = labels;
+    s.volume.n_labels = 1;
+    refused_to_tenants(&s, "must not have a definition of 16 KiB");
+    for (size_t i = 0; i < MOUNTS; i++) {
+        *(each[i] = &mounts[i]) = s.mount;
+        snprintf(mounts[i].target = targets[i], sizeof targets[i], "/m%zu", i);
+    }
+    for (size_t i = 0; i < SERVICES; i++) {
+        orlop__service__init(list[i] = &all[i]);
+        snprintf(all[i].name = names[i], sizeof names[i], "s%zu", i);
+        all[i].image = "image:1";
+        all[i].networks = s.joins;
+        all[i].n_networks = 1;
+        all[i].mounts = each;
+        all[i].n_mounts = MOUNTS;
+    }
+    text[CHECK_TENANT_DEFINITION - 1024] = 0;
+    s.app.services = list;
+    s.app.n_services = SERVICES;
+    refused_to_tenants(&s, "networks, mounts, secrets and configs of services in one app");
+    s.app.n_services = SERVICES - 2;
+    refused_to_tenants(&s, "each counted for every service that has it");
+}
+
 static void test_check_words(void **state) {
     (void) state;
     assert_true(check_is_task_id("1.23.4"));
@@ -637,6 +684,7 @@ int main(void) {
         cmocka_unit_test(test_check_app_refuses_with_a_sentence),
         cmocka_unit_test(test_check_app_kept_knows_no_rules_of_who_may_have_what),
         cmocka_unit_test(test_a_tenants_secrets_count_for_each_service),
+        cmocka_unit_test(test_a_tenants_definitions_count_for_each_mention),
         cmocka_unit_test(test_check_words),
         cmocka_unit_test(test_check_statuses_refuses_what_is_out_of_range),
     };

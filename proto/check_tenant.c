@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "check_tenant.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "check.h"
+
+static int check_size(const Orlop__App *a, const char *what, const char *name, size_t bytes,
+                      struct err *err) {
+    if (bytes <= CHECK_TENANT_DEFINITION) return 0;
+    return err_say(err, -EINVAL,
+                   "%s %.80s: tenant %s must not have a definition of %zu KiB, labels included; at "
+                   "most %d KiB",
+                   what, name, a->tenant, bytes >> 10, CHECK_TENANT_DEFINITION >> 10);
+}
+
+static int check_count(const Orlop__App *a, const char *what, size_t n, size_t most,
+                       struct err *err) {
+    if (n <= most) return 0;
+    return err_say(err, -EINVAL, "tenant %s must not have %zu %s in one app; at most %zu",
+                   a->tenant, n, what, most);
+}
+
+static size_t packed(const void *message) {
+    return message ? protobuf_c_message_get_packed_size(message) : 0;
+}
+
+static int check_contents(const Orlop__App *a, const char *what, Orlop__Content *const *v, size_t n,
+                          struct err *err) {
+    int r = 0;
+    for (size_t i = 0; i < n && !r; i++)
+        r = check_size(a, what, v[i]->name, packed(v[i]) - v[i]->data.len, err);
+    return r;
+}
+
+int check__tenants_definitions(const Orlop__App *a, struct err *err) {
+    size_t mentions = 0, templates = 0;
+    if (!*a->tenant) return 0;
+    int r = check_count(a, "volumes", a->n_volumes, CHECK_TENANT_VOLUMES, err);
+    for (size_t i = 0; i < a->n_networks && !r; i++)
+        r = check_size(a, "network", a->networks[i]->key, packed(a->networks[i]), err);
+    for (size_t i = 0; i < a->n_volumes && !r; i++) {
+        r = check_size(a, "volume", a->volumes[i]->key, packed(a->volumes[i]), err);
+        templates += strstr(a->volumes[i]->name, "{{") != NULL;
+    }
+    for (size_t i = 0; i < a->n_services; i++) {
+        const Orlop__Service *s = a->services[i];
+        mentions += s->n_networks + s->n_mounts + s->n_secrets + s->n_configs;
+    }
+    if (!r) r = check_contents(a, "secret", a->secrets, a->n_secrets, err);
+    if (!r) r = check_contents(a, "config", a->configs, a->n_configs, err);
+    if (!r)
+        r = check_count(a, "volumes with placeholders in their names", templates,
+                        CHECK_TENANT_TEMPLATES, err);
+    return r ? r
+             : check_count(a, "networks, mounts, secrets and configs of services", mentions,
+                           CHECK_TENANT_MENTIONS, err);
+}
+
+static uint64_t bytes_used(const struct check_refs *r, const Orlop__Service *s) {
+    uint64_t n = 0;
+    for (size_t i = 0; i < s->n_networks; i++)
+        n += packed(map_get(&r->networks, s->networks[i]->network));
+    for (size_t i = 0; i < s->n_mounts; i++)
+        n += packed(map_get(&r->volumes, s->mounts[i]->source));
+    for (size_t i = 0; i < s->n_secrets; i++)
+        n += packed(map_get(&r->secrets, s->secrets[i]->source));
+    for (size_t i = 0; i < s->n_configs; i++)
+        n += packed(map_get(&r->configs, s->configs[i]->source));
+    return n;
+}
+
+int check__tenants_uses(const struct check_refs *r, struct err *err) {
+    const Orlop__App *a = r->app;
+    uint64_t bytes = 0;
+    for (size_t i = 0; *a->tenant && i < a->n_services && bytes <= CHECK_TENANT_USES; i++)
+        bytes += bytes_used(r, a->services[i]);
+    if (bytes <= CHECK_TENANT_USES) return 0;
+    return err_say(err, -EINVAL,
+                   "tenant %s must not have secrets, configs, volumes and networks of more than %d "
+                   "MiB in one app, each counted for every service that has it",
+                   a->tenant, CHECK_TENANT_USES >> 20);
+}
