@@ -164,7 +164,7 @@ void bus_consumed(struct bus_stream *s, size_t n);
 
 /* Join two streams of different connections: what comes on one goes out on the other, with credit,
  * END, ERROR passed on. Both lose their ops; nothing is called back. What one reader leaves unread
- * waits here: BUS_RELAY_BYTES. */
+ * waits here: BUS_RELAY_BYTES. Where one was opened by us and the other to us, the end of the answer ends the request, too. */
 void bus_relay(struct bus_stream *a, struct bus_stream *b);
 /* S is relayed: OPS are told what comes on it, before it is passed on, and of its end (data, closed; they do
  * nothing with S). */

@@ -26,7 +26,11 @@ enum {
     ACCEPTED_MAX = 16384, /* connections per listener */
     STRANGERS_MAX =
         256, /* of them, whose certificate is none or counts no more; the oldest makes room */
-    NAMESAKES_MAX = 512, /* with certificates of one name, likewise */
+    NAMESAKES_MAX = 512,                  /* with certificates of one name, likewise */
+    TENANTS_CONNS_MAX = ACCEPTED_MAX / 2, /* of all tenants' people; who has most makes room */
+    RECEIVING_SMALL = 256 << 10,  /* a connection's room for what it receives counts above this: */
+    RECEIVING_ONE_MAX = 48 << 20, /* of one name that is neither scheduler nor administrator */
+    RECEIVING_TENANTS_MAX = 256 << 20, /* of all tenants' people; who has most makes room */
     STRANGER_BEATS = 15, /* after which such a one is ended: who wants to join is done by then */
     REDIAL_MIN_MS = 100,
     REDIAL_MAX_MS = 5000,
@@ -50,6 +54,8 @@ struct bus {
 struct bus_group {
     struct list conns; /* struct bus_conn.place, the oldest first */
     size_t n, max;
+    size_t receiving; /* bytes */
+    bool of_tenant;
 };
 
 struct bus_listener {
@@ -59,6 +65,7 @@ struct bus_listener {
     const struct bus_conn_ops *ops;
     void *ctx;
     size_t conns;
+    size_t tenants_conns, tenants_receiving;
     struct bus_group strangers;
     struct map members; /* name -> struct bus_group */
 };
@@ -93,6 +100,7 @@ struct bus_conn {
     unsigned silent;           /* beats since bytes came */
     struct bus_group *group;   /* NULL: it is counted in none */
     struct list place;         /* in group->conns */
+    size_t receiving;          /* bytes that count for it there */
     bool disowned;             /* bus_conn_disown */
     unsigned age;              /* of a stranger, in beats */
     unsigned failures;         /* dials in a row */
@@ -148,6 +156,8 @@ void conn__put_control(struct bus_conn *c,
 
 /* places.c */
 bool places__is_stranger(const struct bus_conn *c);
+/* C keeps room for BYTES of a frame that has not all come. It, or another one, may be broken for that. */
+void places__receives(struct bus_conn *c, size_t bytes);
 unsigned places__frames(const struct bus_conn *c); /* that are taken from C in a turn */
 void places__take(struct bus_conn *c); /* may end another one, or C itself without memory */
 void places__leave(struct bus_conn *c);

@@ -25,14 +25,23 @@ static struct bus_group *group_of(struct bus_conn *c) {
     if (!g) return NULL;
     list_init(&g->conns);
     g->max = NAMESAKES_MAX;
+    g->of_tenant = c->peer.role == ROLE_TENANT || c->peer.role == ROLE_TENANT_VIEWER;
     if (map_set(&l->members, c->peer.name, g) == 0) return g;
     mem_free(g);
     return NULL;
 }
 
+static void count_receiving(struct bus_conn *c, size_t bytes) {
+    c->group->receiving += bytes - c->receiving; /* it wraps, and back */
+    if (c->group->of_tenant) c->listener->tenants_receiving += bytes - c->receiving;
+    c->receiving = bytes;
+}
+
 void places__leave(struct bus_conn *c) {
     struct bus_group *g = c->group;
     if (!g) return;
+    count_receiving(c, 0);
+    c->listener->tenants_conns -= g->of_tenant;
     list_del(&c->place);
     c->group = NULL;
     if (--g->n == 0 && g != &c->listener->strangers)
@@ -44,6 +53,39 @@ void places__end(struct bus_conn *c, const char *why) {
     conn__break(c, -EBUSY, "%s", why);
 }
 
+/* Of tenants' people the one with most bytes, or else most connections. */
+static struct bus_group *largest_of_tenants(const struct bus_listener *l, bool by_bytes) {
+    struct bus_group *most = NULL;
+    void *value;
+    for (size_t i = 0; map_next(&l->members, &i, NULL, &value);) {
+        struct bus_group *g = value;
+        if (g->of_tenant && (!most || (by_bytes ? g->receiving > most->receiving : g->n > most->n)))
+            most = g;
+    }
+    return most;
+}
+
+/* Who has waited longest for the rest of its frame. */
+static void end_receiving(struct bus_group *g) {
+    list_each (it, &g->conns) {
+        struct bus_conn *c = list_entry(it, struct bus_conn, place);
+        if (!c->receiving) continue;
+        places__end(c, "too many large requests are under way at once");
+        return;
+    }
+}
+
+void places__receives(struct bus_conn *c, size_t bytes) {
+    struct bus_listener *l = c->listener;
+    if (!c->group || c->peer.role == ROLE_SCHEDULER || c->peer.role == ROLE_ADMIN) return;
+    count_receiving(c, bytes > RECEIVING_SMALL ? bytes : 0);
+    while (c->group && c->group->receiving > RECEIVING_ONE_MAX) end_receiving(c->group);
+    struct bus_group *most = l->tenants_receiving > RECEIVING_TENANTS_MAX && c->receiving
+                                 ? largest_of_tenants(l, true)
+                                 : NULL;
+    if (most) end_receiving(most); /* one for each that grows */
+}
+
 void places__take(struct bus_conn *c) {
     if (!c->wire || !c->wire->tls) return;
     struct bus_group *g = group_of(c);
@@ -53,10 +95,14 @@ void places__take(struct bus_conn *c) {
     }
     list_add_tail(&g->conns, &c->place);
     c->group = g;
+    c->listener->tenants_conns += g->of_tenant;
     if (++g->n > g->max)
         places__end(list_entry(g->conns.next, struct bus_conn, place),
                     g == &c->listener->strangers ? "others without a certificate came"
                                                  : "others with the same certificate came");
+    else if (c->listener->tenants_conns > TENANTS_CONNS_MAX &&
+             (g = largest_of_tenants(c->listener, false)))
+        places__end(list_entry(g->conns.next, struct bus_conn, place), "other tenants came");
 }
 
 void bus_conn_disown(struct bus_conn *c) {

@@ -110,7 +110,8 @@ void relay__writable(struct bus_stream *s) {
     if (q->end) bus_end(s);
 }
 
-/* The peer of S sends no more. */
+/* The peer of S sends no more. Where that is who answers, nothing more is said to it: who has asked may never end, and would
+ * keep a stream of a connection that all share. */
 void relay__end(struct bus_stream *s) {
     struct bus_stream *to = s->relay;
     if (!to) return;
@@ -118,6 +119,7 @@ void relay__end(struct bus_stream *s) {
         to->queue.end = true;
     else
         bus_end(to);
+    if (s->ours && !to->ours) bus_end(s);
 }
 
 /* After END in both directions the other one goes on until its queue is empty. */

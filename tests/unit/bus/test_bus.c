@@ -453,6 +453,30 @@ static void test_relay_passes_data_and_end(void **state) {
     assert_int_equal(r->recs[0].err.code, 0);
 }
 
+static bool is_ended(struct rig *r, void *arg) {
+    (void) r;
+    return ((const struct rec *) arg)->ends > 0;
+}
+
+static void count_end(void *ctx, struct bus_stream *s) {
+    (void) s;
+    ((struct rec *) ctx)->ends++;
+}
+
+/* Else it would keep a stream of the connection to who answers, which all share. */
+static void test_relay_ends_for_an_asker_that_never_does(void **state) {
+    static const struct bus_stream_ops never_ends = {.end = count_end};
+    static struct rec rec;
+    struct rig *r = *state;
+    const char body[] = {M_PUSH};
+    relay_to_client(r);
+    assert_int_equal(bus_request(r->dialed, M_RELAY, body, sizeof body, &never_ends, &rec, &rec.s),
+                     0);
+    assert_true(rig_until(r, is_ended, &rec));
+    assert_true(rig_until_closed(r, &r->recs[0]));
+    assert_int_equal(r->recs[0].err.code, 0);
+}
+
 static void test_relay_passes_errors_both_ways(void **state) {
     struct rig *r = *state;
     relay_to_client(r);
@@ -654,6 +678,7 @@ int main(void) {
         T(test_tcp),
         T(test_thousand_streams),
         T(test_relay_passes_data_and_end),
+        T(test_relay_ends_for_an_asker_that_never_does),
         T(test_relay_passes_errors_both_ways),
         T(test_relay_stops_the_sender_of_a_slow_reader),
         T(test_relays_together_keep_no_more_than_their_bound),

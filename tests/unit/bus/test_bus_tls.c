@@ -318,6 +318,38 @@ static void test_the_oldest_of_a_name_makes_room(void **state) {
     assert_int_equal(its->n, 1);
 }
 
+/* A frame that never ends would keep its room. The counts are as if other tenants had taken the rest. */
+static void test_large_frames_of_tenants_have_a_bound(void **state) {
+    static const struct bus_conn_ops ops = {0};
+    struct rig *r = *state;
+    struct identity *tenant = authority_issue(&ours, ROLE_TENANT, "ann", 0);
+    auto_free char *text = mem_zalloc(4 * RECEIVING_SMALL + 1);
+    struct bus_conn *second;
+    memset(text, 'x', 4 * RECEIVING_SMALL);
+    r->client_id = tenant;
+    rig_listen(r);
+    rig_dial(r);
+    struct bus_listener *l = r->listener;
+    struct rec fits = {.next_in = 'x'}, too_much = fits;
+    (void) rig_request(r, &fits, M_IGNORE, text);
+    assert_true(rig_until_closed(r, &fits));
+    assert_int_equal(r->accepted_downs, 0);
+    l->tenants_receiving += RECEIVING_TENANTS_MAX;
+    (void) rig_request(r, &too_much, M_IGNORE, text);
+    assert_true(rig_until_closed(r, &too_much));
+    assert_true(rig_until(r, one_has_left, NULL));
+    l->tenants_receiving = 0;
+
+    unsigned n = 2;
+    assert_true(rig_until(r, have_come, &n)); /* again */
+    l->tenants_conns += TENANTS_CONNS_MAX - 1;
+    assert_int_equal(bus_dial(r->client, r->url, &ops, NULL, &second, NULL), 0);
+    n = 3;
+    assert_true(rig_until(r, have_come, &n));
+    assert_int_equal(l->tenants_conns, TENANTS_CONNS_MAX);
+    identity_free(tenant);
+}
+
 static void test_who_was_disowned_has_the_place_of_a_stranger(void **state) {
     struct rig *r = *state;
     rig_listen(r);
@@ -438,6 +470,7 @@ int main(void) {
         T(test_who_has_no_certificate_does_not_stay),
         T(test_strangers_leave_room_for_members),
         T(test_the_oldest_of_a_name_makes_room),
+        T(test_large_frames_of_tenants_have_a_bound),
         T(test_who_was_disowned_has_the_place_of_a_stranger),
         T(test_only_who_does_not_stay_is_hung_up),
         T(test_bulk_arrives_whole),
