@@ -13,6 +13,7 @@
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
 #include "agent/prepare/confine.h"
+#include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
 #include "agent/usage/usage.h"
 #include "api.pb-c.h"
@@ -334,13 +335,17 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
     ret->paths = &a->core.paths;
     ret->images = a->images;
     ret->is_new = !t->run.started_unix_ms;
+    const Orlop__Resources *limits = t->st->spec->spec->resources;
+    ret->root_bytes = limits ? limits->root_bytes : 0;
+    ret->root_files = tenant_len(t->st->spec->app) ? quota_files(ret->root_bytes) : 0;
     snprintf(ret->task, sizeof ret->task, "%s", id);
     snprintf(ret->digest, sizeof ret->digest, "%s", t->st->spec->spec->image_digest);
     return check_volumes(t->st->spec->spec, path, err);
 }
 
 static int open_root(const struct copy_files *f, struct err *err) {
-    return prepare_open_root(f->paths, f->images, f->task, f->digest, f->is_new, err);
+    const struct prepare_root root = {f->task, f->digest, f->is_new, f->root_bytes, f->root_files};
+    return prepare_open_root(f->paths, f->images, &root, err);
 }
 
 static const struct execs_ops execs_ops = {.app = app_of,

@@ -48,7 +48,8 @@ static int copy_files(struct copy *c) {
                                   .one_mount = r->one_mount,
                                   .into = r->into,
                                   .owners = r->owners,
-                                  .changes = r->changes};
+                                  .changes = r->changes,
+                                  .disks_only = tenant_len(c->place.app) > 0};
     sys_obey_quotas(true); /* volumes have limits for who sends files, too */
     int done = tree_copy(&how, c->files.root, c->tar, &c->left_out, &c->err);
     sys_obey_quotas(false);

@@ -505,6 +505,19 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
                   &q->work, open_all, on_opened);
 }
 
+/* A tenant has an eighth of the readers, all of them three quarters. */
+static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m) {
+    const char *app = m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "";
+    size_t own = m->n_tasks, tenants = m->n_tasks;
+    if (!tenant_len(app)) return false;
+    list_each (it, &l->requests) {
+        const struct request *q = list_entry(it, struct request, node);
+        if (tenant_len(q->job.share.app)) tenants += q->n_sources;
+        if (tenant_same(q->job.share.app, app)) own += q->n_sources;
+    }
+    return own > LOGS_READERS_MAX / 8 || tenants > LOGS_READERS_MAX - LOGS_READERS_MAX / 4;
+}
+
 static const char *refusal(const struct logs *l, const Orlop__LogsRequest *m, int *ret_code) {
     *ret_code = EINVAL;
     if (!m) return "the request for logs is malformed";
@@ -513,6 +526,7 @@ static const char *refusal(const struct logs *l, const Orlop__LogsRequest *m, in
     if (l->closing || l->n_requests >= LOGS_STREAMS_MAX ||
         m->n_tasks > LOGS_READERS_MAX - l->n_readers)
         return "as many logs are read already as there may be";
+    if (exceeds_share(l, m)) return "as many logs are read already on this node as a tenant may";
     *ret_code = ENOENT;
     for (size_t i = 0; i < m->n_tasks; i++)
         if (!task_ok(m->tasks[i]) || l->ops->task_state(l->ctx, m->tasks[i]) == LOGS_TASK_UNKNOWN)

@@ -6,7 +6,7 @@
  *          asked for has ended (without follow: when all was read).
  * Thread   [loop]: small bounded reads, one batch a turn; [pool] to find the tails.
  * Owns     its streams, readers and handles.
- * Limits   LOGS_TASKS_MAX readers a request, LOGS_READERS_MAX in LOGS_STREAMS_MAX requests;
+ * Limits   LOGS_TASKS_MAX readers a request, LOGS_READERS_MAX in LOGS_STREAMS_MAX requests, of which a tenant has an eighth;
  *          LOGS_BATCH_LINES and LOGS_BATCH_BYTES a message; LOGS_HELD_BYTES of lines that are read
  *          but not sent, in all requests together: above, the one that has most of them is ended. A
  *          slow reader stops at its credit: it costs its own stream, and no container ever waits

@@ -27,6 +27,7 @@ struct microvm {
     Orlop__GuestStart start;
     int32_t *keep; /* what the order names: of out->fds */
     size_t n_keep;
+    size_t image_volumes; /* that its image declares, once those of its file are there */
 };
 
 /* Memory, processors and user. PRIVATE_DIR is there. */

@@ -169,11 +169,13 @@ int microvm_add_image(struct microvm *vm, const char *digest, int root, const Or
     return add_image(vm, digest, root, &d, err);
 }
 
-/* A tenant's anonymous ones are as large as its root: so its quota counts them. */
+/* A tenant's anonymous ones are as large as its root: so its quota counts them. Those that the image declares no quota
+ * knows of: they are as large together. */
 static uint64_t size_of(const struct microvm *vm, const Orlop__Mount *m) {
     const Orlop__TaskSpec *task = vm->in->task;
     const Orlop__Resources *r = task->spec->resources;
     uint64_t bytes = !*m->source && tenant_len(task->app) && r ? r->root_bytes : 0;
+    if (bytes && vm->image_volumes) bytes = (bytes - 1) / vm->image_volumes + 1;
     for (size_t i = 0; i < task->n_volumes; i++)
         if (*m->source && str_eq(task->volumes[i]->key, m->source))
             bytes = task->volumes[i]->size_bytes;

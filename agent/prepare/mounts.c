@@ -335,6 +335,7 @@ int mounts_add_service(struct mounts *m, struct err *err) {
     const Orlop__Service *s = m->in->task->spec;
     int r = 0;
     for (size_t i = 0; r == 0 && i < s->n_mounts; i++) r = add_mount(m, s->mounts[i], err);
+    if (m->vm) m->vm->image_volumes = m->image->volumes.n;
     for (size_t i = 0; r == 0 && i < m->image->volumes.n; i++)
         r = add_image_volume(m, m->image->volumes.v[i], err);
     return r;

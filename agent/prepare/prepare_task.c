@@ -422,16 +422,18 @@ int prepare_task_describe(const struct prepare_input *in, struct prepared **ret,
     return end(&p, r, ret);
 }
 
-int prepare_open_root(const struct paths *paths, struct image_store *images, const char *task,
-                      const char *digest, bool is_new, struct err *err) {
+int prepare_open_root(const struct paths *paths, struct image_store *images,
+                      const struct prepare_root *root, struct err *err) {
     char dir[PREPARE_PATH_MAX];
     struct writable w;
     struct strv layers = {0};
-    name_writable(prepare_task_dir(paths, task, dir), &w);
-    int r = image_layers(images, digest, &layers, err);
-    if (r == 0 && is_new) r = make_writable(dir, &w, err);
+    bool limits = root->is_new && root->bytes; /* one that has run has them */
+    name_writable(prepare_task_dir(paths, root->task, dir), &w);
+    int r = image_layers(images, root->digest, &layers, err);
+    if (r == 0 && root->is_new) r = make_writable(dir, &w, err);
     if (r == 0 && access(w.upper, F_OK) < 0)
         r = err_say(err, -ENOENT, "its files are not there any more");
+    if (r == 0 && limits) r = quota_limit(w.upper, w.work, root->bytes, root->files, err);
     if (r == 0)
         r = prepare_overlay((const char *const *) layers.v, layers.n, w.upper, w.work, w.scratch,
                             err);

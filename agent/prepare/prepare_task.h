@@ -24,10 +24,14 @@ bool prepare_may_pass(int code); /* such a failure */
 must_use int prepare_task_describe(const struct prepare_input *in, struct prepared **ret,
                                    struct err *err);
 
-/* The root of a TASK that does not run, whose image is DIGEST: a mount of nobody's. IS_NEW: it has never run,
- * and is to start with this root. [any] */
+/* The root of a task that does not run: a mount of nobody's. [any] */
+struct prepare_root {
+    const char *task, *digest;
+    bool is_new;           /* it has never run, and is to start with this root, ... */
+    uint64_t bytes, files; /* ... which may have so many; 0: any number */
+};
 must_use int prepare_open_root(const struct paths *paths, struct image_store *images,
-                               const char *task, const char *digest, bool is_new, struct err *err);
+                               const struct prepare_root *root, struct err *err);
 
 /* The links of a sandbox, one for each network in their order; the first that leads outside has the
  * default route. NULL: no memory. [any] */

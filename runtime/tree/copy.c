@@ -37,6 +37,7 @@ int tree_copy(const struct tree_copy *c, int root, int tar, size_t *ret_left_out
                                     .to = c->path,
                                     .into = c->into,
                                     .changes = c->changes,
+                                    .disks_only = c->disks_only,
                                     .owners = c->owners};
     return tree_unpack(&how, ret_left_out, err);
 }

@@ -31,10 +31,11 @@ void tree_tell_left_out(size_t n, int fd);
 struct tree_unpack {
     int in;   /* the tar, to its end; borrowed */
     int root; /* of a container, where TO is; -1: TO is ours, and no symlink below it is followed */
-    const char *to; /* a folder that is there gets what comes; else it becomes that */
-    bool into;      /* it must be a folder that is there */
-    bool changes;   /* DIR/.wh.NAME takes NAME away, with all that is in it */
-    bool owners;    /* as the tar says, with the setuid bits; else they are the caller's */
+    const char *to;  /* a folder that is there gets what comes; else it becomes that */
+    bool into;       /* it must be a folder that is there */
+    bool changes;    /* DIR/.wh.NAME takes NAME away, with all that is in it */
+    bool owners;     /* as the tar says, with the setuid bits; else they are the caller's */
+    bool disks_only; /* nothing is made in a tmpfs: its pages would count for the caller's cgroup */
 };
 
 /* -ENODATA: not all of it came, or nothing. */
@@ -50,7 +51,7 @@ struct tree_copy {
     const char *path;
     bool write; /* the tar becomes files */
     bool follow, one_mount;
-    bool into, owners, changes;
+    bool into, owners, changes, disks_only;
 };
 
 /* ROOT is the container's; TAR is read or written. Both are borrowed. */

@@ -3,9 +3,11 @@
  * moment ago may be a symlink now. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
@@ -128,6 +130,11 @@ static int open_at_place(const struct unpacker *u, const char *path, int len) {
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
 }
 
+static bool is_refused(const struct unpacker *u, int folder) {
+    struct statfs fs;
+    return u->how->disks_only && (fstatfs(folder, &fs) < 0 || fs.f_type == TMPFS_MAGIC);
+}
+
 /* `tar c a/b/file` has no member for a and b. */
 static int make_folders(const struct unpacker *u, const char *path, int len) {
     auto_fd int fd = open_at_place(u, path, 0);
@@ -135,6 +142,7 @@ static int make_folders(const struct unpacker *u, const char *path, int len) {
         char name[NAME_MAX + 1];
         n = (int) strcspn(path + at, "/");
         if (snprintf(name, sizeof name, "%.*s", n, path + at) > NAME_MAX) return -ENAMETOOLONG;
+        if (is_refused(u, fd)) return -EMEDIUMTYPE;
         if (mkdirat(fd, name, 0755) < 0 && errno != EEXIST) return -errno;
         fd_close(&fd);
         fd = open_at_place(u, path, at + n);
@@ -149,6 +157,13 @@ static int open_folder(struct unpacker *u, const char *path, bool make, const ch
     *ret_name = slash ? slash + 1 : path;
     int fd = open_at_place(u, path, len);
     if (fd == -ENOENT && make) fd = make_folders(u, path, len);
+    if (fd == -EMEDIUMTYPE || (fd >= 0 && is_refused(u, fd))) {
+        if (fd >= 0) fd_close(&fd);
+        return err_say(u->err, -EPERM,
+                       "%s would be in a tmpfs, which a tenant's container fills by itself: send "
+                       "it to `orlop exec ... tar x`",
+                       path);
+    }
     return fd < 0 ? err_set(u->err, fd, "open the folder of %s", path) : fd;
 }
 

@@ -28,6 +28,7 @@ static struct {
     struct logs *logs;
     enum logs_task_state state;
     size_t max_lines;
+    const char *app;
 } t;
 
 /* ---- the server ---- */
@@ -44,7 +45,7 @@ static uint64_t container(void *ctx, const char *task) {
 static const char *app(void *ctx, const char *task) {
     (void) ctx;
     (void) task;
-    return "app";
+    return t.app;
 }
 static const struct logs_ops logs_ops = {task_state, container, app};
 
@@ -72,6 +73,7 @@ static int set_up(void **state) {
     (void) state;
     t.state = LOGS_TASK_ENDED;
     t.max_lines = 0;
+    t.app = "app";
     return streams_open(serve) < 0 ||
                    logs_new(&streams.loop, streams.dir, &logs_ops, NULL, &t.logs) < 0
                ? -1
@@ -297,6 +299,16 @@ static void test_logs_that_are_waited_for_cost_little(void **state) {
     assert_true(each <= 1024);
 }
 
+static void test_logs_of_a_tenant_leave_readers_to_others(void **state) {
+    (void) state;
+    t.app = "acme@shop";
+    follow_many("begun");
+    streams_run_until(all_heard);
+    assert_int_equal(many.closed, FOLLOWERS - LOGS_READERS_MAX / 8 / THEIR_TASKS);
+    assert_string_equal(many.err.text,
+                        "as many logs are read already on this node as a tenant may");
+}
+
 static void test_logs_with_long_unfinished_lines_share_a_limit(void **state) {
     (void) state;
     static char text[20001]; /* 2 * 20000 * FOLLOWERS * THEIR_TASKS = 37 MiB */
@@ -340,6 +352,7 @@ int main(void) {
         T(test_logs_of_an_unknown_task_are_refused),
         T(test_logs_slow_reader_gets_all_in_the_end),
         T(test_logs_that_are_waited_for_cost_little),
+        T(test_logs_of_a_tenant_leave_readers_to_others),
         T(test_logs_with_long_unfinished_lines_share_a_limit),
         T(test_logs_cancelled_or_closed_leave_nothing),
     };
