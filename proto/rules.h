@@ -45,6 +45,7 @@ enum {
     RULES_IN_PLACE = 7,
     RULES_RENAME = 7,
     RULES_TOKENS_END = 7,
+    RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "asker.h"
 #include "blank.h"
 #include "method.h"
 #include "requests.h"
@@ -133,8 +134,18 @@ static bool is_answered_here(const struct sched *s, const struct method *m) {
                                 map_len(&s->state.nodes) && cluster_lacks_leader(s->cluster));
 }
 
-static void pass_on(struct sched *s, struct bus_stream *stream, struct scope *q, struct arena *a) {
-    if (scope_pass_on(a, q) < 0)
+/* ASKED: as it came from PEER. Q: as it was let in here. */
+static void pass_on(struct sched *s, struct bus_stream *stream, const struct method *m,
+                    const struct bus_peer *peer, struct scope *asked, struct scope *q,
+                    struct arena *a) {
+    bool is_member = *peer->name && m->need != NEED_NOTHING;
+    if (is_member && m->need == NEED_NODE) { /* the leader would take it for this machine's */
+        bus_fail(stream, -EAGAIN, "another scheduler leads now: ask again");
+        return;
+    }
+    bool names_asker = is_member && cluster_leader_hears_askers(s->cluster);
+    if (names_asker) q = asked;
+    if ((names_asker ? asker_wrap(a, peer, q) : scope_pass_on(a, q)) < 0)
         bus_fail(stream, -ENOMEM, "no memory");
     else
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);
@@ -144,7 +155,10 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     struct err why = {0};
     const struct method *m = NULL;
-    int r = let_in(s, &peer, q, a, &m, &why);
+    struct bus_peer asker = peer;
+    int r = q->method == ORLOP__METHOD__FOR_MEMBER ? asker_unwrap(s, a, &asker, q, &why) : 0;
+    struct scope asked = *q;
+    if (r == 0) r = let_in(s, &asker, q, a, &m, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
         return;
@@ -155,7 +169,7 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     else if (is_answered_here(s, m))
         answer_request(s, stream, m, q);
     else if (!s->ready)
-        pass_on(s, stream, q, a);
+        pass_on(s, stream, m, &peer, &asked, q, a);
     else if ((r = requests_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
         bus_fail(stream, r, "%s", why.text);
     else if (m->effect == METHOD_READS)

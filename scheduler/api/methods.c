@@ -206,6 +206,8 @@ static const struct method rows[] = {
     /* Another request is in it, and the row of that one counts besides: scope.c takes it out. */
     {ORLOP__METHOD__FOR_TENANT, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
      &orlop__for_tenant__descriptor, not_here},
+    {ORLOP__METHOD__FOR_MEMBER, NEED_PEER, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__for_member__descriptor, not_here},
 };
 
 const struct methods api_methods = {rows, array_len(rows)};

@@ -30,6 +30,8 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
                      const uint8_t *body, size_t len);
 /* Nobody will lead soon: too few are heard. */
 bool cluster_lacks_leader(const struct cluster *c);
+/* Who leads knows FOR_MEMBER: it is of no older release. */
+bool cluster_leader_hears_askers(const struct cluster *c);
 
 /* RAFT: another scheduler opens its way to our log. */
 void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -6,6 +6,7 @@
 #include "cluster.h"
 #include "internal.h"
 #include "peers.h"
+#include "proto/rules.h"
 
 static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
                              const struct store_view *v) {
@@ -35,6 +36,13 @@ bool cluster_lacks_leader(const struct cluster *c) {
     if (c->removed || !c->identity || !c->sched->store) return false;
     store_look(c->sched->store, &v);
     return cluster_is_headless(&v);
+}
+
+/* The log says so unless it is far behind, and the leader itself unless its greeting is still under way. */
+bool cluster_leader_hears_askers(const struct cluster *c) {
+    struct store_view v = {0};
+    if (c->sched->store) store_look(c->sched->store, &v);
+    return c->sched->state.rules >= RULES_ASKERS || peers_hears_askers(c, v.leader);
 }
 
 void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,

@@ -22,6 +22,7 @@ struct peer {
     struct bus_conn *conn; /* NULL: this place is free */
     int64_t since_ms;      /* of the dial, or of its success */
     bool up;
+    bool hears_askers; /* it has said so on this connection */
 };
 
 /* What the parts tell cluster.c, which knows them all. */

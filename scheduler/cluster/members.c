@@ -137,6 +137,7 @@ static void welcome(struct cluster *c, struct bus_stream *stream, const struct m
     Orlop__MemberWelcome w = ORLOP__MEMBER_WELCOME__INIT;
     arena_init(&a, 1 << 20);
     w.id = m->id;
+    w.hears_askers = true;
     w.members = (Orlop__Members *) (uintptr_t) book_members(c, &a);
     bus_answer_pb(stream, &w.base);
     arena_fini(&a);
@@ -246,9 +247,9 @@ static void take_number(struct cluster *c, const Orlop__MemberWelcome *w) {
 static void greeted(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
     struct cluster *c = ctx;
     struct arena a;
-    (void) stream;
     arena_init(&a, 1 << 20);
     const Orlop__MemberWelcome *w = arena_unpack(&a, &orlop__member_welcome__descriptor, data, len);
+    if (w && w->hears_askers) peers_note_hears_askers(c, bus_stream_conn(stream));
     if (w && w->id && w->members && book_is_joining(c) && !c->closing) take_number(c, w);
     arena_fini(&a);
 }

@@ -33,6 +33,7 @@ static void on_up(void *ctx, struct bus_conn *conn) {
         return;
     }
     p->up = true;
+    p->hears_askers = false;
     p->since_ms = clock_mono_ms();
     log_info("cluster.peer", "node=\"%s\" up=1", p->member.node);
     connect_store(c, p, conn);
@@ -153,6 +154,17 @@ void peers_connect(struct cluster *c) {
 
 void peers_close(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) hang_up(c, &c->peers[i]);
+}
+
+void peers_note_hears_askers(struct cluster *c, const struct bus_conn *conn) {
+    struct peer *p = peer_of(c, conn);
+    if (p) p->hears_askers = true;
+}
+
+bool peers_hears_askers(const struct cluster *c, uint64_t id) {
+    for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
+        if (c->peers[i].up && c->peers[i].member.id == id) return c->peers[i].hears_askers;
+    return false;
 }
 
 struct bus_conn *peers_conn(const struct cluster *c, uint64_t id) {

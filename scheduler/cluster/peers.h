@@ -14,5 +14,7 @@ void peers_follow(struct cluster *c);
 void peers_connect(struct cluster *c); /* the log is open: those that are up are Raft's */
 void peers_close(struct cluster *c);
 struct bus_conn *peers_conn(const struct cluster *c, uint64_t id); /* NULL: it is not up */
+void peers_note_hears_askers(struct cluster *c, const struct bus_conn *conn);
+bool peers_hears_askers(const struct cluster *c, uint64_t id);
 
 #endif

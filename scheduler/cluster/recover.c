@@ -64,6 +64,10 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
     struct err why = {0};
     if (s->store) store_look(s->store, &v);
     int r = check(s->cluster, &v, (const void *) req, &why);
+    if (r == 0 && bus_conn_peer(bus_stream_conn(stream)).uid == (uid_t) -1)
+        r = err_say(&why, -EPERM,
+                    "a scheduler that hears no others does not know who was removed meanwhile: run "
+                    "'orlop recover' on its machine");
     if (r == 0) r = store_recover(s->store, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);

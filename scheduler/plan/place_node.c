@@ -71,6 +71,10 @@ struct node place__loaded(const struct loads *l, const struct node *n) {
         .told_bytes = n->told_bytes + (load ? load->told_bytes : 0)};
 }
 
+static uint64_t believed(uint64_t says, uint64_t most) {
+    return most && most < says ? most : says;
+}
+
 static uint64_t permille(uint64_t part, uint64_t whole) {
     if (!whole) return 0;
     return part >= whole ? 1000 : (uint64_t) ((double) part / (double) whole * 1000);
@@ -79,9 +83,11 @@ static uint64_t permille(uint64_t part, uint64_t whole) {
 struct filling place__filling(const struct loads *l, const struct node *n) {
     const struct load *load = l ? index_get(&l->nodes, n->number) : NULL;
     const struct load none = {0}, *more = load ? load : &none;
-    uint64_t cpu = permille(n->cpu_reserved_millis + more->cpu_millis, n->inventory->cpu_millis);
+    uint64_t cpu = permille(n->cpu_reserved_millis + more->cpu_millis,
+                            believed(n->inventory->cpu_millis, n->inventory->believed_cpu_millis));
     uint64_t memory =
-        permille(n->memory_reserved_bytes + more->memory_bytes, n->inventory->memory_bytes);
+        permille(n->memory_reserved_bytes + more->memory_bytes,
+                 believed(n->inventory->memory_bytes, n->inventory->believed_memory_bytes));
     return (struct filling){cpu > memory ? cpu : memory, n->n_tasks + more->tasks};
 }
 

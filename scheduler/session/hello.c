@@ -5,12 +5,14 @@
 #include <errno.h>
 
 #include "address.h"
+#include "claims.h"
 #include "proto/check.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/roles.h"
+#include "scheduler/state/members.h"
 
 enum { RAISE_MAX = 64 }; /* incarnations at once: each is a restore, or a recovery, by hand */
 
@@ -159,6 +161,8 @@ static void start(struct session *s) {
         return;
     }
     address_check(s);
+    bool trusted = peer.uid != (uid_t) -1 || state_member_on(&sched->state, s->hello->node);
+    claims_check(&sched->state, s->hello->node, trusted, &s->hello_arena, s->hello->inventory);
     /* A Raft of one keeps its term over a restart: the idx of our start is what is unique. */
     s->number = sched->started_idx << 24 | (++s->agents->counter & 0xffffff);
     s->stage = SESSION_REGISTER;

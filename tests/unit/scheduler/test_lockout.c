@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <sys/wait.h>
 
 #include "members.h"
@@ -335,6 +336,110 @@ static void test_scheduler_without_a_log_lets_nobody_in(void **state) {
     members_forget(&s, false);
 }
 
+static bool is_heard(struct members *w, const char *node) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__MemberListAnswer *m;
+    members_must(w, ORLOP__METHOD__MEMBER_LIST, &q.base, &orlop__member_list_answer__descriptor,
+                 &m);
+    for (size_t i = 0; i < m->n_members; i++)
+        if (str_eq(m->members[i]->member->node, node)) return m->members[i]->heard;
+    return false;
+}
+
+/* Asked once, by C. */
+static void begin_asking(struct client *c, uint32_t method, const ProtobufCMessage *q,
+                         struct err *ret) {
+    static const struct bus_stream_ops ops = {.closed = first_answer};
+    struct bus_stream *stream;
+    *ret = (struct err){0};
+    assert_int_equal(bus_request_pb(client_conn(c), method, q, &ops, ret, &stream), 0);
+    bus_end(stream);
+}
+
+static int end_asking(struct client *c, const struct err *answer) {
+    while (!answer->code) client_turn(c);
+    return answer->code == 1 ? 0 : answer->code;
+}
+
+static struct client *dial_at(const char *url, const struct who *p) {
+    struct identity *id = members_identity(p);
+    struct client *c;
+    struct err err = {0};
+    assert_int_equal(client_dial(url, id, MEMBERS_PATIENCE_MS, &c, &err), 0);
+    identity_free(id);
+    return c;
+}
+
+/* It stands still while she is removed, and finds her request beside that news, which it must write first. */
+static void test_scheduler_that_is_behind_lets_nobody_in(void **state) {
+    struct members *w = *state;
+    struct members second = {0};
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageRef image = ORLOP__IMAGE_REF__INIT;
+    struct err err, other;
+    char at[] = "127.0.0.1:7673";
+    struct who ada = members_join(w, "admin", "ada"), n = members_join(w, "node", "n"),
+               s = members_join(w, "scheduler", "s");
+    snprintf(second.run, sizeof second.run, "%s/run2", w->dir);
+    snprintf(second.state, sizeof second.state, "%s/state2", w->dir);
+    install(w, &s, at, second.state);
+    members_run(&second);
+    for (int64_t left = MEMBERS_PATIENCE_MS; !is_heard(w, s.name); left -= 10) {
+        if (left < 0) fail_msg("the second scheduler does not come");
+        (void) client_wait(w->root, 10);
+    }
+    struct client *c = dial_at("tls://127.0.0.1:7673", &ada),
+                  *node = dial_at("tls://127.0.0.1:7673", &n);
+    const void *answer;
+    client_set_patience(c, MEMBERS_PATIENCE_MS);
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__TOKEN_LIST, &q.base,
+                                 &orlop__token_list_answer__descriptor, &answer, &err),
+                     0);
+
+    /* The leader would look at what the second one's machine needs, not at what this node does. */
+    begin_asking(node, ORLOP__METHOD__IMAGE_FETCH, &image.base, &other);
+    assert_int_equal(end_asking(node, &other), -EAGAIN);
+
+    assert_int_equal(kill(second.pid, SIGSTOP), 0);
+    begin_asking(c, ORLOP__METHOD__TOKEN_LIST, &q.base, &err);
+    (void) client_wait(c, 1);
+    remove_one(w, &ada);
+    assert_int_equal(kill(second.pid, SIGCONT), 0);
+    assert_int_not_equal(end_asking(c, &err), 0);
+
+    client_close(c);
+    client_close(node);
+    members_kill(&second);
+    members_forget(&ada, false);
+    members_forget(&n, false);
+    members_forget(&s, false);
+}
+
+/* What the table in README.md says of those who may only look, and of plain nodes. */
+static void test_roles_do_no_more_than_they_may(void **state) {
+    static const uint32_t never[] = {ORLOP__METHOD__BACKUP,     ORLOP__METHOD__TOKEN_CREATE,
+                                     ORLOP__METHOD__APP_SPEC,   ORLOP__METHOD__EXEC,
+                                     ORLOP__METHOD__APP_APPLY,  ORLOP__METHOD__CA_ROTATE,
+                                     ORLOP__METHOD__IMAGE_SAVE, ORLOP__METHOD__LOG_KEY,
+                                     ORLOP__METHOD__RAFT,       ORLOP__METHOD__FOR_MEMBER};
+    struct members *w = *state;
+    struct who all[] = {members_join(w, "viewer", "v"), members_join(w, "node", "n"),
+                        members_join(w, "admin", "a")};
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const void *answer;
+    struct err err;
+    for (size_t i = 0; i < array_len(all); i++) {
+        struct client *c = members_dial(&all[i]);
+        for (size_t k = i < 2 ? 0 : array_len(never) - 3; k < array_len(never);
+             k++) /* the last three: schedulers alone */
+            assert_int_equal(
+                members_ask(w, c, never[k], &q.base, &orlop__empty__descriptor, &answer, &err),
+                -EPERM);
+        client_close(c);
+        members_forget(&all[i], false);
+    }
+}
+
 /* One certificate in several places, as in a CI's secret: each renews what it was given, again and again. */
 static void test_copies_of_a_certificate_are_renewed_apart(void **state) {
     struct members *w = *state;
@@ -397,6 +502,8 @@ int main(void) {
         TEST(test_repeated_join_tells_the_logs_key_to_a_scheduler_alone),
         TEST(test_log_gets_another_key_with_the_ca),
         TEST(test_scheduler_without_a_log_lets_nobody_in),
+        TEST(test_scheduler_that_is_behind_lets_nobody_in),
+        TEST(test_roles_do_no_more_than_they_may),
         TEST(test_nobody_renews_for_all),
         TEST(test_copies_of_a_certificate_are_renewed_apart),
     };

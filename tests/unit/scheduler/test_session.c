@@ -13,6 +13,7 @@
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "scheduler/core/events.h"
+#include "scheduler/plan/place_node.h"
 #include "scheduler/session/address.h"
 #include "scheduler/session/dispatch.h"
 #include "scheduler/session/hello.h"
@@ -37,7 +38,11 @@ static struct {
     unsigned proposed[512]; /* of each kind of entry */
     sched_cb raised;        /* waits for the log */
     void *raised_ctx;
+    bool applies; /* what is proposed alone is applied, though its proposer hears that it was not */
+    Orlop__Inventory says; /* of the next Hello */
 } f;
+
+static void apply_one(Orlop__Entry__WhatCase what, void *body);
 
 /* --- the bus, the log and the others --- */
 
@@ -74,8 +79,9 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
 }
 int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
                       void *ctx) {
-    (void) s, (void) body, (void) cb, (void) ctx;
+    (void) s, (void) cb, (void) ctx;
     f.proposed[what]++;
+    if (f.applies) apply_one(what, body);
     return -EAGAIN;
 }
 int64_t sched_now_ms(struct sched *s) {
@@ -126,6 +132,7 @@ static int setup(void **state) {
     (void) state;
     memset(&f, 0, sizeof f);
     state_init(&f.sched.state);
+    orlop__inventory__init(&f.says);
     f.agents.sched = &f.sched;
     list_init(&f.agents.sessions);
     return 0;
@@ -159,14 +166,13 @@ static void make_ca(void) {
 
 static void hello(struct bus_stream *s, char *node, Orlop__Version *acked) {
     static uint8_t store[16] = {1};
-    Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     size_t len;
     h.node = node;
     h.store = (ProtobufCBinaryData){sizeof store, store};
     h.boot = 1;
-    h.inventory = &inventory;
+    h.inventory = &f.says;
     h.acked = acked;
     m.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
     m.hello = &h;
@@ -254,6 +260,54 @@ static void test_a_restore_is_over_when_all_have_been_here(void **state) {
     assert_false(f.sched.state.restored);
 }
 
+/* A plain node, n2, with its certificate, beside n1. */
+static struct bus_stream plain_node(void) {
+    uint8_t key[CERT_KEY_LEN] = {1};
+    Orlop__StoredPrincipal p = ORLOP__STORED_PRINCIPAL__INIT;
+    Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
+    p.name = "n2";
+    p.role = "node";
+    p.id = 1;
+    p.key = (ProtobufCBinaryData){sizeof key, key};
+    e.principal = &p;
+    make_ca();
+    apply_one(ORLOP__ENTRY__WHAT_PRINCIPAL, &e);
+    sync_node("n1");
+    f.sched.ready = f.applies = true;
+    return (struct bus_stream){
+        .conn.peer = {.uid = (uid_t) -1, .role = ROLE_NODE, .id = 1, .name = "n2"}};
+}
+
+static int come(struct bus_stream s) {
+    hello(&s, "n2", NULL);
+    close_stream(&s);
+    return s.failed;
+}
+
+/* As another one, or as the emptiest, it would get their containers and secrets. */
+static void test_a_plain_node_is_what_it_was_when_it_joined(void **state) {
+    const struct bus_stream s = plain_node();
+    (void) state;
+    f.says.hostname = "own";
+    f.says.memory_bytes = 1000 << 20;
+    f.says.cpu_millis = 1000;
+    (void) come(s);
+    struct node *n = state_node(&f.sched.state, "n2");
+    n->memory_reserved_bytes = 500 << 20;
+    f.says.hostname = "N1";
+    for (int i = 0; i < 2; i++) {
+        f.says.believed_memory_bytes = f.says.memory_bytes *= 10;
+        (void) come(s);
+        assert_string_equal(n->inventory->hostname, "own");
+        assert_int_equal(place__filling(NULL, n).permille, 500);
+    }
+    f.says.hostname = "new";
+    n->mode = ORLOP__NODE_MODE__NODE_CORDONED;
+    (void) come(s);
+    assert_string_equal(n->inventory->hostname, "new");
+    assert_int_equal(place__filling(NULL, n).permille, 5);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_who_is_not_known_gets_no_session_of_the_leader, setup,
@@ -261,6 +315,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_the_incarnation_is_raised_once_for_a_node, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_restore_is_over_when_all_have_been_here, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_plain_node_is_what_it_was_when_it_joined, setup,
                                         teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
