@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/duration.h"
 #include "dockerfile_lines.h"
 
 static void put_raw(struct reader *r, const struct instruction *in) {
@@ -40,7 +41,9 @@ static void end_stage(struct reader *r) {
 
 /* What FROM begins with: a stage, a context, or an image, which is noted. */
 static void begin(struct reader *r, const char *image, const char **ret_context) {
-    auto_free char *stage = dockerfile__stage(r, image);
+    /* Buildah 1.28 skips a stage that only a variable names, as in FROM base-$TARGETARCH. */
+    auto_free char *meant = dockerfile__value(r, &r->global, image),
+                   *stage = dockerfile__stage(r, meant ? meant : image);
     const char *context = dockerfile__context(r, image);
     dockerfile__take_variables(r, image, context ? NULL : stage);
     *ret_context = context && !str_starts(context, "docker-image://") ? context : NULL;
@@ -86,6 +89,9 @@ static int from(struct reader *r, const struct instruction *in, struct err *err)
     ensure(strv_add(&r->stages, f.name) == 0);
     ensure(strv_add(&r->shells, "") == 0);
     if (context) dockerfile__put(r, "COPY --from=%s . /\n", f.image);
+    for (size_t i = 0; i < r->arguments.n; i++) /* those of the stage that it begins with */
+        dockerfile__put(r, "%s %s%s", i ? "" : "ARG", r->arguments.v[i],
+                        i + 1 < r->arguments.n ? "" : "\n");
     dockerfile__free_from(&f);
     return e;
 }
@@ -162,13 +168,19 @@ static void put_command(struct reader *r, const char *keyword, const char *s) {
 }
 
 /* HEALTHCHECK [--interval=1s] CMD words */
-static void healthcheck(struct reader *r, const struct instruction *in) {
+static int healthcheck(struct reader *r, const struct instruction *in, struct err *err) {
+    static const char start[] = "--start-interval=";
     const char *s = in->rest, *next;
     struct buf head;
+    int64_t start_ns = 0;
+    int e = 0;
     buf_init(&head, LONGEST);
     buf_puts(&head, "HEALTHCHECK");
     for (char *option; (next = dockerfile__option(s, &option)) != NULL; s = next) {
-        buf_printf(&head, " %s", option);
+        if (!str_starts(option, start))
+            buf_printf(&head, " %s", option);
+        else if (duration_parse(option + sizeof start - 1, &start_ns) < 0 || start_ns < 0)
+            e = dockerfile__wrong(r, err, "%.60s is no time", option);
         mem_free(option);
     }
     if (strncasecmp(s, "cmd", 3) == 0 && (s[3] == ' ' || s[3] == '\t')) {
@@ -177,7 +189,11 @@ static void healthcheck(struct reader *r, const struct instruction *in) {
     } else {
         put_raw(r, in);
     }
+    r->start_interval |= start_ns > 0;
+    if (r->start_interval)
+        dockerfile__put(r, "LABEL " DOCKERFILE_START_INTERVAL "=%lld\n", (long long) start_ns);
     buf_fini(&head);
+    return e;
 }
 
 /* ---- all of it ---- */
@@ -200,13 +216,12 @@ static int translate(struct reader *r, struct instruction *in, struct err *err) 
     if (!leaves_folder(k)) make_folder(r);
     if (str_eq(k, "RUN")) return run(r, in, err);
     if (str_eq(k, "COPY") || str_eq(k, "ADD")) return dockerfile__copy(r, in, err);
+    if (str_eq(k, "HEALTHCHECK")) return healthcheck(r, in, err);
     if (str_eq(k, "FROM")) return from(r, in, err);
     if (str_eq(k, "VOLUME"))
         keep_volume(r, in->rest);
     else if (r->shell && (str_eq(k, "CMD") || str_eq(k, "ENTRYPOINT")))
         put_command(r, k, in->rest);
-    else if (r->shell && str_eq(k, "HEALTHCHECK"))
-        healthcheck(r, in);
     else
         put_raw(r, in);
     if (str_eq(k, "WORKDIR")) r->no_folder = !str_eq(in->rest, "/");

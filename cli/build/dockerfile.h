@@ -11,6 +11,8 @@
  * - WORKDIR makes its folder, whoever needs it: a COPY of nothing gives that a layer.
  * - VOLUME goes to the end of its stage: what RUN writes below a volume would be lost (Buildah before 1.3x).
  * - A heredoc of RUN becomes its exec form, one of COPY and ADD a file beside the Dockerfile (before 1.33).
+ * - A stage that begins with another one says that one's ARG again.
+ * - `HEALTHCHECK --start-interval`, which Buildah 1.28 does not know, goes by a label.
  * - CMD, ENTRYPOINT and HEALTHCHECK have the shell of SHELL in them.
  * - `${V%.*}`, `${V/a/b}` and variables in a heredoc of COPY are replaced by what ARG and ENV say (before 1.33).
  * - `--link` goes: it says how layers are stored, not what is in them.
@@ -34,6 +36,9 @@ enum { DOCKERFILE_MAX = 4 << 20 };
 #define DOCKERFILE_CONTEXT "orlop-context"
 #define DOCKERFILE_WORKDIR "orlop-workdir" /* empty */
 #define DOCKERFILE_INLINED "orlop-inlined" /* `names` */
+
+/* A label, in nanoseconds, that result.h makes the health check's StartInterval of. */
+#define DOCKERFILE_START_INTERVAL "dev.orlop.start-interval"
 
 #define DOCKERFILE_MISSING "is not in the context, or .dockerignore leaves it out"
 

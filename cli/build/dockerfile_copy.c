@@ -174,10 +174,13 @@ static bool is_bare(const char *source) {
     return !strpbrk(source, "\"'\\$");
 }
 
-/* "yarn.lock*", which may mean nothing. Not so "[id]", by which people mean a name, nor what lies in no folder. */
+/* "yarn.lock*" and ".en[v]", which may mean nothing. Not so "[id]", by which people mean a name, nor what lies in no
+ * folder. */
 static bool is_optional(const struct reader *r, const char *source) {
-    size_t n = strcspn(source, "*?");
-    if (!source[n] || !is_bare(source) || strchr(source, '[')) return false;
+    size_t n = strcspn(source, "*?[");
+    if (!source[n] || !is_bare(source)) return false;
+    for (const char *at = source; (at = strchr(at, '[')) != NULL; at++)
+        if (!at[1] || at[2] != ']') return false;
     while (n && source[n - 1] != '/') n--;
     auto_free char *before = need(mem_strndup(source, n)), *folder = ignore_clean(before);
     return !*folder || r->asks->is_dir(r->asks->ctx, folder);

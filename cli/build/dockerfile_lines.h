@@ -20,6 +20,12 @@ struct heredoc {
     bool quoted, tabs; /* <<'X': without variables; <<-X: leading tabs go */
 };
 
+/* What a stage hands on to one that begins with it. */
+struct kept {
+    struct variables variables;
+    struct strv arguments;
+};
+
 struct reader {
     const char *at;
     unsigned line;
@@ -33,9 +39,10 @@ struct reader {
     unsigned n_files;
     unsigned first_line, first_column; /* of the instruction at hand */
     struct variables global, own;      /* before the first FROM; of the stage at hand */
-    struct variables *kept;            /* of the stages so far */
+    struct kept *kept;                 /* of the stages so far */
     size_t n_kept;
-    struct strv arguments; /* names that ARG has given the stage at hand */
+    struct strv arguments; /* what ARG has given the stage at hand: "NAME", or "NAME=DEFAULT" */
+    bool start_interval;   /* a HEALTHCHECK has had one: each later one has to say its own */
 };
 
 /* One instruction: JOINED is one line without continuations and comments. */

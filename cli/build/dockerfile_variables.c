@@ -148,6 +148,13 @@ char *dockerfile__value(const struct reader *r, const struct variables *v, const
     return variables_expand(v, &t, &value, NULL) == 0 ? value : NULL;
 }
 
+static bool is_argument(const struct reader *r, const char *name, size_t n) {
+    for (size_t i = 0; i < r->arguments.n; i++)
+        if (strncmp(r->arguments.v[i], name, n) == 0 && strchr("=", r->arguments.v[i][n]))
+            return true;
+    return false;
+}
+
 /* `--build-arg` goes before the default, and that before what was said in front of the first FROM. */
 static void learn_argument(struct reader *r, const char *word) {
     size_t n = strcspn(word, "=");
@@ -156,14 +163,17 @@ static void learn_argument(struct reader *r, const char *word) {
     const char *said = NULL, *before = global ? NULL : variables_find(&r->global, word, n);
     for (char *const *a = r->asks->arguments; a && *a; a++)
         if (strncmp(*a, word, n) == 0 && (*a)[n] == '=') said = *a + n + 1;
-    auto_free char *name = need(mem_strndup(word, n));
-    bool env = !global && variables_find(to, word, n) && !strv_has(&r->arguments, name);
+    bool env = !global && variables_find(to, word, n) && !is_argument(r, word, n);
     auto_free char *own = !said && word[n] ? dockerfile__value(r, to, word + n + 1) : NULL;
     if (!said) said = own;
     if (!said && !word[n] && before && before[n]) said = before + n + 1;
     if (env) said = NULL;
     if (said || word[n] || env || (before && !before[n])) variables_set(to, word, n, said);
-    if (!global) ensure(strv_add(&r->arguments, name) == 0);
+    if (global) return;
+    /* A default as it is now: the variables in it may change before it is said again. */
+    char *again =
+        own && is_plain(own) ? mem_printf("%.*s=%s", (int) n, word, own) : mem_strdup(word);
+    ensure(strv_take(&r->arguments, need(again)) == 0);
 }
 
 static void learn_variable(struct reader *r, const char *name, size_t n, const char *text,
@@ -203,21 +213,19 @@ void dockerfile__learn(struct reader *r, const struct instruction *in) {
 
 /* ---- stages ---- */
 
-/* Whether a stage has the arguments of the one that it begins with is not said here. */
-static void forget_arguments(struct reader *r) {
-    for (size_t i = 0; i < r->arguments.n; i++)
-        variables_set(&r->own, r->arguments.v[i], strlen(r->arguments.v[i]), NULL);
-    strv_fini(&r->arguments);
-}
-
 void dockerfile__keep_variables(struct reader *r) {
     if (!r->stages.n) return;
-    forget_arguments(r);
-    struct variables *kept = mem_resize(r->kept, r->stages.n, sizeof *kept);
+    struct kept *kept = mem_resize(r->kept, r->stages.n, sizeof *kept);
     r->kept = need(kept);
-    kept[r->stages.n - 1] = r->own;
+    kept[r->stages.n - 1] = (struct kept){r->own, r->arguments};
     r->n_kept = r->stages.n;
     r->own = (struct variables){0};
+    r->arguments = (struct strv){0};
+}
+
+static void copy_all(const struct strv *from, struct strv *to) {
+    strv_fini(to);
+    for (size_t i = 0; i < from->n; i++) ensure(strv_add(to, from->v[i]) == 0);
 }
 
 void dockerfile__take_variables(struct reader *r, const char *image, const char *stage) {
@@ -225,10 +233,9 @@ void dockerfile__take_variables(struct reader *r, const char *image, const char 
     if (r->own.whole) variables_set(&r->own, "PATH", 4, NULL); /* that has one by itself */
     for (size_t i = 0; stage && i < r->stages.n; i++) {
         if (!str_eq(r->stages.v[i], stage)) continue;
-        strv_fini(&r->own.all);
-        r->own.whole = r->kept[i].whole;
-        for (size_t k = 0; k < r->kept[i].all.n; k++)
-            ensure(strv_add(&r->own.all, r->kept[i].all.v[k]) == 0);
+        r->own.whole = r->kept[i].variables.whole;
+        copy_all(&r->kept[i].variables.all, &r->own.all);
+        copy_all(&r->kept[i].arguments, &r->arguments);
     }
 }
 
@@ -250,7 +257,10 @@ void dockerfile__begin_variables(struct reader *r) {
 }
 
 void dockerfile__end_variables(struct reader *r) {
-    for (size_t i = 0; r->kept && i < r->n_kept; i++) strv_fini(&r->kept[i].all);
+    for (size_t i = 0; r->kept && i < r->n_kept; i++) {
+        strv_fini(&r->kept[i].variables.all);
+        strv_fini(&r->kept[i].arguments);
+    }
     mem_free(r->kept);
     strv_fini(&r->own.all);
     strv_fini(&r->global.all);

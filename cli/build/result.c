@@ -91,7 +91,7 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
     return 0;
 }
 
-/* ---- volumes of the base image ---- */
+/* ---- what Buildah leaves out of the config ---- */
 
 /* How many layers of IMAGE the result begins with; 0: it is not made of it. */
 static size_t common(const Orlop__ImageInfo *image, const json_t *diffs) {
@@ -102,7 +102,7 @@ static size_t common(const Orlop__ImageInfo *image, const json_t *diffs) {
     return image->n_layers;
 }
 
-/* base.c has taken them out of it. */
+/* Those of the base image: base.c has taken them out of it. */
 static int give_volumes(const struct build_base *b, const Orlop__ImageListAnswer *all,
                         json_t *config, struct err *err) {
     const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
@@ -126,6 +126,17 @@ static int give_volumes(const struct build_base *b, const Orlop__ImageListAnswer
     json_decref(old);
     json_decref(manifest);
     return r;
+}
+
+static void give_start_interval(json_t *config) {
+    json_t *run = json_object_get(config, "config"), *labels = json_object_get(run, "Labels"),
+           *check = json_object_get(run, "Healthcheck");
+    const char *text = json_string_value(json_object_get(labels, DOCKERFILE_START_INTERVAL));
+    uint64_t ns;
+    if (!text || str_to_u64(text, INT64_MAX, &ns) < 0) return;
+    if (ns && json_is_object(check))
+        ensure(json_object_set_new(check, "StartInterval", json_integer((json_int_t) ns)) == 0);
+    ensure(json_object_del(labels, DOCKERFILE_START_INTERVAL) == 0);
 }
 
 /* People read it by `image history`. */
@@ -214,6 +225,7 @@ int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer
     json_t *config = digest ? read_blob(dir, digest, err) : NULL;
     json_t *entry = need(json_pack("{s:s}", "mediaType", OCI "manifest.v1+json"));
     int r = config ? give_volumes(b, all, config, err) : -EBADMSG;
+    if (config) give_start_interval(config);
     if (config) tell_plainly(config);
     if (r == 0) r = name_layers(b, all, dir, manifest, err);
     if (r == 0) r = put_blob(dir, config, d, err);

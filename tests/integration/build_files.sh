@@ -166,8 +166,10 @@ of-base" "$(orlop -f secret.yaml run --rm -T s sh -c 'cat /seen; ls -A /c' 2>/de
 
 # As `docker build` is typed: without a Compose file, which this folder has.
 cat >base/other <<'D'
-FROM busybox AS part
+FROM busybox AS of-linux
 ARG V
+FROM of-$TARGETOS AS part
+HEALTHCHECK --start-interval=2s CMD true
 RUN --mount=type=secret,id=s cp /run/secrets/s /$V && readlink /proc/self/ns/net >/network
 RUN --network=none test "$(readlink /proc/self/ns/net)" != "$(cat /network)"
 COPY --parents --exclude=**/b packages/*/package.json /
@@ -187,6 +189,7 @@ expect "a folder's image" 'base/of-base
 "seven" ven
 /packages/a/package.json' "$(orlop -f typed.yaml run --rm -T s 2>/dev/null </dev/null)"
 expect "its label" m "$(orlop image inspect -f '{{index .Config.Labels "l"}}' typed:1)"
+expect_match "its health check" '"StartInterval": *2000000000' "$(orlop image inspect typed:1)"
 refused() { # CODE PATTERN OPTION...
     expect_code "$1" orlop image build -t typed:3 --rm "${@:3}" base
     expect_match "${*:3}" "$2" "$out"

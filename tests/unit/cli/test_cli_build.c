@@ -113,7 +113,7 @@ static void test_dockerfile_is_translated(void **state) {
          "--mount=target=/.orlop/b*:/t=/b,from=b "
          "--mount=type=cache,target=/.orlop/0/t=/c,id=/c,sharing=locked "
          "--mount=type=secret,target=/.orlop/0/e=S,id=s,required=true x\n"},
-        {"a pattern may mean nothing", "FROM a\nCOPY .npmrc* app/*.md ./\nCOPY none/* /\n",
+        {"a pattern may mean nothing", "FROM a\nCOPY .npmrc* app/*.md .en[v] ./\nCOPY none/* /\n",
          "FROM a\nCOPY --from=orlop-context --chown=0:0 none/* /\n"},
         {"a mount that is written to, and a step without a network",
          "FROM a\nRUN --network=none --mount=source=\"f\",target=/f,rw x\nRUN --network=default "
@@ -127,6 +127,15 @@ static void test_dockerfile_is_translated(void **state) {
         {"this machine's platform",
          "FROM --platform=$BUILDPLATFORM a\nFROM --platform=x86_64  a as B\n",
          "FROM --platform=$BUILDPLATFORM a\nFROM --platform=x86_64 a AS b\n"},
+        {"a stage by a variable, with its arguments",
+         "FROM a AS b-amd64\nARG A=1 B C=\"c d\"\nARG D=$A\nFROM b-$TARGETARCH\nUSER ${D#x}\nFROM "
+         "a\n",
+         "FROM a AS b-amd64\nARG A=1 B C=\"c d\"\nARG D=$A\nFROM b-amd64\nARG A=1 B C=\"c d\" "
+         "D=1\nUSER 1\nFROM a\n"},
+        {"the interval of a health check's start",
+         "FROM a\nHEALTHCHECK --start-interval=1s --retries=2 CMD x\nHEALTHCHECK CMD y\n",
+         "FROM a\nHEALTHCHECK --retries=2 CMD x\nLABEL dev.orlop.start-interval=1000000000\n"
+         "HEALTHCHECK CMD y\nLABEL dev.orlop.start-interval=0\n"},
         {"the folder of WORKDIR",
          "FROM a\nWORKDIR /x\nENV A=b\nWORKDIR /y\nRUN z\nWORKDIR /z\nUSER u\nWORKDIR /u\n",
          "FROM a\nWORKDIR /x\nENV A=b\nCOPY --from=orlop-workdir . /\nWORKDIR /y\nRUN z\n"
@@ -159,7 +168,7 @@ static void test_dockerfile_is_translated(void **state) {
          "WORKDIR /${L//./-}\nFROM x\nUSER u${W#v}\n",
          "ARG V=1.2.3\nFROM a:1.2 AS x\nARG V\nENV W=v1 L=$V\nLABEL a='${V#1}' b=\"w1\" c=${X:-y}\n"
          "WORKDIR /1-2-3\nCOPY --from=orlop-workdir . /\nFROM "
-         "x\nUSER u1\n"},
+         "x\nARG V\nUSER u1\n"},
         {"the rest stays",
          "# syntax=x\nARG V=1\nFROM a:$V\nRUN a && \\\n  b $((1 << 2))\nONBUILD RUN x",
          "# syntax=x\nARG V=1\nFROM a:$V\nRUN a && \\\n  b $((1 << 2))\nONBUILD RUN x\n"},
