@@ -21,7 +21,8 @@
  *   6      a tenant's quota of volumes counts those, too, that no app has
  *   7      an app may have its published ports only while it runs; a container gets another name;
  *          another CA ends the tokens of before; a container that does not run is changed in place; an
- *          apply may name the revision that it changes
+ *          apply may name the revision that it changes; a tenant's volumes count as they are on the nodes, and its shares
+ *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -46,6 +47,8 @@ enum {
     RULES_RENAME = 7,
     RULES_TOKENS_END = 7,
     RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
+    RULES_VOLUMES_ON_NODES = 7,
+    RULES_SHARES_HOLD = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -6,10 +6,10 @@ add_library(orlop_scheduler_core STATIC
   plan/address.c plan/assign.c plan/fit.c plan/foresee.c plan/gate.c plan/place.c plan/place_node.c plan/place_why.c plan/plan.c plan/rebalance.c plan/reconcile.c plan/roll.c
   state/apply_identity.c
   state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
-  state/apply_restore.c state/apply_run.c state/restore_running.c
+  state/apply_restore.c state/apply_room.c state/apply_run.c state/restore_running.c
   state/blocks.c state/changes.c state/logins_apart.c state/rules_may.c state/tables.c
   state/contents.c state/images.c state/index.c state/logins.c state/members.c state/names.c state/net.c state/order.c state/restore.c state/rules.c state/snapshot.c state/spec.c
-  state/net_standing.c state/rules_place.c state/quota.c state/quota_bytes.c state/quota_disk.c state/quota_left.c state/quota_net.c state/quota_nodes.c state/state.c state/stay.c state/tenants.c state/update.c state/volname.c)
+  state/net_standing.c state/rules_place.c state/quota.c state/quota_bytes.c state/quota_counts.c state/quota_disk.c state/quota_left.c state/quota_net.c state/quota_nodes.c state/quota_volumes.c state/state.c state/stay.c state/tenants.c state/update.c state/volname.c)
 target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop_proto
   PRIVATE orlop_identity PkgConfig::libcrypto)
 

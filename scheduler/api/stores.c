@@ -351,7 +351,9 @@ static void removed(struct sched *s, const ProtobufCMessage *req, const Protobuf
     (void) one;
     const Orlop__VolumeRef *r = (const void *) req;
     const char *home = stay_node(&s->state, r->name);
+    char copy[STAY_COPY_MAX];
     if (home && str_eq(home, node)) note_home(s, r->name, "");
+    if (stay_node(&s->state, stay_copy(r->name, node, copy))) note_home(s, copy, "");
 }
 
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -27,7 +27,7 @@ static Orlop__Tenant *used(struct sched *s, struct arena *a, const char *tenant)
     Orlop__Tenant *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
     orlop__tenant__init(m);
-    quota_all(&s->state, tenant, &u);
+    if (quota_all(&s->state, tenant, &u) < 0) return NULL;
     m->cpu_millis = u.cpu_millis;
     m->memory_bytes = u.memory_bytes;
     m->disk_bytes = u.disk_bytes;

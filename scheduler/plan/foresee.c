@@ -140,7 +140,14 @@ int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const ch
         return refused.code;
     }
     int quiet = 0;
+    size_t steps = 0;
     for (int i = 0; i < FORESEE_ROUNDS_MAX && quiet < 3; i++) {
+        const struct app *a = tenant_len(app) ? state_app(copy, app) : NULL;
+        if (a) steps += a->n_tasks + map_len(&a->services);
+        if (steps > FORESEE_TENANT_STEPS)
+            return err_say(why, -E2BIG,
+                           "this change of app %s has too many steps for a tenant's dry run",
+                           tenant_bare(app));
         int planned = plan(copy, app, now_ms), said = planned < 0 ? 0 : report(copy, app, now_ms);
         if (planned < 0 || said < 0) return planned < 0 ? planned : said;
         quiet = planned || said ? 0 : quiet + 1;

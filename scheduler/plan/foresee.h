@@ -10,7 +10,12 @@
 
 #include "scheduler/state/state.h"
 
-enum { FORESEE_ROUNDS_MAX = 500, FORESEE_STEP_MS = 1000 };
+enum {
+    FORESEE_ROUNDS_MAX = 500,
+    FORESEE_STEP_MS = 1000,
+    FORESEE_TENANT_STEPS =
+        100000, /* tasks and services, in all rounds together: everybody waits meanwhile */
+};
 
 /* COPY: not yet initialised; the caller's to state_fini() also after a failure. WRITE is the client's, of
  * APP. The scheduler's sentence in WHY when it would be refused. */

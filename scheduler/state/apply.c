@@ -14,6 +14,7 @@
 #include "quota_net.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "shares.h"
 #include "stay.h"
 #include "tenants.h"
 
@@ -65,6 +66,12 @@ static int admit_network(const struct state *s, const Orlop__NetworkCreateReques
     return e ? e : quota_net_check_one(s, r->tenant, why);
 }
 
+static int admit_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
+    int e = apply__may_life(s, r, why);
+    if (e || r->verb != ORLOP__LIFE_VERB__LIFE_RENAME) return e;
+    return apply__admits_rename(s, state_app(s, r->app), r, why);
+}
+
 int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
                  const ProtobufCMessage *request, struct err *why) {
     const void *r = request;
@@ -73,7 +80,7 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_APP_RUN) return apply_admits_run(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_REMOVE) return apply__may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RESTART) return apply__may_restart(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return apply__may_life(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return contents_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return contents_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return admit_network(s, r, why);
@@ -92,17 +99,60 @@ static int default_answer(const struct state *s, struct buf *answer) {
     return data ? buf_add(answer, data, len) : -ENOMEM;
 }
 
-static void forget_clients(struct state *s) {
-    int64_t keep_ms = (int64_t) STATE_CLIENT_DAYS * 24 * 3600 * 1000;
-    while (!list_empty(&s->clients_by_age)) {
-        struct client *c = list_entry(s->clients_by_age.next, struct client, age);
-        if (map_len(&s->clients) <= STATE_CLIENTS_MAX && s->now_ms - c->time_ms < keep_ms) return;
-        state__delete_client(s, c);
-    }
+/* The tenant that the write E is for; "": none. */
+static const char *tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_MAX]) {
+    const char *app = "";
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_APPLY) return e->app_apply->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return e->content_create->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return e->content_remove->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return e->network_create->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return e->network_remove->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE) app = e->app_remove->app;
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_SCALE) app = e->app_scale->app;
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_RESTART) app = e->app_restart->app;
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_LIFE) app = e->app_life->app;
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_RUN) app = e->app_run->service;
+    snprintf(buf, TENANT_NAME_MAX, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
+    return buf;
 }
 
-static int remember(struct state *s, const char *key, uint64_t number, struct buf *answer,
-                    const struct err *err) {
+static struct client *oldest_client(const struct state *s) {
+    return list_entry(s->clients_by_age.next, struct client, age);
+}
+
+/* Who makes room for a tenant's client: the oldest of any tenant that has more than its share; else of all tenants, if they
+ * have more than theirs; else of all. NULL: no memory. */
+static struct client *client_to_forget(const struct state *s) {
+    struct map counts = {0};
+    struct client *of_one = NULL, *of_all = NULL;
+    size_t all = 0;
+    int r = 0;
+    for (struct list *it = s->clients_by_age.prev; !r && it != &s->clients_by_age; it = it->prev) {
+        struct client *c = list_entry(it, struct client, age);
+        if (!*c->tenant) continue;
+        uintptr_t own = (uintptr_t) map_get(&counts, c->tenant) + 1;
+        r = map_set(&counts, c->tenant, (void *) own);
+        if (own > shares_one(STATE_CLIENTS_MAX)) of_one = c;
+        if (++all > shares_all(STATE_CLIENTS_MAX)) of_all = c;
+    }
+    map_fini(&counts);
+    return r < 0 ? NULL : of_one ? of_one : of_all ? of_all : oldest_client(s);
+}
+
+static int forget_clients(struct state *s, bool for_tenant) {
+    int64_t keep_ms = (int64_t) STATE_CLIENT_DAYS * 24 * 3600 * 1000;
+    while (map_len(&s->clients) > STATE_CLIENTS_MAX) {
+        struct client *c = for_tenant ? client_to_forget(s) : oldest_client(s);
+        if (!c) return -ENOMEM;
+        state__delete_client(s, c);
+    }
+    while (map_len(&s->clients) && s->now_ms - oldest_client(s)->time_ms >= keep_ms)
+        state__delete_client(s, oldest_client(s));
+    return 0;
+}
+
+static int remember(struct state *s, const char *key, const char *tenant, uint64_t number,
+                    struct buf *answer, const struct err *err) {
     struct client *c = map_get(&s->clients, key);
     if (!c) {
         int r = state__add_client(s, key, &c);
@@ -118,17 +168,17 @@ static int remember(struct state *s, const char *key, uint64_t number, struct bu
     c->number = number;
     c->time_ms = s->now_ms;
     c->err = *err;
+    snprintf(c->tenant, sizeof c->tenant, "%s", tenant);
     list_del(&c->age);
     list_add_tail(&s->clients_by_age, &c->age);
-    forget_clients(s);
-    return 0;
+    return forget_clients(s, *tenant);
 }
 
 static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__RequestId *id,
                         struct err *why) {
     if (!id || id->client.len != 16)
         return err_say(why, -EINVAL, "the request has no client id of 16 bytes");
-    char key[33];
+    char key[33], buf[TENANT_NAME_MAX];
     for (size_t i = 0; i < 16; i++) snprintf(key + 2 * i, 3, "%02x", id->client.data[i]);
     const struct client *c = map_get(&s->clients, key);
     if (c && id->number == c->number) { /* the answer is there already */
@@ -144,7 +194,8 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
     if (r == -ENOMEM) goto out;
     if (r == 0 && !answer.len) r = default_answer(s, &answer);
     if (r == 0) r = buf_error(&answer);
-    if (r == -ENOMEM || remember(s, key, id->number, &answer, why) < 0) r = -ENOMEM;
+    const char *tenant = s->rules >= RULES_SHARES_HOLD ? tenant_of(e, buf) : "";
+    if (r == -ENOMEM || remember(s, key, tenant, id->number, &answer, why) < 0) r = -ENOMEM;
 out:
     buf_fini(&answer);
     return r;

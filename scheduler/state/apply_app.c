@@ -15,7 +15,6 @@
 #include "quota.h"
 #include "quota_bytes.h"
 #include "quota_disk.h"
-#include "quota_net.h"
 #include "quota_nodes.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -24,7 +23,7 @@
 #include "update.h"
 #include "volname.h"
 
-enum { KEPT_TEXT_MAX = 4096 };
+enum { KEPT_TEXT_MAX = 4096, TENANT_FILES_BYTES = 4 << 10 };
 
 /* --- what the new manifest says together with what stays ------------------------------------- */
 
@@ -237,17 +236,16 @@ static bool is_same(const struct app *a, const struct spec *p) {
     return a && !a->removing && same_message(&a->spec->app->base, &p->app->base);
 }
 
-/* What takes room that others have, too. */
-static int admit_spec(const struct state *s, const struct app *a, const struct spec *p,
-                      Orlop__RegistryLogin *const *logins, size_t n_logins, struct err *why) {
-    const struct quota_nodes q = {.app = a, .spec = p, .logins = logins, .n_logins = n_logins};
-    int e = is_same(a, p) ? 0 : quota_bytes_check(s, a, p, false, why);
-    if (!e) e = quota_net_check(s, a, p, NULL, why);
-    return e ? e : quota_nodes_check(s, &q, why);
+static int check_files(const Orlop__AppApplyRequest *r, struct err *why) {
+    if (!*r->app->tenant || strlen(r->files) <= TENANT_FILES_BYTES) return 0;
+    return err_say(why, -EINVAL,
+                   "the paths of the files of a tenant's app have at most %d KiB together",
+                   TENANT_FILES_BYTES >> 10);
 }
 
 int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
     int e = check_whose(s, r, why);
+    if (!e) e = check_files(r, why);
     if (!e) e = check_app(r->app, why);
     for (size_t i = 0; !e && i < r->app->n_services; i++)
         if (r->app->services[i]->oneoff)
@@ -258,7 +256,8 @@ int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, str
     struct spec *p;
     e = make_spec(s, a, r, true, &p, why);
     if (e < 0) return e;
-    e = admit_spec(s, a, p, r->logins, r->n_logins, why);
+    const struct quota_nodes q = {a, p, NULL, r->logins, r->n_logins};
+    e = apply__admit_room(s, &q, is_same(a, p), why);
     spec_unref(p);
     return e;
 }
@@ -313,7 +312,10 @@ int apply__app_apply(struct state *s, const Orlop__AppApplyRequest *r, struct bu
     struct logins logins;
     e = logins_merge(a ? &a->logins : NULL, r->logins, r->n_logins, &logins, why);
     if (!e) e = make_spec(s, a, r, false, &p, why);
+    if (!e)
+        e = apply__check_room(s, &(struct quota_nodes){a, p, NULL, r->logins, r->n_logins}, why);
     if (e < 0) {
+        spec_unref(p);
         logins_fini(&logins);
         return e;
     }
@@ -342,13 +344,15 @@ static int find_app(const struct state *s, const char *name, struct app **ret, s
     return 0;
 }
 
-static int set_replicas(Orlop__App *app, const Orlop__AppScaleRequest *r, struct err *why) {
+/* APP is a copy of OLD. */
+static int set_replicas(const struct spec *old, Orlop__App *app, const Orlop__AppScaleRequest *r,
+                        struct err *why) {
     for (size_t i = 0; i < r->n_services; i++) {
-        Orlop__Service *svc = service_of(app, r->services[i]->service);
+        const struct spec_service *svc = spec_find(old, r->services[i]->service);
         if (!svc)
             return err_say(why, -ENOENT, "app %s has no service %s", app->name,
                            r->services[i]->service);
-        svc->replicas = r->services[i]->replicas;
+        app->services[svc - old->services]->replicas = r->services[i]->replicas;
     }
     return 0;
 }
@@ -358,13 +362,14 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     struct spec *p;
     int e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
     if (e < 0) return e;
-    e = set_replicas(p->app, r, why);
+    e = set_replicas(a->spec, p->app, r, why);
     if (!e) e = check_app_kept(p->app, why);
     if (!e) e = quota_check(s, a, p->app, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = apply__check_start(s, a, why);
     if (!e) e = spec_seal(p);
     if (!e && !is_same(a, p)) e = quota_bytes_check(s, a, p, false, why);
+    if (!e) e = apply__check_room(s, &(struct quota_nodes){.app = a, .spec = p}, why);
     if (e < 0)
         spec_unref(p);
     else
@@ -379,7 +384,8 @@ int apply_admits_scale(const struct state *s, const Orlop__AppScaleRequest *r, s
     if (!e) e = make_scaled(s, a, r, &p, why);
     if (e < 0) return e;
     if (check_app_targets(a->spec->app, NULL) == 0) e = check_app_targets(p->app, why);
-    if (!e) e = admit_spec(s, a, p, NULL, 0, why);
+    if (!e)
+        e = apply__admit_room(s, &(struct quota_nodes){.app = a, .spec = p}, is_same(a, p), why);
     spec_unref(p);
     return e;
 }
@@ -531,14 +537,23 @@ static int delete_volume(struct state *s, const struct app *a, const char *name,
 }
 
 static int delete_volumes(struct state *s, const struct app *a, struct buf *kept) {
+    bool more = false;
     int r = 0;
-    for (size_t i = 0; i < a->spec->app->n_volumes && !r; i++) {
+    for (size_t i = 0; i < a->spec->app->n_volumes && !r && !more; i++) {
         const Orlop__Volume *v = a->spec->app->volumes[i];
         struct strv names = {0};
         if (!v->external) r = volname_list(s, a, v, &names);
-        for (size_t k = 0; k < names.n && !r; k++) r = delete_volume(s, a, names.v[k], kept);
+        for (size_t k = 0; k < names.n && !r && !more; k++) {
+            more = !state__volume_can_go(s, names.v[k]);
+            if (!more) r = delete_volume(s, a, names.v[k], kept);
+        }
         strv_fini(&names);
     }
+    if (more)
+        buf_printf(kept,
+                   "%smore volumes are kept than a tenant removes at once: `orlop down -v` again "
+                   "removes them",
+                   kept->len ? "; " : "");
     return r < 0 || buf_error(kept) == -ENOMEM ? -ENOMEM : 0;
 }
 

@@ -95,4 +95,13 @@ int apply__choose_ports(const struct state *s, struct spec *p, const struct app 
  * runs as wanted is taken along into the new one, and nobody else when that is all. */
 void apply__restart_service(struct state *s, struct app *a, struct service *svc, bool only_failed);
 
+/* apply_room.c: before the log has Q (SAME: it is no new revision); when it is applied. -EDQUOT, -ENOSPC, -EINVAL. */
+struct quota_nodes;
+must_use int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool same,
+                               struct err *why);
+must_use int apply__check_room(const struct state *s, const struct quota_nodes *q, struct err *why);
+/* After apply__may_rename, before the log has it. */
+must_use int apply__admits_rename(const struct state *s, const struct app *a,
+                                  const Orlop__AppLifeRequest *r, struct err *why);
+
 #endif

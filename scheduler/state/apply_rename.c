@@ -8,6 +8,7 @@
 #include "proto/rules.h"
 #include "proto/tenant.h"
 #include "proto/value.h"
+#include "quota_bytes.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -75,15 +76,38 @@ static int take_along(struct state *s, struct app *a, struct service *svc, struc
     return r;
 }
 
-int apply__rename(struct state *s, struct app *a, const Orlop__AppLifeRequest *r, struct err *why) {
-    struct task *t = container(s, a, r->names[0]);
-    struct service *svc = t->service;
+static int make_renamed(const struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
+                        struct spec **ret, struct err *why) {
     struct spec *p;
     int e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
     if (e < 0) return e;
-    e = name_it(p, svc->name, r->names[0], r->to);
+    e = name_it(p, container(s, a, r->names[0])->service->name, r->names[0], r->to);
     if (!e) e = check_app_kept(p->app, why);
     if (!e) e = spec_seal(p);
+    if (!e) e = quota_bytes_check(s, a, p, false, why);
+    if (!e) e = apply__check_room(s, &(struct quota_nodes){.app = a, .spec = p}, why);
+    if (e < 0)
+        spec_unref(p);
+    else
+        *ret = p;
+    return e;
+}
+
+int apply__admits_rename(const struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
+                         struct err *why) {
+    struct spec *p = NULL;
+    if (!*a->spec->app->tenant) return 0;
+    int e = make_renamed(s, a, r, &p, why);
+    if (!e) e = apply__admit_room(s, &(struct quota_nodes){.app = a, .spec = p}, false, why);
+    spec_unref(p);
+    return e;
+}
+
+int apply__rename(struct state *s, struct app *a, const Orlop__AppLifeRequest *r, struct err *why) {
+    struct task *t = container(s, a, r->names[0]);
+    struct service *svc = t->service;
+    struct spec *p = NULL;
+    int e = make_renamed(s, a, r, &p, why);
     if (!e && take_along(s, a, svc, p) < 0) e = -ENOMEM;
     spec_unref(p);
     if (e < 0) return e;

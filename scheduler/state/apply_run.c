@@ -12,7 +12,6 @@
 #include "quota.h"
 #include "quota_bytes.h"
 #include "quota_disk.h"
-#include "quota_net.h"
 #include "quota_nodes.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -66,9 +65,9 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (!e) e = quota_disk_limit(s, p);
     if (!e) e = check_place(s, a, p, def, why);
     if (!e) e = quota_check_run(s, a, p, def->name, why);
-    if (!e) e = quota_bytes_check(s, a, p, true, why);
     if (!e) e = apply__choose_ports(s, p, NULL, why);
     if (!e) e = spec_seal(p);
+    if (!e) e = quota_bytes_check(s, a, p, true, why);
     if (!e) e = apply__check_ports(s, p, why);
     if (e < 0)
         spec_unref(p);
@@ -103,8 +102,7 @@ int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r, struc
     if (!e) e = prepare(s, r, def, &a, &p, why);
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, def->name, r->logins, r->n_logins};
-    e = quota_net_check(s, a, p, def->name, why);
-    if (!e) e = quota_nodes_check(s, &q, why);
+    e = apply__admit_room(s, &q, false, why);
     spec_unref(p);
     return e;
 }
@@ -118,6 +116,9 @@ int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *w
     struct service *svc = NULL;
     struct logins logins;
     e = logins_merge(&a->logins, r->logins, r->n_logins, &logins, why);
+    if (!e)
+        e = apply__check_room(s, &(struct quota_nodes){a, p, def->name, r->logins, r->n_logins},
+                              why);
     if (!e && state__add_service(s, a, def->name, &svc) < 0) e = -ENOMEM;
     if (e < 0) {
         logins_fini(&logins);

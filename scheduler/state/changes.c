@@ -3,8 +3,10 @@
 
 #include <errno.h>
 
+#include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "shares.h"
 #include "stay.h"
 
 void state__touch_service(struct state *s, struct service *svc) {
@@ -78,15 +80,51 @@ void state__volume_back(struct state *s, const char *name) {
     }
 }
 
+/* The removed volumes from the entry SINCE on: of the tenant that NAME is of (or of none), and of all tenants. */
+struct gone {
+    size_t own, tenants;
+    const struct tomb *oldest_own, *oldest_of_tenants;
+};
+
+static struct gone count_gone(const struct state *s, const char *name, uint64_t since) {
+    struct gone g = {0};
+    list_each (it, &s->volumes_gone) {
+        const struct tomb *t = list_entry(it, struct tomb, link);
+        if (t->idx < since) continue;
+        if (tenant_same(t->name, name) && !g.own++) g.oldest_own = t;
+        if (tenant_len(t->name) && !g.tenants++) g.oldest_of_tenants = t;
+    }
+    return g;
+}
+
+/* What makes room for NAME, which has just come; NULL: there is room. A tenant that has an eighth of what all have loses its own. */
+static const struct tomb *pushed_out(const struct state *s, const char *name) {
+    if (s->n_volumes_gone <= STATE_VOLUMES_GONE_MAX) return NULL;
+    if (s->rules < RULES_SHARES_HOLD) return list_entry(s->volumes_gone.next, struct tomb, link);
+    const struct gone g = count_gone(s, name, 0);
+    if (g.own > STATE_VOLUMES_GONE_MAX) return g.oldest_own;
+    if (g.tenants <= STATE_TENANTS_VOLUMES_GONE_MAX) return NULL;
+    bool has_share = g.own > shares_one(STATE_TENANTS_VOLUMES_GONE_MAX);
+    return has_share ? g.oldest_own : g.oldest_of_tenants;
+}
+
+bool state__volume_can_go(const struct state *s, const char *name) {
+    if (s->rules < RULES_SHARES_HOLD || !tenant_len(name)) return true;
+    const struct gone now = count_gone(s, name, s->applied_idx);
+    return now.own < shares_one(STATE_TENANTS_VOLUMES_GONE_MAX) &&
+           now.tenants < STATE_TENANTS_VOLUMES_GONE_MAX;
+}
+
 int state__volume_gone(struct state *s, const char *name, uint64_t idx) {
     state__volume_back(s, name);
-    stay_forget(s, name);
+    stay_forget_everywhere(s, name);
     struct tomb *t;
     if (new_tomb(TOMB_VOLUME, name, NULL, &t) < 0) return -ENOMEM;
     t->idx = idx;
     list_add_tail(&s->volumes_gone, &t->link);
-    if (++s->n_volumes_gone > STATE_VOLUMES_GONE_MAX)
-        state__volume_back(s, list_entry(s->volumes_gone.next, struct tomb, link)->name);
+    s->n_volumes_gone++;
+    const struct tomb *out = pushed_out(s, name);
+    if (out) state__volume_back(s, out->name);
     return 0;
 }
 

@@ -15,6 +15,8 @@ void state__free_tomb(struct tomb *t);
 /* `down -v` took this volume; an app that is applied again with it takes that back. */
 must_use int state__volume_gone(struct state *s, const char *name, uint64_t idx);
 void state__volume_back(struct state *s, const char *name);
+/* False: this entry has taken so many of its tenant that one more might push out what no node has heard of yet. */
+bool state__volume_can_go(const struct state *s, const char *name);
 
 /* Nodes must hear of it: to the end of its list, with the idx being applied. */
 void state__touch_service(struct state *s, struct service *svc);

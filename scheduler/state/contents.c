@@ -15,6 +15,7 @@ enum {
     KEY_MAX = TENANT_FULL_MAX + 16,
     CONTENT_BUDGET = 4 << 20,
     LABELS_BYTES = 64 << 10, /* packed, with the name: they fit the budget however short each is */
+    TENANT_LABELS_BYTES = 4 << 10,
     TENANT_CONTENTS_MAX = STATE_CONTENTS_MAX / 10, /* the store is one */
     TENANT_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 8,
     TENANTS_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 4 * 3, /* of all: administrators have room */
@@ -131,9 +132,10 @@ int contents_admit(const struct state *s, const Orlop__ContentCreateRequest *r, 
     pb_forget_unknown(&r->content->base);
     Orlop__StoredContent bare = *r->content;
     bare.data.len = 0;
-    if (protobuf_c_message_get_packed_size(&bare.base) > LABELS_BYTES)
+    int most = *r->tenant ? TENANT_LABELS_BYTES : LABELS_BYTES;
+    if (protobuf_c_message_get_packed_size(&bare.base) > (size_t) most)
         return err_say(why, -EINVAL, "the labels of a %s have at most %d KiB", word(bare.config),
-                       LABELS_BYTES >> 10);
+                       most >> 10);
     int e = may_create(s, r, &bare, why);
     return e ? e : check(s, &bare, why);
 }

@@ -47,8 +47,11 @@ const struct app *net_user(const struct state *s, const struct network *n, const
 /* --- by hand --------------------------------------------------------------------------------- */
 
 static void tell(struct state *s, enum change_kind kind, const struct network *n) {
-    const struct change c = {
-        .kind = kind, .idx = s->applied_idx, .time_ms = s->now_ms, .network = n};
+    const struct change c = {.kind = kind,
+                             .idx = s->applied_idx,
+                             .time_ms = s->now_ms,
+                             .network = n,
+                             .tenant = n->tenant};
     if (s->observer) s->observer(s->observer_ctx, &c);
 }
 

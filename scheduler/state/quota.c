@@ -7,8 +7,10 @@
 #include "proto/template.h"
 #include "quota_disk.h"
 #include "quota_left.h"
+#include "quota_volumes.h"
 #include "rules.h"
 #include "runtime/base/str.h"
+#include "shares.h"
 #include "tenants.h"
 
 static void add(uint64_t *to, uint64_t each, uint64_t times) {
@@ -51,10 +53,16 @@ static uint64_t count(const Orlop__App *a, const Orlop__Volume *v, size_t nodes)
     return n;
 }
 
-static void add_app(struct quota_use *u, const Orlop__App *a, size_t nodes) {
+/* By older rules named volumes count as the files say. */
+static bool counts_files(const struct state *s) {
+    return s->rules < RULES_VOLUMES_ON_NODES;
+}
+
+static void add_app(const struct state *s, struct quota_use *u, const Orlop__App *a) {
+    size_t nodes = map_len(&s->nodes);
     u->apps++;
     for (size_t i = 0; i < a->n_services; i++) add_service(u, a->services[i], nodes);
-    for (size_t i = 0; i < a->n_volumes; i++) {
+    for (size_t i = 0; counts_files(s) && i < a->n_volumes; i++) {
         uint64_t n = count(a, a->volumes[i], nodes);
         u->volumes += n;
         add(&u->disk_bytes, quota_disk_of_volume(a, a->volumes[i], n, nodes), 1);
@@ -80,7 +88,7 @@ static void add_oneoff(struct quota_use *u, const struct app *a, const struct sp
                        const char *service) {
     const Orlop__Service *d = find_service(p, service);
     if (d) add_service(u, d, 1);
-    for (size_t i = 0; i < p->app->n_volumes; i++) {
+    for (size_t i = 0; counts_files(a->state) && i < p->app->n_volumes; i++) {
         const Orlop__Volume *v = p->app->volumes[i];
         if (v->external || has_volume(a->spec, v->name)) continue;
         u->volumes++;
@@ -104,7 +112,7 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
-        if (a != but) add_app(ret, a->spec->app, map_len(&s->nodes));
+        if (a != but) add_app(s, ret, a->spec->app);
         add_oneoffs(ret, a);
     }
     list_each (it, &s->standing)
@@ -134,7 +142,9 @@ static int check_limits(const struct state *s, const Orlop__Tenant *t, const Orl
 struct balance {
     const Orlop__Tenant *t;
     struct quota_use wants, has;
-    struct quota_left left; /* of what it has */
+    struct quota_left left;             /* of what it has */
+    struct quota_volumes volumes, next; /* likewise; of what would be wanted */
+    uint32_t rules;
 };
 
 /* One quota. */
@@ -155,13 +165,17 @@ static double shown(const struct line *l, uint64_t n) {
 static void name_left(const struct balance *b, const struct line *l, char *ret, size_t size) {
     char name[STATE_NAME_MAX], more[32] = "";
     const struct quota_left *left = &b->left;
-    const char *volume = str_eq(l->what, "disk")                       ? left->sized
-                         : str_eq(l->what, "volumes") && left->volumes ? left->volume
-                                                                       : NULL;
+    bool disk = str_eq(l->what, "disk"), volumes = str_eq(l->what, "volumes");
+    const char *unused = disk                                        ? b->volumes.sized
+                         : volumes && b->rules >= RULES_VOLUMES_LEFT ? b->volumes.one
+                                                                     : NULL;
+    const char *key = unused ? unused : disk ? b->next.shrunk : NULL;
+    const char *volume = key ? tenant_bare(key) : "";
     *ret = 0;
     if (left->n > 1) snprintf(more, sizeof more, " and %zu more", left->n - 1);
-    if (volume)
-        snprintf(ret, size, ", also by volume %s, which no app has", tenant_bare(volume));
+    if (key)
+        snprintf(ret, size, ", also by volume %.*s, which %s", (int) strcspn(volume, "/"), volume,
+                 unused ? "no app has" : "has been larger");
     else if (left->n && l->is_held)
         snprintf(ret, size, ", also by %s%s, not gone yet", state_task_name(left->one, name), more);
 }
@@ -176,21 +190,38 @@ static int too_much(const struct balance *b, const struct line *l, struct err *w
                    shown(l, l->has), l->unit_name, by);
 }
 
-/* Volumes outlive their apps: who has too many can still update what needs no more of them. */
-static uint64_t wanted_volumes(const struct balance *b) {
-    bool fewer = b->left.volumes && b->wants.volumes <= b->has.volumes;
-    return fewer ? 0 : b->wants.volumes;
+/* Volumes outlive their apps: who has too much of them can still update what needs no more. */
+static uint64_t unless_fewer(bool forgiven, uint64_t wants, uint64_t has) {
+    return forgiven && wants <= has ? 0 : wants;
+}
+
+static int check_copies(const struct balance *b, struct err *why) {
+    const struct quota_volumes *v = &b->next;
+    if (v->copies <= b->volumes.copies) return 0;
+    if (v->copies > QUOTA_COPIES_MAX)
+        return err_say(
+            why, -EDQUOT,
+            "tenant %s would have %lu volumes, with each node's copy counted; at most %d",
+            b->t->name, (unsigned long) v->copies, QUOTA_COPIES_MAX);
+    if (v->copies + v->of_others <= shares_all(STATE_HOMES_MAX)) return 0;
+    return err_say(why, -ENOSPC,
+                   "all tenants together may have %zu volumes: there is no room for more",
+                   shares_all(STATE_HOMES_MAX));
 }
 
 static int compare(const struct balance *b, struct err *why) {
     const struct quota_use *u = &b->wants, *has = &b->has;
     const Orlop__Tenant *t = b->t;
+    bool by_nodes = b->rules >= RULES_VOLUMES_ON_NODES;
+    bool volumes_stay = by_nodes || (b->rules >= RULES_VOLUMES_LEFT && b->volumes.one);
     const struct line lines[] = {
         {"cpus", u->cpu_millis, t->cpu_millis, has->cpu_millis, 1000, "", true},
         {"memory", u->memory_bytes, t->memory_bytes, has->memory_bytes, 1 << 20, " MiB", true},
-        {"disk", u->disk_bytes, t->disk_bytes, has->disk_bytes, 1 << 20, " MiB", true},
+        {"disk", unless_fewer(by_nodes && b->volumes.bytes, u->disk_bytes, has->disk_bytes),
+         t->disk_bytes, has->disk_bytes, 1 << 20, " MiB", true},
         {"tasks", u->tasks, t->tasks, has->tasks, 1, "", true},
-        {"volumes", wanted_volumes(b), t->volumes, has->volumes, 1, "", false},
+        {"volumes", unless_fewer(volumes_stay, u->volumes, has->volumes), t->volumes, has->volumes,
+         1, "", false},
         {"ports", u->ports, t->ports, has->ports, 1, "", false},
         {"apps", u->apps, QUOTA_APPS_MAX, has->apps, 1, "", false},
         {"networks", u->networks, QUOTA_NETWORKS_MAX, has->networks, 1, "", false},
@@ -205,7 +236,6 @@ static void add_left(struct quota_use *u, const struct quota_left *l) {
     add(&u->cpu_millis, l->cpu_millis, 1);
     add(&u->memory_bytes, l->memory_bytes, 1);
     add(&u->disk_bytes, l->disk_bytes, 1);
-    add(&u->volumes, l->volumes, 1);
 }
 
 /* A service of APP is to have more than OLD (NULL: nothing) gives it. */
@@ -223,26 +253,47 @@ static bool grows(const struct app *old, const Orlop__App *app, size_t nodes) {
     return false;
 }
 
-static void sum_all(const struct state *s, const char *tenant, struct quota_use *ret,
-                    struct quota_left *ret_left) {
-    quota_sum(s, tenant, NULL, ret);
-    quota_left(s, tenant, NULL, false, ret_left);
-    add_left(ret, ret_left);
+/* Add the named volumes that quota_sum has not. */
+static int add_volumes(const struct state *s, const char *tenant, struct quota_change next,
+                       struct quota_use *u, struct quota_volumes *ret) {
+    int r = 0;
+    if (counts_files(s))
+        *ret = quota_disk_left(s, tenant, next.oneoff ? NULL : next.app);
+    else
+        r = quota_volumes_count(s, tenant, next, ret);
+    if (r < 0) return r;
+    add(&u->disk_bytes, ret->bytes, 1);
+    if (s->rules >= RULES_VOLUMES_LEFT) add(&u->volumes, ret->n, 1);
+    return 0;
 }
 
-void quota_all(const struct state *s, const char *tenant, struct quota_use *ret) {
-    struct quota_left left;
-    sum_all(s, tenant, ret, &left);
+static int sum_all(const struct state *s, const char *tenant, struct balance *b) {
+    quota_sum(s, tenant, NULL, &b->has);
+    quota_left(s, tenant, NULL, false, &b->left);
+    add_left(&b->has, &b->left);
+    return add_volumes(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
 }
 
-/* B wants what its apps do, with the change. APP: the one that changes; NULL: none does. */
-static int weigh(const struct state *s, struct balance *b, const Orlop__App *app, bool more,
+int quota_all(const struct state *s, const char *tenant, struct quota_use *ret) {
+    struct balance b = {0};
+    int r = sum_all(s, tenant, &b);
+    if (!r) *ret = b.has;
+    return r;
+}
+
+/* B wants what its apps do, with the change NEXT. */
+static int weigh(const struct state *s, struct balance *b, struct quota_change next, bool more,
                  struct err *why) {
     struct quota_left left;
-    sum_all(s, b->t->name, &b->has, &b->left);
-    quota_left(s, b->t->name, app, !more, &left);
-    if (s->rules >= RULES_SHARES) add_left(&b->wants, &left);
-    return compare(b, why);
+    int r = sum_all(s, b->t->name, b);
+    b->rules = s->rules;
+    if (!r && s->rules >= RULES_SHARES) {
+        quota_left(s, b->t->name, next.oneoff ? NULL : next.app, !more, &left);
+        add_left(&b->wants, &left);
+        r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
+    }
+    if (!r) r = compare(b, why);
+    return r ? r : check_copies(b, why);
 }
 
 int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
@@ -255,8 +306,9 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
         r = check_limits(s, t, app->services[i], why);
     if (r < 0) return r;
     quota_sum(s, t->name, old, &b.wants);
-    add_app(&b.wants, app, map_len(&s->nodes));
-    return weigh(s, &b, app, grows(old, app, map_len(&s->nodes)), why);
+    add_app(s, &b.wants, app);
+    return weigh(s, &b, (struct quota_change){.app = app}, grows(old, app, map_len(&s->nodes)),
+                 why);
 }
 
 int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,
@@ -269,5 +321,5 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     if (r < 0) return r;
     quota_sum(s, t->name, NULL, &b.wants);
     add_oneoff(&b.wants, a, p, service);
-    return weigh(s, &b, NULL, true, why);
+    return weigh(s, &b, (struct quota_change){p->app, d}, true, why);
 }

@@ -18,11 +18,11 @@ struct quota_use {
     uint64_t cpu_millis, memory_bytes, disk_bytes, tasks, volumes, ports, networks, apps;
 };
 
-/* What the apps of TENANT want, without BUT (NULL allowed). */
+/* What the apps of TENANT want, without BUT (NULL allowed); named volumes are quota_volumes.h's. */
 void quota_sum(const struct state *s, const char *tenant, const struct app *but,
                struct quota_use *ret);
-/* And what is still there of what they wanted before. */
-void quota_all(const struct state *s, const char *tenant, struct quota_use *ret);
+/* With those, and with what is still there of what they wanted before. -ENOMEM. */
+must_use int quota_all(const struct state *s, const char *tenant, struct quota_use *ret);
 
 /* May APP take the place of OLD (NULL: none)? -EDQUOT: by what it is too much. */
 must_use int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,

@@ -6,31 +6,59 @@
 #include "proto/rules.h"
 #include "runtime/base/str.h"
 
-static size_t bytes_of(const struct app *a) {
-    size_t n = a->spec->bytes;
+/* --- in the snapshot ------------------------------------------------------------------------- */
+
+static bool counts_all(const struct state *s, const struct spec *p) {
+    return *p->app->tenant && s->rules >= RULES_SHARES_HOLD;
+}
+
+static size_t packed(const struct state *s, const struct spec *p) {
+    return counts_all(s, p) ? p->sealed_bytes : p->bytes;
+}
+
+static size_t packed_login(const Orlop__RegistryLogin *l) {
+    return l ? protobuf_c_message_get_packed_size(&l->base) : 0;
+}
+
+typedef size_t (*measure_cb)(const struct state *s, const struct spec *p);
+
+static size_t sum_revisions(const struct app *a, measure_cb of) {
+    size_t n = of(a->state, a->spec);
     void *value;
-    for (size_t i = 0; i < a->n_history; i++) n += a->history[i]->bytes;
+    for (size_t i = 0; i < a->n_history; i++) n += of(a->state, a->history[i]);
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        if (svc->oneoff) n += svc->oneoff->bytes;
+        if (svc->oneoff) n += of(a->state, svc->oneoff);
     }
     return n;
 }
 
-/* The oldest revision makes room for the next one. */
-static size_t makes_room(const struct app *a) {
-    return a && a->n_history >= STATE_HISTORY ? a->history[a->n_history - 1]->bytes : 0;
+static size_t bytes_of(const struct app *a) {
+    size_t n = sum_revisions(a, packed);
+    for (size_t i = 0; counts_all(a->state, a->spec) && i < a->logins.n; i++)
+        n += packed_login(a->logins.v[i]);
+    return n;
 }
 
-int quota_bytes_check(const struct state *s, const struct app *a, const struct spec *p, bool oneoff,
-                      struct err *why) {
-    const char *tenant = p->app->tenant;
-    size_t room = oneoff ? 0 : makes_room(a), own = p->bytes, tenants = p->bytes, all = p->bytes;
+/* The oldest revision makes room for the next one, unless a task or an update still needs it. */
+static size_t makes_room(const struct app *a, measure_cb of) {
+    size_t n = 0;
+    if (!a || a->n_history < STATE_HISTORY) return 0;
+    if (!counts_all(a->state, a->spec)) return of(a->state, a->history[a->n_history - 1]);
+    for (size_t i = STATE_HISTORY - 1; i < a->n_history; i++)
+        if (a->history[i]->refs == 1) n += of(a->state, a->history[i]);
+    return n;
+}
+
+/* MORE comes for TENANT, and ROOM goes. */
+static int check(const struct state *s, const char *tenant, size_t more, size_t room,
+                 struct err *why) {
+    if (s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
+    size_t own = more - room, tenants = own, all = own;
     void *value;
-    if (s->rules < RULES_BYTES_OF_APPS || p->bytes <= room) return 0;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *one = value;
-        size_t n = bytes_of(one) - (one == a ? room : 0);
+        size_t n = bytes_of(one);
         all += n;
         if (*one->spec->app->tenant) tenants += n;
         if (str_eq(one->spec->app->tenant, tenant)) own += n;
@@ -48,4 +76,57 @@ int quota_bytes_check(const struct state *s, const struct app *a, const struct s
             "may take %d MiB",
             *tenant ? " of tenants" : "", (*tenant ? QUOTA_BYTES_TENANTS : QUOTA_BYTES_ALL) >> 20);
     return 0;
+}
+
+int quota_bytes_check(const struct state *s, const struct app *a, const struct spec *p, bool oneoff,
+                      struct err *why) {
+    return check(s, p->app->tenant, packed(s, p), oneoff ? 0 : makes_room(a, packed), why);
+}
+
+int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    const struct logins *old = q->app ? &q->app->logins : NULL;
+    size_t more = 0, room = 0;
+    for (size_t i = 0; counts_all(s, q->spec) && i < q->n_logins; i++) {
+        more += packed_login(q->logins[i]);
+        if (old) room += packed_login(logins_find(old->v, old->n, q->logins[i]->registry));
+    }
+    return check(s, q->spec->app->tenant, more, room, why);
+}
+
+/* --- in memory ------------------------------------------------------------------------------- */
+
+static size_t unpacked(const struct state *s, const struct spec *p) {
+    (void) s;
+    return p->arena.used;
+}
+
+static int refuse_memory(const char *what, const char *tenant, size_t bytes, size_t most,
+                         struct err *why) {
+    return err_say(why, *tenant ? -EDQUOT : -ENOSPC,
+                   "%s%s would take %zu MiB of the schedulers' memory; at most %zu: fewer labels, "
+                   "variables and other short entries make room",
+                   what, tenant, bytes >> 20, most >> 20);
+}
+
+int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    enum {
+        OWN = 2 * QUOTA_BYTES_TENANT,
+        ALL = 2 * QUOTA_BYTES_TENANTS,
+        ONE = OWN / (STATE_HISTORY + 1)
+    };
+    const char *tenant = q->spec->app->tenant;
+    size_t more = unpacked(s, q->spec), room = q->oneoff ? 0 : makes_room(q->app, unpacked);
+    if (!*tenant || more <= room) return 0;
+    size_t own = more - room, all = own;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        size_t n = *a->spec->app->tenant ? sum_revisions(a, unpacked) : 0;
+        all += n;
+        if (str_eq(a->spec->app->tenant, tenant)) own += n;
+    }
+    if (more > ONE) return refuse_memory("this app of tenant ", tenant, more, ONE, why);
+    if (own > OWN)
+        return refuse_memory("all revisions of the apps of tenant ", tenant, own, OWN, why);
+    return all > ALL ? refuse_memory("the apps of all tenants", "", all, ALL, why) : 0;
 }

@@ -8,7 +8,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_QUOTA_BYTES_H
 #define ORLOP_SCHEDULER_STATE_QUOTA_BYTES_H
 
-#include "state.h"
+#include "quota_nodes.h"
 
 enum {
     QUOTA_BYTES_ALL = 640 << 20,
@@ -16,8 +16,15 @@ enum {
     QUOTA_BYTES_TENANT = QUOTA_BYTES_ALL / 8,
 };
 
-/* May P come, a revision of A (NULL: of a new app), or a one-off beside it? -EDQUOT, -ENOSPC. */
+/* May P come, a sealed revision of A (NULL: of a new app), or a one-off beside it? -EDQUOT, -ENOSPC. */
 must_use int quota_bytes_check(const struct state *s, const struct app *a, const struct spec *p,
                                bool oneoff, struct err *why);
+/* The same of the logins that come with a tenant's change. */
+must_use int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q,
+                                      struct err *why);
+/* Unpacked, an empty label takes thirty times its bytes: a tenant has twice as much memory as the above. That differs between
+ * versions, so it is asked before the log alone. */
+must_use int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
+                                      struct err *why);
 
 #endif

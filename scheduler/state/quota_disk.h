@@ -18,11 +18,14 @@ uint64_t quota_disk_of_task(const Orlop__Service *d); /* of one replica, without
 uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint64_t n,
                               size_t nodes); /* N: so many of it on one node */
 
-/* Volumes of TENANT that no app has, when NEXT (NULL: none) is in the place of the one by its name. */
 struct quota_volumes {
     uint64_t n, bytes;
-    const char *one, *sized; /* the first of them, and the first that has a size; or NULL */
+    uint64_t copies, of_others; /* on all nodes together: its own; what other tenants have there */
+    /* Keys of homes, or NULL: the first that no app has; of those with a size; that was larger than it is to be. */
+    const char *one, *sized, *shrunk;
 };
+/* Before RULES_VOLUMES_ON_NODES (quota_volumes.h), files said what counts, and besides these: the volumes of TENANT that
+ * no app has, when NEXT (NULL: none) is in the place of the one by its name. */
 struct quota_volumes quota_disk_left(const struct state *s, const char *tenant,
                                      const Orlop__App *next);
 

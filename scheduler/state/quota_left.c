@@ -88,10 +88,4 @@ void quota_left(const struct state *s, const char *tenant, const Orlop__App *nex
         for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
             add_service(ret, svc, is_next ? next : NULL, piles);
     }
-    struct quota_volumes volumes = quota_disk_left(s, tenant, next);
-    ret->volume = volumes.one;
-    ret->sized = volumes.sized;
-    if (s->rules >= RULES_VOLUMES_LEFT) ret->volumes = volumes.n;
-    if (__builtin_add_overflow(ret->disk_bytes, volumes.bytes, &ret->disk_bytes))
-        ret->disk_bytes = UINT64_MAX;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/quota_left.h - what a tenant has on nodes beyond what its apps want.
+/* scheduler/state/quota_left.h - the containers that a tenant has on nodes beyond what its apps want.
  *
  * Role     a program may take a day to end, and an update that has failed leaves an older revision to serve:
  *          so they count until nothing of them is left. What a replica has in its own place does not, so that who
@@ -13,10 +13,9 @@
 #include "state.h"
 
 struct quota_left {
-    uint64_t tasks, cpu_millis, memory_bytes, disk_bytes, volumes;
+    uint64_t tasks, cpu_millis, memory_bytes, disk_bytes;
     const struct task *one; /* of them; NULL: there are none */
     size_t n;
-    const char *volume, *sized; /* that no app has, and one with a size; NULL: there is none */
 };
 
 /* Of TENANT. NEXT: the app that is to take the place of the one by its name (NULL: none); what that change itself

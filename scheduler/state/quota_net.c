@@ -22,9 +22,10 @@ static void add(struct net_use *to, const struct net_use *more) {
     to->vips += more->vips;
 }
 
-/* What the apps of TENANT have (NULL: of all tenants), without BUT, and what rests of them. */
-static struct net_use sum(const struct state *s, const char *tenant, const struct app *but) {
-    struct net_use u = net_resting(s, tenant);
+/* What the apps of TENANT have (NULL: of all tenants), without BUT; with RESTING, what rests of them, too. */
+static struct net_use sum(const struct state *s, const char *tenant, const struct app *but,
+                          bool resting) {
+    struct net_use u = resting ? net_resting(s, tenant) : (struct net_use){0};
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
@@ -51,9 +52,9 @@ static int refuse(const char *what, size_t wants, size_t most, const char *whose
 }
 
 static int check(const struct state *s, const char *tenant, const struct app *but,
-                 const struct net_use *more, struct err *why) {
+                 const struct net_use *more, bool resting, struct err *why) {
     const struct net_use pool = net_pools(s);
-    struct net_use own = sum(s, tenant, but), all = sum(s, NULL, but);
+    struct net_use own = sum(s, tenant, but, resting), all = sum(s, NULL, but, resting);
     add(&own, more);
     add(&all, more);
     if (own.subnets > shares_one(pool.subnets))
@@ -68,15 +69,15 @@ static int check(const struct state *s, const char *tenant, const struct app *bu
 }
 
 int quota_net_check(const struct state *s, const struct app *a, const struct spec *p,
-                    const char *oneoff, struct err *why) {
+                    const char *oneoff, bool resting, struct err *why) {
     struct net_use next = use_of(p, oneoff), is = {0};
     if (!*p->app->tenant) return 0;
     if (a && !a->removing && !oneoff) is = use_of(a->spec, NULL);
     if (next.subnets <= is.subnets && next.vips <= is.vips) return 0;
-    return check(s, p->app->tenant, oneoff ? NULL : a, &next, why);
+    return check(s, p->app->tenant, oneoff ? NULL : a, &next, resting, why);
 }
 
 int quota_net_check_one(const struct state *s, const char *tenant, struct err *why) {
     const struct net_use one = {.subnets = 1};
-    return *tenant ? check(s, tenant, NULL, &one, why) : 0;
+    return *tenant ? check(s, tenant, NULL, &one, true, why) : 0;
 }

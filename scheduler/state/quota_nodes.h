@@ -3,7 +3,7 @@
  *
  * Role     each node keeps its own tasks, with all that they are made of, and the names and addresses of all services.
  *          One that is told more than it takes leaves its session, comes back, and is told the same again. So who would
- *          make it too much is refused when the change is asked for, before the log has it.
+ *          make it too much is refused when the change is asked for, before the log has it; a tenant also when it is applied.
  * Thread   [loop]. Pure.
  * See      proto/limits.h: LIMIT_NODE_TASKS_BYTES, LIMIT_VIEW_BYTES
  */

@@ -291,6 +291,7 @@ static int get_client(struct state *s, const Orlop__SnapshotClient *m, struct er
     c->number = m->number;
     c->time_ms = m->time_unix_ms;
     c->err.code = m->error;
+    snprintf(c->tenant, sizeof c->tenant, "%s", m->tenant);
     snprintf(c->err.text, sizeof c->err.text, "%s", m->error_text);
     c->answer_len = m->answer.len;
     if (!m->answer.len) return 0;

@@ -31,6 +31,20 @@ static inline void shares_took_turn(struct shares_turns *t, int64_t from_ns, int
     t->free_ns = to_ns + 9 * (to_ns - from_ns);
 }
 
+/* The time of the loop for one kind of work: one part of so many, and what was not used of that lately, at once. What a piece of
+ * work takes is known afterwards, so the next one waits until that is paid. */
+enum { SHARES_TIME_SAVED_MS = 2000 };
+struct shares_time {
+    int64_t paid_ns; /* clock_mono_ns */
+};
+static inline void shares_time_take(struct shares_time *t, int64_t cost_ns, int64_t now_ns) {
+    int64_t idle = now_ns - SHARES_TIME_SAVED_MS * INT64_C(1000000);
+    t->paid_ns = (t->paid_ns > idle ? t->paid_ns : idle) + cost_ns;
+}
+static inline int64_t shares_time_wait_ms(const struct shares_time *t, int64_t now_ns) {
+    return t->paid_ns > now_ns ? (t->paid_ns - now_ns + 999999) / 1000000 : 0;
+}
+
 /* What a tenant asks: so many requests a second, and what it did not ask for a while later, at once. */
 enum { SHARES_SAVED_S = 10 };
 struct shares_requests {

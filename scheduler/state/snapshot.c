@@ -278,6 +278,7 @@ static int put_clients(struct arena *a, const struct state *s, Orlop__Snapshot *
         m->answer = (ProtobufCBinaryData){c->answer_len, c->answer};
         m->error = c->err.code;
         m->error_text = c->err.text;
+        m->tenant = c->tenant;
         out->clients[out->n_clients++] = m;
     }
     return 0;

@@ -204,7 +204,36 @@ static void note_uses(const struct spec *p, const Orlop__Service *s) {
     }
 }
 
+/* Returns how many there are; RET may be NULL. */
+static size_t list_templates(const Orlop__App *app, const struct map *volumes,
+                             struct spec_template *ret) {
+    size_t n = 0;
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_mounts; k++) {
+            const Orlop__Mount *m = app->services[i]->mounts[k];
+            const Orlop__Volume *v = map_get(volumes, m->source);
+            if (!v || m->kind != ORLOP__MOUNT__KIND__VOLUME) continue;
+            if (ret) ret[n] = (struct spec_template){v, app->services[i]};
+            n++;
+        }
+    return n;
+}
+
+static int note_templates(struct spec *p) {
+    struct map volumes = {0};
+    int r = 0;
+    for (size_t i = 0; i < p->app->n_volumes && !r; i++)
+        if (strstr(p->app->volumes[i]->name, "{{"))
+            r = map_set(&volumes, p->app->volumes[i]->key, p->app->volumes[i]);
+    size_t n = !r && map_len(&volumes) ? list_templates(p->app, &volumes, NULL) : 0;
+    if (n && !(p->templates = arena_alloc(&p->arena, n * sizeof *p->templates))) r = -ENOMEM;
+    if (n && !r) p->n_templates = list_templates(p->app, &volumes, p->templates);
+    map_fini(&volumes);
+    return r;
+}
+
 int spec_seal(struct spec *p) {
+    if (*p->app->tenant) p->sealed_bytes = size_of(&p->app->base);
     p->services = arena_alloc(&p->arena, (p->app->n_services + 1) * sizeof *p->services);
     if (!p->services) return -ENOMEM;
     for (size_t i = 0; i < p->app->n_services; i++) {
@@ -219,5 +248,5 @@ int spec_seal(struct spec *p) {
         if (r < 0) return r;
     }
     for (size_t i = 0; i < p->app->n_services; i++) note_uses(p, p->app->services[i]);
-    return 0;
+    return note_templates(p);
 }

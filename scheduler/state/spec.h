@@ -28,14 +28,23 @@ struct spec_service {
     bool shared;       /* others run in its namespaces */
 };
 
+/* A service that mounts a volume with placeholders in its name. */
+struct spec_template {
+    const Orlop__Volume *volume;
+    const Orlop__Service *service;
+};
+
 struct spec {
     unsigned refs;
     uint64_t revision;
     struct arena arena;
-    size_t bytes;                  /* packed */
+    size_t bytes;                  /* packed, as it was copied */
+    size_t sealed_bytes;           /* of a tenant's: packed, as a snapshot has it */
     Orlop__App *app;               /* mutable only between spec_copy and spec_seal */
     struct spec_service *services; /* app->n_services of them, in the manifest's order */
     struct map by_name;            /* -> struct spec_service */
+    struct spec_template *templates;
+    size_t n_templates;
 };
 
 /* A deep copy of APP (borrowed) that may still be changed; spec_seal computes hashes and index and

@@ -41,15 +41,17 @@ struct task *state_task(const struct state *s, const char *id) {
 static struct task *by_container_name(const struct state *s, const char *name) {
     void *app, *value;
     if (!*tenant_bare(name)) return NULL; /* most services have none */
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);)
-        for (size_t k = 0; map_next(&((const struct app *) app)->services, &k, NULL, &value);) {
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
+        const struct app *a = app;
+        if (!tenant_same(a->name, name)) continue;
+        for (size_t k = 0; map_next(&a->services, &k, NULL, &value);) {
             const struct service *svc = value;
             const struct spec_service *def = spec_find(state_newest_spec(svc), svc->name);
             char key[STATE_SLOT_KEY_MAX];
-            if (def && tenant_same(svc->app->name, name) &&
-                str_eq(def->def->container_name, tenant_bare(name)))
+            if (def && str_eq(def->def->container_name, tenant_bare(name)))
                 return map_get(&s->slots, state__slot_key(svc, 1, key));
         }
+    }
     return NULL;
 }
 

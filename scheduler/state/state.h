@@ -22,6 +22,7 @@
 #include "proto/arena.h"
 #include "proto/limits.h"
 #include "proto/pools.h"
+#include "proto/tenant.h"
 #include "raft.pb-c.h"
 #include "runtime/base/err.h"
 #include "runtime/base/list.h"
@@ -32,13 +33,14 @@
 enum {
     STATE_HISTORY = 10,       /* older revisions kept for each app */
     STATE_ENDED_PER_SLOT = 2, /* ended tasks kept for logs and `why` */
-    STATE_CLIENTS_MAX = 4096, /* last requests kept; the oldest go first */
+    STATE_CLIENTS_MAX = 4096, /* last requests kept; the oldest go first, within shares.h */
     STATE_CLIENT_DAYS = 7,
-    STATE_FACTS_MAX = 8,    /* per service */
-    STATE_TOMBS_MAX = 4096, /* deletions remembered for deltas */
-    STATE_VOLUMES_GONE_MAX = 256,
-    STATE_LABELS_MAX = 256,  /* per node */
-    STATE_NODES_MAX = 10000, /* their numbers are slots of global services */
+    STATE_FACTS_MAX = 8,                   /* per service */
+    STATE_TOMBS_MAX = 4096,                /* deletions remembered for deltas */
+    STATE_VOLUMES_GONE_MAX = 256,          /* of each tenant, and of none */
+    STATE_TENANTS_VOLUMES_GONE_MAX = 1024, /* of all tenants */
+    STATE_LABELS_MAX = 256,                /* per node */
+    STATE_NODES_MAX = 10000,               /* their numbers are slots of global services */
     STATE_HOMES_MAX = 65536,
     STATE_IMAGES_MAX = 4096,   /* names of images */
     STATE_CONTENTS_MAX = 1000, /* secrets and configs in the store */
@@ -203,6 +205,7 @@ struct holding {
 
 struct client {
     char *key;
+    char tenant[TENANT_NAME_MAX]; /* whose its last request was */
     uint64_t number;
     int64_t time_ms;
     uint8_t *answer;

@@ -128,6 +128,19 @@ void stay_forget(struct state *s, const char *volume) {
     mem_free(map_del(&s->homes, volume));
 }
 
+const char *stay_copy(const char *volume, const char *node, char buf[static STAY_COPY_MAX]) {
+    snprintf(buf, STAY_COPY_MAX, "%s/%s", volume, node);
+    return buf;
+}
+
+void stay_forget_everywhere(struct state *s, const char *volume) {
+    char key[STAY_COPY_MAX];
+    const char *node;
+    stay_forget(s, volume);
+    for (size_t i = 0; tenant_len(volume) && map_next(&s->nodes, &i, &node, NULL);)
+        stay_forget(s, stay_copy(volume, node, key));
+}
+
 void stay_forget_node(struct state *s, const char *node) {
     const char *volume;
     void *home;
@@ -175,14 +188,36 @@ static uint64_t size_of(const struct state *s, const struct spec *spec, const ch
     return v && !v->external ? v->size_bytes : 0;
 }
 
+static uint64_t larger(uint64_t size_bytes, const struct home *h) {
+    return h && h->size_bytes > size_bytes ? h->size_bytes : size_bytes;
+}
+
+/* A tenant's quota counts each node's copy, with the largest size that it has had: a smaller limit removes no data. */
+static int settle_counted(struct state *s, const struct task *t, const char *volume,
+                          const Orlop__Volume *v) {
+    char key[STAY_COPY_MAX];
+    const char *node = t->node->name;
+    const struct home *home = map_get(&s->homes, volume);
+    const struct home *copy = map_get(&s->homes, stay_copy(volume, node, key));
+    uint64_t size_bytes = larger(v->external ? 0 : v->size_bytes, copy);
+    if (v->external && !copy) return 0; /* no node makes it */
+    if (home ? !str_eq(home->node, node) : spec_is_global(t->def))
+        return stay_remember(s, key, node, size_bytes);
+    size_bytes = larger(size_bytes, home);
+    stay_forget(s, key);
+    return stay_remember(s, volume, node, size_bytes);
+}
+
 int stay_settle(struct state *s, const struct task *t) {
     char buf[TEMPLATE_VOLUME_MAX];
     int r = 0;
-    for (size_t i = 0; i < t->def->def->n_mounts && !r && !spec_is_global(t->def); i++) {
+    for (size_t i = 0; i < t->def->def->n_mounts && !r; i++) {
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
-        if (volume)
-            r = stay_remember(s, volume, t->node->name,
-                              size_of(s, t->spec, t->def->def->mounts[i]->source));
+        const char *key = t->def->def->mounts[i]->source;
+        if (volume && tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES)
+            r = settle_counted(s, t, volume, spec_volume(t->spec, key));
+        else if (volume && !spec_is_global(t->def))
+            r = stay_remember(s, volume, t->node->name, size_of(s, t->spec, key));
     }
     return r;
 }

@@ -4,7 +4,8 @@
  * Role     a named volume is where it was first used, a directory of the host where its app was
  *          applied. A container of theirs waits for that node, however long it is down: never an
  *          empty database somewhere else. Volumes on a file server, and paths that every machine has,
- *          tie nobody.
+ *          tie nobody. Of a tenant's volume the copies on other nodes are known, too, for its quota: a global
+ *          service has one on each. They are homes under the key of stay_copy, and tie nobody either.
  * Thread   [loop]. Pure but for stay_settle and stay_forget*.
  * Limits   STATE_HOMES_MAX volumes are remembered, an eighth of them of one tenant; the oldest are forgotten.
  */
@@ -13,7 +14,7 @@
 
 #include "state.h"
 
-enum { STAY_TEXT_MAX = 200 };
+enum { STAY_TEXT_MAX = 200, STAY_COPY_MAX = 600 };
 
 struct home {            /* of a volume, in state.homes */
     uint64_t size_bytes; /* that it may have; 0: no limit is known */
@@ -35,7 +36,9 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
 must_use int stay_settle(struct state *s, const struct task *t);
 must_use int stay_remember(struct state *s, const char *volume, const char *node,
                            uint64_t size_bytes);
-void stay_forget(struct state *s, const char *volume);
+const char *stay_copy(const char *volume, const char *node, char buf[static STAY_COPY_MAX]);
+void stay_forget(struct state *s, const char *volume); /* or one copy, by its key */
+void stay_forget_everywhere(struct state *s, const char *volume);
 void stay_forget_node(struct state *s, const char *node);
 
 #endif

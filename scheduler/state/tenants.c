@@ -154,7 +154,9 @@ static int check_volumes(const struct state *s, const char *name, struct err *wh
     tenant_full(name, "", own);
     for (size_t i = 0; s->rules >= RULES_TENANT_IS_EMPTY && map_next(&s->homes, &i, &volume, NULL);)
         if (tenant_same(own, volume) && (!first || strcmp(volume, first) < 0)) first = volume;
-    return first ? has(why, name, "volumes", "volume rm", first) : 0;
+    if (!first) return 0;
+    snprintf(own, sizeof own, "%.*s", (int) strcspn(first, "/"), first); /* of a copy: stay.h */
+    return has(why, name, "volumes", "volume rm", own);
 }
 
 /* -EBUSY: something of it is left. */

@@ -34,6 +34,17 @@ bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name) 
     return false;
 }
 
+/* As volname_is, of a sealed P, for names with placeholders. V NULL: any. */
+static bool is_of_template(const struct spec *p, const Orlop__Volume *v, const char *name) {
+    for (size_t i = 0; i < p->n_templates; i++) {
+        const struct spec_template *t = &p->templates[i];
+        if ((!v || t->volume == v) &&
+            template_gives_volume(t->volume->name, service_of(t->service), name))
+            return true;
+    }
+    return false;
+}
+
 static int by_name(const void *a, const void *b) {
     return strcmp(*(char *const *) a, *(char *const *) b);
 }
@@ -56,7 +67,8 @@ int volname_list(const struct state *s, const struct app *a, const Orlop__Volume
     int r = 0;
     if (!strstr(v->name, "{{")) return strv_add(ret, v->name);
     for (size_t i = 0; !r && map_next(&s->homes, &i, &known, NULL);)
-        if (volname_is(a->spec, v, known)) r = strv_add(ret, known);
+        if (tenant_same(v->name, known) && is_of_template(a->spec, v, known))
+            r = strv_add(ret, known);
     for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];
         uint32_t last = mounts(def, v) ? last_slot(s, def) : 0;
@@ -69,17 +81,21 @@ int volname_list(const struct state *s, const struct app *a, const Orlop__Volume
 
 bool volname_in(const struct spec *p, const char *name) {
     for (size_t i = 0; i < p->app->n_volumes; i++)
-        if (volname_is(p, p->app->volumes[i], name)) return true;
-    return false;
+        if (str_eq(p->app->volumes[i]->name, name)) return true;
+    return is_of_template(p, NULL, name);
 }
 
 /* True: it may run with VOLUME, now or when its update fails. */
 static bool names_volume(const struct app *a, const char *volume) {
-    if (volname_in(a->spec, volume)) return true;
+    const struct spec *seen = NULL; /* the services of one update go back to the same */
     void *value;
+    if (tenant_len(a->name) && !tenant_same(a->name, volume)) return false;
+    if (volname_in(a->spec, volume)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        if (svc->update.good && volname_in(svc->update.good, volume)) return true;
+        if (svc->update.good && svc->update.good != seen &&
+            volname_in(seen = svc->update.good, volume))
+            return true;
         if (svc->oneoff && volname_in(svc->oneoff, volume)) return true;
     }
     return false;

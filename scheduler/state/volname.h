@@ -21,7 +21,7 @@ bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name);
 must_use int volname_list(const struct state *s, const struct app *a, const Orlop__Volume *v,
                           struct strv *ret);
 
-/* The revision P names the volume of this full NAME. */
+/* The sealed revision P names the volume of this full NAME. */
 bool volname_in(const struct spec *p, const char *name);
 /* An app, not BUT (may be NULL), that names the volume of this full name; NULL = none. */
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "runtime/base/mem.h"
+#include "scheduler/state/changes.h"
 #include "scheduler/state/quota.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/stay.h"
@@ -180,7 +181,7 @@ static void test_what_is_ending_counts(void **state) {
                         "this would exceed the quota of cpus of tenant acme: 2 of 1; 1 in use, "
                         "also by shop-web-1 and 1 more, not gone yet");
     struct quota_use u;
-    quota_all(&f->state, "acme", &u);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
     assert_int_equal(u.tasks, 2);
     end(f, first);
     s.web.replicas = 1;
@@ -291,11 +292,11 @@ static void test_volumes_count_without_their_app(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, 0);
     struct task *one = tenancy_run_task(f, "acme@shop", 1);
     assert_int_equal(stay_settle(&f->state, one), 0);
-    quota_all(&f->state, "acme", &u);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, 1);
     assert_int_equal(down(f, "acme@shop").code, 0);
     end(f, one);
-    quota_all(&f->state, "acme", &u);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, 1);
 
     tenancy_shop_init(&other, "acme");
@@ -335,7 +336,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(a->spec->app->services[0]->resources->root_bytes, gib);
     assert_int_equal(a->spec->app->volumes[0]->size_bytes, gib);
     struct quota_use u;
-    quota_all(&f->state, "acme", &u);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
     assert_int_equal(u.disk_bytes, 3 * gib + 2 * logs);
     why = tenancy_scale(f, "acme@shop", 3);
     assert_int_equal(why.code, -EDQUOT);
@@ -353,7 +354,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(stay_settle(&f->state, one), 0);
     assert_int_equal(down(f, "acme@shop").code, 0);
     end(f, one);
-    quota_all(&f->state, "acme", &u);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
     assert_int_equal(u.disk_bytes, gib);
     call_it(&s, "second", "second_default", "second_data");
     s.volume.size_bytes = 2 * gib;
@@ -370,7 +371,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(snapshot_encode(&f->state, &bytes, &len), 0);
     why = (struct err){0};
     if (snapshot_decode(&restored, bytes, len, &why) < 0) fail_msg("%s", why.text);
-    quota_all(&restored, "acme", &u);
+    assert_int_equal(quota_all(&restored, "acme", &u), 0);
     assert_int_equal(u.disk_bytes, gib);
     mem_free(bytes);
     state_fini(&restored);
@@ -388,6 +389,149 @@ static void test_by_older_rules_it_does_not_count(void **state) {
     assert_int_equal(down(f, "acme@shop").code, 0);
     call_it(&s, "second", "second_default", "second_data");
     assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+/* --- volumes, as they are on the nodes ------------------------------------------------------- */
+
+static const uint64_t GIB = UINT64_C(1) << 30;
+
+/* acme may have 10 GiB; the roots of its shop take next to nothing, and the volume has 4 GiB. */
+static void limit_disk(struct fixture *f, struct shop *s) {
+    static Orlop__Logging none = ORLOP__LOGGING__INIT;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.disk_bytes = 10 * GIB;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(s, "acme");
+    none.driver = "none";
+    s->web.logging = &none;
+    s->resources.root_bytes = 16 << 20;
+    s->volume.size_bytes = 4 * GIB;
+}
+
+/* A container of the shop has run on NODE, and has ended. */
+static void use_volume(struct fixture *f, uint32_t slot, const char *node) {
+    struct task *t = tenancy_run_task(f, "acme@shop", slot);
+    struct node *was = t->node;
+    if (!(t->node = state_node(&f->state, node))) {
+        assert_int_equal(state__add_node(&f->state, node, &t->node), 0);
+        assert_int_equal(state__take_inventory(t->node, NULL), 0);
+    }
+    assert_int_equal(stay_settle(&f->state, t), 0);
+    t->node = was;
+    end(f, t);
+}
+
+static void expect_use(struct fixture *f, uint64_t volumes, uint64_t gib) {
+    struct quota_use u;
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(u.volumes, volumes);
+    assert_int_equal(u.disk_bytes / GIB, gib);
+}
+
+static void test_volumes_of_replicas_that_are_gone_count(void **state) {
+    struct fixture *f = *state;
+    struct shop s, other;
+    limit_disk(f, &s);
+    s.volume.name = "d-{{.Task.Slot}}";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    use_volume(f, 1, "node");
+    expect_use(f, 2, 8); /* one is there, and one will be */
+    use_volume(f, 2, "node");
+    assert_int_equal(tenancy_scale(f, "acme@shop", 0).code, 0);
+    expect_use(f, 2, 8);
+    tenancy_shop_init(&other, "acme");
+    call_it(&other, "second", "second_default", "second_data");
+    other.web.replicas = 1;
+    struct err why = tenancy_up(f, &other);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(strstr(why.text, "also by volume d-1, which no app has"));
+    assert_int_equal(tenancy_scale(f, "acme@shop", 2).code, 0); /* they are the same again */
+    assert_int_equal(tenancy_scale(f, "acme@shop", 3).code, -EDQUOT);
+    assert_int_equal(tenancy_scale(f, "acme@shop", 0).code, 0);
+    f->state.rules = RULES_VOLUMES_ON_NODES - 1; /* as an older log has it */
+    assert_int_equal(tenancy_up(f, &other).code, 0);
+}
+
+static void test_a_volume_counts_for_each_service_that_it_is_named_after(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    limit_disk(f, &s);
+    Orlop__Service b = s.web, c = s.web, *all[] = {&s.web, &b, &c};
+    b.name = "b";
+    c.name = "c";
+    s.app.services = all;
+    s.app.n_services = 3;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    expect_use(f, 1, 4);
+    s.volume.name = "{{.Service.Name}}";
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+}
+
+static void test_a_volume_counts_with_the_largest_size_that_it_has_had(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    limit_disk(f, &s);
+    s.volume.size_bytes = 9 * GIB;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    use_volume(f, 1, "node");
+    s.volume.size_bytes = 16 << 20;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    use_volume(f, 1, "node");
+    expect_use(f, 1, 9);
+    s.resources.root_bytes = GIB;
+    struct err why = tenancy_up(f, &s);
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(strstr(why.text, "also by volume shop_data, which has been larger"));
+
+    Orlop__Tenant less = tenancy_tenant("acme"); /* who has too much can still mend what runs */
+    less.disk_bytes = GIB;
+    assert_int_equal(tenancy_set(f, less, false).code, 0);
+    s.resources.root_bytes = 16 << 20;
+    s.web.image = "image:2";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+static void test_each_copy_of_a_volume_counts(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    char key[STAY_COPY_MAX];
+    limit_disk(f, &s);
+    s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
+    s.web.replicas = 1;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    use_volume(f, 1, "node");
+    use_volume(f, 2, "other");
+    assert_null(stay_node(&f->state, "acme@shop_data")); /* it ties nobody */
+    expect_use(f, 1, 8);
+    s.web.mode = ORLOP__SERVICE__MODE__REPLICATED;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    use_volume(f, 1, "other");
+    assert_string_equal(stay_node(&f->state, "acme@shop_data"), "other");
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    expect_use(f, 1, 8);
+    stay_forget(&f->state, "acme@shop_data"); /* `volume rm` on one node */
+    expect_use(f, 1, 4);
+    assert_non_null(stay_node(&f->state, stay_copy("acme@shop_data", "node", key)));
+    assert_int_equal(state__volume_gone(&f->state, "acme@shop_data", 1), 0); /* `down -v` */
+    expect_use(f, 0, 0);
+}
+
+/* What is not remembered would not count. */
+static void test_a_tenant_has_no_more_volumes_than_are_remembered(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.volume.name = "d-{{.Task.Slot}}";
+    s.web.replicas = STATE_HOMES_MAX / 8 + 1;
+    assert_string_equal(
+        tenancy_up(f, &s).text,
+        "tenant acme would have 8193 volumes, with each node's copy counted; at most 8192");
+    s.volume.external = true; /* no node makes these: they push out nothing */
+    s.web.replicas = 1;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    use_volume(f, 1, "node");
+    assert_int_equal(map_len(&f->state.homes), 0);
 }
 
 int main(void) {
@@ -414,6 +558,17 @@ int main(void) {
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_by_older_rules_it_does_not_count, tenancy_setup,
                                         tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_volumes_of_replicas_that_are_gone_count, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(
+            test_a_volume_counts_for_each_service_that_it_is_named_after, tenancy_setup,
+            tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_volume_counts_with_the_largest_size_that_it_has_had,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_each_copy_of_a_volume_counts, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_tenant_has_no_more_volumes_than_are_remembered,
+                                        tenancy_setup, tenancy_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Is there room for a revision or a one-off in what all share? Every way that makes one asks here.
+ *
+ * Before the log has a change, everybody is asked. Changes that are on their way together have each seen a state without
+ * the others, so a tenant's are asked again when they are applied. */
+#include <errno.h>
+
+#include "apply_internal.h"
+#include "proto/check.h"
+#include "proto/rules.h"
+#include "quota_bytes.h"
+#include "quota_counts.h"
+#include "quota_net.h"
+
+/* The name is kept with its placeholders, in TENANT_FULL_MAX bytes: cut within one, no snapshot with it could be read. */
+static int check_volume_names(const Orlop__App *a, struct err *why) {
+    for (size_t i = 0; *a->tenant && i < a->n_volumes; i++)
+        if (strlen(tenant_bare(a->volumes[i]->name)) > CHECK_RESOURCE_NAME_MAX)
+            return err_say(why, -EINVAL,
+                           "volume %.80s: tenant %s must not have a name of more than %d "
+                           "characters, placeholders included",
+                           a->volumes[i]->key, a->tenant, CHECK_RESOURCE_NAME_MAX);
+    return 0;
+}
+
+/* The scheduler has added names, sizes and ports since the app was checked. A snapshot is checked as it is read. */
+static int check_readable(const struct spec *p, struct err *why) {
+    if (p->sealed_bytes <= CHECK_APP_BYTES) return check_volume_names(p->app, why);
+    return err_say(why, -EINVAL,
+                   "with what the scheduler adds to it, the app is larger than %d bytes",
+                   CHECK_APP_BYTES);
+}
+
+static int check(const struct state *s, const struct quota_nodes *q, bool asked, struct err *why) {
+    int e = check_readable(q->spec, why);
+    if (!e) e = quota_bytes_check_logins(s, q, why);
+    if (!e) e = quota_net_check(s, q->app, q->spec, q->oneoff, asked, why);
+    if (!e) e = quota_counts_check(s, q, why);
+    return e ? e : quota_nodes_check(s, q, why);
+}
+
+int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool same,
+                      struct err *why) {
+    int e = same ? 0 : quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
+    if (!e && !same) e = quota_bytes_check_memory(s, q, why);
+    return e ? e : check(s, q, true, why);
+}
+
+int apply__check_room(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD ? check(s, q, false, why) : 0;
+}

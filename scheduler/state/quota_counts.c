@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_counts.h"
+
+#include <errno.h>
+
+#include "rules.h"
+#include "runtime/base/str.h"
+#include "shares.h"
+#include "tenants.h"
+
+enum { SHORT_ADDRESS = 16 }; /* a node's list has room for LIMIT_PORTS with one of this length */
+
+struct counts {
+    size_t ports, services, templates;
+};
+
+static void add(struct counts *to, struct counts more) {
+    to->ports += more.ports;
+    to->services += more.services;
+    to->templates += more.templates;
+}
+
+static size_t ports_in(const struct spec *p, const char *service) {
+    const struct spec_service *d = p ? spec_find(p, service) : NULL;
+    size_t n = 0;
+    for (size_t i = 0; d && i < d->def->n_ports; i++)
+        n += strlen(d->def->ports[i]->host_ip) > SHORT_ADDRESS ? 2 : 1;
+    return n;
+}
+
+/* Until its update is done, a service of A (NULL: a new app) keeps the ports that it may go back to. */
+static size_t ports_of(const struct app *a, const struct spec *p, const char *service) {
+    const struct service *svc = a ? map_get(&a->services, service) : NULL;
+    size_t n = ports_in(p, service), now = svc && p != a->spec ? ports_in(a->spec, service) : 0;
+    size_t before = svc ? ports_in(svc->update.good, service) : 0;
+    if (now > n) n = now;
+    return before > n ? before : n;
+}
+
+static struct counts of_revision(const struct app *a, const struct spec *p) {
+    struct counts c = {.services = p->app->n_services, .templates = p->n_templates};
+    for (size_t i = 0; i < p->app->n_services; i++)
+        c.ports += ports_of(a, p, p->app->services[i]->name);
+    return c;
+}
+
+static struct counts of_oneoff(const struct spec *p, const char *service, bool over) {
+    return (struct counts){over ? 0 : ports_in(p, service), 1, p->n_templates};
+}
+
+static struct counts of_oneoffs(const struct app *a) {
+    struct counts c = {0};
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->oneoff) add(&c, of_oneoff(svc->oneoff, svc->name, rule_oneoff_over(svc)));
+    }
+    return c;
+}
+
+static int refuse(const char *tenant, size_t n, const char *what, size_t most, struct err *why) {
+    return err_say(why, -EDQUOT, "tenant %s would have %zu %s; at most %zu", tenant, n, what, most);
+}
+
+/* A quota of ports, which quota.c holds it to, may give it more than the share. */
+static int check_ports(const Orlop__Tenant *t, size_t own, size_t all, struct err *why) {
+    size_t most = t->ports > shares_one(LIMIT_PORTS) ? t->ports : shares_one(LIMIT_PORTS);
+    if (own > most) return refuse(t->name, own, "published ports", most, why);
+    if (all <= shares_all(LIMIT_PORTS)) return 0;
+    return err_say(why, -ENOSPC,
+                   "all tenants together may publish %zu ports: there is no room for more",
+                   shares_all(LIMIT_PORTS));
+}
+
+int quota_counts_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    const Orlop__Tenant *t = tenants_find(s, q->spec->app->tenant);
+    if (!t) return 0;
+    const struct counts next =
+        q->oneoff ? of_oneoff(q->spec, q->oneoff, false) : of_revision(q->app, q->spec);
+    struct counts was = {0}, own = next, all = next;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (!*a->spec->app->tenant) continue;
+        struct counts is = of_oneoffs(a);
+        add(a == q->app && !q->oneoff ? &was : &is, of_revision(a, a->spec));
+        add(&all, is);
+        if (str_eq(a->spec->app->tenant, t->name)) add(&own, is);
+    }
+    if (next.services > was.services && own.services > QUOTA_SERVICES_MAX)
+        return refuse(t->name, own.services, "services, with those of `orlop run`",
+                      QUOTA_SERVICES_MAX, why);
+    if (next.templates > was.templates && own.templates > QUOTA_TEMPLATES_MAX)
+        return refuse(t->name, own.templates, "mounts of volumes with placeholders in their names",
+                      QUOTA_TEMPLATES_MAX, why);
+    return next.ports > was.ports ? check_ports(t, own.ports, all.ports, why) : 0;
+}
