@@ -16,7 +16,7 @@ target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop
 # The process around it: loop, sessions of agents, API.
 add_library(orlop_scheduler STATIC
   loop.c main.c
-  core/events.c core/group.c core/roles.c core/sched.c
+  core/events.c core/group.c core/roles.c core/sched.c core/times.c core/turns.c
   session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/serving.c session/session.c session/status.c session/up.c session/view.c
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c
   api/dry_run.c api/exec.c api/image_given.c api/image_names.c api/requests.c api/scope.c api/stores.c api/status.c api/tenants.c api/told.c api/watch.c api/why.c

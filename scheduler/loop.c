@@ -21,6 +21,8 @@
 #include "scheduler/api/requests.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/roles.h"
+#include "scheduler/core/times.h"
+#include "scheduler/core/turns.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/apply.h"
@@ -82,7 +84,7 @@ static void planned(void *ctx, int status, uint64_t idx) {
 }
 
 static int64_t earliest_wake(const struct sched *s) {
-    int64_t at = INT64_MAX;
+    int64_t at = s->look_ms;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app_work *w = value;
@@ -112,24 +114,6 @@ static void set_timer(struct sched *s, int64_t now) {
     ensure(uv_timer_start(&s->plan_timer, on_plan_timer, in, 0) == 0);
 }
 
-/* Plan the dirty apps; those that do not fit into P any more stay dirty. */
-static void collect(struct sched *s, struct plan *p) {
-    const char *name;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, &name, &value) && !p->full;) {
-        struct app_work *w = value;
-        if (!w->dirty) continue;
-        const struct app *a = state_app(&s->state, name);
-        size_t before = p->n;
-        p->wake_ms = INT64_MAX;
-        if (a && plan_app(p, a) < 0) sched_die("no memory for a plan");
-        w->dirty = p->full;
-        w->planned = p->n > before;
-        w->wake_ms = p->wake_ms;
-        if (!a) mem_free(map_del(&s->apps, name));
-    }
-}
-
 static void plan(struct sched *s) {
     if (!s->ready || s->planning || s->closing) return;
     struct plan *p = mem_alloc(sizeof *p);
@@ -138,7 +122,7 @@ static void plan(struct sched *s) {
     s->acked_idx = agents_acked_idx(s->agents);
     plan_init(p, &s->state, now, s->acked_idx);
     plan_rules(p);
-    collect(s, p);
+    turns_plan(s, p);
     if (p->n) {
         int r = sched_propose(s, p->entries, p->n, planned, s);
         s->planning = r == 0;
@@ -159,13 +143,7 @@ static void on_turn(uv_timer_t *t) {
     if (s->closing) return;
     agents_push(s->agents);
     look_at_acks(s);
-    s->turning = true;
-    list_each_safe (it, &s->waiting) {
-        struct sched_waiter *w = list_entry(it, struct sched_waiter, link);
-        w->turn(w);
-    }
-    s->turning = false;
-    map_fini(&s->marks);
+    turns_look(s);
     plan(s);
 }
 
@@ -198,8 +176,17 @@ static void hang_up_removed(struct sched *s) {
     if (s->bus) bus_hang_up_others(s->bus, stays, s);
 }
 
+/* An entry may be of many apps: the time since its last change went into this one. */
+static void count_time(struct sched *s, const struct change *c) {
+    int64_t before = s->applying_ns;
+    if (!before) return;
+    s->applying_ns = times_cpu_ns();
+    if (c->app) times_take(s, c->app->name, TIMES_REQUESTS, s->applying_ns - before);
+}
+
 static void observe(void *ctx, const struct change *c) {
     struct sched *s = ctx;
+    count_time(s, c);
     if (c->app) sched__work_of(s, c->app->name)->dirty = true;
     if (c->kind == CHANGE_NODE_UP || c->kind == CHANGE_NODE_DOWN || c->kind == CHANGE_NODE_LABELS ||
         c->kind == CHANGE_NODE_MODE)
@@ -224,7 +211,9 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
         log_error("log.open", "idx=%lu error=\"%s\"", (unsigned long) idx, err.text);
         sched_die("an entry of the log cannot be read");
     }
+    s->applying_ns = s->ready && map_len(&s->state.tenants) ? times_cpu_ns() : 0;
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("no memory while applying an entry");
+    s->applying_ns = 0;
     sched__soon(s);
 }
 
@@ -364,8 +353,12 @@ static void leading(void *ctx, bool now, uint64_t term) {
 const struct store_ops sched_store_ops = {apply, snapshot, restore, leading};
 
 int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, struct err *err) {
-    *s = (struct sched){
-        .loop = loop, .paths = *paths, .methods = &api_methods, .turn = on_turn, .restores = 1};
+    *s = (struct sched){.loop = loop,
+                        .paths = *paths,
+                        .methods = &api_methods,
+                        .turn = on_turn,
+                        .restores = 1,
+                        .look_ms = INT64_MAX};
     list_init(&s->waiting);
     list_init(&s->held);
     list_init(&s->log_readers);
@@ -386,6 +379,7 @@ void sched_fini(struct sched *s) {
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &work);) mem_free(work);
     map_fini(&s->apps);
     requests_fini(s);
+    times_fini(s);
     image_given_fini(s);
     forget_deleted(s);
     agents_free(s->agents);

@@ -10,42 +10,58 @@
 #include "requests.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/renew.h"
 #include "scope.h"
 
 /* Each name that a request has may be looked for among all that there is. */
-static int count_names(const ProtobufCMessage *m, struct err *why) {
+static int count_names(const ProtobufCMessage *m, bool of_tenant, struct err *why) {
     int r = 0;
     for (unsigned i = 0; !r && i < m->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         const char *at = (const char *) m + f->offset, *n = (const char *) m + f->quantifier_offset;
         bool many = f->label == PROTOBUF_C_LABEL_REPEATED;
-        if (many && f->type == PROTOBUF_C_TYPE_STRING &&
-            *(const size_t *) (const void *) n > API_NAMES_MAX)
-            r = err_say(why, -E2BIG, "a request has at most %d names", API_NAMES_MAX);
+        bool searched = of_tenant && (str_eq(f->name, "services") || str_eq(f->name, "names"));
+        size_t most = searched ? API_TENANT_NAMES_MAX : API_NAMES_MAX;
+        if (many && f->type == PROTOBUF_C_TYPE_STRING && *(const size_t *) (const void *) n > most)
+            r = err_say(why, -E2BIG, "a request has at most %zu names", most);
         const ProtobufCMessage *part = NULL;
         if (!many && f->type == PROTOBUF_C_TYPE_MESSAGE &&
             !(f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF))
             part = *(ProtobufCMessage *const *) (const void *) at;
-        if (part) r = count_names(part, why);
+        if (part) r = count_names(part, of_tenant, why);
     }
     return r;
+}
+
+static size_t budget_of(const struct method *m, const struct scope *q) {
+    bool has_app = m->number == ORLOP__METHOD__APP_APPLY || m->number == ORLOP__METHOD__APP_RUN ||
+                   m->number == ORLOP__METHOD__DRY_RUN;
+    if (m->need == NEED_NOTHING) return API_STRANGER_BYTES;
+    return q->own && !has_app ? API_TENANT_BYTES : API_BUDGET_BYTES;
 }
 
 static void answer_request(struct sched *s, struct bus_stream *stream, const struct method *m,
                            const struct scope *q) {
     struct arena arena;
     struct err why = {0};
-    arena_init(&arena, m->need == NEED_NOTHING ? API_STRANGER_BYTES : API_BUDGET_BYTES);
+    struct times_work work;
+    if (requests_begin(s, q, &work, &why) < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
+        return;
+    }
+    arena_init(&arena, budget_of(m, q));
     ProtobufCMessage *req = arena_unpack(&arena, m->request, q->body, q->len);
-    int r = req ? count_names(req, &why) : -EBADMSG;
+    int r = req ? count_names(req, q->own, &why) : -EBADMSG;
+    if (arena.over && q->own) r = arena_error(&arena, "a tenant's request", &why);
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
     if (r == 0)
         m->handler(s, stream, req);
     else
         bus_fail(stream, r, "%s", why.code ? why.text : "the request does not decode");
     arena_fini(&arena);
+    times_end(s, &work, TIMES_REQUESTS);
 }
 
 bool api__leads(const struct sched *s, struct bus_stream *stream) {

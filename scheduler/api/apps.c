@@ -255,17 +255,15 @@ void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMe
 /* --- tasks ----------------------------------------------------------------------------------- */
 
 /* Without an app, services of all apps are meant too. */
-static bool listed(const struct state *s, const Orlop__TaskListRequest *r, const struct task *t) {
+static bool listed(const struct state *s, const Orlop__TaskListRequest *r,
+                   const struct names *names, const struct task *t) {
     const Orlop__OneOff *of = t->def->def->oneoff;
     if (rule_final(t) && !r->all) return false;
-    for (size_t i = 0; i < r->n_services; i++)
-        if (names_mean(s, r->app, r->services[i], t) ||
-            (of && r->all && names_app(r->app, t->service->app->name) &&
-             str_eq(r->services[i], of->service)) ||
-            (!*tenant_bare(r->app) && names_app(r->app, t->service->app->name) &&
-             str_eq(r->services[i], t->service->name)))
-            return true;
-    return !r->n_services && (!of || r->all) && names_app(r->app, t->service->app->name);
+    if (names_mean(s, r->app, names, t)) return true;
+    if (!names_app(r->app, t->service->app->name)) return false;
+    if (!r->n_services) return !of || r->all;
+    return (of && r->all && names_has(names, of->service)) ||
+           (!*tenant_bare(r->app) && names_has(names, t->service->name));
 }
 
 static bool has_service(const struct state *s, const char *of, const char *name) {
@@ -293,13 +291,15 @@ void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     Orlop__TaskListAnswer m = ORLOP__TASK_LIST_ANSWER__INIT;
     m.nodes = (uint32_t) map_len(&s->state.nodes);
     m.tasks = arena_alloc(&d.arena, (map_len(&s->state.tasks) + 1) * sizeof(void *));
-    bool ok = m.tasks != NULL;
+    struct names names;
+    bool ok = names_init(&names, r->services, r->n_services) == 0 && m.tasks;
     void *value;
     for (size_t i = 0; ok && map_next(&s->state.tasks, &i, NULL, &value);) {
-        if (!listed(&s->state, r, value)) continue;
+        if (!listed(&s->state, r, &names, value)) continue;
         m.tasks[m.n_tasks] = describe_task(&d, value);
         ok = m.tasks[m.n_tasks++] != NULL;
     }
+    names_fini(&names);
     if (ok)
         bus_answer_pb(stream, &m.base);
     else

@@ -124,6 +124,10 @@ static const char *entry_of(struct sched *s, struct bus_stream *stream,
     return r->life ? r->life->app : NULL;
 }
 
+static const ProtobufCMessage *write_of(const Orlop__Entry *e) {
+    return (const void *) e->app_apply; /* all members of the union are pointers to messages */
+}
+
 /* It copies the whole state, and nobody is served meanwhile: tenants take turns. */
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__AppApplyRequest apply;
@@ -143,7 +147,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     struct state copy;
     bool applies = e.what_case == ORLOP__ENTRY__WHAT_APP_APPLY;
     int r = applies ? tenants_isolate(&s->state, apply.app, &why) : 0;
-    if (applies && !r) r = apply_admits_app(&s->state, &apply, &why);
+    if (!r) r = apply_admits(&s->state, e.what_case, write_of(&e), &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory" : why.text);
         return;

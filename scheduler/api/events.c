@@ -132,6 +132,7 @@ void api__events(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     f->came = events_next(s->events);
     list_add_tail(&s->event_readers, &f->in_sched);
     f->waiter.turn = turn;
+    f->waiter.app = f->app;
     snprintf(f->app, sizeof f->app, "%s", r->app);
     sched_add_waiter(s, &f->waiter);
     bus_stream_accept(stream, &ops, f);

@@ -58,8 +58,9 @@ struct logs {
     struct bus_stream *client; /* NULL: gone */
     struct arena arena;        /* REQ */
     Orlop__LogsRequest *req;
-    struct map tasks;  /* id -> struct known */
-    struct map absent; /* nodes that are down, and that the client was told of */
+    struct names names; /* of REQ */
+    struct map tasks;   /* id -> struct known */
+    struct map absent;  /* nodes that are down, and that the client was told of */
     struct list sources;
     uv_timer_t timer;
     bool timer_closed, first;
@@ -93,6 +94,7 @@ static void free_if_over(struct logs *l) {
     for (size_t i = 0; map_next(&l->tasks, &i, NULL, &value);) mem_free(value);
     map_fini(&l->tasks);
     map_fini(&l->absent);
+    names_fini(&l->names);
     arena_fini(&l->arena);
     list_del(&l->in_sched);
     mem_free(l);
@@ -315,9 +317,8 @@ static void client_writable(void *ctx, struct bus_stream *stream) {
 static bool wanted(const struct logs *l, const struct task *t) {
     const Orlop__LogsRequest *r = l->req;
     if (!t->node) return false;
-    for (size_t i = 0; i < r->n_services; i++)
-        if (names_mean(&l->sched->state, r->app, r->services[i], t)) return true;
-    return !r->n_services && !t->service->oneoff && str_eq(t->service->app->name, r->app);
+    if (r->n_services) return names_mean(&l->sched->state, r->app, &l->names, t);
+    return !t->service->oneoff && str_eq(t->service->app->name, r->app);
 }
 
 /* The containers on N whose lines are asked for: "a-web-1, a-web-2". False: there are none. */
@@ -592,12 +593,14 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     l->client = stream;
     l->first = true;
     l->waiter.turn = turn;
+    l->waiter.app = l->req->app;
     list_init(&l->sources);
     list_add_tail(&s->log_readers, &l->in_sched);
     s->n_log_readers++;
     sched_add_waiter(s, &l->waiter);
     bus_stream_accept(stream, &ops, l);
-    int e = know_read(l);
+    int e = names_init(&l->names, r->services, r->n_services);
+    if (!e) e = know_read(l);
     if (!e) e = open_sources(l);
     if (e < 0)
         bus_fail(stream, e, "the logs cannot be read now");

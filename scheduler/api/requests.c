@@ -45,21 +45,42 @@ static void tell(struct sched *s, struct asker *a, const char *tenant, uint32_t 
     events_note(s->events, &c);
 }
 
+/* Never more than can be saved up. */
+static uint32_t cost_of(const struct scope *q, bool changes, uint32_t limit) {
+    uint64_t cost = (changes ? REQUESTS_OF_A_CHANGE : 1) + q->len / REQUESTS_BYTES;
+    uint64_t most = (uint64_t) limit * SHARES_SAVED_S;
+    return (uint32_t) (cost < most ? cost : most);
+}
+
 int requests_admit(struct sched *s, const struct scope *q, bool changes, struct err *why) {
     const Orlop__Tenant *t = q->own ? tenants_find(&s->state, q->tenant) : NULL;
     if (!t) return 0;
     struct asker *a = find(s, q->tenant);
-    uint32_t limit = requests_limit(t), cost = changes ? REQUESTS_OF_A_CHANGE : 1;
+    uint32_t limit = requests_limit(t), cost = cost_of(q, changes, limit);
     int64_t now = clock_mono_ns();
     if (!a) return err_say(why, -EAGAIN, "no memory");
     if (!shares_ask(&a->share, limit, cost, now)) {
         tell(s, a, t->name, limit);
         return err_say(why, -EAGAIN,
                        "tenant %s has asked more than its %u requests a second, of which a change "
-                       "takes %d: ask again",
-                       t->name, limit, REQUESTS_OF_A_CHANGE);
+                       "takes %d, and each %d KiB one more: ask again",
+                       t->name, limit, REQUESTS_OF_A_CHANGE, REQUESTS_BYTES >> 10);
     }
     (void) shares_count(&a->share, cost, now);
+    return 0;
+}
+
+int requests_begin(struct sched *s, const struct scope *q, struct times_work *w, struct err *why) {
+    char of[TENANT_FULL_MAX];
+    tenant_full(q->own ? q->tenant : "", "", of);
+    int64_t wait_ms = times_wait_ms(s, of, TIMES_REQUESTS);
+    if (wait_ms)
+        return err_say(
+            why, -EAGAIN,
+            "the requests of tenant %s have had their share of the scheduler's time: ask "
+            "again in %ld s",
+            q->tenant, (long) ((wait_ms + 999) / 1000));
+    times_begin(w, of);
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/turns.h"
 #include "scheduler/session/agents.h"
 
 struct asker {
@@ -138,8 +139,8 @@ struct held {
     struct sched *sched;
     struct bus_stream *stream;
     uv_timer_t timer;
-    uint32_t rest_ms; /* of the request's patience, after the quiet moment */
-    bool any, told;   /* ANY: the moment is over, everything is news */
+    uint32_t rest_ms;    /* of the request's patience, after the quiet moment */
+    bool any, due, told; /* ANY: the moment is over, everything is news; DUE: so is the patience */
     uint64_t seen_mark, seen_idx;
     struct asker asker;
     char app[];
@@ -169,18 +170,20 @@ static void tell(struct held *h) {
 
 static void held_turn(struct sched_waiter *w) {
     struct held *h = container_of(w, struct held, waiter);
-    if (!h->told && (!h->sched->ready || has_news(h))) tell(h);
+    if (!h->told && (h->due || !h->sched->ready || has_news(h))) tell(h);
 }
 
 static void on_deadline(uv_timer_t *t) {
-    tell(t->data);
+    struct held *h = t->data;
+    h->due = true;
+    turns_look_at(h->sched, &h->waiter);
 }
 
 static void on_quiet(uv_timer_t *t) {
     struct held *h = t->data;
     h->any = true;
     ensure(uv_timer_start(t, on_deadline, h->rest_ms, 0) == 0);
-    held_turn(&h->waiter);
+    turns_look_at(h->sched, &h->waiter);
 }
 
 static void timer_closed(uv_handle_t *t) {
@@ -222,6 +225,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__AppSta
     h->asker = asker_of(r);
     memcpy(h->app, r->app, len);
     h->waiter.turn = held_turn;
+    h->waiter.app = h->app;
     ensure(uv_timer_init(s->loop, &h->timer) == 0);
     h->timer.data = h;
     uint32_t most = r->hold_ms < API_HOLD_MAX_MS ? r->hold_ms : API_HOLD_MAX_MS;

@@ -9,6 +9,7 @@
 #include "held.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/turns.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
 
@@ -20,7 +21,7 @@ struct held {
     struct sched *sched;
     struct bus_stream *stream;
     uv_timer_t timer;
-    bool told, without_values;
+    bool due, told, without_values;
     uint64_t seen;
     char *app; /* behind the name */
     char name[];
@@ -68,11 +69,13 @@ static void held_turn(struct sched_waiter *w) {
     struct held *h = container_of(w, struct held, waiter);
     if (h->told) return;
     const struct task *t = api__spoken_of(&h->sched->state, h->app, h->name);
-    if (!h->sched->ready || (t ? mark_of(t) : ABSENT) != h->seen) tell(h);
+    if (h->due || !h->sched->ready || (t ? mark_of(t) : ABSENT) != h->seen) tell(h);
 }
 
 static void on_deadline(uv_timer_t *t) {
-    tell(t->data);
+    struct held *h = t->data;
+    h->due = true;
+    turns_look_at(h->sched, &h->waiter);
 }
 
 static void timer_closed(uv_handle_t *t) {
@@ -111,6 +114,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskIn
     h->app = h->name + len;
     memcpy(h->app, r->app, app_len);
     h->waiter.turn = held_turn;
+    h->waiter.app = h->app;
     ensure(uv_timer_init(s->loop, &h->timer) == 0);
     h->timer.data = h;
     uint32_t most = r->hold_ms < API_HOLD_MAX_MS ? r->hold_ms : API_HOLD_MAX_MS;
@@ -122,7 +126,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskIn
 
 void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__TaskInspectRequest *r = (const void *) req;
-    if (r->hold_ms && r->seen_mark)
+    if (r->hold_ms && r->seen_mark && strlen(r->task) < TENANT_FULL_MAX) /* no name is longer */
         hold(s, stream, r);
     else
         answer(s, stream, r->app, r->task, r->without_values);

@@ -47,29 +47,37 @@ struct sched {
     uv_timer_cb turn;      /* loop.c: what is done then */
     bool planning;         /* a plan's entries are in the log and not applied yet */
     struct map apps;       /* name -> struct app_work */
+    size_t plan_from;      /* the place in APPS of the one that filled the last plan; 0: none did */
     uint64_t acked_idx;    /* as of the last look */
     unsigned restores;     /* 1 and those that this process has seen */
 
     struct map deleted; /* app -> struct sched_deleted, the last ones */
 
     struct list waiting; /* struct sched_waiter */
-    struct list held;    /* requests that wait for news: api/held.h */
-    bool turning;        /* they are looked at, one after the other */
-    struct map marks;    /* app -> how it is now, while that lasts: api/status.c */
+    int64_t look_ms; /* when those of them can have a turn that were put off; INT64_MAX: none was */
+    struct list held; /* requests that wait for news: api/held.h */
+    bool turning;     /* they are looked at, one after the other */
+    struct map marks; /* app -> how it is now, while that lasts: api/status.c */
 
     struct list log_readers; /* requests for logs, api/logs.c */
     size_t n_log_readers;
     struct shares_turns tenants_dry_runs;
-    struct map tenants_requests; /* tenant -> what it has asked lately: api/requests.h */
-    struct map tenants_images;   /* tenant -> what registries have given it: api/image_given.h */
-    struct list event_readers;   /* api/events.c */
-    size_t log_bytes;            /* read from nodes, and not taken by the clients yet */
+    struct map tenants_requests;     /* tenant -> what it has asked lately: api/requests.h */
+    struct map tenants_times;        /* tenant -> what it has had of the loop's time: times.h */
+    struct shares_time tenants_time; /* all of them together */
+    int64_t
+        applying_ns; /* times_cpu_ns at the last change of the entry that is being applied; 0: not measured */
+    struct map tenants_images; /* tenant -> what registries have given it: api/image_given.h */
+    struct list event_readers; /* api/events.c */
+    size_t log_bytes;          /* read from nodes, and not taken by the clients yet */
 };
 
 /* Told after entries were applied, once a turn. */
 struct sched_waiter {
     struct list link;
     void (*turn)(struct sched_waiter *w);
+    const char
+        *app; /* borrowed: its turns count for the tenant of this one (turns.h); may be NULL */
 };
 
 int64_t sched_now_ms(struct sched *s); /* for entries: never before the last one's */

@@ -41,12 +41,45 @@ struct task *names_task(const struct state *s, const char *app, const char *name
     return t ? t : by_container(s, app, name);
 }
 
-bool names_mean(const struct state *s, const char *app, const char *name, const struct task *t) {
-    const struct service *svc = state_service(s, app, name);
-    if (svc) return t->service == svc;
+int names_init(struct names *names, char *const *v, size_t n) {
+    int r = 0;
+    *names = (struct names){0};
+    for (size_t i = 0; i < n && !r; i++) {
+        size_t len = strspn(v[i], "0123456789abcdef");
+        if (!v[i][len] && len >= ID_MIN && len < STATE_CONTAINER_MAX)
+            names->id_lengths |= UINT64_C(1) << (len - 1);
+        r = map_set(&names->said, v[i], names);
+    }
+    return r;
+}
+
+void names_fini(struct names *names) {
+    map_fini(&names->said);
+}
+
+bool names_has(const struct names *names, const char *name) {
+    return map_get(&names->said, name) != NULL;
+}
+
+/* A service of the app at hand comes before a container of that name. */
+static bool means_container(const struct state *s, const char *app, const struct names *names,
+                            const char *name) {
+    return names_has(names, name) && !state_service(s, app, name);
+}
+
+bool names_mean(const struct state *s, const char *app, const struct names *names,
+                const struct task *t) {
     char own[STATE_NAME_MAX];
-    return tenant_same(app, t->service->app->name) &&
-           (names_id_of(t, name) || str_eq(state_task_name(t, own), name));
+    const struct service *svc = t->service;
+    if (!map_len(&names->said) || !tenant_same(app, svc->app->name)) return false;
+    if (names_has(names, svc->name) && str_eq(app, svc->app->name)) return true;
+    for (int len = ID_MIN; names->id_lengths && len < STATE_CONTAINER_MAX; len++) {
+        if (!(names->id_lengths >> (len - 1) & 1)) continue;
+        snprintf(own, sizeof own, "%.*s", len, t->container);
+        if (means_container(s, app, names, own)) return true;
+    }
+    return means_container(s, app, names, t->id) ||
+           means_container(s, app, names, state_task_name(t, own));
 }
 
 int names_check(const struct state *s, const char *app, const char *name, struct err *why) {

@@ -15,8 +15,20 @@ bool names_app(const char *app, const char *name);
 /* A container as above, of the tenant that APP is of; of several tasks of a container the newest. What is
  * another's is not there. */
 struct task *names_task(const struct state *s, const char *app, const char *name);
-/* NAME, said by somebody who is at APP ("" = at none), means T. */
-bool names_mean(const struct state *s, const char *app, const char *name, const struct task *t);
+
+/* The names of a request. Whether one of them means a task takes as long for thousands as for one. */
+struct names {
+    struct map said;
+    uint64_t id_lengths; /* bit N - 1: one of them may be the first N digits of a container's id */
+};
+/* V is copied. -ENOMEM; end it with names_fini, whatever it returns. */
+must_use int names_init(struct names *names, char *const *v, size_t n);
+void names_fini(struct names *names);
+bool names_has(const struct names *names, const char *name);
+/* One of NAMES, said by somebody who is at APP ("" = at none), means T. */
+bool names_mean(const struct state *s, const char *app, const struct names *names,
+                const struct task *t);
+
 /* Is NAME an id of T, or of its container? */
 bool names_id_of(const struct task *t, const char *name);
 /* 0, or -ENOENT with a sentence that lists what there is. */

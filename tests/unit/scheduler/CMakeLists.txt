@@ -13,6 +13,7 @@ foreach(name test_tenants test_quota test_shares)
 endforeach()
 orlop_unit_test(test_identities SOURCES test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
 orlop_unit_test(test_methods SOURCES test_methods.c LIBS orlop_scheduler)
+orlop_unit_test(test_turns SOURCES test_turns.c LIBS orlop_scheduler_testlib orlop_bus PkgConfig::libuv)
 orlop_unit_test(test_pace SOURCES test_pace.c LIBS orlop_scheduler)
 orlop_unit_test(test_group SOURCES test_group.c LIBS orlop_scheduler)
 orlop_unit_test(test_copies SOURCES test_copies.c LIBS orlop_scheduler)
@@ -38,7 +39,7 @@ foreach(name test_sched test_sched_logs test_sched_nodes)
 endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
-set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_tenants.c test_quota.c test_shares.c rig.c test_identities.c
+set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_tenants.c test_quota.c test_shares.c test_turns.c rig.c test_identities.c
   shop.c test_sched.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)

@@ -474,9 +474,12 @@ static void do_mean(struct scenario *sc, char **w) {
     struct err why = {0};
     void *value;
     if (names_check(&sc->s, app, w[2], &why) < 0) buf_printf(sc->out, "  %s\n", why.text);
+    struct names names;
+    ensure(names_init(&names, &w[2], 1) == 0);
     for (size_t i = 0; map_next(&sc->s.tasks, &i, NULL, &value);)
-        if (names_mean(&sc->s, app, w[2], value))
+        if (names_mean(&sc->s, app, &names, value))
             buf_printf(sc->out, "  %s\n", ((const struct task *) value)->id);
+    names_fini(&names);
 }
 
 static void do_time(struct scenario *sc, const char *by) {

@@ -11,6 +11,7 @@
 
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
+#include "scheduler/core/turns.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/tables.h"
@@ -47,6 +48,10 @@ bool api__leads(const struct sched *s, struct bus_stream *stream) {
 }
 void sched_add_waiter(struct sched *s, struct sched_waiter *w) {
     list_add_tail(&s->waiting, &w->link);
+}
+void turns_look_at(struct sched *s, struct sched_waiter *w) {
+    (void) s;
+    w->turn(w);
 }
 void sched_drop_waiter(struct sched_waiter *w) {
     list_del(&w->link);

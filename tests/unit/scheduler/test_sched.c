@@ -171,6 +171,30 @@ static void test_a_tenant_has_its_share_of_requests(void **state) {
 }
 
 /* By its name alone it would be whatever a node has, also what another's login has brought. */
+/* What is searched for, what is kept while it waits, and what has to be decoded. */
+static void test_a_tenants_requests_are_small(void **state) {
+    static char *names[API_TENANT_NAMES_MAX + 1], text[API_TENANT_BYTES + 1];
+    struct rig *r = *state;
+    struct arena a;
+    struct err err;
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    arena_init(&a, 1 << 20);
+    make_tenant(r, 0);
+    for (size_t i = 0; i < array_len(names); i++) names[i] = "web";
+    q.services = names;
+    q.n_services = array_len(names);
+    assert_int_equal(for_tenant(r, ORLOP__METHOD__TASK_LIST, &q.base, &err), -ENOENT);
+    assert_null(ask_for_tenant(r, true, ORLOP__METHOD__TASK_LIST, &q.base,
+                               &orlop__empty__descriptor, &a, &err));
+    assert_string_equal(err.text, "a request has at most 1000 names");
+    memset(names[0] = text, 'x', API_TENANT_BYTES);
+    q.n_services = 1;
+    assert_null(ask_for_tenant(r, true, ORLOP__METHOD__TASK_LIST, &q.base,
+                               &orlop__empty__descriptor, &a, &err));
+    assert_string_equal(err.text, "a tenant's request takes more than 4096 KiB");
+    arena_fini(&a);
+}
+
 static void test_a_tenants_image_has_a_digest(void **state) {
     struct rig *r = *state;
     struct err err;
@@ -634,6 +658,7 @@ int main(void) {
         T(test_a_tenants_image_has_a_digest),
         T(test_a_tenant_runs_what_it_was_given),
         T(test_a_tenant_has_its_share_of_requests),
+        T(test_a_tenants_requests_are_small),
         T(test_a_task_comes_with_the_newest_login),
         T(test_refused_writes_are_not_in_the_log),
         T(test_volume_that_an_app_names_is_kept),

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The loop's time: what a tenant takes of it is counted, and who has had his share waits while others go on.
+ * A scheduler without log and bus; time that was spent is said, not spent. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scheduler/api/requests.h"
+#include "scheduler/core/events.h"
+#include "scheduler/core/turns.h"
+#include "scheduler/loop.h"
+#include "scheduler/plan/plan.h"
+#include "scheduler/state/snapshot.h"
+#include "scheduler/state/tenants.h"
+#include "tenancy.h"
+
+static const int64_t HOUR_NS = INT64_C(3600) * 1000000000, HOUR_MS = 3600000;
+
+static uv_loop_t loop;
+static struct sched sched;
+
+/* The scheduler takes over the state of F, in which acme and globex have a shop each, as has nobody. */
+static void start(struct fixture *f, uint32_t acmes_replicas) {
+    static const struct paths paths;
+    char *const tenants[] = {"acme", "globex", ""};
+    uint8_t *bytes;
+    size_t len;
+    for (size_t i = 0; i < array_len(tenants); i++) {
+        struct shop s;
+        if (*tenants[i]) assert_int_equal(tenancy_set(f, tenancy_tenant(tenants[i]), true).code, 0);
+        tenancy_shop_init(&s, tenants[i]);
+        if (!i) s.web.replicas = acmes_replicas;
+        assert_int_equal(tenancy_up(f, &s).code, 0);
+    }
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(sched_init(&sched, &loop, &paths, NULL), 0);
+    assert_int_equal(snapshot_encode(&f->state, &bytes, &len), 0);
+    assert_int_equal(sched_store_ops.restore(&sched, f->state.applied_idx, bytes, len), 0);
+    mem_free(bytes);
+    sched.ready = true;
+}
+
+static int teardown(void **state) {
+    sched_close(&sched);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    sched_fini(&sched);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    return tenancy_teardown(state);
+}
+
+static void test_time_is_paid_afterwards(void **state) {
+    const int64_t ms = 1000000, now = 100000 * ms;
+    struct shares_time t = {0};
+    (void) state;
+    shares_time_take(&t, SHARES_TIME_SAVED_MS * ms, now);
+    assert_int_equal(shares_time_wait_ms(&t, now), 0);
+    shares_time_take(&t, 80 * ms, now);
+    assert_int_equal(shares_time_wait_ms(&t, now), 80);
+    assert_int_equal(shares_time_wait_ms(&t, now + 80 * ms - 1), 1);
+    assert_int_equal(shares_time_wait_ms(&t, now + 80 * ms), 0);
+}
+
+static void test_requests_wait_when_their_time_is_used(void **state) {
+    struct scope acme = {.tenant = "acme", .own = true}, globex = {.tenant = "globex", .own = true};
+    struct times_work w;
+    struct err why = {0};
+    start(*state, 2);
+    times_take(&sched, "acme@shop", TIMES_PLANS, HOUR_NS); /* it can still say `down` */
+    assert_int_equal(requests_begin(&sched, &acme, &w, &why), 0);
+    w.began_ns -= HOUR_NS;
+    times_end(&sched, &w, TIMES_REQUESTS);
+    assert_int_equal(requests_begin(&sched, &acme, &w, &why), -EAGAIN);
+    assert_non_null(strstr(why.text, "tenant acme have had their share of the scheduler's time"));
+    assert_non_null(strstr(events_limit(sched.events, "acme@", 0), "the scheduler's time"));
+    assert_int_equal(requests_begin(&sched, &globex, &w, NULL), 0);
+    acme.own = false; /* an administrator acts for it */
+    assert_int_equal(requests_begin(&sched, &acme, &w, NULL), 0);
+}
+
+static void test_a_large_request_counts_for_more(void **state) {
+    struct scope q = {.tenant = "acme", .own = true, .len = 7 << 20};
+    Orlop__Tenant t = tenancy_tenant("acme");
+    start(*state, 2);
+    t.requests = 1; /* it gets through at all, and takes all that was saved */
+    assert_int_equal(tenants_restore(&sched.state, &t, NULL), 0);
+    assert_int_equal(requests_admit(&sched, &q, false, NULL), 0);
+    assert_int_equal(requests_admit(&sched, &q, false, NULL), -EAGAIN);
+}
+
+static void test_tenants_together_leave_time(void **state) {
+    start(*state, 2);
+    times_take(&sched, "acme@", TIMES_PLANS, HOUR_NS);
+    assert_in_range(times_wait_ms(&sched, "acme@", TIMES_PLANS), 7 * HOUR_MS, 8 * HOUR_MS);
+    times_take(&sched, "globex@", TIMES_PLANS, 1);
+    for (char name[] = "a"; *name < 'e'; ++*name) { /* six tenants: 24 parts */
+        Orlop__Tenant t = tenancy_tenant(name);
+        char of[] = {*name, '@', 0};
+        assert_int_equal(tenants_restore(&sched.state, &t, NULL), 0);
+        times_take(&sched, of, TIMES_PLANS, 1);
+    }
+    times_take(&sched, "globex@", TIMES_PLANS, HOUR_NS);
+    assert_in_range(times_wait_ms(&sched, "globex@", TIMES_PLANS), 23 * HOUR_MS, 24 * HOUR_MS);
+}
+
+static void test_applying_counts_for_whose_app_it_is(void **state) {
+    struct fixture *f = *state;
+    Orlop__AppRestartRequest r = ORLOP__APP_RESTART_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT, *list = &e;
+    Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
+    size_t len;
+    start(f, 2);
+    r.request = tenancy_request(f);
+    r.app = "acme@shop";
+    e.what_case = ORLOP__ENTRY__WHAT_APP_RESTART;
+    e.app_restart = &r;
+    b.entries = &list;
+    b.n_entries = 1;
+    auto_free uint8_t *data = pb_pack(&b.base, &len);
+    sched_store_ops.apply(&sched, sched.state.applied_idx + 1, data, len);
+    assert_non_null(map_get(&sched.tenants_times, "acme"));
+    assert_int_equal(map_len(&sched.tenants_times), 1);
+}
+
+struct counted {
+    struct sched_waiter waiter;
+    unsigned turns;
+};
+
+static void count_turn(struct sched_waiter *w) {
+    container_of(w, struct counted, waiter)->turns++;
+}
+
+static void long_turn(struct sched_waiter *w) {
+    count_turn(w);
+    times_take(&sched, w->app, TIMES_WAITERS, HOUR_NS);
+}
+
+static void test_waiters_are_put_off_and_come_first_then(void **state) {
+    struct counted w[] = {{.waiter = {.turn = long_turn, .app = "acme@shop"}},
+                          {.waiter = {.turn = long_turn, .app = "acme@"}},
+                          {.waiter = {.turn = count_turn, .app = "globex@shop"}},
+                          {.waiter = {.turn = count_turn}}};
+    start(*state, 2);
+    for (size_t i = 0; i < array_len(w); i++) sched_add_waiter(&sched, &w[i].waiter);
+    turns_look(&sched);
+    turns_look_at(&sched, &w[1].waiter);
+    assert_int_equal(w[1].turns, 0);
+    assert_true(w[0].turns == 1 && w[2].turns == 1 && w[3].turns == 1);
+    assert_in_range(sched.look_ms - sched_now_ms(&sched), 7 * HOUR_MS, 9 * HOUR_MS);
+    assert_non_null(map_get(&sched.tenants_times, "globex")); /* each turn is measured */
+    times_fini(&sched);                                       /* the time has passed */
+    turns_look(&sched);
+    assert_true(w[0].turns == 1 && w[1].turns == 1);
+    sched.ready = false; /* all are to ask the next leader */
+    turns_look(&sched);
+    assert_true(w[0].turns == 2 && w[1].turns == 2);
+    assert_true(sched.look_ms == INT64_MAX);
+}
+
+/* How many tasks of APP the next plan makes. */
+static size_t planned_for(const char *app) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    size_t n = 0;
+    sched_plan_all(&sched);
+    plan_init(p, &sched.state, sched_now_ms(&sched), UINT64_MAX);
+    turns_plan(&sched, p);
+    for (size_t i = 0; i < p->n; i++)
+        n += p->entries[i]->what_case == ORLOP__ENTRY__WHAT_TASK_CREATE &&
+             str_eq(p->entries[i]->task_create->app, app);
+    plan_fini(p);
+    return n;
+}
+
+static void test_an_app_that_fills_plans_keeps_nobody_waiting(void **state) {
+    start(*state, 2 * PLAN_ENTRIES_MAX);
+    assert_int_equal(planned_for("acme@shop"), PLAN_ENTRIES_MAX);
+    assert_int_equal(planned_for("shop"), 2);
+    assert_true(planned_for("acme@shop") > 0);
+}
+
+static void test_plans_are_put_off(void **state) {
+    start(*state, 2);
+    assert_int_equal(planned_for("acme@shop"), 2);
+    assert_non_null(map_get(&sched.tenants_times, "acme"));
+    times_take(&sched, "acme@", TIMES_PLANS, HOUR_NS);
+    assert_int_equal(planned_for("acme@shop"), 0);
+    assert_int_equal(planned_for("shop"), 2);
+    assert_in_range(sched__work_of(&sched, "acme@shop")->wake_ms - sched_now_ms(&sched),
+                    7 * HOUR_MS, 9 * HOUR_MS);
+}
+
+int main(void) {
+#define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_time_is_paid_afterwards),
+        T(test_requests_wait_when_their_time_is_used),
+        T(test_a_large_request_counts_for_more),
+        T(test_tenants_together_leave_time),
+        T(test_applying_counts_for_whose_app_it_is),
+        T(test_waiters_are_put_off_and_come_first_then),
+        T(test_an_app_that_fills_plans_keeps_nobody_waiting),
+        T(test_plans_are_put_off),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
