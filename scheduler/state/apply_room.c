@@ -14,7 +14,7 @@
 
 /* The name is kept with its placeholders, in TENANT_FULL_MAX bytes: cut within one, no snapshot with it could be read. */
 static int check_volume_names(const Orlop__App *a, struct err *why) {
-    for (size_t i = 0; *a->tenant && i < a->n_volumes; i++)
+    for (size_t i = 0; i < a->n_volumes; i++)
         if (strlen(tenant_bare(a->volumes[i]->name)) > CHECK_RESOURCE_NAME_MAX)
             return err_say(why, -EINVAL,
                            "volume %.80s: tenant %s must not have a name of more than %d "
@@ -25,10 +25,10 @@ static int check_volume_names(const Orlop__App *a, struct err *why) {
 
 /* The scheduler has added names, sizes and ports since the app was checked. A snapshot is checked as it is read. */
 static int check_readable(const struct spec *p, struct err *why) {
-    if (p->sealed_bytes <= CHECK_APP_BYTES) return check_volume_names(p->app, why);
-    return err_say(why, -EINVAL,
-                   "with what the scheduler adds to it, the app is larger than %d bytes",
-                   CHECK_APP_BYTES);
+    if (!*p->app->tenant) return 0;
+    int e = check_volume_names(p->app, why);
+    if (e < 0 || (e = check_app_kept(p->app, why)) == 0) return e;
+    return err_wrap(why, e, "with what the scheduler adds to it");
 }
 
 static int check(const struct state *s, const struct quota_nodes *q, bool asked, struct err *why) {
