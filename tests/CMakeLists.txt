@@ -5,27 +5,33 @@ add_library(orlop_test_options INTERFACE)
 target_link_libraries(orlop_test_options INTERFACE orlop_options)
 target_compile_options(orlop_test_options INTERFACE -Wno-cast-qual)
 
+# A unit test's own code runs once: to optimise it takes longer than all that this saves.
+add_library(orlop_unit_options INTERFACE)
+target_compile_options(orlop_unit_options INTERFACE -O0 -U_FORTIFY_SOURCE -Wno-frame-larger-than
+  $<$<STREQUAL:${ORLOP_SANITIZE},address>:-fno-sanitize=fuzzer-no-link>)
+
 # orlop_unit_test(NAME SOURCES... LIBS ...): one cmocka program, label "unit". The timeout ends what
 # hangs: on a busy machine, or with a sanitizer, a test of 10 s takes a minute and more.
 function(orlop_unit_test name)
   cmake_parse_arguments(T "" "" "SOURCES;LIBS" ${ARGN})
   add_executable(${name} ${T_SOURCES})
-  target_link_libraries(${name} PRIVATE orlop_options orlop_test_options ${T_LIBS} PkgConfig::cmocka)
+  target_link_libraries(${name} PRIVATE orlop_options orlop_test_options ${T_LIBS} PkgConfig::cmocka orlop_unit_options)
   set_target_properties(${name} PROPERTIES ORLOP_TEST ON)
   add_test(NAME unit/${name} COMMAND ${name})
   set_tests_properties(unit/${name} PROPERTIES LABELS unit TIMEOUT 600)
 endfunction()
 
-# orlop_fuzz_target(NAME SOURCE LIBS...): libFuzzer under the preset fuzz, else nothing.
+# orlop_fuzz_target(NAME SOURCE LIBS...): libFuzzer and a test with the label "fuzz" under the preset asan, else nothing.
 function(orlop_fuzz_target name source)
-  if(NOT ORLOP_SANITIZE STREQUAL "fuzz")
+  if(NOT ORLOP_SANITIZE STREQUAL "address")
     return()
   endif()
   add_executable(${name} ${source})
   target_link_libraries(${name} PRIVATE orlop_options ${ARGN} -fsanitize=fuzzer)
-  add_dependencies(fuzzers ${name})
+  add_test(NAME fuzz/${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${PROJECT_BINARY_DIR} ${name}
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(fuzz/${name} PROPERTIES LABELS fuzz TIMEOUT 3600)
 endfunction()
-add_custom_target(fuzzers) # all of them, and nothing else
 
 add_subdirectory(lib)
 add_subdirectory(unit/base)

@@ -2,7 +2,7 @@
 # built ELFs and proves that they arrived.
 option(ORLOP_WERROR "Warnings are errors (CI)" OFF)
 option(ORLOP_DEBUG_INFO "For debuggers, in release builds" ON)
-set(ORLOP_SANITIZE "" CACHE STRING "'' | address | thread | fuzz")
+set(ORLOP_SANITIZE "" CACHE STRING "'' | address | thread")
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -40,22 +40,20 @@ if(ORLOP_SANITIZE STREQUAL "")
   target_link_options(orlop_generated_options INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack
     -Wl,--gc-sections -Wl,--as-needed
     $<${quick_link}:-fuse-ld=gold> $<$<NOT:${quick_link}>:-Wl,-z,pack-relative-relocs>)
-elseif(ORLOP_SANITIZE STREQUAL "address")
-  target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer
-    -fsanitize=address,undefined -fno-sanitize-recover=all)
-  target_link_options(orlop_generated_options INTERFACE -fsanitize=address,undefined)
 elseif(ORLOP_SANITIZE STREQUAL "thread")
   target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer -fsanitize=thread)
   target_link_options(orlop_generated_options INTERFACE -fsanitize=thread)
-elseif(ORLOP_SANITIZE STREQUAL "fuzz")
+elseif(ORLOP_SANITIZE STREQUAL "address")
+  # One build for the unit tests and the fuzzers: without libFuzzer nobody looks at the coverage.
   if(NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
-    message(FATAL_ERROR "ORLOP_SANITIZE=fuzz needs clang: use the preset 'fuzz'")
+    message(FATAL_ERROR "ORLOP_SANITIZE=address needs clang: use the preset 'asan'")
   endif()
   target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer
     -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
+  target_compile_definitions(orlop_generated_options INTERFACE __SANITIZE_ADDRESS__=1) # as GCC says it
   target_link_options(orlop_generated_options INTERFACE -fsanitize=address,undefined)
 else()
-  message(FATAL_ERROR "ORLOP_SANITIZE must be empty, address, thread or fuzz; it is '${ORLOP_SANITIZE}'")
+  message(FATAL_ERROR "ORLOP_SANITIZE must be empty, address or thread; it is '${ORLOP_SANITIZE}'")
 endif()
 if(NOT ORLOP_SANITIZE STREQUAL "")
   target_compile_options(orlop_generated_options INTERFACE -g1) # a report names functions and lines

@@ -1,4 +1,4 @@
-# One line a target; built under the preset fuzz only.
+# One line a target; built under the preset asan only.
 orlop_fuzz_target(fuzz_bus_conn fuzz_bus_conn.c orlop_bus orlop_proto)
 orlop_fuzz_target(fuzz_bus_frame fuzz_bus_frame.c orlop_bus orlop_proto)
 orlop_fuzz_target(fuzz_cdi fuzz_cdi.c orlop_agent_cdi)

@@ -8,11 +8,12 @@ fail() {
 # minutes at least: a busy machine may stand still for longer than an idle one needs. An emulated machine (tests/vm) has
 # ORLOP_TEST_PATIENCE times that.
 wait_until() {
-    local deadline=$((SECONDS + ($1 < 120 ? 120 : $1) * ${ORLOP_TEST_PATIENCE:-1}))
+    local deadline=$((SECONDS + ($1 < 120 ? 120 : $1) * ${ORLOP_TEST_PATIENCE:-1})) looks=0 pause=0.05
     shift
     until "$@" >/dev/null 2>&1; do
         [ $SECONDS -lt $deadline ] || return 1
-        read -rt 0.05 <> <(:) || true
+        [ $((++looks)) -lt 10 ] || pause=0.2 # a look costs 10 ms of a processor and more, which others want
+        read -rt $pause <> <(:) || true
     done
 }
 # patient COMPOSE-FILE: probes of an emulated machine take their time.

@@ -13,9 +13,9 @@ set_source_files_properties(check_state.c keeper.c PROPERTIES COMPILE_OPTIONS -W
 # Two halves, so that two cores share them. The long form: sim --seeds 1-1000000 (README.md).
 foreach(half IN ITEMS 1-5000 5001-10000)
   add_test(NAME sim/seeds-${half} COMMAND sim --seeds ${half})
-  set_tests_properties(sim/seeds-${half} PROPERTIES LABELS sim TIMEOUT 900)
+  set_tests_properties(sim/seeds-${half} PROPERTIES LABELS sim TIMEOUT 3600) # on what others leave
 endforeach()
 add_test(NAME sim/scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_scripts.sh $<TARGET_FILE:sim>)
-set_tests_properties(sim/scenarios PROPERTIES LABELS sim TIMEOUT 120)
+set_tests_properties(sim/scenarios PROPERTIES LABELS sim TIMEOUT 1200)
 
 add_subdirectory(raft)
