@@ -4,6 +4,8 @@ pkg_check_modules(cmocka REQUIRED IMPORTED_TARGET cmocka)
 add_library(orlop_test_options INTERFACE)
 target_link_libraries(orlop_test_options INTERFACE orlop_options)
 target_compile_options(orlop_test_options INTERFACE -Wno-cast-qual)
+# GCC holds them to all warnings. Clang 14 calls a descriptor unused that is there to be closed at the end of its block.
+target_compile_options(orlop_test_options INTERFACE $<$<C_COMPILER_ID:Clang>:-Wno-error>)
 
 # A unit test's own code runs once: to optimise it takes longer than all that this saves.
 add_library(orlop_unit_options INTERFACE)

@@ -4,7 +4,7 @@ orlop_unit_test(test_vm_templates SOURCES test_vm_templates.c LIBS orlop_vm_host
 
 if(TARGET orlop_vm)
   add_executable(fake_vmm fake_vmm.c)
-  target_link_libraries(fake_vmm PRIVATE orlop_test_options orlop_guest_frames ${PROTOBUF_C_STATIC})
+  target_link_libraries(fake_vmm PRIVATE orlop_options orlop_test_options orlop_guest_frames ${PROTOBUF_C_STATIC})
   orlop_unit_test(test_vm_machine SOURCES test_vm_machine.c LIBS orlop_vm)
   orlop_unit_test(test_vm_qemu SOURCES test_vm_qemu.c LIBS orlop_vm)
   orlop_unit_test(test_vm_template SOURCES test_vm_template.c LIBS orlop_vm)
