@@ -480,7 +480,7 @@ static size_t find_records(const struct dns_table *t, uint32_t network, const ch
             high = mid;
         }
     }
-    *ret = records + low;
+    *ret = records ? records + low : NULL;
     while (low + n < t->records.n && records[low + n].network == network &&
            str_eq(records[low + n].name, name))
         n++;

@@ -42,7 +42,8 @@ static bool is_reachable(const char *hex) {
 }
 
 void ports_parse(const char *text, void (*each)(void *ctx, uint16_t port), void *ctx) {
-    for (const char *line = text; line && *line; line = strchr(line, '\n'), line += line != NULL) {
+    for (const char *line = text; line; line = strchr(line, '\n')) {
+        if (*line == '\n') line++;
         char address[33];
         unsigned port, state;
         if (sscanf(line, " %*u: %32[0-9A-F]:%4x %*[0-9A-F]:%*x %x", address, &port, &state) != 3)
