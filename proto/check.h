@@ -15,45 +15,8 @@
 
 #include "agent.pb-c.h"
 #include "manifest.pb-c.h"
-#include "proto/limits.h"
+#include "proto/check_bounds.h"
 #include "runtime/base/err.h"
-
-enum {
-    CHECK_NAME_MAX = 63,           /* app, service */
-    CHECK_HOSTNAME_MAX = 63,       /* one label of DNS */
-    CHECK_RESOURCE_NAME_MAX = 255, /* volumes, networks */
-    CHECK_LABEL_MAX = 200,         /* of a node: name, and value */
-    CHECK_SERVICES_MAX = 1000,
-    CHECK_TASK_CONTENT_BYTES =
-        8 << 20, /* of all secrets and configs, each as often as it is used */
-    CHECK_CONTENT_BYTES = 500 << 10,
-    CHECK_CONTENTS_BYTES = 5 << 20, /* of all secrets and configs together */
-    CHECK_APP_BYTES = 7 << 20,      /* packed: fits one frame and one log entry */
-    CHECK_TEXT_MAX = 4096,          /* paths, reasons */
-    CHECK_REPORT_TASKS_MAX = 20000,
-    CHECK_NETWORKS_MAX = 64,
-    CHECK_AUX_MAX = 256, /* addresses of a network that no task gets */
-    CHECK_NAMESERVERS_MAX = 3,
-    CHECK_TIME_MAX_MS = 86400000, /* a day */
-    CHECK_RETRIES_MAX = 1000,
-    CHECK_PIDS_MAX = 1 << 22, /* the kernel's own */
-    CHECK_SECCOMP_NAME_MAX = 64,
-    CHECK_SECCOMP_NAMES_MAX = 4096, /* of a profile, with those of conditions */
-    CHECK_SECCOMP_ARGS_MAX = 6,
-    CHECK_SECCOMP_ERRNO_MAX = 4095,
-    CHECK_TENANT_RANGES = 1 << 20, /* ports that ranges of one app of a tenant have */
-    CHECK_TENANT_MENTIONS =
-        16384, /* of networks, mounts, secrets and configs by all services of such an app */
-    CHECK_TENANT_VOLUMES = 256,
-    CHECK_TENANT_TEMPLATES = 32, /* of these, with placeholders in their names */
-    CHECK_TENANT_DEFINITION =
-        16 << 10, /* packed: a network, a volume, a secret or config without its data */
-    CHECK_TENANT_USES = 64 << 20, /* bytes of all these, for each service that has them */
-    CHECK_LOGINS_MAX = 64,
-    CHECK_LOGIN_BYTES = 16 << 10, /* tokens are long */
-};
-
-#define CHECK_BYTES_MAX (UINT64_C(1) << 50) /* of memory, of a tmpfs: beyond every machine */
 
 must_use int check_app(const Orlop__App *app, struct err *err);
 /* *ret_service: the number of the service whose fault it is, else SIZE_MAX. */
@@ -75,14 +38,6 @@ must_use int check_node_label(const char *name, const char *value, struct err *e
 
 must_use int check_volume(const Orlop__Volume *v, struct err *err); /* one of no app */
 must_use int check_network(const Orlop__Network *n, struct err *err);
-
-/* [a-z0-9][a-z0-9_-]*, at most CHECK_NAME_MAX. */
-bool check_is_app_name(const char *s);
-/* [A-Za-z0-9][A-Za-z0-9_.-]*, at most MAX: also safe as a file name. */
-bool check_is_name(const char *s, size_t max);
-bool check_is_task_id(const char *s); /* "1.23.4" */
-/* Absolute, without empty, "." or ".." parts. */
-bool check_is_abs_path(const char *s);
 
 must_use int check_hello(const Orlop__Hello *h, struct err *err);
 must_use int check_statuses(Orlop__TaskStatus *const *v, size_t n, struct err *err);

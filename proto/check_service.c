@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "check.h"
+#include "check_bounds.h"
 #include "constraint.h"
 #include "logging.h"
 #include "microvm.h"

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "check.h"
+#include "check_bounds.h"
 
 static int check_size(const Orlop__App *a, const char *what, const char *name, size_t bytes,
                       struct err *err) {

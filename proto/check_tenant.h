@@ -4,7 +4,7 @@
  * Role     what a service is includes what it uses: each scheduler looks up, packs and hashes all of that once for each
  *          mention, at every change and every start, and everybody waits meanwhile. Apps of no tenant pass.
  * Thread   [any]. Pure.
- * Limits   CHECK_TENANT_* of check.h.
+ * Limits   CHECK_TENANT_* of check_bounds.h.
  */
 #ifndef ORLOP_PROTO_CHECK_TENANT_H
 #define ORLOP_PROTO_CHECK_TENANT_H

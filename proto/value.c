@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "check.h"
+#include "check_bounds.h"
 #include "proto/template.h"
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"

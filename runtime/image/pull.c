@@ -20,7 +20,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/image/alias.h"
-#include "runtime/image/import.h"
+#include "runtime/image/commit.h"
 #include "runtime/image/platform.h"
 #include "runtime/image/platforms.h"
 #include "runtime/image/query.h"

@@ -13,7 +13,7 @@
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 #include "runtime/image/alias.h"
-#include "runtime/image/import.h"
+#include "runtime/image/commit.h"
 
 enum { PREFIX_LEN = sizeof "sha256:" - 1, MARK_MAX = 256 };
 

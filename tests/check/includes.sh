@@ -23,12 +23,5 @@ if grep -rnE --include='*.[ch]' '^#include <raft' . | grep -v '^./scheduler/raft
     echo "  ^ only scheduler/raft knows raft"
     bad=1
 fi
-# agent/: folders, and files beside them, know each other in one direction: what depends on each other is
-# tied together by callbacks (agent/agent.h).
-if ! grep -rE --include='*.[ch]' '^#include "agent/' agent |
-    sed -E 's/^([^:]+)\.[ch]:#include "([^"]+)\.h"/\1 \2/; s#agent/([a-z]+)/[a-z_]+#agent/\1#g' |
-    tsort >/dev/null; then
-    echo "  ^ agent: these include each other in a circle"
-    bad=1
-fi
+tests/check/circles agent cli proto runtime scheduler || bad=1
 exit $bad

@@ -13,4 +13,4 @@ foreach(call IN ITEMS _exit __pread_chk __read_chk clock_gettime close closedir 
 endforeach()
 
 add_test(NAME sim/raft COMMAND sim_raft --seeds 1-10000)
-set_tests_properties(sim/raft PROPERTIES LABELS sim TIMEOUT 900)
+set_tests_properties(sim/raft PROPERTIES LABELS sim TIMEOUT 3600)

@@ -17,7 +17,7 @@
 #include "archive.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
-#include "runtime/image/import.h"
+#include "runtime/image/commit.h"
 #include "runtime/image/stage.h"
 
 static int setup(void **state) {

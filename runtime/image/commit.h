@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/image/import.h - the end of an import or pull. [pool] */
-#ifndef ORLOP_IMAGE_IMPORT_H
-#define ORLOP_IMAGE_IMPORT_H
+/* runtime/image/commit.h - the end of an import or pull. [pool] */
+#ifndef ORLOP_IMAGE_COMMIT_H
+#define ORLOP_IMAGE_COMMIT_H
 
 #include "runtime/image/stage.h"
 

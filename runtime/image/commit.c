@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/image/commit.h"
+
+#include <errno.h>
+
+#include "runtime/base/log.h"
+#include "runtime/image/query.h"
+
+/* All platforms came earlier. */
+static bool has_index(const struct image_index *x, const char *hex) {
+    for (size_t i = 0; i < x->n; i++)
+        if (*hex && str_eq(x->v[i].index, hex)) return true;
+    return false;
+}
+
+static int add_found(struct image_index *x, const struct image_index *found) {
+    int r = 0;
+    bool known = found->n && has_index(x, found->v[0].index); /* they are of one pull */
+    for (size_t i = 0; r == 0 && i < found->n; i++) {
+        struct image_entry e = found->v[i];
+        if (e.if_known && !known) *e.index = 0;
+        r = image__index_add(x, e.hex, e.size, e.type, e.name);
+        if (r == 0) image__index_mark(x, &e);
+    }
+    return r;
+}
+
+static bool has_found(const struct image_index *x, const struct image_index *found) {
+    for (size_t i = 0; i < found->n; i++)
+        if (!image__index_by_hex(x, found->v[i].hex)) return false;
+    return true;
+}
+
+/* The images exist from the moment when the index is saved. Under mutex. */
+static int publish(struct image_store *s, const struct image_index *found, struct err *err) {
+    struct image_index x = {0};
+    int r = image__index_copy(&s->index, &x);
+    if (r == 0) r = add_found(&x, found);
+    if (r < 0) (void) err_set(err, r, "write the index");
+    if (r == 0) r = image__store_swap(s, &x, err);
+    image__index_fini(&x);
+    return r;
+}
+
+/* One look and one change: a removal between them would leave names of an image without blobs. */
+int image__import_names(struct image_store *s, const struct image_index *found, struct err *err) {
+    pthread_mutex_lock(&s->mutex);
+    int r = has_found(&s->index, found) ? publish(s, found, err) : -ENOENT;
+    pthread_mutex_unlock(&s->mutex);
+    return r;
+}
+
+int image__import_commit(struct image_stage *g, const struct image_index *found,
+                         struct image_info *ret, struct err *err) {
+    struct image_store *s = g->store;
+    if (found->n == 0) return err_set(err, -EINVAL, "the archive has no image");
+    int r = image__stage_commit(g, err);
+    pthread_mutex_lock(&s->mutex);
+    if (r == 0) r = publish(s, found, err);
+    pthread_mutex_unlock(&s->mutex);
+    if (r == 0) return image__info(s, found->v[0].hex, false, ret, err);
+    /* What it has to leave, the next removal or the next open takes. */
+    if (image__gc(s, NULL, NULL) < 0) log_debug("image.gc", "import=failed");
+    return r;
+}
