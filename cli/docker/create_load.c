@@ -19,6 +19,10 @@ static int add_text(const char *text, size_t n, void *to) {
     return 0;
 }
 
+void create_write(const json_t *file, struct buf *ret) {
+    (void) json_dump_callback(file, add_text, ret, JSON_COMPACT);
+}
+
 /* The first error, and all warnings. */
 static int read_issues(const struct compose_project *p, const struct create_file *f,
                        json_t *warnings, struct err *err) {
@@ -40,7 +44,7 @@ int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, 
     struct compose_project *p = NULL;
     struct buf text;
     buf_init(&text, YAML_MAX);
-    (void) json_dump_callback(f->file, add_text, &text, JSON_COMPACT);
+    create_write(f->file, &text);
     const struct compose_options o = {
         .more = buf_str(&text), .no_files = true, .project_name = f->app};
     int r = buf_error(&text);

@@ -8,6 +8,7 @@
 
 #include "manifest.pb-c.h"
 #include "proto/arena.h"
+#include "runtime/base/buf.h"
 #include "runtime/base/err.h"
 #include "shape.h"
 
@@ -50,6 +51,8 @@ struct create_file {
     const char *(*field_of)(
         const char *key); /* of the body, for a key such as "ports[1]"; NULL: not known */
 };
+/* FILE as the text of a Compose file. */
+void create_write(const json_t *file, struct buf *ret);
 /* As docker_create. */
 must_use int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret,
                          json_t *warnings, struct err *err);

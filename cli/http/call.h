@@ -34,6 +34,8 @@ struct orlop {
     uint8_t id[16]; /* of us, in RequestId */
     uint64_t writes;
     bool writers[HTTP_CONNECTIONS_MAX]; /* call_request_id: which numbers calls have */
+    int door;                           /* builder.h */
+    unsigned builds;                    /* that run */
     struct list execs, consoles;        /* exec.c */
 };
 

@@ -80,11 +80,11 @@ static const struct function {
     {"GET", "/system/df", docker_show_usage, NULL},
     {"POST", "/auth", docker_login, NULL},
     {"GET", "/distribution/*/json", docker_ask_registry, NULL},
-    {"POST", "/build", NULL, "'orlop build' does"},
+    {"POST", "/build", docker_build, NULL},
     {"POST", "/build/prune", docker_prune_builds, NULL},
-    {"POST", "/build/*", NULL, "'orlop build' does"},
-    {"POST", "/session", NULL, "'orlop build' builds"},
-    {"POST", "/grpc", NULL, "'orlop build' builds"},
+    {"POST", "/build/cancel", NULL, "a build ends when its client leaves"},
+    {"POST", "/session", NULL, "there is no BuildKit; set DOCKER_BUILDKIT=0"},
+    {"POST", "/grpc", NULL, "there is no BuildKit; set DOCKER_BUILDKIT=0"},
     {"POST", "/commit", docker_commit, NULL},
     {"GET", "/swarm", docker_inspect_swarm, NULL},
     {"GET", "/swarm/unlockkey", NULL, "a cluster is not locked"},
@@ -127,8 +127,8 @@ bool docker_streams(const char *method, const char *path) {
     char name[ROUTE_NAME_MAX];
     const char *rest = route_path(path, NULL);
     const struct function *f = rest ? find(method, rest, name) : NULL;
-    return f && (f->handler == docker_load_images || f->handler == docker_create_image ||
-                 f->handler == docker_write_archive);
+    return f && (f->handler == docker_build || f->handler == docker_load_images ||
+                 f->handler == docker_create_image || f->handler == docker_write_archive);
 }
 
 static void refuse_path(struct call *c) {

@@ -85,7 +85,9 @@ void docker_update_container(struct call *c);
 void docker_connect(struct call *c);
 void docker_disconnect(struct call *c);
 
-/* commit.c, usage.c */
+/* build.c, commit.c, usage.c */
+void docker_build(struct call *c);
+void docker_prune_builds(struct call *c);
 void docker_commit(struct call *c);
 void docker_show_usage(struct call *c);
 
@@ -94,13 +96,16 @@ void docker_prune_containers(struct call *c);
 void docker_prune_images(struct call *c);
 void docker_prune_networks(struct call *c);
 void docker_prune_volumes(struct call *c);
-void docker_prune_builds(struct call *c);
 
 /* registry.c */
 void docker_login(struct call *c);
 void docker_ask_registry(struct call *c);
 void docker_pull_image(struct call *c);
 void docker_push_image(struct call *c);
+/* A line of an answer that tells of progress. LINE is taken. */
+void docker_say(struct call *c, json_t *line);
+/* The header NAME, a JSON object in base64: a new reference. NULL: there is none, or it is wrong, and answered. */
+json_t *docker_read_header(struct call *c, const char *name);
 /* `X-Registry-Auth`, for the registry of IMAGE; *RET is NULL without one. False: it is wrong, and answered. */
 must_use bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin **ret);
 

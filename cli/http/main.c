@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop-http: holds RUN/docker.sock, and reads nothing that comes there. A client makes it start a worker, which has no
- * rights, and which ends when nobody is left. One that dies takes its clients' connections along; the socket stays. */
+ * rights, and which ends when nobody is left. One that dies takes its clients' connections along; the socket stays.
+ * For each build it forks a builder. */
 #include <errno.h>
 #include <grp.h>
 #include <poll.h>
@@ -17,6 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "builder.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
@@ -37,7 +39,10 @@ struct holder {
     struct paths paths;
     char api[PATHS_FULL_MAX], own[PATHS_FULL_MAX]; /* sockets */
     int listener, signals;
-    bool end; /* SIGTERM */
+    char *orlop;  /* the program */
+    pid_t worker; /* 0: none */
+    int status;   /* of the last one */
+    bool end;     /* SIGTERM */
 };
 
 /* --- sockets ----------------------------------------------------------------------------------- */
@@ -101,7 +106,7 @@ static void refuse_clients(const struct holder *h) {
 
 /* --- the worker -------------------------------------------------------------------------------- */
 
-_Noreturn static void be_worker(const struct holder *h) {
+_Noreturn static void be_worker(const struct holder *h, int door) {
     struct err err = {0};
     sigset_t none;
     sigemptyset(&none);
@@ -109,7 +114,7 @@ _Noreturn static void be_worker(const struct holder *h) {
     log_init("http");
     int r = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ? -errno : 0;
     if (r == 0) r = worker_confine(h->api, &err);
-    if (r == 0) r = worker_run(h->listener, "ipc:///" CONFINE_SOCKET, &err);
+    if (r == 0) r = worker_run(h->listener, door, "ipc:///" CONFINE_SOCKET, &err);
     if (r < 0) log_error("http.worker", "err=\"%s\"", err.text[0] ? err.text : err_text(r));
     _exit(r < 0 ? EXIT_FAILURE : EXIT_SUCCESS); /* threads go with it */
 }
@@ -121,22 +126,39 @@ static void wait_for(struct holder *h, int fd, int ms) {
     if (poll(f, array_len(f), ms) <= 0 || !f[0].revents) return;
     while (read(h->signals, &info, sizeof info) == sizeof info)
         if (info.ssi_signo != SIGCHLD) h->end = true;
+    int status;
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        if (pid != h->worker) continue; /* a builder */
+        h->worker = 0;
+        h->status = status;
+    }
+}
+
+/* False: the worker has closed DOOR. */
+static bool start_builder(const struct holder *h, int door) {
+    auto_fd int socket = builder_accept(door);
+    if (socket >= 0 && fork() == 0)
+        builder_run(socket, &h->paths, h->orlop); /* no child: the worker hears a hang-up */
+    return socket != -EPIPE;
 }
 
 static void run_worker(struct holder *h) {
     int64_t began = clock_mono_ms();
-    int status = 0;
-    pid_t pid = fork();
-    if (pid == 0) be_worker(h);
+    int ends[2] = {-1, -1};
+    pid_t pid = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0 ? -1 : fork();
     if (pid < 0) log_error("http.worker", "err=\"%s\"", err_text(errno));
-    while (pid > 0 && waitpid(pid, &status, WNOHANG) == 0) {
-        wait_for(h, -1, -1);
-        if (h->end) (void) kill(pid, SIGTERM);
+    fd_close(&ends[pid == 0 ? 0 : 1]);
+    if (pid == 0) be_worker(h, ends[1]);
+    auto_fd int door = ends[0];
+    for (h->worker = pid > 0 ? pid : 0; h->worker;) {
+        wait_for(h, door, -1);
+        if (door >= 0 && !start_builder(h, door)) fd_close(&door);
+        if (h->end && h->worker) (void) kill(pid, SIGTERM);
     }
-    if (h->end || (pid > 0 && status == 0)) return;
+    if (h->end || (pid > 0 && h->status == 0)) return;
     if (pid > 0)
         log_warn("http.worker", "status=0x%x next=\"another for the next client\"",
-                 (unsigned) status);
+                 (unsigned) h->status);
     if (clock_mono_ms() - began < BROKEN_MS) wait_for(h, -1, BROKEN_MS);
 }
 
@@ -161,6 +183,7 @@ static int set_up(struct holder *h, struct err *err) {
         files.rlim_cur = files.rlim_max;
         (void) setrlimit(RLIMIT_NOFILE, &files); /* fewer: fewer clients */
     }
+    builder_clean_up(&h->paths);
     paths_run(&h->paths, "api.sock", h->api);
     paths_run(&h->paths, "docker.sock", h->own);
     h->listener = listen_here(h, err);
@@ -180,12 +203,12 @@ static int catch_signals(void) {
 int main(int argc, char *argv[]) {
     struct holder h = {.listener = -1};
     struct err err = {0};
-    (void) argv;
     fd_fill_standard();
-    if (argc != 1) {
+    if (argc != 2) {
         (void) fputs("orlop-http is started by Orlop, when ORLOP_DOCKER_API=1 is set\n", stderr);
         return 2;
     }
+    h.orlop = argv[1];
     log_init("http");
     mem_be_thrifty();
     h.signals = catch_signals();
@@ -200,6 +223,7 @@ int main(int argc, char *argv[]) {
         struct pollfd f = {.fd = h.listener, .events = POLLIN};
         if (!h.end && poll(&f, 1, 0) > 0) serve(&h);
     }
-    (void) unlink(h.own); /* clients hear that nobody is there */
+    (void) unlink(h.own);            /* clients hear that nobody is there */
+    while (wait(NULL) > 0) continue; /* builders, which have heard the worker hang up */
     return EXIT_SUCCESS;
 }

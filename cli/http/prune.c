@@ -264,10 +264,3 @@ void docker_prune_images(struct call *c) {
              &p->list);
     call_then(c, remove_images);
 }
-
-/* --- builds ------------------------------------------------------------------------------------ */
-
-/* `docker system prune` asks for it. Nothing is built through this API, so that it has no cache. */
-void docker_prune_builds(struct call *c) {
-    call_answer(c, 200, json_pack("{s:n, s:i}", "CachesDeleted", "SpaceReclaimed", 0));
-}

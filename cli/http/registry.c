@@ -10,7 +10,7 @@
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 
-enum { AUTH_MAX = 16 << 10 };
+enum { AUTH_MAX = HTTP_HEAD_MAX };
 
 struct transfer {
     char *name;
@@ -26,9 +26,9 @@ static struct transfer *begin(struct call *c) {
 
 /* --- logins ------------------------------------------------------------------------------------ */
 
-/* `X-Registry-Auth`: JSON in base64, of the kind for addresses. NULL: none, or it is wrong, and answered. */
-static json_t *read_auth(struct call *c) {
-    const char *text = http_header(c->http, "X-Registry-Auth");
+/* Its base64 is of the kind for addresses. */
+json_t *docker_read_header(struct call *c, const char *name) {
+    const char *text = http_header(c->http, name);
     size_t n = text ? strcspn(text, "=") : 0;
     if (!n) return NULL;
     auto_free char *plain = need(mem_zalloc(n + 5)), *raw = need(mem_zalloc(n + 5));
@@ -37,9 +37,10 @@ static json_t *read_auth(struct call *c) {
     int len = n > AUTH_MAX
                   ? -1
                   : EVP_DecodeBlock((unsigned char *) raw, (const unsigned char *) plain, (int) n);
-    json_t *j = len < 0 ? NULL : json_loads(raw, 0, NULL);
+    json_t *j = len < 0 ? NULL : json_loads(raw, JSON_DECODE_ANY, NULL);
     explicit_bzero(raw, strlen(raw));
-    if (!json_is_object(j)) call_refuse(c, 400, "X-Registry-Auth is no JSON object in base64");
+    if (!json_is_object(j) && !json_is_null(j))
+        call_refuse(c, 400, "%s is no JSON object in base64", name);
     if (json_is_object(j)) return j;
     json_decref(j);
     return NULL;
@@ -58,7 +59,7 @@ static Orlop__RegistryLogin *login_of(struct call *c, const json_t *auth) {
 bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin **ret) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    json_t *auth = read_auth(c);
+    json_t *auth = docker_read_header(c, "X-Registry-Auth");
     *ret = NULL;
     if (!auth) return !http_is_answered(c->http);
     Orlop__RegistryLogin *l = login_of(c, auth);
@@ -126,7 +127,7 @@ void docker_ask_registry(struct call *c) {
 
 /* --- pull and push ----------------------------------------------------------------------------- */
 
-static void say(struct call *c, json_t *line) {
+void docker_say(struct call *c, json_t *line) {
     auto_free char *text = json_dumps(need(line), JSON_COMPACT);
     http_write(c->http, need(text), strlen(text));
     http_write(c->http, "\r\n", 2);
@@ -148,7 +149,8 @@ static void say_layer(struct call *c, const Orlop__ImagePullLayer *l) {
     json_t *detail = loads ? json_pack("{s:I, s:I}", "current", (json_int_t) l->bytes, "total",
                                        (json_int_t) l->total)
                            : json_object();
-    say(c, json_pack("{s:s, s:o, s:s}", "status",
+    docker_say(
+        c, json_pack("{s:s, s:o, s:s}", "status",
                      (size_t) l->state < array_len(words) ? words[l->state][x->pushes] : "Working",
                      "progressDetail", need(detail), "id", l->id));
 }
@@ -161,24 +163,24 @@ static void on_progress(struct call *c, const uint8_t *body, size_t len) {
         arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
     if (m && !http_is_answered(c->http)) {
         call_stream(c, "application/json");
-        say(c, json_pack("{s:o}", "status",
-                         json_sprintf("%s %s", x->pushes ? "Pushing" : "Pulling", x->name)));
+        docker_say(c, json_pack("{s:o}", "status",
+                                json_sprintf("%s %s", x->pushes ? "Pushing" : "Pulling", x->name)));
     }
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) say_layer(c, m->layer);
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
-        say(c, json_pack("{s:s}", "status", m->waiting));
+        docker_say(c, json_pack("{s:s}", "status", m->waiting));
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE && x->pushes) {
-        say(c, json_pack("{s:o}", "status",
-                         json_sprintf("%s: digest: %s", x->name, m->image->digest)));
-        say(c, json_pack("{s:{}, s:{s:s, s:s}}", "progressDetail", "aux", "Tag", x->tag, "Digest",
-                         m->image->digest));
+        docker_say(c, json_pack("{s:o}", "status",
+                                json_sprintf("%s: digest: %s", x->name, m->image->digest)));
+        docker_say(c, json_pack("{s:{}, s:{s:s, s:s}}", "progressDetail", "aux", "Tag", x->tag,
+                                "Digest", m->image->digest));
     } else if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
-        say(c, json_pack("{s:o}", "status", json_sprintf("Digest: %s", m->image->digest)));
-        say(c,
-            json_pack("{s:o}", "status",
-                      json_sprintf("Status: %s for %s",
-                                   m->was_here ? "Image is up to date" : "Downloaded newer image",
-                                   x->name)));
+        docker_say(c, json_pack("{s:o}", "status", json_sprintf("Digest: %s", m->image->digest)));
+        docker_say(c, json_pack("{s:o}", "status",
+                                json_sprintf("Status: %s for %s",
+                                             m->was_here ? "Image is up to date"
+                                                         : "Downloaded newer image",
+                                             x->name)));
     }
     arena_fini(&a);
 }
@@ -191,7 +193,7 @@ static void on_over(struct call *c, const struct err *err) {
     }
     const char *text = err->text[0] ? err->text : err_text(err->code);
     if (err->code)
-        say(c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
+        docker_say(c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
     http_end(c->http);
 }
 

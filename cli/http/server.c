@@ -343,7 +343,7 @@ const char *http_query(const struct http_request *r, const char *name) {
 }
 
 struct wanted {
-    const char *name;
+    const char *name; /* NULL: all, with their names */
     struct strv *ret;
 };
 
@@ -351,13 +351,18 @@ static enum MHD_Result add_value(void *ctx, enum MHD_ValueKind kind, const char 
                                  const char *value) {
     const struct wanted *w = ctx;
     (void) kind;
-    if (str_eq(name, w->name) && value) ensure(strv_add(w->ret, value) == 0);
+    if (value && !w->name) ensure(strv_add(w->ret, name) == 0);
+    if (value && (!w->name || str_eq(name, w->name))) ensure(strv_add(w->ret, value) == 0);
     return MHD_YES;
 }
 
 void http_query_each(const struct http_request *r, const char *name, struct strv *ret) {
     struct wanted w = {name, ret};
     (void) MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND, add_value, &w);
+}
+
+void http_query_all(const struct http_request *r, struct strv *ret) {
+    http_query_each(r, NULL, ret);
 }
 
 const char *http_header(const struct http_request *r, const char *name) {

@@ -51,6 +51,7 @@ const char *http_method(const struct http_request *r);
 const char *http_path(const struct http_request *r);
 const char *http_query(const struct http_request *r, const char *name); /* NULL: it is not there */
 void http_query_each(const struct http_request *r, const char *name, struct strv *ret);
+void http_query_all(const struct http_request *r, struct strv *ret); /* each name, then its value */
 const char *http_header(const struct http_request *r, const char *name);
 const char *http_body(const struct http_request *r); /* NUL behind it; "" for none */
 

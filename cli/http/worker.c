@@ -32,7 +32,7 @@ int worker_confine(const char *api, struct err *err) {
             (const char *const[]){
                 /* sockets; which ones is said by `socket` */
                 "accept4", "connect", "getpeername", "getsockname", "getsockopt", "recvfrom",
-                "recvmsg", "sendmsg", "sendto", "setsockopt", "shutdown",
+                "recvmsg", "sendmsg", "sendto", "setsockopt", "shutdown", "socketpair",
                 /* descriptors; there are no files */
                 "close", "dup", "dup2", "dup3", "epoll_create1", "epoll_ctl", "epoll_pwait",
                 "epoll_wait", "eventfd2", "fcntl", "fstat", "ioctl", "newfstatat", "pipe2", "poll",
@@ -109,12 +109,13 @@ static void say_farewell(struct worker *w) {
         (void) uv_run(&w->loop, UV_RUN_ONCE);
 }
 
-int worker_run(int listener, const char *url, struct err *err) {
+int worker_run(int listener, int door, const char *url, struct err *err) {
     static struct worker w; /* the process ends with it */
     int r = uv_loop_init(&w.loop);
     if (r == 0) r = uv_timer_init(&w.loop, &w.timer);
     if (r < 0) return err_set(err, r, "make an event loop");
     w.timer.data = &w;
+    w.orlop.door = door;
     r = connect_to_orlop(&w, url, err);
     if (r < 0) return r;
     const struct http_ops ops = {docker_serve, docker_streams, docker_headers};

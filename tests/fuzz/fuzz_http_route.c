@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Paths and filters of clients of Docker's API. The first byte chooses. */
+/* Paths, filters and the query of a build, of clients of Docker's API. The first byte chooses. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
+#include "cli/docker/build.h"
 #include "cli/http/route.h"
 #include "runtime/base/mem.h"
 
@@ -31,11 +32,27 @@ static void filters(const char *text) {
     json_decref(f);
 }
 
+/* Names and values, with "&" between them. A builder takes what a worker has taken. */
+static void build(char *text) {
+    struct strv query = {0};
+    struct err err = {0};
+    for (char *part; (part = strsep(&text, "&"));) ensure(strv_add(&query, part) == 0);
+    json_t *wish = docker_build_wish(&query, NULL, "unnamed", &err),
+           *again = wish ? shape_read(wish, docker_build_shape, &err) : NULL;
+    ensure(wish ? json_equal(wish, again) && !shape_flag(wish, "prune") : err.code < 0);
+    if (wish) mem_free(docker_build_file(wish, "context"));
+    json_decref(again);
+    json_decref(wish);
+    strv_fini(&query);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 1 || size > 4096) return 0;
     auto_free char *text = mem_strndup((const char *) data + 1, size - 1);
     if (!text) return 0;
-    if (data[0] % 2)
+    if (data[0] == 'b')
+        build(text);
+    else if (data[0] % 2)
         path(text);
     else
         filters(text);

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Docker's API around containers, with the program `docker`: images made of them, a registry, changes in place, pruning.
+# Docker's API around containers, with the program `docker`: images that are built or made of them, a registry, changes in place, pruning.
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/registry.sh"
 export DOCKER_HOST=unix://$ORLOP_RUN_DIR/docker.sock DOCKER_CONFIG=$test_dir/docker
@@ -39,6 +39,34 @@ quiet docker rmi flat:1
 auth=$(printf '{"username":"%s","password":"%s"}' "$registry_user" "$registry_password" | basenc -w0 --base64url)
 expect_match "what its name means there" "\"digest\":\"$digest\"" \
     "$(curl -sS --unix-socket "$ORLOP_RUN_DIR/docker.sock" -H "X-Registry-Auth: $auth" http://d/distribution/$image/json)"
+
+# Builds, by Buildah; this one's base comes from the registry, with the client's login.
+if command -v buildah >/dev/null; then
+    mkdir "$test_dir/context" && cd "$test_dir/context" || fail "a context"
+    printf 'FROM busybox\nRUN echo begun; sleep inf\n' >Dockerfile
+    docker build --network none . >"$test_dir/out" 2>&1 &
+    client=$!
+    wait_until 60 grep '^begun' "$test_dir/out" || fail "a build says nothing before its end"
+    kill $client && wait $client
+    ended() { [ -z "$(ls "$ORLOP_STATE_DIR/contexts")" ] && flock -n "$ORLOP_STATE_DIR/build/lock" true; }
+    wait_until 60 ended || fail "a build goes on without its client"
+    head -c 3000000 /dev/urandom >large
+    printf '%s\n' "FROM $image" 'ARG A' 'COPY large /' 'RUN echo "$A" >/arg; echo of a step' >Dockerfile
+    quiet docker rmi $image
+    quiet docker build --network none -t built -t built:2 --build-arg 'A=$B' --label l=m .
+    expect_match "what a step prints" "^of a step$" "$(cat "$test_dir/out")"
+    expect "docker build" "\$B $(md5sum <large)" "$(docker run --pull never --rm built:2 sh -c 'cat /arg; md5sum </large' | paste -sd' ')"
+    expect "its label" m "$(docker inspect -f '{{.Config.Labels.l}}' built)"
+    printf 'FROM busybox\nRUN exit 3\n' >Dockerfile
+    expect_code 1 docker build --network none --compress .
+    expect_match "a step that fails" "RUN exit 3.*exit status 3" "$(tail -1 <<<"$out")"
+    expect_code 1 docker build --memory 1g .
+    expect_match "what has no place" "memory is not supported by Orlop" "$out"
+    quiet docker builder prune -af
+    [ ! -e "$ORLOP_STATE_DIR/build/cache" ] || fail "docker builder prune"
+    quiet docker rmi built built:2
+    cd / || fail cd
+fi
 
 # In place: it keeps its id and its files.
 quiet docker network create --subnet 10.99.0.0/24 --label keep=no side

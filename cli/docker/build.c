@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "build.h"
+
+#include <errno.h>
+
+#include "cli/cli.h"
+#include "create_parts.h"
+#include "runtime/base/buf.h"
+#include "runtime/base/mem.h"
+
+enum { FILE_MAX = 8 << 20 };
+
+static const struct shape login[] = {
+    {"username password auth email serveraddress identitytoken", SHAPE_TEXT, NULL}, {0}};
+static const struct shape each_login = {"", SHAPE_OBJECT, login};
+
+/* No container of a step stays, whatever `rm` and `forcerm` say; `q` and `version` are the worker's. */
+const struct shape docker_build_shape[] = {
+    {"t extrahosts", SHAPE_TEXTS, NULL},
+    {"dockerfile target networkmode platform version", SHAPE_TEXT, NULL},
+    {"nocache pull q rm forcerm prune", SHAPE_FLAG, NULL},
+    {"shmsize", SHAPE_COUNT, NULL},
+    {"buildargs labels", SHAPE_PAIRS, NULL},
+    {"ulimits", SHAPE_OBJECTS, create_ulimit_shape},
+    {"logins", SHAPE_MAP, &each_login},
+    {0}};
+
+/* --- the wish ---------------------------------------------------------------------------------- */
+
+static bool is_among(const char *names, const char *name) {
+    auto_free char *word = need(mem_printf(" %s ", name));
+    return strstr(names, word) != NULL;
+}
+
+/* An argument without a value is one that the client's environment has not. */
+static void drop_nulls(json_t *object) {
+    const char *key;
+    json_t *v;
+    void *next;
+    json_object_foreach_safe(object, next, key, v) {
+        if (json_is_null(v)) (void) json_object_del(object, key);
+    }
+}
+
+/* The others are JSON, as "0", "null" and "{}" are. */
+static json_t *value_of(const char *name, const char *text) {
+    if (is_among(" t extrahosts dockerfile target networkmode platform version ", name))
+        return json_string(text);
+    if (is_among(" nocache pull q rm forcerm ", name))
+        return json_boolean(*text && !str_eq(text, "0") && strcasecmp(text, "false") != 0);
+    if (str_eq(name, "isolation") && str_eq(text, "default")) return json_null();
+    json_t *v =
+        strcasecmp(text, "false") == 0 ? json_false() : json_loads(text, JSON_DECODE_ANY, NULL);
+    if (str_eq(name, "buildargs")) drop_nulls(v);
+    return v ? v : json_string(text);
+}
+
+static int add_parameter(json_t *to, const char *name, const char *text, struct err *err) {
+    if (!str_is_utf8(name, strlen(name)) || !str_is_utf8(text, strlen(text)))
+        return err_say(err, -EINVAL, "a parameter is not UTF-8");
+    if (!strcasecmp(name, "prune") || !strcasecmp(name, "logins"))
+        return err_say(err, -EINVAL, "%s is not supported by Orlop", name);
+    json_t *list = is_among(" t extrahosts ", name) ? json_object_get(to, name) : NULL;
+    if (!list)
+        create_set(to, name, value_of(name, text));
+    else if (*text)
+        create_push(list, json_string(text));
+    return 0;
+}
+
+static int check_wish(const json_t *wish, struct err *err) {
+    const char *version = shape_text(wish, "version"), *file = shape_text(wish, "dockerfile");
+    auto_free char *parts = need(mem_printf("/%s/", file));
+    if (*version && !str_eq(version, "1"))
+        return err_say(err, -EINVAL,
+                       "version: Buildah builds here, not BuildKit; set DOCKER_BUILDKIT=0");
+    if (*file == '/' || strstr(parts, "/../"))
+        return err_say(err, -EINVAL, "dockerfile: it has to be within the context");
+    return 0;
+}
+
+json_t *docker_build_wish(const struct strv *query, json_t *logins, const char *name,
+                          struct err *err) {
+    json_t *sent = need(json_pack("{s:[], s:[], s:O?}", "t", "extrahosts", "logins", logins));
+    int r = 0;
+    for (size_t i = 0; !r && i + 1 < query->n; i += 2)
+        r = add_parameter(sent, query->v[i], query->v[i + 1], err);
+    if (!json_array_size(json_object_get(sent, "t")))
+        create_push(json_object_get(sent, "t"), json_string(name));
+    json_t *wish = r ? NULL : shape_read(sent, docker_build_shape, err);
+    json_decref(sent);
+    if (wish && check_wish(wish, err) == 0) return wish;
+    json_decref(wish);
+    return NULL;
+}
+
+/* --- the files --------------------------------------------------------------------------------- */
+
+static json_t *as_list(const json_t *text) {
+    return json_pack("[O]", text);
+}
+
+static json_t *network(const json_t *mode) {
+    return json_string(str_eq(json_string_value(mode), "bridge") ? "default"
+                                                                 : json_string_value(mode));
+}
+
+char *docker_build_file(const json_t *wish, const char *context) {
+    static const struct {
+        const char *from, *to;
+        json_t *(*turn)(
+            const json_t *value); /* where it gives NULL, the file's reader says what is wrong */
+    } keys[] = {{"dockerfile", "dockerfile", NULL},    {"target", "target", NULL},
+                {"networkmode", "network", network},   {"platform", "platforms", as_list},
+                {"nocache", "no_cache", NULL},         {"pull", "pull", NULL},
+                {"shmsize", "shm_size", NULL},         {"buildargs", "args", create_pairs},
+                {"labels", "labels", create_pairs},    {"extrahosts", "extra_hosts", NULL},
+                {"ulimits", "ulimits", create_ulimits}};
+    json_t *build = need(json_pack("{s:s}", "context", context)),
+           *tags = json_deep_copy(json_object_get(wish, "t"));
+    json_t *file = need(json_pack("{s:s, s:{s:{s:O?, s:o}}}", "name", "build", "services", "image",
+                                  "image", json_array_get(tags, 0), "build", build));
+    struct buf text;
+    for (size_t i = 0; i < array_len(keys); i++) {
+        const json_t *v = json_object_get(wish, keys[i].from);
+        if (create_is_default(v)) continue;
+        json_t *value = keys[i].turn ? keys[i].turn(v) : NULL;
+        create_set(build, keys[i].to, value ? value : json_deep_copy(v));
+    }
+    if (json_array_remove(tags, 0) == 0) create_set(build, "tags", json_incref(tags));
+    buf_init(&text, FILE_MAX);
+    create_write(file, &text);
+    json_decref(tags);
+    json_decref(file);
+    return need(buf_take(&text)); /* a wish is far shorter */
+}
+
+char *docker_build_logins(const json_t *wish) {
+    json_t *logins = json_object_get(wish, "logins"),
+           *doc = need(json_pack("{s:o}", "auths", logins ? json_incref(logins) : json_object()));
+    char *text = need(json_dumps(doc, JSON_COMPACT));
+    json_decref(doc);
+    return text;
+}
