@@ -88,7 +88,7 @@ static json_t *json_of_bytes(const ProtobufCBinaryData *b) {
 
 static bool is_address(const char *name) {
     return str_eq(name, "address") || str_eq(name, "vip") || str_eq(name, "gateway") ||
-           str_eq(name, "subnet");
+           str_eq(name, "subnet") || str_eq(name, "known_addresses");
 }
 
 static json_t *json_of_value(const ProtobufCFieldDescriptor *f, const void *at) {

@@ -12,9 +12,10 @@
 
 static const struct {
     const char *who, *file, *store;
+    const char *key; /* the row of the node that it was may still have it; NULL: none */
 } parts[] = {
-    {"scheduler", "fresh-scheduler", "raft"},
-    {"agent", "fresh-agent", "agent"},
+    {"scheduler", "fresh-scheduler", "raft", NULL},
+    {"agent", "fresh-agent", "agent", "cluster/wireguard.key"},
 };
 
 int fresh_mark(const char *path, struct err *err) {
@@ -35,6 +36,8 @@ int fresh_begin(const struct paths *p, const char *who, struct err *err) {
         snprintf(mark, sizeof mark, "cluster/%s", parts[i].file);
         if (!str_eq(parts[i].who, who) || faccessat(state, mark, F_OK, 0) < 0) continue;
         int r = fd_remove_tree(state, parts[i].store);
+        if (r == 0 && parts[i].key && unlinkat(state, parts[i].key, 0) < 0 && errno != ENOENT)
+            r = -errno;
         if (r == 0 && (fsync(state) < 0 || unlinkat(state, mark, 0) < 0)) r = -errno;
         if (r < 0) return err_set(err, r, "forget %s/%s", p->state, parts[i].store);
     }

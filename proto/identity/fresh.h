@@ -13,7 +13,7 @@
 
 /* DIR: STATE/cluster. Before the new identity is written there. */
 must_use int fresh_mark(const char *dir, struct err *err);
-/* WHO: "scheduler" (STATE/raft) or "agent" (STATE/agent), which holds its lock and has opened nothing. */
+/* WHO: "scheduler" (STATE/raft) or "agent" (STATE/agent, and its key for WireGuard), which holds its lock and has opened nothing. */
 must_use int fresh_begin(const struct paths *p, const char *who, struct err *err);
 
 #endif

@@ -274,9 +274,11 @@ static void peer_element(struct writer *w, const char *verb, const void *item) {
 
 static void machine_element(struct writer *w, const char *verb, const void *item) {
     char ip[STR_IPV4_MAX];
-    str_from_ipv4(((const struct net__machine *) item)->address, ip);
+    const struct net__machine *m = item;
+    str_from_ipv4(m->address, ip);
     element(w, verb, in_table, "machines", "%s", ip);
     element(w, verb, in_hold, "machines", "%s", ip);
+    if (m->unproven) element(w, verb, in_table, "unproven", "%s", ip);
 }
 
 static void place_element(struct writer *w, const char *verb, const void *item) {

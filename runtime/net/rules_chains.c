@@ -91,6 +91,7 @@ static const char far_sets[] =
     "  set blocks { type ether_addr . ipv4_addr; }\n"
     "  set singles { type ether_addr . ipv4_addr; }\n";
 static const char far_maps[] =
+    "  set unproven { type ipv4_addr; }\n"
     "  set anywhere { type inet_proto . inet_service; }\n"
     "  set opens { type ipv4_addr . inet_proto . inet_service; }\n"
     "  map entry { type ether_addr : mark; }\n"
@@ -300,12 +301,13 @@ static const char to_published[] = "    ip daddr . meta l4proto . th dport @open
 /* Every machine answers on every published port, also for others' tasks. What a tenant asks of one is translated
  * here already: there a program of its own may have that port, and could not tell a tenant from this machine. Nothing
  * else of his gets there, so no port of mode host either. Machines say what addresses they have: what is here, or a
- * task's, is not theirs. */
+ * task's, is not theirs, and what may be a stranger's is only refused: who has the port would get his connections. */
 static const char ask_machines[] =
     "    iifgroup @tenants ip daddr @machines iifgroup != @internal fib daddr type != local "
     "ip daddr . ip daddr != @samenet goto ask_machine\n";
 static const char ask_machine[] =
     "  chain ask_machine {\n"
+    "    ip daddr @unproven accept\n"
     "    ip daddr . meta l4proto . th dport vmap @pubh\n"
     "    meta l4proto . th dport @anywhere meta l4proto . th dport vmap @pub\n"
     "  }\n";

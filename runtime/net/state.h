@@ -100,6 +100,7 @@ struct net__peer { /* another machine */
 struct
     net__machine { /* what other machines are reached by, also who is down: no tenant's, but for published ports */
     uint32_t address;
+    uint32_t unproven; /* it may be a stranger's: no port of it is taken for a published one */
 };
 struct net__remote { /* a part of a network that lives there */
     uint32_t subnet, prefix_len;

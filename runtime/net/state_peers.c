@@ -54,7 +54,20 @@ static int by_address(const void *a, const void *b) {
     return (*x > *y) - (*x < *y);
 }
 
-/* Several may have the same, as that of a bridge for containers. They say them themselves. */
+static int by_address_and_doubt(const void *a, const void *b) {
+    const struct net__machine *x = a, *y = b;
+    int r = by_address(a, b);
+    return r ? r : by_address(&x->unproven, &y->unproven);
+}
+
+static struct net__machine machine_of(const Orlop__ViewPeer *p, uint32_t address) {
+    struct net__machine m = {.address = address};
+    for (size_t i = 0; i < p->n_unproven && !m.unproven; i++)
+        m.unproven = p->unproven[i] == address;
+    return m;
+}
+
+/* Several may have the same, as that of a bridge for containers: one that has it for certain comes first. */
 static int add_machines(struct net__state *s, const struct net_config *cfg,
                         const struct net_view *view) {
     size_t n = 0;
@@ -64,10 +77,10 @@ static int add_machines(struct net__state *s, const struct net_config *cfg,
     n = 0;
     for (size_t i = 0; i < view->n_peers; i++) {
         const Orlop__ViewPeer *p = view->peers[i];
-        v[n++].address = p->address;
-        for (size_t k = 0; k < p->n_addresses; k++) v[n++].address = p->addresses[k];
+        v[n++] = machine_of(p, p->address);
+        for (size_t k = 0; k < p->n_addresses; k++) v[n++] = machine_of(p, p->addresses[k]);
     }
-    if (n > 1) qsort(v, n, sizeof *v, by_address);
+    if (n > 1) qsort(v, n, sizeof *v, by_address_and_doubt);
     for (size_t i = 0; i < n; i++) {
         bool again = s->n_machines && v[s->n_machines - 1].address == v[i].address;
         bool vip = value_subnets_meet(v[i].address, 32, cfg->vip_pool, cfg->vip_pool_prefix);

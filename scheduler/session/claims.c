@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "claims.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
+#include "proto/limits.h"
 #include "runtime/base/log.h"
+#include "runtime/base/str.h"
+
+/* --- host name and size ---------------------------------------------------------------------- */
 
 /* As constraints compare it. */
 static const struct node *other_called(const struct state *s, const struct node *but,
@@ -58,7 +65,83 @@ void claims_check(const struct state *s, const char *node, bool trusted, struct 
                   Orlop__Inventory *said) {
     const struct node *n = state_node(s, node);
     said->believed_memory_bytes = said->believed_cpu_millis = 0;
+    said->n_known_addresses = 0;
     if (!n || trusted) return;
     check_hostname(s, n, a, said);
     if (n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) check_size(n, said);
+}
+
+/* --- the key for WireGuard ------------------------------------------------------------------- */
+
+static bool has_key(const struct node *n, const Orlop__Inventory *inv) {
+    const ProtobufCBinaryData *a = &n->inventory->wireguard_key, *b = &inv->wireguard_key;
+    return a->len && a->len == b->len && memcmp(a->data, b->data, a->len) == 0;
+}
+
+int claims_check_key(const struct state *s, const char *node, const Orlop__Inventory *said,
+                     struct err *why) {
+    const struct node *self = state_node(s, node);
+    void *value;
+    if (self && has_key(self, said)) return 0;
+    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
+        const struct node *other = value;
+        if (has_key(other, said))
+            return err_say(why, -EEXIST,
+                           "this machine has the WireGuard key of node %s: if it was that node, "
+                           "remove it by 'orlop node rm'; else remove cluster/wireguard.key from "
+                           "this machine's state, and restart its agent",
+                           other->name);
+    }
+    return 0;
+}
+
+/* --- addresses ------------------------------------------------------------------------------- */
+
+static int by_value(const void *a, const void *b) {
+    const uint32_t *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+static bool is_known(const Orlop__Inventory *inv, uint32_t address) {
+    return bsearch(&address, inv->known_addresses, inv->n_known_addresses, sizeof address,
+                   by_value);
+}
+
+/* INV's IPv4 addresses into RET, which has room for one more than it lists: how many. The first one may be 0. */
+static size_t addresses_of(const Orlop__Inventory *inv, uint32_t *ret) {
+    size_t n = 0;
+    ret[n++] = inv->address;
+    for (size_t i = 0; i < inv->n_addresses; i++) n += str_to_ipv4(inv->addresses[i], &ret[n]) == 0;
+    return n;
+}
+
+/* What is known stays so, also while a device is down. */
+int claims_know_addresses(const struct state *s, const char *node, uint32_t from, struct arena *a,
+                          Orlop__Inventory *inv) {
+    const struct node *self = state_node(s, node);
+    const Orlop__Inventory *was = self ? self->inventory : inv;
+    size_t n = was->n_known_addresses;
+    uint32_t *v = arena_alloc(a, (n + was->n_addresses + 2) * sizeof *v);
+    if (!v) return -ENOMEM;
+    if (n)
+        memcpy(v, was->known_addresses, n * sizeof *v);
+    else
+        n = addresses_of(was, v);
+    if (from && n < 2 * LIMIT_LIST) v[n++] = from;
+    qsort(v, n, sizeof *v, by_value);
+    inv->known_addresses = v;
+    inv->n_known_addresses = 1;
+    for (size_t i = 1; i < n; i++)
+        if (v[i] != v[inv->n_known_addresses - 1]) v[inv->n_known_addresses++] = v[i];
+    return 0;
+}
+
+int claims_unproven(const Orlop__Inventory *inv, struct arena *a, uint32_t **ret, size_t *ret_n) {
+    *ret_n = 0;
+    if (!inv->n_known_addresses) return 0;
+    uint32_t *v = *ret = arena_alloc(a, (inv->n_addresses + 1) * sizeof *v);
+    if (!v) return -ENOMEM;
+    for (size_t i = 0, n = addresses_of(inv, v); i < n; i++)
+        if (v[i] && !is_known(inv, v[i])) v[(*ret_n)++] = v[i];
+    return 0;
 }

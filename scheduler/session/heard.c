@@ -5,6 +5,7 @@
 
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+#include "scheduler/state/members.h"
 
 struct agent *agents__agent(struct agents *a, const char *node) {
     struct agent *g = map_get(&a->by_node, node);
@@ -17,6 +18,10 @@ struct agent *agents__agent(struct agents *a, const char *node) {
     snprintf(g->name, sizeof g->name, "%s", node);
     g->heard_ms = clock_mono_ms();
     return g;
+}
+
+bool agents__is_plain(const struct agents *a, const struct bus_peer *p) {
+    return p->uid == (uid_t) -1 && !state_member_on(&a->sched->state, p->name);
 }
 
 bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t sent_idx,

@@ -75,6 +75,8 @@ struct agents {
 };
 
 struct agent *agents__agent(struct agents *a, const char *node); /* made if new */
+/* P is a machine, and no scheduler's: who has taken it over must not have more than that machine. */
+bool agents__is_plain(const struct agents *a, const struct bus_peer *p);
 /* False: it has applied nothing for so long that it may be called down once a lease given now is over. */
 bool agents__keeps_lease(const struct agent *g, int64_t now);
 /* All leases begin now. */

@@ -12,7 +12,6 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/roles.h"
-#include "scheduler/state/members.h"
 
 enum { RAISE_MAX = 64 }; /* incarnations at once: each is a restore, or a recovery, by hand */
 
@@ -137,6 +136,22 @@ static void raise_inc(struct session *s) {
         s->refs++;
 }
 
+/* S's inventory is made fit for the log, or refused. */
+static int check_claims(struct session *s, struct err *why) {
+    const struct state *st = &s->agents->sched->state;
+    const struct bus_conn *c = bus_stream_conn(s->stream);
+    const struct bus_peer peer = bus_conn_peer(c);
+    const char *node = s->hello->node;
+    Orlop__Inventory *said = s->hello->inventory;
+    bool plain = agents__is_plain(s->agents, &peer);
+    address_check(s);
+    claims_check(st, node, !plain, &s->hello_arena, said);
+    if (!plain) return 0;
+    if (claims_know_addresses(st, node, bus_conn_peer_ip(c).v4, &s->hello_arena, said) < 0)
+        return err_say(why, -ENOMEM, "no memory for the node");
+    return claims_check_key(st, node, said, why);
+}
+
 static void start(struct session *s) {
     struct sched *sched = s->agents->sched;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
@@ -156,13 +171,14 @@ static void start(struct session *s) {
         raise_inc(s);
         return;
     }
+    if ((r = check_claims(s, &err)) < 0) {
+        session_fail(s, r, err.text);
+        return;
+    }
     if (become(s) < 0) {
         session_fail(s, -ENOMEM, "no memory for the node");
         return;
     }
-    address_check(s);
-    bool trusted = peer.uid != (uid_t) -1 || state_member_on(&sched->state, s->hello->node);
-    claims_check(&sched->state, s->hello->node, trusted, &s->hello_arena, s->hello->inventory);
     /* A Raft of one keeps its term over a restart: the idx of our start is what is unique. */
     s->number = sched->started_idx << 24 | (++s->agents->counter & 0xffffff);
     s->stage = SESSION_REGISTER;

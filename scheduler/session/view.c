@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "claims.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/blocks.h"
@@ -395,6 +396,7 @@ static void add_addresses(struct build *b, Orlop__ViewPeer *out, const Orlop__In
     for (size_t i = 0; out->addresses && i < inv->n_addresses; i++)
         if (str_to_ipv4(inv->addresses[i], &out->addresses[out->n_addresses]) == 0)
             out->n_addresses++;
+    if (claims_unproven(inv, &b->arena, &out->unproven, &out->n_unproven) < 0) b->error = -ENOMEM;
 }
 
 /* I21: nothing leads to who is down until it is up again. */

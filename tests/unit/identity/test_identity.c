@@ -11,7 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "proto/identity/fresh.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/seal.h"
 #include "proto/identity/token.h"
@@ -217,12 +219,28 @@ static void test_plain_bytes_are_passed_over(void **state) {
     seal_free(s);
 }
 
+/* The node that it was has that key, and no two get in with one. */
+static void test_who_joins_anew_forgets_its_key_for_wireguard(void **state) {
+    (void) state;
+    struct paths p = {0};
+    snprintf(p.state, sizeof p.state, "%s", dir);
+    auto_free char *cluster = mem_printf("%s/cluster", dir),
+                   *key = mem_printf("%s/wireguard.key", cluster);
+    assert_int_equal(fresh_mark(cluster, NULL), 0);
+    for (int starts = 0; starts < 2; starts++) {
+        assert_int_equal(fd_replace_file(AT_FDCWD, key, "k", 1, 0600), 0);
+        assert_int_equal(fresh_begin(&p, "agent", NULL), 0);
+        assert_int_equal(access(key, F_OK), starts ? 0 : -1);
+    }
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_certificate_says_what_was_granted),
         T(test_request_is_proven),
         T(test_identity_is_kept_in_files),
+        T(test_who_joins_anew_forgets_its_key_for_wireguard),
         T(test_token_reads_as_written),
         T(test_sealed_bytes_open_with_the_same_key_only),
         T(test_sealed_bytes_outlive_their_key),

@@ -108,6 +108,14 @@ bool agents__keeps_lease(const struct agent *g, int64_t now) {
     (void) g, (void) now;
     return true;
 }
+bool agents__is_plain(const struct agents *a, const struct bus_peer *p) {
+    (void) a;
+    return p->uid == (uid_t) -1;
+}
+struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
+    (void) c;
+    return (struct host_ip){0};
+}
 void address_check(struct session *s) {
     (void) s;
 }

@@ -22,6 +22,7 @@
 
 enum { BEAT_MS = 1000 };
 #define SHARED_ADDRESS 0xc0000207u /* 192.0.2.7 */
+#define STRANGER 0xc6336405u       /* 198.51.100.5 */
 
 /* Static: their threads go on when a check has failed. */
 struct fake_node {
@@ -31,8 +32,12 @@ struct fake_node {
     /* What it answers to METHOD in the place of that; true: it has. */
     bool (*_Atomic says)(struct bus_stream *s, uint32_t method);
     char url[160];
-    struct identity *id; /* NULL: on the scheduler's machine */
-    uint32_t address;    /* that it says to have */
+    struct identity *id;            /* NULL: on the scheduler's machine */
+    uint32_t address;               /* that it says to have */
+    char *hostname, *other_address; /* NULL: none */
+    uint8_t key;                    /* the first byte of that for WireGuard; 0: it has none */
+    atomic_int refused;             /* errno with which its session has ended */
+    atomic_uint unproven;           /* the last address of a peer that it was told to doubt */
     uv_thread_t thread;
     uv_loop_t loop;
     uv_async_t stop;
@@ -58,11 +63,18 @@ static void say_hello(struct fake_node *n) {
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
     Orlop__Version acked = ORLOP__VERSION__INIT;
-    uint8_t store[16] = {0};
+    uint8_t store[16] = {0}, key[32] = {n->key};
+    uint32_t vouched = STRANGER;
     memcpy(store, n->name, strnlen(n->name, sizeof store));
     inv.memory_bytes = UINT64_C(4) << 30;
     inv.cpu_millis = 4000;
     inv.address = n->address;
+    if (n->hostname) inv.hostname = n->hostname;
+    if (n->key) inv.wireguard_key = (ProtobufCBinaryData){sizeof key, key};
+    inv.addresses = &n->other_address;
+    inv.n_addresses = n->other_address != NULL;
+    inv.known_addresses = &vouched; /* whoever believes it */
+    inv.n_known_addresses = 1;
     h.node = n->name;
     h.store = (ProtobufCBinaryData){sizeof store, store};
     h.boot = 1;
@@ -95,6 +107,8 @@ static void say_beat(uv_timer_t *t) {
 static void take_wanted(struct fake_node *n, const Orlop__Wanted *w) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Applied applied = ORLOP__APPLIED__INIT;
+    for (size_t i = 0; i < w->n_peers; i++)
+        n->unproven = w->peers[i]->n_unproven ? w->peers[i]->unproven[0] : 0;
     if (w->more) return;
     applied.idx = w->to->idx;
     m.what_case = ORLOP__AGENT_UP__WHAT_APPLIED;
@@ -126,7 +140,10 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct fake_node *n = ctx;
     (void) s;
     n->session = NULL;
-    if (err->code == -EAGAIN) begin(n);
+    if (err->code == -EAGAIN)
+        begin(n);
+    else
+        n->refused = err->code;
 }
 
 static void begin(struct fake_node *n) {
@@ -227,7 +244,8 @@ static int two_setup(void **state) {
     members_setup(state);
     struct members *w = *state;
     two.who = members_join(w, "node", "aaa");
-    two.taken = (struct fake_node){.name = two.who.name, .id = members_identity(&two.who)};
+    two.taken = (struct fake_node){
+        .name = two.who.name, .id = members_identity(&two.who), .other_address = "192.0.2.9"};
     two.own = (struct fake_node){.name = w->cluster->members[0]->node};
     snprintf(two.taken.url, sizeof two.taken.url, "%s", members_url);
     snprintf(two.own.url, sizeof two.own.url, "ipc://%s/api.sock", w->run);
@@ -556,16 +574,16 @@ static void test_silent_node_holds_nobody_up(void **state) {
     members_forget(&node, false);
 }
 
-static const char *network_of(struct members *w, const char *node) {
+static const Orlop__NodeInfo *inspect(struct members *w, const char *node) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     const Orlop__NodeInfo *m;
     q.node = (char *) (uintptr_t) node;
     members_must(w, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &m);
-    return m->network;
+    return m;
 }
 
 static bool is_out_of_reach(struct members *w, const char *node) {
-    return strstr(network_of(w, node), "out of reach") != NULL;
+    return strstr(inspect(w, node)->network, "out of reach") != NULL;
 }
 
 /* The address is the one that N comes from, whoever said so before. */
@@ -595,6 +613,55 @@ static void test_taken_node_has_no_address_of_another(void **state) {
     members_forget(&b, false);
 }
 
+/* N says Hello anew, with what AS has: false when it is refused. */
+static bool again(struct members *w, struct fake_node *n, const struct who *p,
+                  const struct fake_node *as) {
+    struct fake_node next = {.name = n->name,
+                             .id = p ? members_identity(p) : NULL,
+                             .hostname = as->hostname,
+                             .other_address = as->other_address,
+                             .key = as->key};
+    memcpy(next.url, n->url, sizeof next.url);
+    node_stop(n);
+    *n = next;
+    node_start(n);
+    for (int64_t left = MEMBERS_PATIENCE_MS; !n->synced && !n->refused; left -= 10) {
+        if (left < 0) fail_msg("node %s hears nothing", n->name);
+        (void) client_wait(w->root, 10);
+    }
+    return n->synced;
+}
+
+/* With another's key it would get that one's frames, with its hostname the containers that are to run there. */
+static void test_taken_node_has_no_key_or_hostname_of_another(void **state) {
+    struct members *w = *state;
+    struct fake_node *n = &two.taken;
+    assert_true(again(w, &two.own, NULL, &(struct fake_node){.hostname = "db1", .key = 1}));
+    assert_false(again(w, n, &two.who, &(struct fake_node){.key = 1}));
+    assert_int_equal(n->refused, -EEXIST);
+    assert_true(again(w, n, &two.who, &(struct fake_node){.hostname = "renamed", .key = 2}));
+    assert_true(again(w, n, &two.who, &(struct fake_node){.hostname = "DB1", .key = 2}));
+    assert_string_equal(inspect(w, n->name)->inventory->hostname, "renamed");
+    assert_true(again(w, n, &two.who, &(struct fake_node){.hostname = two.own.name}));
+    assert_string_equal(inspect(w, n->name)->inventory->hostname, "renamed");
+}
+
+/* What the other node is told to doubt, once the plain one says that it has ADDRESS. */
+static uint32_t doubted(struct members *w, char *address) {
+    assert_true(again(w, &two.taken, &two.who, &(struct fake_node){.other_address = address}));
+    assert_true(again(w, &two.own, NULL, &(struct fake_node){0}));
+    return two.own.unproven;
+}
+
+static void test_taken_node_proves_no_address_by_saying_so(void **state) {
+    struct members *w = *state;
+    assert_int_equal(doubted(w, "192.0.2.9"), 0); /* it has joined with it */
+    assert_int_equal(doubted(w, "198.51.100.5"), STRANGER);
+    assert_int_equal(doubted(w, "198.51.100.5"), STRANGER);
+    assert_int_equal(doubted(w, "127.0.0.1"), 0); /* it comes from there */
+    assert_int_equal(doubted(w, "192.0.2.9"), 0);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
 #define TWO(f) cmocka_unit_test_setup_teardown(f, two_setup, two_teardown)
 
@@ -606,6 +673,8 @@ int main(void) {
         TWO(test_taken_node_gives_a_tenant_no_image),
         TWO(test_taken_node_fails_nobody_who_reads),
         TWO(test_taken_node_has_no_volume_of_another_pruned),
+        TWO(test_taken_node_has_no_key_or_hostname_of_another),
+        TWO(test_taken_node_proves_no_address_by_saying_so),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
