@@ -42,6 +42,7 @@ static void propose_down(struct agents *a, struct agent *g, const char *reason) 
         mem_free(d);
         return;
     }
+    g->lag = (struct agents_lag){0};
     log_warn("node.down", "node=\"%s\" reason=\"%s\"", g->name, reason);
     if (g->session) session_fail(g->session, -ETIMEDOUT, reason);
 }
@@ -52,14 +53,20 @@ static void forgive_gap(struct agents *a, int64_t now) {
     int64_t gap = now - a->tick_due_ms;
     if (gap <= 1000) return;
     void *value;
-    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);)
-        ((struct agent *) value)->heard_ms += gap;
+    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
+        struct agent *g = value;
+        g->heard_ms += gap;
+        if (g->lag.since_ms) g->lag.since_ms += gap;
+    }
 }
 
-static bool is_stuck(struct agent *g, int64_t now) {
-    const struct session *s = g->session;
-    bool synced = s && s->stage == SESSION_SYNCED;
-    return agents_is_stuck(&g->lag, synced ? s->acked_idx : 0, synced ? s->sent_idx : 0, now);
+/* Against the state, not against what was sent: a node may read nothing, or begin session after session. One that
+ * is silent is the lease's concern. */
+static bool is_stuck(const struct agents *a, struct agent *g, int64_t now) {
+    uint64_t newest = a->sched->state.applied_idx;
+    bool silent = now > g->heard_ms + AGENTS_LEASE_MS;
+    if (g->session) g->acked_idx = session_acked_idx(g->session);
+    return agents_is_stuck(&g->lag, silent ? newest : g->acked_idx, newest, now);
 }
 
 static int64_t lease_end(const struct agents *a, const struct agent *g) {
@@ -112,11 +119,11 @@ static void look_at_leases(struct agents *a, int64_t now) {
     for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
         struct agent *g = leased(a, value);
         if (!g) continue;
-        bool stuck = is_stuck(g, now);
+        bool stuck = is_stuck(a, g, now);
         if (now > lease_end(a, g) && !held)
             propose_down(a, g, g->seen ? "no heartbeat for 5 s" : "it has not come back");
         else if (stuck)
-            propose_down(a, g, "view: it has applied nothing for 30 s");
+            propose_down(a, g, "view: it has not applied what is 30 s old");
     }
 }
 
@@ -206,10 +213,7 @@ void agents_push(struct agents *a) {
 static uint64_t acked_of(const struct agents *a, const char *node) {
     const struct agent *g = map_get(&a->by_node, node);
     if (!g) return 0;
-    const struct session *s = g->session;
-    if (!s || s->stage != SESSION_SYNCED) return g->acked_idx;
-    /* Between what it was sent and here there was nothing for it. */
-    return s->acked_idx >= s->sent_idx ? s->checked_idx : s->acked_idx;
+    return g->session ? session_acked_idx(g->session) : g->acked_idx;
 }
 
 uint64_t agents_acked_idx(const struct agents *a) {
@@ -218,6 +222,7 @@ uint64_t agents_acked_idx(const struct agents *a) {
     for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
         uint64_t acked = n->up || n->returning_idx ? acked_of(a, n->name) : UINT64_MAX;
+        if (acked < n->returning_idx) acked = n->returning_idx - 1; /* till then it was down */
         if (acked < least) least = acked;
     }
     return least;

@@ -24,12 +24,12 @@ bool agents__is_plain(const struct agents *a, const struct bus_peer *p) {
     return p->uid == (uid_t) -1 && !state_member_on(&a->sched->state, p->name);
 }
 
-bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t sent_idx,
+bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest_idx,
                      int64_t now_ms) {
-    if (acked_idx >= sent_idx)
+    if (acked_idx >= newest_idx)
         lag->since_ms = 0;
-    else if (!lag->since_ms || lag->acked_idx != acked_idx)
-        *lag = (struct agents_lag){now_ms, acked_idx};
+    else if (!lag->since_ms || acked_idx >= lag->idx)
+        *lag = (struct agents_lag){now_ms, newest_idx};
     return lag->since_ms && now_ms - lag->since_ms > AGENTS_VIEW_LAG_MS;
 }
 

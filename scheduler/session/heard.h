@@ -14,7 +14,7 @@ enum {
     AGENTS_LEASE_MS = 5000,
     AGENTS_COLD_MS = 30000, /* power is back: not all machines boot as fast */
     AGENTS_TICK_MS = 1000,
-    AGENTS_VIEW_LAG_MS = 30000, /* heartbeats, but applies nothing: made down */
+    AGENTS_VIEW_LAG_MS = 30000, /* it is heard, but has not applied what is that old: made down */
     AGENTS_HOLD_MS = 30000,     /* many silent at once may be our own silence */
     AGENTS_RETURN_MS = 30000,   /* for a node that comes back to end what runs elsewhere now */
 };
@@ -35,13 +35,14 @@ struct agents_taken {
     size_t n;
 };
 
-/* How long a node has had something to apply and applied none of it. One that always has more to do
- * is busy, not stuck. */
+/* Since when a node owes the acknowledgement of IDX. One that always has more to do is busy, not stuck; one that only
+ * creeps is: all others wait for it. */
 struct agents_lag {
     int64_t since_ms; /* 0: nothing to apply */
-    uint64_t acked_idx;
+    uint64_t idx;
 };
-bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t sent_idx, int64_t now_ms);
+bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest_idx,
+                     int64_t now_ms);
 
 struct agent { /* a node as far as we hear of it */
     char name[64];
@@ -49,7 +50,7 @@ struct agent { /* a node as far as we hear of it */
     int64_t heard_ms; /* monotonic */
     bool seen;        /* it has said Hello since this process began */
     struct agents_lag lag;
-    uint64_t acked_idx;
+    uint64_t acked_idx; /* it never goes back, whatever a later session says */
     uint32_t cpu_permille;
     uint64_t memory_used_bytes;
     struct agents_firewall firewall;
@@ -77,7 +78,7 @@ struct agents {
 struct agent *agents__agent(struct agents *a, const char *node); /* made if new */
 /* P is a machine, and no scheduler's: who has taken it over must not have more than that machine. */
 bool agents__is_plain(const struct agents *a, const struct bus_peer *p);
-/* False: it has applied nothing for so long that it may be called down once a lease given now is over. */
+/* False: it has been behind for so long that it may be called down once a lease given now is over. */
 bool agents__keeps_lease(const struct agent *g, int64_t now);
 /* All leases begin now. */
 void agents__renew_all(struct agents *a);

@@ -28,11 +28,19 @@ void session_unref(struct session *s) {
     mem_free(s);
 }
 
+uint64_t session_acked_idx(const struct session *s) {
+    uint64_t before = s->agent->acked_idx;
+    if (s->stage != SESSION_SYNCED) return before;
+    /* Between what it was sent and here there was nothing for it. */
+    uint64_t idx = s->acked_idx >= s->sent_idx ? s->checked_idx : s->acked_idx;
+    return idx > before ? idx : before;
+}
+
 /* Not the node's session any more; its stream may still be about to close. */
 static void detach(struct session *s) {
     list_del(&s->link);
     if (s->agent && s->agent->session == s) {
-        s->agent->acked_idx = s->acked_idx;
+        s->agent->acked_idx = session_acked_idx(s);
         s->agent->session = NULL;
     }
     s->agent = NULL;

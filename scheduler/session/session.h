@@ -68,6 +68,8 @@ void session_fail(struct session *s, int code, const char *why);
 
 void session_fail_all(struct agents *a); /* each says Hello anew, to whoever leads */
 void session_unref(struct session *s);
+/* Its node has all that was for it up to here. */
+uint64_t session_acked_idx(const struct session *s);
 bool session_over(const struct session *s);
 void session_send(struct session *s, Orlop__AgentDown *m);
 void session_batch_fini(struct session_batch *b);

@@ -231,9 +231,17 @@ static void test_busy_node_is_not_stuck(void **state) {
     int64_t now = 1000;
     for (uint64_t idx = 1; idx < 100; idx++, now += AGENTS_TICK_MS)
         assert_false(agents_is_stuck(&lag, idx, idx + 5, now));
-    assert_false(agents_is_stuck(&lag, 99, 120, now - AGENTS_TICK_MS + AGENTS_VIEW_LAG_MS));
+    assert_false(agents_is_stuck(&lag, 99, 120, lag.since_ms + AGENTS_VIEW_LAG_MS));
     assert_true(agents_is_stuck(&lag, 99, 120, now + AGENTS_VIEW_LAG_MS));
     assert_false(agents_is_stuck(&lag, 120, 120, now + AGENTS_VIEW_LAG_MS));
+}
+
+static void test_creeping_node_is_stuck(void **state) {
+    (void) state;
+    struct agents_lag lag = {0};
+    assert_false(agents_is_stuck(&lag, 1, 1000, 1000));
+    assert_false(agents_is_stuck(&lag, 2, 1000, 1000 + AGENTS_VIEW_LAG_MS));
+    assert_true(agents_is_stuck(&lag, 3, 1000, 1001 + AGENTS_VIEW_LAG_MS));
 }
 
 int main(void) {
@@ -244,6 +252,7 @@ int main(void) {
         T(test_silent_node_is_down_and_comes_back_with_its_tasks),
         T(test_image_is_missing_only_when_no_node_is_awaited),
         T(test_thousands_of_replicas_leave_others_alone),
+        cmocka_unit_test(test_creeping_node_is_stuck),
         cmocka_unit_test(test_busy_node_is_not_stuck),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
