@@ -13,6 +13,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/renew.h"
+#include "scheduler/session/heard.h"
 #include "scope.h"
 
 /* Each name that a request has may be looked for among all that there is. */
@@ -175,6 +176,9 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     int r = q->method == ORLOP__METHOD__FOR_MEMBER ? asker_unwrap(s, a, &asker, q, &why) : 0;
     struct scope asked = *q;
     if (r == 0) r = let_in(s, &asker, q, a, &m, &why);
+    if (!r && peer.role == ROLE_NODE &&
+        !agents_afford(s->agents, &peer, AGENTS_SHARE_REQUESTS, q->len))
+        r = err_say(&why, -EAGAIN, "node %s has asked more than its share: ask again", peer.name);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
         return;

@@ -179,7 +179,10 @@ void agents_close(struct agents *a) {
 void agents_free(struct agents *a) {
     if (!a) return;
     void *value;
-    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) mem_free(value);
+    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
+        map_fini(&((struct agent *) value)->crowded);
+        mem_free(value);
+    }
     map_fini(&a->by_node);
     mem_free(a);
 }

@@ -13,6 +13,7 @@
 #include "up.h"
 
 enum { OUT_SOFT_MAX = 64 }; /* messages waiting: above it heartbeats stay unanswered */
+enum { CROWDED_MAX = 64, CROWDED_AGAIN_MS = 30000 }; /* an agent names so many, once a minute */
 
 void session_applied(struct session *s, const Orlop__Applied *a) {
     if (s->stage != SESSION_SYNCED) return;
@@ -41,9 +42,14 @@ static void note_taken(struct agents_taken *t, const Orlop__Heartbeat *h) {
 static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
     struct sched *sched = s->agents->sched;
     char text[EVENTS_TEXT_MAX];
-    for (size_t i = 0; i < h->n_crowded; i++) {
+    struct agent *g = s->agent;
+    if (h->n_crowded && g->heard_ms - g->crowded_ms > CROWDED_AGAIN_MS) {
+        map_fini(&g->crowded);
+        g->crowded_ms = g->heard_ms;
+    }
+    for (size_t i = 0; i < h->n_crowded && map_len(&g->crowded) < CROWDED_MAX; i++) {
         const Orlop__Tenant *t = tenants_find(&sched->state, h->crowded[i]);
-        if (!t) continue;
+        if (!t || map_get(&g->crowded, t->name) || map_set(&g->crowded, t->name, g) < 0) continue;
         snprintf(text, sizeof text, "connections: more than %u on node %s", tenants_connections(t),
                  s->agent->name);
         struct change c = {.kind = CHANGE_TENANT_LIMIT,

@@ -24,6 +24,20 @@ bool agents__is_plain(const struct agents *a, const struct bus_peer *p) {
     return p->uid == (uid_t) -1 && !state_member_on(&a->sched->state, p->name);
 }
 
+bool agents_afford(struct agents *a, const struct bus_peer *p, enum agents_share what, size_t len) {
+    static const struct {
+        uint32_t a_second, bytes; /* each counts once, and once more for so many bytes */
+    } rates[AGENTS_SHARE__COUNT] = {
+        [AGENTS_SHARE_MESSAGES] = {16384, 64},
+        [AGENTS_SHARE_VIEWS] = {2, BUS_FRAME_MAX},
+        [AGENTS_SHARE_REQUESTS] = {256, 4096},
+    };
+    if (!agents__is_plain(a, p)) return true;
+    struct agent *g = agents__agent(a, p->name);
+    uint32_t cost = 1 + (uint32_t) (len / rates[what].bytes);
+    return g && shares_ask(&g->shares[what], rates[what].a_second, cost, clock_mono_ns());
+}
+
 bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest_idx,
                      int64_t now_ms) {
     if (acked_idx >= newest_idx)

@@ -7,6 +7,7 @@
 #define ORLOP_SCHEDULER_SESSION_HEARD_H
 
 #include "scheduler/core/sched.h"
+#include "scheduler/state/shares.h"
 
 struct session;
 
@@ -17,6 +18,15 @@ enum {
     AGENTS_VIEW_LAG_MS = 30000, /* it is heard, but has not applied what is that old: made down */
     AGENTS_HOLD_MS = 30000,     /* many silent at once may be our own silence */
     AGENTS_RETURN_MS = 30000,   /* for a node that comes back to end what runs elsewhere now */
+};
+
+/* What a plain node may take of the loop and the log; heard.c has how much. Apart, so that a copy of its machine which
+ * says Hello in vain, or images that it lacks, do not end its session. */
+enum agents_share {
+    AGENTS_SHARE_MESSAGES = 1, /* of its sessions */
+    AGENTS_SHARE_VIEWS,        /* Hello and Resync: all of its view is made anew */
+    AGENTS_SHARE_REQUESTS,
+    AGENTS_SHARE__COUNT,
 };
 
 /* What closes a node's published ports to other machines. */
@@ -55,6 +65,9 @@ struct agent { /* a node as far as we hear of it */
     uint64_t memory_used_bytes;
     struct agents_firewall firewall;
     struct agents_taken taken;
+    struct shares_requests shares[AGENTS_SHARE__COUNT];
+    struct map crowded; /* tenants of which it has said so since crowded_ms */
+    int64_t crowded_ms;
     bool down_proposed;
     unsigned raised_after; /* so many restores the incarnation was raised for it */
 };
@@ -78,6 +91,8 @@ struct agents {
 struct agent *agents__agent(struct agents *a, const char *node); /* made if new */
 /* P is a machine, and no scheduler's: who has taken it over must not have more than that machine. */
 bool agents__is_plain(const struct agents *a, const struct bus_peer *p);
+/* Has P room for one more of WHAT, of LEN bytes? */
+bool agents_afford(struct agents *a, const struct bus_peer *p, enum agents_share what, size_t len);
 /* False: it has been behind for so long that it may be called down once a lease given now is over. */
 bool agents__keeps_lease(const struct agent *g, int64_t now);
 /* All leases begin now. */

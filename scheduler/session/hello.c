@@ -14,6 +14,7 @@
 #include "scheduler/core/roles.h"
 
 enum { RAISE_MAX = 64 }; /* incarnations at once: each is a restore, or a recovery, by hand */
+enum { WAITING_MAX = 8 };
 
 static void welcome(struct session *s) {
     Orlop__Welcome w = ORLOP__WELCOME__INIT;
@@ -204,6 +205,16 @@ void session_lead(struct session *s) {
     if (s->stage == SESSION_HELLO && s->hello) start(s);
 }
 
+/* Where nobody leads, or another one, each is kept until its connection ends. */
+static size_t count_waiting(const struct agents *a, const char *node) {
+    size_t n = 0;
+    list_each (it, &a->sessions) {
+        const struct session *o = list_entry(it, struct session, link);
+        n += o->stage == SESSION_HELLO && o->hello && str_eq(o->hello->node, node);
+    }
+    return n;
+}
+
 void session_hello(struct session *s, const Orlop__Hello *h) {
     struct err err = {0};
     if (s->stage != SESSION_HELLO || s->hello) {
@@ -214,6 +225,8 @@ void session_hello(struct session *s, const Orlop__Hello *h) {
     int r = check_hello(h, &err);
     if (!r && !roles_speaks_for(&peer, h->node))
         r = err_say(&err, -EPERM, "%s says that it is %s", peer.name, h->node);
+    if (!r && count_waiting(s->agents, h->node) >= WAITING_MAX)
+        r = err_say(&err, -EBUSY, "node %s has %d sessions here already", h->node, WAITING_MAX);
     if (!r) s->hello = arena_copy(&s->hello_arena, &h->base);
     if (r < 0 || !s->hello) {
         session_fail(s, r < 0 ? r : -ENOMEM, r < 0 ? err.text : "no memory");

@@ -159,9 +159,18 @@ void session_push(struct session *s) {
 
 /* --- messages -------------------------------------------------------------------------------- */
 
+bool session_affords(struct session *s, enum agents_share what, size_t len) {
+    struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
+    if (agents_afford(s->agents, &peer, what, len)) return true;
+    if (s->agent) log_warn("session.too_much", "node=\"%s\" next=\"a new one\"", s->agent->name);
+    session_fail(s, -EBUSY, "this node says more than its share");
+    return false;
+}
+
 static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct session *s = ctx;
     (void) stream;
+    if (!session_affords(s, AGENTS_SHARE_MESSAGES, len)) return;
     struct arena a;
     arena_init(&a, UP_BUDGET_BYTES);
     const Orlop__AgentUp *m = arena_unpack(&a, &orlop__agent_up__descriptor, body, len);

@@ -67,6 +67,8 @@ void session_tell_members(struct session *s); /* who the schedulers are */
 void session_fail(struct session *s, int code, const char *why);
 
 void session_fail_all(struct agents *a); /* each says Hello anew, to whoever leads */
+/* As agents_afford. False: it has been ended. */
+bool session_affords(struct session *s, enum agents_share what, size_t len);
 void session_unref(struct session *s);
 /* Its node has all that was for it up to here. */
 uint64_t session_acked_idx(const struct session *s);

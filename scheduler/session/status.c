@@ -8,6 +8,7 @@
 #include "proto/check.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 #include "up.h"
 
 static void send_committed(struct session *s, Orlop__TaskStatus *const *tasks, size_t n) {
@@ -77,6 +78,24 @@ static int batch_add(struct session_batch *b, const Orlop__TaskStatus *st) {
     return 0;
 }
 
+static bool is_own(const struct session *s, const Orlop__TaskStatus *st) {
+    const struct task *t = state_task(&s->agents->sched->state, st->task);
+    return t && t->node && str_eq(t->node->name, s->agent->name);
+}
+
+/* B's statuses of tasks that are on S's node come first: how many. The others would change nothing, so they stay out of
+ * the log; the agent hears all the same that it may forget them. B takes no more afterwards. */
+static size_t own_first(const struct session *s, struct session_batch *b) {
+    size_t n = 0;
+    for (size_t i = 0; i < b->n; i++) {
+        Orlop__TaskStatus *st = b->list[i];
+        if (!is_own(s, st)) continue;
+        b->list[i] = b->list[n];
+        b->list[n++] = st;
+    }
+    return n;
+}
+
 static int propose_sync(struct session *s, const Orlop__Report *report) {
     struct sync_call *c = mem_zalloc(sizeof *c);
     if (!c) return -ENOMEM;
@@ -88,7 +107,7 @@ static int propose_sync(struct session *s, const Orlop__Report *report) {
     e.node = s->agent->name;
     e.acked = report->acked;
     e.tasks = c->batch.list;
-    e.n_tasks = c->batch.n;
+    e.n_tasks = own_first(s, &c->batch);
     if (!r)
         r = sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_SYNC, &e, sync_applied, c);
     if (r < 0) {
@@ -160,7 +179,7 @@ void session_flush(struct session *s) {
     Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
     e.node = s->agent->name;
     e.tasks = c->batch.list;
-    e.n_tasks = c->batch.n;
+    e.n_tasks = own_first(s, &c->batch);
     int r =
         sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_TASK_STATUS, &e, status_applied, c);
     if (r < 0) {

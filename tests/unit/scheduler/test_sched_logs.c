@@ -98,7 +98,7 @@ static void test_a_node_has_no_lines_of_tasks_elsewhere(void **state) {
     shop_apply(r, "1", 0, &err, &revision);
     assert_true(shop_wait(r, true, 2));
     memset(&readers, 0, sizeof readers);
-    r->logs_of = "shop.web.9.9";
+    r->logs_of = "9.9.9";
     l.app = "shop";
     l.tail = -1;
     assert_int_equal(bus_request_pb(r->client, ORLOP__METHOD__LOGS, &l.base, &reader_ops, r, &s),

@@ -11,10 +11,12 @@
 #include <string.h>
 
 #include "proto/rules.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "scheduler/core/events.h"
 #include "scheduler/plan/place_node.h"
 #include "scheduler/session/address.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/session/dispatch.h"
 #include "scheduler/session/hello.h"
 #include "scheduler/session/session.h"
@@ -33,13 +35,17 @@ struct bus_stream {
 
 static struct {
     struct sched sched;
-    struct agents agents;
-    struct agent agent;
+    uv_loop_t loop;
+    struct agents *agents;
+    unsigned events;
+    size_t statuses;        /* in the last entry that has some */
     unsigned proposed[512]; /* of each kind of entry */
     sched_cb raised;        /* waits for the log */
     void *raised_ctx;
     bool applies; /* what is proposed alone is applied, though its proposer hears that it was not */
     Orlop__Inventory says; /* of the next Hello */
+    sched_cb synced; /* the same */
+    void *synced_ctx;
 } f;
 
 static void apply_one(Orlop__Entry__WhatCase what, void *body);
@@ -79,16 +85,22 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
 }
 int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
                       void *ctx) {
-    (void) s, (void) cb, (void) ctx;
+    (void) s;
     f.proposed[what]++;
     if (f.applies) apply_one(what, body);
-    return -EAGAIN;
+    if (what != ORLOP__ENTRY__WHAT_NODE_SYNC) return -EAGAIN;
+    f.statuses = ((const Orlop__EntryNodeSync *) body)->n_tasks;
+    f.synced = cb;
+    f.synced_ctx = ctx;
+    return 0;
 }
 int64_t sched_now_ms(struct sched *s) {
     return s->state.now_ms;
 }
 void events_note(struct events *e, const struct change *c) {
-    fail_msg("event %d at %p", (int) c->kind, (void *) e);
+    (void) e;
+    assert_int_equal(c->kind, CHANGE_TENANT_LIMIT);
+    f.events++;
 }
 void sched_acks_changed(struct sched *s) {
     (void) s;
@@ -96,21 +108,6 @@ void sched_acks_changed(struct sched *s) {
 int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx) {
     (void) s, (void) cb, (void) ctx;
     return -EAGAIN;
-}
-void agents__renew_all(struct agents *a) {
-    (void) a;
-}
-struct agent *agents__agent(struct agents *a, const char *node) {
-    (void) a, (void) node;
-    return &f.agent;
-}
-bool agents__keeps_lease(const struct agent *g, int64_t now) {
-    (void) g, (void) now;
-    return true;
-}
-bool agents__is_plain(const struct agents *a, const struct bus_peer *p) {
-    (void) a;
-    return p->uid == (uid_t) -1;
 }
 struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
     (void) c;
@@ -141,15 +138,18 @@ static int setup(void **state) {
     memset(&f, 0, sizeof f);
     state_init(&f.sched.state);
     orlop__inventory__init(&f.says);
-    f.agents.sched = &f.sched;
-    list_init(&f.agents.sessions);
-    return 0;
+    f.sched.loop = &f.loop;
+    assert_int_equal(uv_loop_init(&f.loop), 0);
+    return agents_new(&f.sched, &f.agents);
 }
 
 static int teardown(void **state) {
     (void) state;
+    agents_close(f.agents);
+    (void) uv_run(&f.loop, UV_RUN_NOWAIT);
+    agents_free(f.agents);
     state_fini(&f.sched.state);
-    return 0;
+    return uv_loop_close(&f.loop);
 }
 
 static void apply_one(Orlop__Entry__WhatCase what, void *body) {
@@ -185,7 +185,7 @@ static void hello(struct bus_stream *s, char *node, Orlop__Version *acked) {
     m.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
     m.hello = &h;
     auto_free uint8_t *data = pb_pack(&m.base, &len);
-    session_new(&f.agents, s, session_dispatch);
+    session_new(f.agents, s, session_dispatch);
     s->ops->data(s->ctx, s, data, len);
 }
 
@@ -216,7 +216,6 @@ static void test_the_incarnation_is_raised_once_for_a_node(void **state) {
     Orlop__Version v = ORLOP__VERSION__INIT;
     f.sched.ready = f.sched.state.restored = true;
     f.sched.restores = 1;
-    assert_int_equal(map_set(&f.agents.by_node, "n1", &f.agent), 0);
     v.inc = 2;
     hello(&first, "n1", &v);
     assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_INCARNATION], 3);
@@ -232,7 +231,6 @@ static void test_the_incarnation_is_raised_once_for_a_node(void **state) {
     assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_INCARNATION], 3 + 6);
     f.raised(f.raised_ctx, 0, 2);
     close_stream(&third);
-    map_fini(&f.agents.by_node);
 }
 
 static void sync_node(char *node) {
@@ -243,6 +241,7 @@ static void sync_node(char *node) {
     r.node = e.node = node;
     r.store = (ProtobufCBinaryData){sizeof store, store};
     r.inventory = &inventory;
+    r.boot = 1;
     apply_one(ORLOP__ENTRY__WHAT_NODE_REGISTER, &r);
     apply_one(ORLOP__ENTRY__WHAT_NODE_SYNC, &e);
 }
@@ -316,16 +315,151 @@ static void test_a_plain_node_is_what_it_was_when_it_joined(void **state) {
     assert_int_equal(place__filling(NULL, n).permille, 5);
 }
 
+/* --- a node that was taken over --- */
+
+static void say(struct bus_stream *s, Orlop__AgentUp__WhatCase what, void *body) {
+    Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
+    size_t len;
+    m.inc = f.sched.state.inc;
+    m.session = ((struct session *) s->ctx)->number;
+    m.what_case = what;
+    m.hello = body; /* all members of the union are pointers to messages */
+    auto_free uint8_t *data = pb_pack(&m.base, &len);
+    s->ops->data(s->ctx, s, data, len);
+}
+
+/* Node n1, which is up, has a new session S. It reports a task that is not its own. */
+static void begin_session(struct bus_stream *s) {
+    Orlop__TaskStatus other = ORLOP__TASK_STATUS__INIT, *list[] = {&other};
+    Orlop__Report report = ORLOP__REPORT__INIT;
+    if (!f.sched.ready) sync_node("n1");
+    state_node(&f.sched.state, "n1")->up = f.sched.ready = true;
+    state_node(&f.sched.state, "n1")->returning_idx = 0;
+    *s = (struct bus_stream){0};
+    hello(s, "n1", NULL);
+    other.task = "1.2.3";
+    other.state = ORLOP__TASK_STATE__RUNNING;
+    report.tasks = list;
+    report.n_tasks = 1;
+    say(s, ORLOP__AGENT_UP__WHAT_REPORT, &report);
+    assert_int_equal(s->failed, 0);
+}
+
+static void sync_is_applied(void) {
+    f.synced(f.synced_ctx, 0, f.sched.state.applied_idx);
+}
+
+/* The next look at the leases, AGENTS_VIEW_LAG_MS later, with n1 just heard. */
+static void tick(void) {
+    struct agent *g = agents__agent(f.agents, "n1");
+    g->heard_ms = f.agents->tick_due_ms = clock_mono_ms() + AGENTS_VIEW_LAG_MS;
+    if (g->lag.since_ms) g->lag.since_ms -= AGENTS_VIEW_LAG_MS + 1;
+    f.agents->tick.timer_cb(&f.agents->tick);
+}
+
+/* Addresses, drains and `down` wait for all nodes. */
+static void test_a_node_does_not_keep_all_waiting_by_new_sessions(void **state) {
+    (void) state;
+    struct bus_stream s;
+    begin_session(&s);
+    sync_is_applied();
+    uint64_t acked = agents_acked_idx(f.agents);
+    assert_int_equal(acked, f.sched.state.applied_idx);
+    tick();
+    tick();
+    close_stream(&s);
+    begin_session(&s);
+    assert_int_equal(agents_acked_idx(f.agents), acked);
+    f.sched.state.applied_idx++;
+    tick();
+    assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_NODE_DOWN], 0);
+    tick();
+    assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_NODE_DOWN], 1);
+
+    /* Back again, it holds up nothing of the time when it was down. */
+    struct node *n = state_node(&f.sched.state, "n1");
+    n->up = false;
+    n->returning_idx = f.sched.state.applied_idx += 10;
+    assert_int_equal(agents_acked_idx(f.agents), n->returning_idx - 1);
+    sync_is_applied();
+    close_stream(&s);
+}
+
+static void test_a_node_fills_neither_log_nor_events(void **state) {
+    (void) state;
+    struct bus_stream s;
+    uint8_t client[16] = {1};
+    char *names[] = {"acme", "acme", "nobody"};
+    Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
+    Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__Tenant t = ORLOP__TENANT__INIT;
+    Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
+    id.client = (ProtobufCBinaryData){sizeof client, client};
+    id.number = 1;
+    t.name = names[0];
+    q.request = &id;
+    q.wanted = &t;
+    q.create = true;
+    apply_one(ORLOP__ENTRY__WHAT_TENANT_SET, &q);
+    begin_session(&s);
+    sync_is_applied();
+    assert_int_equal(f.statuses, 0);
+    h.crowded = names;
+    h.n_crowded = array_len(names);
+    for (int i = 0; i < 3; i++) say(&s, ORLOP__AGENT_UP__WHAT_HEARTBEAT, &h);
+    assert_int_equal(f.events, 1);
+    close_stream(&s);
+}
+
+static struct bus_stream of_plain_node(const char *name) {
+    struct bus_stream s = {.conn.peer = {.uid = (uid_t) -1, .role = ROLE_NODE}};
+    snprintf(s.conn.peer.name, sizeof s.conn.peer.name, "%s", name);
+    return s;
+}
+
+/* Each Hello may be an entry of the log, and a whole view. */
+static void test_a_plain_node_has_a_share_of_hellos(void **state) {
+    (void) state;
+    struct bus_stream s, waiting[9];
+    for (int i = 0; i == 0 || !s.failed; i++) {
+        assert_true(i < 1000);
+        s = of_plain_node("n1");
+        hello(&s, "n1", NULL);
+        close_stream(&s);
+    }
+    assert_int_equal(s.failed, -EBUSY);
+    /* Another one has its own, and few at a time. */
+    for (size_t i = 0; i < array_len(waiting); i++) {
+        waiting[i] = of_plain_node("n2");
+        hello(&waiting[i], "n2", NULL);
+        assert_int_equal(waiting[i].failed, i + 1 < array_len(waiting) ? 0 : -EBUSY);
+    }
+    for (size_t i = 0; i < array_len(waiting); i++) close_stream(&waiting[i]);
+}
+
+static void test_a_plain_node_has_a_share_of_bytes_and_requests(void **state) {
+    (void) state;
+    const struct bus_peer plain = of_plain_node("n1").conn.peer, own = {.uid = 0};
+    for (enum agents_share what = AGENTS_SHARE_MESSAGES; what < AGENTS_SHARE__COUNT; what++) {
+        int n = 0;
+        while (agents_afford(f.agents, &plain, what, BUS_FRAME_MAX)) assert_true(++n < 1000);
+        assert_true(n > 0); /* the largest that there may be has room */
+        assert_true(agents_afford(f.agents, &own, what, BUS_FRAME_MAX));
+    }
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_who_is_not_known_gets_no_session_of_the_leader, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_the_incarnation_is_raised_once_for_a_node, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_a_restore_is_over_when_all_have_been_here, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_a_plain_node_is_what_it_was_when_it_joined, setup,
-                                        teardown),
+        TEST(test_who_is_not_known_gets_no_session_of_the_leader),
+        TEST(test_the_incarnation_is_raised_once_for_a_node),
+        TEST(test_a_restore_is_over_when_all_have_been_here),
+        TEST(test_a_plain_node_is_what_it_was_when_it_joined),
+        TEST(test_a_node_does_not_keep_all_waiting_by_new_sessions),
+        TEST(test_a_node_fills_neither_log_nor_events),
+        TEST(test_a_plain_node_has_a_share_of_hellos),
+        TEST(test_a_plain_node_has_a_share_of_bytes_and_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -483,7 +483,7 @@ static bool says_too_much(struct bus_stream *s, uint32_t method) {
 static bool says_usage(struct bus_stream *s, uint32_t method) {
     Orlop__TaskUsage usage = ORLOP__TASK_USAGE__INIT, *all[] = {&usage};
     Orlop__TaskUsageAnswer m = ORLOP__TASK_USAGE_ANSWER__INIT;
-    usage.task = "shop.web.1.1";
+    usage.task = "1.2.3";
     m.tasks = all;
     m.n_tasks = 1;
     bus_answer_pb(s, &m.base);
