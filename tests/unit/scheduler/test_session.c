@@ -44,7 +44,7 @@ static struct {
     void *raised_ctx;
     bool applies; /* what is proposed alone is applied, though its proposer hears that it was not */
     Orlop__Inventory says; /* of the next Hello */
-    sched_cb synced; /* the same */
+    sched_cb synced;       /* the same */
     void *synced_ctx;
 } f;
 
