@@ -203,6 +203,14 @@ YAML
 says "quota of volumes of tenant acme: 3 of 2; 1 in use, also by volume shop_data, which no app has" 1 as_tenant acme -f two.yaml up
 as_tenant acme volume rm shop_data >/dev/null || fail "volume rm"
 expect "volumes when it is removed" 0/2 "$(as_tenant acme tenant ls --format '{{.Volumes}}')"
+cat >each.yaml <<'YAML'
+name: each
+services: {a: {image: busybox, command: ["true"], volumes: ["own:/a"], deploy: {mode: global-job, resources: {limits: {cpus: "0.1", memory: 32m}}}}}
+volumes: {own: }
+YAML
+as_tenant acme -f each.yaml up -d >out 2>&1 && as_tenant acme -f each.yaml down >>out 2>&1 || fail "a global job: $(cat out)"
+says "orlop --tenant acme volume rm each_own\`" 1 on 1 orlop tenant rm acme
+as_tenant acme volume rm each_own >/dev/null || fail "volume rm of a node's copy"
 expect "globex goes on" "globex" "$(as_tenant globex exec -T web cat /data/name)"
 on 1 orlop tenant rm acme >/dev/null || fail "tenant rm"
 says "was removed from this cluster" 7 as_tenant acme ps
