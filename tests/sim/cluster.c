@@ -25,6 +25,11 @@ bool cluster_lacks_leader(const struct cluster *c) {
     return false;
 }
 
+bool cluster_leader_hears_askers(const struct cluster *c) {
+    (void) c;
+    return false;
+}
+
 /* Machines have no images here. */
 bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static ERR_TEXT_MAX]) {
     (void) c;
