@@ -213,6 +213,7 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     }
     s->applying_ns = s->ready && map_len(&s->state.tenants) ? times_cpu_ns() : 0;
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("no memory while applying an entry");
+    s->applied_ns = s->applying_ns ? times_cpu_ns() - s->applying_ns : 0;
     s->applying_ns = 0;
     sched__soon(s);
 }

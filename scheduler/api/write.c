@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "runtime/base/mem.h"
+#include "scheduler/core/times.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/tenants.h"
 
@@ -52,10 +53,19 @@ static bool done(const struct write_call *w) {
     return c && c->number == w->number;
 }
 
+/* Right behind its entry. One that changes nothing, or is refused, has taken its time as well. */
+static void count_time(const struct write_call *w) {
+    const struct client *c = state_client(&w->sched->state, w->client);
+    char of[TENANT_FULL_MAX];
+    if (c)
+        times_take(w->sched, tenant_full(c->tenant, "", of), TIMES_REQUESTS, w->sched->applied_ns);
+}
+
 static void write_applied(void *ctx, int status, uint64_t idx) {
     struct write_call *w = ctx;
     (void) idx;
     w->proposed = false;
+    if (status == 0) count_time(w);
     if (w->stream && (status == 0 || done(w)))
         answer(w);
     else if (w->stream && status == -ENOSPC)

@@ -67,6 +67,7 @@ struct sched {
     struct shares_time tenants_time; /* all of them together */
     int64_t
         applying_ns; /* times_cpu_ns at the last change of the entry that is being applied; 0: not measured */
+    int64_t applied_ns;        /* what the last entry took behind its last change, or without any */
     struct map tenants_images; /* tenant -> what registries have given it: api/image_given.h */
     struct list event_readers; /* api/events.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */
