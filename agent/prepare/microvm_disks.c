@@ -68,12 +68,17 @@ static int use(struct microvm *vm, int index, Orlop__GuestDisk *d, struct err *e
 
 /* --- those that are written --- */
 
-static int make_file_system(char *path, struct err *err) {
+enum { LEAST_DISK_BYTES = 4 << 20, SMALL_DISK_BYTES = 64 << 20 };
+
+/* mke2fs refuses a journal of half the disk: that of a small one it chooses itself. */
+static int make_file_system(char *path, uint64_t bytes, struct err *err) {
     static char name[] = "mke2fs", quiet[] = "-qF", type[] = "-text4", reserved[] = "-m0",
                 inodes[] = "-i65536", journal[] = "-Jsize=16", extended[] = "-E",
                 empty[] = "nodiscard,assume_storage_prezeroed=1";
     char program[] = "/sbin/mke2fs", said[ERR_TEXT_MAX] = "";
-    char *argv[] = {name, quiet, type, reserved, inodes, journal, extended, empty, path, NULL};
+    char *argv[] = {
+        name,     quiet, type, reserved, inodes, bytes < SMALL_DISK_BYTES ? quiet : journal,
+        extended, empty, path, NULL};
     int r = program_run(program, argv, "", MAKE_MS, said, sizeof said);
     if (r == -ENOENT) return err_say(err, r, "mke2fs is missing on this node: install e2fsprogs");
     if (r < 0) return err_set(err, r, "run mke2fs");
@@ -87,7 +92,7 @@ static int make(const char *path, uint64_t bytes, struct err *err) {
     auto_fd int fd = open(fresh, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, (off_t) bytes) < 0)
         return err_set(err, -errno, "make the disk %s", fresh);
-    int r = make_file_system(fresh, err);
+    int r = make_file_system(fresh, bytes, err);
     if (r == 0 && (fdatasync(fd) < 0 || rename(fresh, path) < 0))
         r = err_set(err, -errno, "make the disk %s", path);
     if (r < 0) (void) unlink(fresh);
@@ -175,7 +180,9 @@ static uint64_t size_of(const struct microvm *vm, const Orlop__Mount *m) {
     const Orlop__TaskSpec *task = vm->in->task;
     const Orlop__Resources *r = task->spec->resources;
     uint64_t bytes = !*m->source && tenant_len(task->app) && r ? r->root_bytes : 0;
-    if (bytes && vm->image_volumes) bytes = (bytes - 1) / vm->image_volumes + 1;
+    if (bytes && vm->image_volumes)
+        bytes = bytes / vm->image_volumes > LEAST_DISK_BYTES ? bytes / vm->image_volumes
+                                                             : LEAST_DISK_BYTES;
     for (size_t i = 0; i < task->n_volumes; i++)
         if (*m->source && str_eq(task->volumes[i]->key, m->source))
             bytes = task->volumes[i]->size_bytes;
