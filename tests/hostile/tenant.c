@@ -209,6 +209,7 @@ static const struct row {
     ROW(BACKUP, empty),
     ROW(RESTORE, restore_request),
     ROW(FOR_TENANT, for_tenant),
+    ROW(FOR_MEMBER, for_member),
     ROW(TENANT_SET, tenant_set_request),
     ROW(TENANT_REMOVE, tenant_remove_request),
     ROW(TENANT_LIST, tenant_list_request),

@@ -12,6 +12,13 @@ on 1 mount --bind /dev/null /etc/resolv.conf # names of registries that nobody k
 root_at "$test_dir/root"
 tar -C "$test_dir/root" -cf "$test_dir/base.tar" .
 on 1 orlop image import -q "$test_dir/base.tar" base >/dev/null || fail "import"
+layout_of "$test_dir/disks.tar" "$test_dir/base.tar" '"Volumes":{"/one":{},"/two":{}}'
+on 1 orlop image import -q "$test_dir/disks.tar" disks >/dev/null || fail "import"
+
+# A program of the first machine's own, on a port that Alice publishes; and that machine has another address.
+on 1 sh -c 'echo $$ >"$1" && exec "$2" hear 5433' - "$test_dir/pid1" "$attack" >"$test_dir/first" &
+wait_until 30 grep -q hears "$test_dir/first" || fail "nobody hears on the first machine"
+on 1 ip address add 192.0.2.101/24 dev eth0
 
 # Alice has something to lose; Mallory wants it.
 for t in alice mallory; do
@@ -31,10 +38,12 @@ x-hears: &hears
   environment: {PASSWORD: canary}
   labels: {note: canary}
   secrets: [jewel]
+  stop_signal: SIGKILL
 services:
   near: {<<: *hears, volumes: ["safe:/safe"], deploy: {placement: {constraints: [node.hostname == m2]}}}
   far: {<<: *hears, deploy: {placement: {constraints: [node.hostname == m1]}}}
-  friend: {image: base, command: [sleep, inf], deploy: {placement: {constraints: [node.hostname == m2]}}}
+  shop: {<<: *hears, ports: ["5433:5000"], deploy: {placement: {constraints: [node.hostname == m2]}}}
+  friend: {image: base, command: [sleep, inf], stop_signal: SIGKILL, deploy: {placement: {constraints: [node.hostname == m2]}}}
 volumes: {safe: {}}
 secrets: {jewel: {file: jewel}}
 YAML
@@ -42,8 +51,8 @@ echo canary >"$test_dir/vault/jewel"
 cat >"$test_dir/probe/compose.yaml" <<'YAML'
 x-on-two: &on-two {placement: {constraints: [node.hostname == m2]}}
 services:
-  box: {image: base, command: [sleep, inf], deploy: *on-two}
-  machine: {image: base, command: [sleep, inf], isolation: microvm, mem_limit: 128m, deploy: *on-two}
+  box: {image: base, command: [sleep, inf], stop_signal: SIGKILL, deploy: *on-two}
+  machine: {image: disks, command: [sleep, inf], stop_signal: SIGKILL, isolation: microvm, mem_limit: 128m, storage_opt: {size: 32m}, deploy: *on-two}
 YAML
 cd "$test_dir/vault" && alice up --wait >"$test_dir/up" 2>&1 || fail "up of alice: $(cat "$test_dir/up")"
 cd "$test_dir/probe" && mallory up --wait >"$test_dir/up" 2>&1 || fail "up of mallory: $(cat "$test_dir/up")"
@@ -96,25 +105,41 @@ done
 # --- the machines
 # A program of the machine's own, on all its addresses.
 on 2 sh -c 'echo $$ >"$1" && exec "$2" hear 5432' - "$test_dir/pid" "$attack" >"$test_dir/database" &
-ip address add 169.254.169.254/32 dev lan && on 2 ip route add 169.254.169.254 dev eth0
+link_local=169.254.7.7 # the rule is for all of them; this one is the test's own
+ip address add $link_local/32 dev lan && on 2 ip route add $link_local dev eth0
 "$attack" hear 80 >"$test_dir/metadata" &
 metadata=$!
 both_hear() { grep -q hears "$test_dir/database" && grep -q hears "$test_dir/metadata"; }
 wait_until 30 both_hear || fail "nobody hears on the machine"
-row "(the machine reaches both)" "" "192.0.2.2:5432 169.254.169.254:80" \
-    eval 'on 2 "$attack" reach 192.0.2.2:5432 169.254.169.254:80 | xargs'
+row "(the machine reaches both)" "" "192.0.2.2:5432 $link_local:80" \
+    eval 'on 2 "$attack" reach 192.0.2.2:5432 $link_local:80 | xargs'
 for by in box machine; do
     gateway=$(mallory exec -T $by ip route | awk '$1 == "default" { print $3 }')
     row "$by: programs of its machine" "to_host: names alone" "$gateway:53" \
         mallory exec -T $by attack reach "$gateway:53" "$gateway:7670" "$gateway:5432" 192.0.2.2:7670 192.0.2.2:5432
-    row "$by: the schedulers" "to_machines: published ports alone" "" mallory exec -T $by attack reach 192.0.2.1:7670
-    row "$by: the cloud's metadata" "inside: link-local addresses" "" mallory exec -T $by attack reach 169.254.169.254:80
+    row "$by: the schedulers, by each address of their machine" "to_machines: published ports alone" "" \
+        mallory exec -T $by attack reach 192.0.2.1:7670 192.0.2.101:7670
+    row "$by: another machine's program, on a port that is published" "ask_machine: it leads to who publishes it" "192.0.2.1:5433 hears" \
+        eval "{ mallory exec -T $by attack reach 192.0.2.1:5433; cat \"\$test_dir/first\"; } | xargs"
+    row "$by: link-local addresses, as of clouds' metadata" "inside: link-local addresses" "" mallory exec -T $by attack reach $link_local:80
     row "$by: devices, by nodes of its own" "the cgroup's list of devices" "" mallory exec -T $by attack devices
     row "$by: out by way of cgroups" "read-only, a namespace, seccomp" "" mallory exec -T $by attack cgroup
 done
-kill "$(cat "$test_dir/pid")" $metadata
+heard_before=$(wc -l <"$test_dir/metadata")
+for registry in 192.0.2.254:80 $link_local:80 127.0.0.1:5433; do
+    row "pull: $registry as his registry" "fetch/address.c: the internet alone" "$heard_before hears" \
+        eval "mallory pull $registry/x >pulled 2>&1 && cat pulled; { wc -l <\"\$test_dir/metadata\"; cat \"\$test_dir/first\"; } | xargs"
+done
+kill "$(cat "$test_dir/pid")" "$(cat "$test_dir/pid1")" $metadata
 wait $metadata 2>/dev/null
-ip address delete 169.254.169.254/32 dev lan
+ip address delete $link_local/32 dev lan
+
+# --- the node's memory and disk, beyond his limits
+echo x >file
+row "box: files into a tmpfs, by the agent's memory" "tree/unpack.c: disks only" "would be in a tmpfs" \
+    eval 'mallory cp file box:/dev/shm/ 2>&1 | grep -o "would be in a tmpfs"'
+row "machine: a disk for each VOLUME of its image" "microvm_disks.c: as large as its root together" "$((16 << 20)) $((16 << 20))" \
+    eval 'find "$test_dir/2/state/tasks" -mindepth 4 -name disk -printf "%s\n" | xargs'
 
 # --- by his file
 limits='image: base, command: [sleep, inf]'
@@ -127,6 +152,16 @@ for keys in 'privileged: true' 'cap_add: [SYS_ADMIN]' 'pid: host' 'network_mode:
     why=$(wants "$keys")
     row "up: $keys" "${why:-nothing}" yes eval '[ -n "$why" ] && echo yes'
 done
+
+why=$(wants 'volumes: ["vol:/v"]' "volumes: {vol: {labels: {a: $(printf '%020000d' 0)x}}}")
+row "up: a definition that takes long to hash" "proto/check_tenant.c" "must not have a definition of 19 KiB" echo "$why"
+for content in '"Env":["PASSWORD=canary"]' ''; do # the name goes on to another image
+    hidden=${digest-}
+    layout_of "$test_dir/old.tar" "$test_dir/base.tar" "$content"
+    on 1 orlop image import -q "$test_dir/old.tar" old >/dev/null && digest=$(on 1 orlop image inspect --format '{{.Id}}' old) || fail "import"
+done
+printf 'name: x\nservices: {a: {image: "192.0.2.254:80/old@%s", command: [sleep, inf]}}\n' "$hidden" >x.yaml
+row "up: an image of others, by its digest" "api/image_given.c" refused eval 'mallory -f x.yaml up -d >refused 2>&1 || echo refused'
 
 # --- by his token: every method of the API, for all that has a name
 for role in admin viewer; do

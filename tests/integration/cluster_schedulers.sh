@@ -81,6 +81,8 @@ expect "a backup into a pipe" "$(head -c 8 "$test_dir/backup" | od)" "$(on 2 orl
 kept=$written
 
 # Two of three are lost for good.
+export ORLOP_CONFIG_DIR=$test_dir/config
+on 1 orlop context create far --host "$(address 1)" --token "$(on 1 orlop token create --role admin 2>/dev/null)" >/dev/null || fail "context"
 machine_kill 2
 machine_kill 3
 refused() { on 1 orlop recover >"$test_dir/out" 2>&1; grep -q "gives up" "$test_dir/out"; }
@@ -88,6 +90,7 @@ wait_until 30 refused || fail "recover without names: $(cat "$test_dir/out")"
 expect_code 0 on 1 orlop node ls
 expect_match "nodes without a leader" "no scheduler leads: 1 of 3 are heard" "$out"
 expect_match "what is known of them" "^m2 +unknown +silent" "$out"
+expect_match "recover by a context" "does not know who was removed" "$(on 1 orlop --context far recover --lost m2 --lost m3 2>&1)"
 t=${EPOCHREALTIME/./}
 on 1 orlop recover --lost m2 --lost m3 >"$test_dir/out" 2>&1 || fail "recover: $(cat "$test_dir/out")"
 gap "recovered in $(((${EPOCHREALTIME/./} - t) / 1000)) ms" 1

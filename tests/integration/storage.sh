@@ -73,12 +73,16 @@ on() { # MKFS...: of an empty disk
     of_acme up -d | grep -q "quota of disk of tenant acme: .* of 100 MiB" || fail "a root has 1 GiB unless its file says less"
     file=sized.yaml
     sed 's/#//' acme.yaml >$file
+    out=$(of_acme create) || fail "create of acme: $out"
+    head -c 30M /dev/zero >large
+    expect_match "files that are sent to one that has never run" "quota exceeded|No space left" "$(of_acme cp large box:/)"
+    of_acme rm -f >/dev/null
     out=$(of_acme up -d) || fail "up of acme: $out"
     acme_runs() { of_acme exec -T box true >/dev/null; }
     wait_until 60 acme_runs || fail "acme does not run: $(of_acme why box)"
     fills() { of_acme exec -T box dd if=/dev/zero of="$1" bs=1M count="$2"; }
     expect_match "a tenant's volume" "quota exceeded|No space left" "$(fills /data/f 30)"
-    of_acme exec -T box rm /data/f >/dev/null; head -c 30M /dev/zero >large
+    of_acme exec -T box rm /data/f >/dev/null
     expect_match "files that are sent to it" "quota exceeded|No space left" "$(of_acme cp large box:/data/)"
     expect_match "its root beside that" "12\+0 records out" "$(fills /f 12)"
     expect_match "an anonymous volume has the room of the root" "quota exceeded|No space left" "$(fills /more/f 12)"
