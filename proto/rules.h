@@ -22,7 +22,8 @@
  *   7      an app may have its published ports only while it runs; a container gets another name;
  *          another CA ends the tokens of before; a container that does not run is changed in place; an
  *          apply may name the revision that it changes; a tenant's volumes count as they are on the nodes, and its shares
- *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes
+ *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes; a file
+ *          of its logs counts for 1 MiB at least; its people leave with a restore that does not have it
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -49,6 +50,8 @@ enum {
     RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
     RULES_VOLUMES_ON_NODES = 7,
     RULES_SHARES_HOLD = 7,
+    RULES_SMALL_LOGS = 7,
+    RULES_RESTORE_PARTS = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -13,6 +13,7 @@
 #include "restore_running.h"
 #include "runtime/base/mem.h"
 #include "snapshot.h"
+#include "tenants.h"
 
 /* Does it decode? The state is given up only for one that does. */
 static int check(uint64_t idx, const ProtobufCBinaryData *data, struct err *why) {
@@ -40,7 +41,10 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     void *ctx = s->observer_ctx;
     struct identities who = s->identities;
     memcpy(members, s->members, sizeof members);
+    struct map tenants = s->tenants;
+    bool parts = s->rules >= RULES_RESTORE_PARTS && map_len(&who.cas);
     s->identities = (struct identities){0};
+    s->tenants = (struct map){0};
     state_fini(s);
     r = snapshot_decode_as_of(s, idx, e->snapshot.data, e->snapshot.len, why);
     if (r < 0) return -ENOMEM; /* it did decode */
@@ -57,6 +61,7 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
         s->identities = who;
     else if (identities_forget_keys(s) < 0)
         return -ENOMEM;
+    if (tenants_part_with(s, &tenants, parts) < 0) return -ENOMEM;
     s->next_member = next_member;
     s->members_idx = members_idx;
     if (old && restore_running(s, old, old_len) < 0) return -ENOMEM;

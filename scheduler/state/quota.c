@@ -23,14 +23,15 @@ static bool is_global(const Orlop__Service *d) {
     return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
 }
 
-static void add_service(struct quota_use *u, const Orlop__Service *d, size_t nodes) {
+static void add_service(const struct state *s, struct quota_use *u, const Orlop__Service *d,
+                        size_t nodes) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = d->resources ? d->resources : &none;
     uint64_t replicas = is_global(d) && d->replicas ? nodes : d->replicas;
     add(&u->tasks, 1, replicas);
     add(&u->cpu_millis, r->cpu_limit_millis, replicas);
     add(&u->memory_bytes, r->memory_limit_bytes, replicas);
-    add(&u->disk_bytes, quota_disk_of_task(d), replicas);
+    add(&u->disk_bytes, quota_disk_of_task(s, d), replicas);
     add(&u->ports, d->n_ports, 1);
     for (size_t i = 0; i < d->n_mounts; i++)
         if (d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source)
@@ -61,7 +62,7 @@ static bool counts_files(const struct state *s) {
 static void add_app(const struct state *s, struct quota_use *u, const Orlop__App *a) {
     size_t nodes = map_len(&s->nodes);
     u->apps++;
-    for (size_t i = 0; i < a->n_services; i++) add_service(u, a->services[i], nodes);
+    for (size_t i = 0; i < a->n_services; i++) add_service(s, u, a->services[i], nodes);
     for (size_t i = 0; counts_files(s) && i < a->n_volumes; i++) {
         uint64_t n = count(a, a->volumes[i], nodes);
         u->volumes += n;
@@ -87,7 +88,7 @@ static const Orlop__Service *find_service(const struct spec *p, const char *name
 static void add_oneoff(struct quota_use *u, const struct app *a, const struct spec *p,
                        const char *service) {
     const Orlop__Service *d = find_service(p, service);
-    if (d) add_service(u, d, 1);
+    if (d) add_service(a->state, u, d, 1);
     for (size_t i = 0; counts_files(a->state) && i < p->app->n_volumes; i++) {
         const Orlop__Volume *v = p->app->volumes[i];
         if (v->external || has_volume(a->spec, v->name)) continue;
@@ -239,13 +240,14 @@ static void add_left(struct quota_use *u, const struct quota_left *l) {
 }
 
 /* A service of APP is to have more than OLD (NULL: nothing) gives it. */
-static bool grows(const struct app *old, const Orlop__App *app, size_t nodes) {
+static bool grows(const struct state *s, const struct app *old, const Orlop__App *app) {
+    size_t nodes = map_len(&s->nodes);
     for (size_t i = 0; i < app->n_services; i++) {
         const struct spec_service *was =
             old && !old->removing ? spec_find(old->spec, app->services[i]->name) : NULL;
         struct quota_use before = {0}, after = {0};
-        if (was) add_service(&before, was->def, nodes);
-        add_service(&after, app->services[i], nodes);
+        if (was) add_service(s, &before, was->def, nodes);
+        add_service(s, &after, app->services[i], nodes);
         if (after.tasks > before.tasks || after.cpu_millis > before.cpu_millis ||
             after.memory_bytes > before.memory_bytes || after.disk_bytes > before.disk_bytes)
             return true;
@@ -307,8 +309,7 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     if (r < 0) return r;
     quota_sum(s, t->name, old, &b.wants);
     add_app(s, &b.wants, app);
-    return weigh(s, &b, (struct quota_change){.app = app}, grows(old, app, map_len(&s->nodes)),
-                 why);
+    return weigh(s, &b, (struct quota_change){.app = app}, grows(s, old, app), why);
 }
 
 int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,

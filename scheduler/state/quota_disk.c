@@ -42,18 +42,20 @@ static uint64_t plus(uint64_t a, uint64_t b) {
     return __builtin_add_overflow(a, b, &all) ? UINT64_MAX : all;
 }
 
-static uint64_t logs(const Orlop__Logging *l) {
+/* However small its limit, a file goes on to the end of a line, for 256 KiB, and has an index. */
+static uint64_t logs(const struct state *s, const Orlop__Logging *l) {
+    const uint64_t least = s->rules >= RULES_SMALL_LOGS ? 1 << 20 : 0;
+    uint64_t each = l && l->max_size_bytes ? l->max_size_bytes : DEFAULT_LOG_BYTES;
     if (l && str_eq(l->driver, "none")) return 0;
-    return times(l && l->max_size_bytes ? l->max_size_bytes : DEFAULT_LOG_BYTES,
-                 l && l->max_files ? l->max_files : DEFAULT_LOG_FILES);
+    return times(each > least ? each : least, l && l->max_files ? l->max_files : DEFAULT_LOG_FILES);
 }
 
 /* A container's anonymous volumes share the room of its root; a machine's are disks of that size. */
-uint64_t quota_disk_of_task(const Orlop__Service *d) {
+uint64_t quota_disk_of_task(const struct state *s, const Orlop__Service *d) {
     uint64_t root = d->resources ? d->resources->root_bytes : 0, disks = 1;
     for (size_t i = 0; microvm_wanted(d) && i < d->n_mounts; i++)
         disks += d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source;
-    return root ? plus(times(root, disks), logs(d->logging)) : 0;
+    return root ? plus(times(root, disks), logs(s, d->logging)) : 0;
 }
 
 /* Each node has its own of what a global service uses. */

@@ -14,7 +14,8 @@
 /* Give P, a revision that is being made, the sizes that it lacks, if its tenant has a quota of disk. -ENOMEM. */
 must_use int quota_disk_limit(const struct state *s, struct spec *p);
 
-uint64_t quota_disk_of_task(const Orlop__Service *d); /* of one replica, without named volumes */
+uint64_t quota_disk_of_task(const struct state *s,
+                            const Orlop__Service *d); /* of one replica, without named volumes */
 uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint64_t n,
                               size_t nodes); /* N: so many of it on one node */
 

@@ -41,8 +41,9 @@ static void add(struct quota_left *l, const struct task *t, uint64_t tasks, uint
     l->cpu_millis += cpu_millis;
     if (__builtin_add_overflow(l->memory_bytes, memory_bytes, &l->memory_bytes))
         l->memory_bytes = UINT64_MAX;
-    if (tasks &&
-        __builtin_add_overflow(l->disk_bytes, quota_disk_of_task(t->def->def), &l->disk_bytes))
+    if (tasks && __builtin_add_overflow(l->disk_bytes,
+                                        quota_disk_of_task(t->service->app->state, t->def->def),
+                                        &l->disk_bytes))
         l->disk_bytes = UINT64_MAX;
     if (!l->n++ || strcmp(t->id, l->one->id) < 0) l->one = t; /* the same one on all schedulers */
 }

@@ -203,6 +203,19 @@ int tenants_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     return 0;
 }
 
+int tenants_part_with(struct state *s, struct map *before, bool with_people) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; map_next(before, &i, NULL, &value);) {
+        const Orlop__Tenant *was = &((struct tenant *) value)->m, *is = tenants_find(s, was->name);
+        if (!r && with_people && !(is && is->created_unix_ms == was->created_unix_ms))
+            r = identities_forget_tenant(s, was->name);
+        mem_free(value);
+    }
+    map_fini(before);
+    return r;
+}
+
 void tenants_fini(struct state *s) {
     void *value;
     for (size_t i = 0; map_next(&s->tenants, &i, NULL, &value);) mem_free(value);

@@ -42,6 +42,9 @@ int apply__tenant_remove(struct state *s, const Orlop__TenantRemoveRequest *r, s
 
 must_use int tenants_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
 must_use int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why);
+/* After a restore; BEFORE, the table that S had, is freed. WITH_PEOPLE: those of a tenant that S has no more, or has another one
+ * in the place of, leave: they are tied to it by its name alone. -ENOMEM. */
+must_use int tenants_part_with(struct state *s, struct map *before, bool with_people);
 void tenants_fini(struct state *s);
 
 #endif

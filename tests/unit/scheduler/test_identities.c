@@ -19,6 +19,7 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/snapshot.h"
+#include "scheduler/state/tenants.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 
@@ -444,6 +445,48 @@ static void test_members_of_a_tenant_leave_room_to_others(void **state) {
     assert_int_equal(join(f, 0, "c1", 2, 'k', "").code, 0); /* another certificate for who is in */
 }
 
+/* With a token for its people. */
+static void make_tenant(struct fixture *f, char *name) {
+    uint8_t hash[32] = {(uint8_t) *name, (uint8_t) f->requests};
+    Orlop__Tenant t = ORLOP__TENANT__INIT;
+    Orlop__TenantSetRequest set = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__TokenCreateRequest token = ORLOP__TOKEN_CREATE_REQUEST__INIT;
+    t.name = token.tenant = name;
+    set.wanted = &t;
+    set.create = true;
+    token.role = "admin";
+    token.hash = (ProtobufCBinaryData){sizeof hash, hash};
+    token.ttl_ms = 3600000;
+    assert_int_equal(apply__tenant_set(&f->state, &set, NULL), 0);
+    assert_int_equal(apply__token_create(&f->state, &token, NULL), 0);
+}
+
+/* Else those of the new acme would get the apps and secrets of the old one. */
+static void test_a_restore_gives_no_tenant_to_other_people(void **state) {
+    struct fixture *f = *state;
+    Orlop__TenantRemoveRequest remove = ORLOP__TENANT_REMOVE_REQUEST__INIT;
+    Orlop__EntryRestore restore = ORLOP__ENTRY_RESTORE__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    size_t at = 0;
+    f->state.rules = RULES_NEWEST;
+    assert_int_equal(add_ca(f, "ca", "").code, 0);
+    make_tenant(f, "acme");
+    make_tenant(f, "stays");
+    assert_int_equal(snapshot_encode(&f->state, &restore.snapshot.data, &restore.snapshot.len), 0);
+    remove.name = "acme";
+    assert_int_equal(apply__tenant_remove(&f->state, &remove, NULL), 0);
+    f->state.now_ms++;
+    make_tenant(f, "acme");
+    make_tenant(f, "later");
+    e.what_case = ORLOP__ENTRY__WHAT_RESTORE;
+    e.restore = &restore;
+    assert_int_equal(apply_one(f, &e).code, 0);
+    mem_free(restore.snapshot.data);
+    assert_int_equal(map_len(&f->state.identities.tokens), 1);
+    const Orlop__StoredToken *left = identities_next(&f->state.identities.tokens, &at);
+    assert_string_equal(left->tenant, "stays");
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -463,6 +506,8 @@ int main(void) {
         T(test_keys_are_learned_anew_after_a_loss),
         T(test_snapshot_has_all_of_it),
         T(test_certificate_is_of_today_in_a_quiet_cluster),
+        cmocka_unit_test_setup_teardown(test_a_restore_gives_no_tenant_to_other_people, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

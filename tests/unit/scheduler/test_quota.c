@@ -347,6 +347,9 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     logging.max_size_bytes = gib;
     logging.max_files = 1;
     assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    logging.max_size_bytes = 1; /* no file is that small */
+    logging.max_files = 1000;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
     s.web.logging = NULL;
 
     /* `down` leaves the volume, which has its room until somebody removes it. */
