@@ -20,8 +20,9 @@ enum {
     STORE__ELECTION_MAX_MS = 8000,
     /* A Raft of one has nobody to listen to, and each tick is a wake-up of an idle machine. */
     STORE__ALONE_MS = 500,
-    STORE__VITAL_BYTES = 1 << 20, /* of a full disk: half of what the log has ahead */
-    STORE__ALIVE_TICKS = 10,      /* so often each other member hears that we are here */
+    STORE__VITAL_BYTES =
+        RAFTLOG_ROOM / 2,    /* of a full disk, on which the log has that room ahead */
+    STORE__ALIVE_TICKS = 10, /* so often each other member hears that we are here */
 };
 
 struct proposal {

@@ -16,6 +16,7 @@ static struct chaos {
     uint32_t kinds;   /* bits: the rows of `faults` that this run has */
     int64_t pause_us; /* of people, at most */
     bool hunts;       /* a new leader is the next one to be hit */
+    bool shakes;      /* who has just started, renames or makes a file longer is hit */
     bool asks;        /* people do */
 } chaos;
 
@@ -241,6 +242,20 @@ void chaos_elected(void) {
         sim_after_us(SIM_WORLD, sim_delay_us(0, 100 * MS), fault, NULL);
 }
 
+static void aftershock(void *arg) {
+    (void) arg;
+    if (sim.chaos && here->id) cut_power();
+}
+
+void chaos_started(void) {
+    if (chaos.shakes && sim_chance(300))
+        sim_after_us(SIM_WORLD, sim_below(200 * MS), aftershock, NULL);
+}
+
+void chaos_rare_call(void) {
+    if (chaos.shakes && sim_chance(40)) calls_arm(MISHAP_KILL + sim_below(3), 1 + sim_below(5));
+}
+
 /* --- a run ----------------------------------------------------------------------------------- */
 
 static void run_for(int64_t us) {
@@ -301,14 +316,15 @@ static void begin(uint64_t seed) {
     check_reset();
     calls_reset();
     cables_reset();
-    loop_reset();
     setenv("ORLOP_TEST_SNAPSHOT_ENTRIES", snapshot_entries[sim_below(4)], 1);
     chaos_snapshot_bytes = sim_below(8) ? sim_below(100) : sim_below(10000);
     chaos = (struct chaos){.machines = sim_below(4) ? 3 : 2 + sim_below(SIM_MACHINES - 1),
                            .pause_us = 50 * MS << sim_below(4),
                            .hunts = sim_below(2),
+                           .shakes = sim_below(4) == 0,
                            .asks = true};
     for (unsigned n = 2 + sim_below(7); n; n--) chaos.kinds |= 1U << sim_below(array_len(faults));
+    loop_reset();
     on_each(disk_reset);
     for (; sim.machine < chaos.machines; sim.machine++)
         if (sim.machine == 0 || sim_below(12)) member_new();

@@ -9,7 +9,7 @@
 #include "world.h"
 
 typedef unsigned long long ull;
-enum { ENTRIES_MAX = 1 << 14, TERMS_MAX = 1 << 10 };
+enum { TERMS_MAX = 1 << 10 };
 #define REFUSED UINT64_MAX
 
 static struct truth {
@@ -51,6 +51,7 @@ void check_applied(uint64_t idx, uint32_t write) {
         sim_violated("R3 all apply the same", "entry %llu behind %llu; others have %llu", (ull) idx,
                      (ull) t->idx, (ull) truth.committed);
     *t = (struct tally){idx, (t->hash * 1099511628211 + write) | UINT64_C(1) << 63};
+    if (idx > truth.committed) shadow_commits();
     if (idx > truth.committed) hash_at[truth.committed = idx] = t->hash;
     if (hash_at[idx] != t->hash)
         sim_violated("R3 all apply the same", "entry %llu is another one elsewhere", (ull) idx);
@@ -144,6 +145,7 @@ WRAP(int, rpc_encode, const struct raft_message *m, struct rpc_out *ret) {
     const struct raft_append_entries_result *r = &m->append_entries_result;
     const struct raft_request_vote_result *v = &m->request_vote_result;
     if (sim.verbose) trace_message(m);
+    if ((int) m->type == RPC_VOTE) shadow_stands();
     if ((int) m->type == RPC_APPEND) check_leads(m->append_entries.term);
     if ((int) m->type == RPC_VOTE && !m->request_vote.pre_vote)
         promise(m->request_vote.term, here->id);

@@ -32,6 +32,7 @@ static struct disk {
     struct inode *damaged;
     size_t damaged_at;
     uint8_t good_byte;
+    bool was_damaged;
 } disks[SIM_MACHINES];
 #define this_disk (&disks[sim.machine])
 
@@ -39,6 +40,7 @@ void disk_reset(void) {
     struct disk *d = this_disk;
     d->shown.n = d->stored.n = d->n_changes = 0;
     d->damaged = NULL;
+    d->was_damaged = false;
     d->free = 1 << 30;
 }
 
@@ -221,13 +223,14 @@ void disk_damage(void) {
     if (!bad) return;
     sim_trace("byte %zu of %s is damaged", at, file->name);
     d->damaged = f;
+    d->was_damaged = true;
     d->damaged_at = at;
     d->good_byte = f->shown[at];
     f->shown[at] = f->stored[at] = bad;
 }
 
-bool disk_is_damaged(void) {
-    return this_disk->damaged != NULL;
+bool disk_was_damaged(void) {
+    return this_disk->was_damaged;
 }
 
 bool disk_repair(void) {

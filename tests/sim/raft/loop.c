@@ -12,7 +12,8 @@ static struct loop {
     uv_check_t *check; /* likewise */
     struct sim_event *tick;
     bool turn_is_due;
-    int64_t slow_us;
+    int64_t slow_us;            /* of the thread's next job */
+    uint32_t job_us;            /* of any, at most */
     int64_t clock_us, since_us; /* what the clock showed, and when */
     unsigned percent;
 } loops[SIM_MACHINES];
@@ -20,7 +21,9 @@ static struct loop {
 
 void loop_reset(void) {
     for (unsigned m = 0; m < SIM_MACHINES; m++)
-        loops[m] = (struct loop){.clock_us = (int64_t) sim_below(100000) * MS, .percent = 100};
+        loops[m] = (struct loop){.clock_us = (int64_t) sim_below(100000) * MS,
+                                 .percent = 100,
+                                 .job_us = sim_below(6) ? 30 * MS : 400 * MS};
 }
 
 void loop_died(void) {
@@ -188,7 +191,7 @@ static void lane_run(void *arg) {
 }
 
 void lane_go(struct lane *l) {
-    int64_t us = sim_chance(10) ? sim_below(SECOND) : sim_delay_us(100, 30 * MS);
+    int64_t us = sim_chance(10) ? sim_below(SECOND) : sim_delay_us(100, this_loop->job_us);
     sim_after_us(SIM_SCHED, us + this_loop->slow_us, lane_run, l);
     this_loop->slow_us = 0;
 }

@@ -45,28 +45,27 @@ void world_leave(void) {
 
 /* --- what is said ---------------------------------------------------------------------------- */
 
-printf_like(2, 0) static void line(const char *ev, const char *fmt, va_list ap) {
-    printf("%10.6f m%u #%llu %s ", (double) sim.now_us / SECOND, sim.machine,
-           (unsigned long long) here->id, ev);
-    vprintf(fmt, ap);
-    putchar('\n');
-}
-
 void log_event(enum log_level level, const char *ev, const char *fmt, ...) {
-    (void) level;
-    if (!sim.verbose) return;
+    char text[512];
     va_list ap;
+    (void) level;
     va_start(ap, fmt);
-    line(ev, fmt, ap);
+    vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
+    sim_trace("%s %s", ev, text);
+    if (str_eq(ev, "log.damage") && !strstr(text, "cut short") && !disk_was_damaged())
+        sim_violated("R6 what is said to be stored stays", "%s", text);
 }
 
 void sim_trace(const char *fmt, ...) {
     if (!sim.verbose) return;
     va_list ap;
+    printf("%10.6f m%u #%llu -- ", (double) sim.now_us / SECOND, sim.machine,
+           (unsigned long long) here->id);
     va_start(ap, fmt);
-    line("--", fmt, ap);
+    vprintf(fmt, ap);
     va_end(ap);
+    putchar('\n');
 }
 
 void sim_violated(const char *name, const char *fmt, ...) {

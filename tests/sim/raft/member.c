@@ -209,6 +209,7 @@ static void start(void *arg) {
     (void) disk_repair(); /* it has made up for the damage, or does not need that file */
     here->store = store;
     check_started();
+    chaos_started();
     cables_dial();
 }
 
@@ -269,11 +270,13 @@ void member_scrap(void) {
 void member_recover(void) {
     struct err err = {0};
     unsigned self = sim.machine;
-    if (!here->store || !here->tally.idx || !check_has_stored_all()) return;
+    if (!sim.chaos || !here->store || !here->tally.idx || !check_has_stored_all()) return;
     sim_trace("goes on alone");
+    sim.chaos = false;
     calls_arm(0, 0);
     disk_set_free(1 << 30);
     ensure(store_recover(here->store, &err) == 0);
+    sim.chaos = true;
     for (sim.machine = 0; sim.machine < SIM_MACHINES; sim.machine++) {
         if (sim.machine == self || !here->id) continue;
         member_scrap();

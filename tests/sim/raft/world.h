@@ -13,7 +13,7 @@
 #include "scheduler/raft/store.h"
 #include "tests/sim/sim.h"
 
-enum { MS = 1000, SECOND = 1000 * MS };
+enum { MS = 1000, SECOND = 1000 * MS, ENTRIES_MAX = 1 << 14 };
 
 /* Defines what the product calls in the place of NAME (the linker's --wrap). */
 #define WRAP(type, name, ...)                                                                      \
@@ -76,7 +76,7 @@ uint64_t disk_free(void);
 void disk_set_free(uint64_t bytes);
 void disk_power_cut(void);
 void disk_damage(void); /* one byte, behind a power cut */
-bool disk_is_damaged(void);
+bool disk_was_damaged(void);
 bool disk_repair(void); /* false: nothing was damaged */
 
 /* --- calls.c: the system calls of the process */
@@ -122,9 +122,16 @@ void check_new_member(void);
 bool check_has_stored_all(void); /* that is committed */
 void check_recovery(void);
 
+/* --- shadow.c: what each log has */
+void shadow_stands(void);  /* for election */
+void shadow_commits(void); /* an entry that nobody has applied yet */
+
 /* --- chaos.c */
 void chaos_run(uint64_t seed, unsigned steps);
+/* Moments at which a fault hurts most. */
 void chaos_elected(void);
+void chaos_started(void);
+void chaos_rare_call(void);
 extern size_t chaos_snapshot_bytes;
 
 #endif
