@@ -8,7 +8,7 @@ target_compile_definitions(sim_raft PRIVATE ${store_definitions} SIM_MACHINES=5 
 target_link_libraries(sim_raft PRIVATE orlop_options orlop_base orlop_proto PkgConfig::raft)
 foreach(call IN ITEMS _exit __pread_chk __read_chk clock_gettime close closedir faccessat fallocate fdatasync fdopendir fstat
     fstatvfs fsync ftruncate gettid linkat mkdirat open openat posix_fallocate pread pwrite pwritev raftio_append raftio_load
-    raftio_put read readdir renameat rpc_encode setpriority unlinkat write)
+    raftio_put raftlog_add raftlog_save_step read readdir renameat rpc_encode setpriority unlinkat write)
   target_link_options(sim_raft PRIVATE -Wl,--wrap=${call})
 endforeach()
 

@@ -122,7 +122,7 @@ static int relink(const char *from, const char *to, bool move) {
 
 WRAP(int, renameat, int from_fd, const char *from, int to_fd, const char *to) {
     (void) from_fd, (void) to_fd;
-    chaos_rare_call();
+    chaos_rare_call(40);
     return relink(from, to, true);
 }
 
@@ -213,7 +213,7 @@ WRAP(ssize_t, pwritev, int fd, const struct iovec *v, int n, off_t at) {
 
 WRAP(int, ftruncate, int fd, off_t size) {
     if (goes_wrong("ftruncate")) return fail(EIO);
-    chaos_rare_call();
+    chaos_rare_call(400);
     disk_resize(file_of(fd)->inode, (uint64_t) size);
     return 0;
 }

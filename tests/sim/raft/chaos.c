@@ -15,7 +15,7 @@ static struct chaos {
     unsigned machines;
     uint32_t kinds;   /* bits: the rows of `faults` that this run has */
     int64_t pause_us; /* of people, at most */
-    bool hunts;       /* a new leader is the next one to be hit */
+    bool hunts;       /* a leader that is new, changes the members or hands over is hit */
     bool shakes;      /* who has just started, renames or makes a file longer is hit */
     bool asks;        /* people do */
 } chaos;
@@ -237,9 +237,16 @@ static void fault(void *arg) {
     if (here->id || faults[kind] == join_or_leave) faults[kind]();
 }
 
-void chaos_elected(void) {
-    if (chaos.hunts && sim_chance(600))
-        sim_after_us(SIM_WORLD, sim_delay_us(0, 100 * MS), fault, NULL);
+static void hunt(void *arg) {
+    if (sim.chaos && sim_below(2))
+        unplug();
+    else
+        fault(arg);
+}
+
+void chaos_leader_acts(void) {
+    if (chaos.hunts && sim_chance(500))
+        sim_after_us(SIM_WORLD, sim_delay_us(0, 100 * MS), hunt, NULL);
 }
 
 static void aftershock(void *arg) {
@@ -252,8 +259,13 @@ void chaos_started(void) {
         sim_after_us(SIM_WORLD, sim_below(200 * MS), aftershock, NULL);
 }
 
-void chaos_rare_call(void) {
-    if (chaos.shakes && sim_chance(40)) calls_arm(MISHAP_KILL + sim_below(3), 1 + sim_below(5));
+bool chaos_large_write(void) {
+    return chaos.shakes && sim_chance(1);
+}
+
+void chaos_rare_call(unsigned permille) {
+    if (chaos.shakes && sim_chance(permille))
+        calls_arm(MISHAP_KILL + sim_below(3), 1 + sim_below(5));
 }
 
 /* --- a run ----------------------------------------------------------------------------------- */

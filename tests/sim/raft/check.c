@@ -151,6 +151,7 @@ WRAP(int, rpc_encode, const struct raft_message *m, struct rpc_out *ret) {
         promise(m->request_vote.term, here->id);
     if ((int) m->type == RPC_VOTED && !libraft_extra(m).pre_vote)
         promise(v->term, v->vote_granted ? m->server_id : 0);
+    if ((int) m->type == RPC_VOTED && v->term < p->term) promise(v->term, 0);
     if ((int) m->type == RPC_APPENDED) promise(r->term, 0);
     if ((int) m->type == RPC_APPENDED && !r->rejected &&
         (r->term > p->stored_term || r->last_log_index > p->stored)) {

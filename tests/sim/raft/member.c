@@ -7,6 +7,8 @@
 #include "runtime/base/mem.h"
 #include "world.h"
 
+enum { LARGE_BYTES = 70000 }; /* more than a log has room for ahead */
+
 struct member members[SIM_MACHINES];
 static uint64_t last_id;
 
@@ -58,7 +60,7 @@ static void on_written(void *ctx, int status, uint64_t idx) {
 }
 
 static void propose(bool vital, size_t len, store_cb cb) {
-    static uint8_t data[6000];
+    static uint8_t data[LARGE_BYTES];
     uint32_t write = check_new_write();
     memset(data, filling(write), len);
     memcpy(data, &write, sizeof write);
@@ -69,7 +71,8 @@ static void propose(bool vital, size_t len, store_cb cb) {
 
 void member_write(void) {
     size_t most = sim_chance(10) ? 5900 : sim_chance(100) ? 1200 : 40;
-    if (here->ready) propose(false, sizeof(uint32_t) + sim_below((uint32_t) most), on_written);
+    size_t len = chaos_large_write() ? LARGE_BYTES : sizeof(uint32_t) + sim_below((uint32_t) most);
+    if (here->ready) propose(false, len, on_written);
 }
 
 static void on_confirmed(void *ctx, int status) {
@@ -104,7 +107,7 @@ static void leading(void *ctx, bool now, uint64_t term) {
     if (!now || !here->store) return;
     check_leads(term);
     write_first(NULL);
-    chaos_elected();
+    chaos_leader_acts();
 }
 
 /* --- who is a member ------------------------------------------------------------------------- */
@@ -165,8 +168,9 @@ static void on_handed_over(void *ctx) {
 }
 
 void member_hand_over(void) {
-    if (here->store && store_transfer(here->store, on_handed_over, NULL) == 0)
-        sim_trace("hands over");
+    if (!here->store || store_transfer(here->store, on_handed_over, NULL) < 0) return;
+    sim_trace("hands over");
+    chaos_leader_acts();
 }
 
 void member_arrange(void) {
@@ -178,6 +182,7 @@ void member_arrange(void) {
         member_hand_over();
     } else if (what && store_change(here->store, what, id, on_changed, NULL) == 0) {
         sim_trace("%s #%llu", names[what], (unsigned long long) id);
+        chaos_leader_acts();
     }
 }
 

@@ -7,6 +7,7 @@
 static struct shadow {
     struct line {
         uint64_t term, members;
+        bool unwritten;
     } lines[ENTRIES_MAX];
     uint64_t last;
 } shadows[SIM_MACHINES];
@@ -19,12 +20,13 @@ static uint64_t digest(const struct raft_configuration *conf) {
     return sum;
 }
 
-static void note_entries(uint64_t first, const struct raft_entry *entries, size_t n) {
+static void note_entries(uint64_t first, const struct raft_entry *entries, size_t n,
+                         bool unwritten) {
     struct line *l = &this_log->lines[first];
     ensure(first && first + n < ENTRIES_MAX);
     for (size_t i = 0; i < n; i++, l++) {
         struct raft_configuration conf;
-        *l = (struct line){entries[i].term, l[-1].members};
+        *l = (struct line){entries[i].term, l[-1].members, unwritten};
         if (entries[i].type != RAFT_CHANGE) continue;
         ensure(conf_decode(&entries[i].buf, &conf) == 0);
         l->members = digest(&conf);
@@ -34,13 +36,15 @@ static void note_entries(uint64_t first, const struct raft_entry *entries, size_
 }
 
 static void note_snapshot(const struct raft_snapshot *s) {
-    this_log->lines[s->index] = (struct line){s->term, digest(&s->configuration)};
+    this_log->lines[s->index] = (struct line){s->term, digest(&s->configuration), false};
     this_log->last = s->index;
 }
 
 __typeof__(raftio_load) real_load __asm__("__real_raftio_load");
 __typeof__(raftio_append) real_append __asm__("__real_raftio_append");
 __typeof__(raftio_put) real_put __asm__("__real_raftio_put");
+__typeof__(raftlog_add) real_add __asm__("__real_raftlog_add");
+__typeof__(raftlog_save_step) real_save_step __asm__("__real_raftlog_save_step");
 
 WRAP(int, raftio_load, struct raftio *io, struct raft_snapshot **snapshot, raft_index *start,
      struct raft_entry **entries, size_t *n) {
@@ -49,13 +53,13 @@ WRAP(int, raftio_load, struct raftio *io, struct raft_snapshot **snapshot, raft_
     if (old && (*entries)[old - 1].term != (*snapshot)->term)
         sim_violated("R6 what is said to be stored stays", "its snapshot is of another log");
     if (*snapshot) note_snapshot(*snapshot);
-    note_entries(*start + old, *n > old ? *entries + old : NULL, *n - old);
+    note_entries(*start + old, *n > old ? *entries + old : NULL, *n - old, false);
     return 0;
 }
 
 WRAP(int, raftio_append, struct raftio *io, struct raft_io_append *req,
      const struct raft_entry *entries, unsigned n, raft_io_append_cb cb) {
-    note_entries(io->next, entries, n);
+    note_entries(io->next, entries, n, true);
     return real_append(io, req, entries, n, cb);
 }
 
@@ -66,6 +70,20 @@ WRAP(int, raftio_put, struct raftio *io, unsigned trailing, struct raft_io_snaps
         sim_violated("R9 Raft's rules", "snapshot %llu has other members than the log there",
                      s->index);
     return real_put(io, trailing, req, s, cb);
+}
+
+WRAP(int, raftlog_add, struct raftlog *l, uint64_t first, const struct raft_entry *entries,
+     unsigned n, struct err *err) {
+    for (unsigned i = 0; i < n; i++)
+        if (this_log->lines[first + i].term == entries[i].term)
+            this_log->lines[first + i].unwritten = false;
+    return real_add(l, first, entries, n, err);
+}
+
+WRAP(int, raftlog_save_step, struct raftlog *l, struct raftlog_save *s, struct err *err) {
+    if (s->trailing && this_log->lines[s->base.index].unwritten)
+        sim_violated("R9 Raft's rules", "a snapshot is written before its last entry");
+    return real_save_step(l, s, err);
 }
 
 void shadow_stands(void) {

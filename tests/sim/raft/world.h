@@ -129,9 +129,10 @@ void shadow_commits(void); /* an entry that nobody has applied yet */
 /* --- chaos.c */
 void chaos_run(uint64_t seed, unsigned steps);
 /* Moments at which a fault hurts most. */
-void chaos_elected(void);
+void chaos_leader_acts(void);
 void chaos_started(void);
-void chaos_rare_call(void);
+void chaos_rare_call(unsigned permille);
+bool chaos_large_write(void);
 extern size_t chaos_snapshot_bytes;
 
 #endif
