@@ -13,6 +13,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/reader.h"
+#include "runtime/image/share.h"
 
 enum { SEAL_BYTES = 4096, CHUNK = 1 << 20 };
 struct seal {
@@ -82,7 +83,14 @@ static int make(struct image_store *s, const char *hex, int root, struct err *er
     auto_fd int all =
         openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* ROOT may be a path */
     if (r == 0 && all < 0) r = err_set(err, -errno, "open the image's files");
+    if (r == 0 && (r = image__share_disk_room(s, hex, &g.room)) < 0)
+        (void) err_set(err, r, "measure the image");
     if (r == 0) r = image__make_disk(&g, all, err);
+    if (r == -EDQUOT && g.room)
+        (void) err_say(err, r,
+                       "a tenant's image must not take more than %llu MiB as a disk: the holes of "
+                       "its files are written there",
+                       (unsigned long long) (g.room >> 20));
     if (r == 0) {
         auto_fd int fd = openat(g.dir, IMAGE_DISK_STAGED, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
         r = fd < 0 ? -errno : seal(fd);

@@ -177,6 +177,24 @@ int image__share_room(struct image_store *s, const struct image_share *share, ui
     return 0;
 }
 
+int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret) {
+    enum { SLACK_BYTES = 64 << 20 }; /* empty files take no block here, and count for one there */
+    struct own o = {0};
+    struct scale w = {0};
+    bool is_tenants = false;
+    pthread_mutex_lock(&s->mutex);
+    const struct image_entry *e = image__index_by_hex(&s->index, hex);
+    if (e) is_tenants = is_first_of_unnamed(&s->index, (size_t) (e - s->index.v));
+    pthread_mutex_unlock(&s->mutex);
+    *ret = 0;
+    if (!is_tenants || !is_marked(s, hex, NULL)) return 0;
+    (void) snprintf(o.digest, sizeof o.digest, "sha256:%s", hex);
+    int r = weigh(s, &w, &o);
+    map_fini(&w.seen);
+    if (r == 0) *ret = 2 * w.bytes + SLACK_BYTES;
+    return r;
+}
+
 int image_share_excess(struct image_store *s, const struct image_share *share, struct strv *ret) {
     auto_free struct own *v = NULL;
     struct scale w = {0};

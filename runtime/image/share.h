@@ -15,6 +15,9 @@ must_use int image__share_room(struct image_store *s, const struct image_share *
                                uint64_t *ret, struct err *err);
 /* -EDQUOT, with the sentence: an image does not fit into ROOM. */
 int image__share_exceeded(const struct image_share *share, uint64_t room, struct err *err);
+/* What the disk for micro-VMs of the image HEX may take: its files' holes are written there, and were never weighed.
+ * *RET 0: it is no tenant's. -ENOMEM. */
+must_use int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret);
 /* Adds "BLOB/DIFF" for each layer of the tenant's own images: what it has shown that it may have. */
 must_use int image__share_layers(struct image_store *s, const struct image_share *share,
                                  struct strv *ret);

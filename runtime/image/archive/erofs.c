@@ -373,6 +373,6 @@ int image__make_disk(struct image_stage *g, int root, struct err *err) {
     struct image_budget budget;
     auto_fd int out = image__stage_file(g, IMAGE_DISK_STAGED, err);
     if (out < 0) return out;
-    image__budget_init(&budget, &g->store->limits, g->dir);
+    image__stage_budget(g, &budget);
     return image__write_erofs(root, out, &budget, err);
 }

@@ -135,16 +135,20 @@ static int write_at(int fd, const char *p, size_t n, uint64_t offset) {
     return 0;
 }
 
+enum { BLOCK_BYTES = 4096 };
+
 static int write_data(struct image_unpack *u, struct image_tar *t, int fd, uint64_t size,
                       struct err *err) {
     const void *p = NULL;
     size_t n = 0;
-    uint64_t offset = 0;
+    uint64_t offset = 0, end = 0;
     int r;
     while ((r = image__tar_data(t, &p, &n, &offset, err)) > 0) {
         if (offset > size || n > size - offset)
             return err_set(err, -EBADMSG, "holds more than its size");
-        r = image__budget_bytes(u->budget, n, err);
+        /* Behind a hole a byte takes a block. */
+        r = image__budget_bytes(u->budget, n + (offset == end ? 0 : BLOCK_BYTES), err);
+        end = offset + n;
         if (r < 0) return r;
         r = write_at(fd, p, n, offset);
         if (r < 0) return err_set(err, r, "write");

@@ -954,6 +954,26 @@ static void test_what_comes_from_another_machine_counts_for_the_tenant(void **st
     buf_fini(&q.answer);
 }
 
+/* The files of its root stand for those of a layer with a sparse file, which weighs nothing. */
+static void test_a_tenants_image_is_no_larger_as_a_disk(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'a', 10, false);
+    auto_free char *files = mem_printf("%s/files", r->store.dir);
+    struct err why;
+    assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
+    assert_int_equal(mkdir(files, 0700), 0);
+    auto_fd int root = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int holes = openat(root, "holes", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    assert_int_equal(ftruncate(holes, 80 * MIB), 0);
+    assert_int_equal(image_disk(r->store.store, g->digest, root, &why), -EDQUOT);
+    assert_non_null(strstr(why.text, "must not take more than 64 MiB as a disk"));
+    assert_int_equal(ftruncate(holes, MIB), 0);
+    why = (struct err){0};
+    auto_fd int disk = image_disk(r->store.store, g->digest, root, &why);
+    if (disk < 0) fail_msg("%s", why.text);
+    registries_end(&g, 1);
+}
+
 /* Each would be an entry of the store's index, which all share. */
 static void test_a_tenants_index_gets_no_entry(void **state) {
     struct rig *r = rig_of(state);
@@ -1081,6 +1101,7 @@ int main(void) {
         T(test_what_a_tenant_pulls_is_not_everybodys),
         T(test_a_tenants_images_stay_within_its_share),
         T(test_what_comes_from_another_machine_counts_for_the_tenant),
+        T(test_a_tenants_image_is_no_larger_as_a_disk),
         T(test_a_tenants_index_gets_no_entry),
         T(test_a_tenant_gets_no_layer_by_its_id),
         T(test_remove_respects_use),

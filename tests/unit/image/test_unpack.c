@@ -427,6 +427,15 @@ static void test_unpack_over_the_limits_stops(void **state) {
     b->limits.bytes = 10;
     assert_int_equal(UNPACK(b, {'0', "1", .data = "12345"}, {'0', "2", .data = "12345"}), 0);
     assert_int_equal(UNPACK(b, {'0', "1", .data = "12345"}, {'0', "2", .data = "123456"}), -EFBIG);
+    const struct tar_entry holes[] = {
+        /* two bytes, and each takes a block */
+        {'x', "PaxHeaders/x",
+         .data = "25 GNU.sparse.size=20000\n26 GNU.sparse.numblocks=2\n33 "
+                 "GNU.sparse.map=8192,1,16384,1\n"},
+        {'0', "holes", .data = "ab"}};
+    assert_int_equal(unpack(b, holes, array_len(holes)), -EFBIG);
+    b->limits.bytes = 10000;
+    if (unpack(b, holes, array_len(holes)) < 0) fail_msg("%s", b->err.text);
     b->limits = image__limits_default;
     b->limits.reserve_bytes = UINT64_MAX;
     struct buf tar;
