@@ -148,7 +148,8 @@ int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook, struct 
     auto_fd int filter = -1;
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     int c = null < 0 ? err_set(err, -errno, "/dev/null") : 0;
-    if (c == 0) c = confine_exec(t->st->spec->spec, hook->privileged, &e, &filter, err);
+    if (c == 0)
+        c = confine_exec(t->st->spec->app, t->st->spec->spec, hook->privileged, &e, &filter, err);
     if (c < 0) return c;
     struct arena a;
     arena_init(&a, WORDS_BYTES);

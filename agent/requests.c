@@ -264,7 +264,7 @@ static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena
     exec->user = arena_strdup(arena, *req->user ? req->user : p->merged.user);
     exec->cwd = arena_strdup(arena, *req->cwd ? req->cwd : p->merged.cwd);
     if (!exec->task || !exec->user || !exec->cwd) return err_set(err, -ENOMEM, "exec");
-    return confine_exec(s, req->privileged, exec, ret_seccomp, err);
+    return confine_exec(t->st->spec->app, s, req->privileged, exec, ret_seccomp, err);
 }
 
 static const char *app_of(void *ctx, const char *id) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/prepare/confine.h"
 
+#include "proto/microvm.h"
+#include "proto/tenant.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/container/prepare.h"
@@ -14,7 +16,8 @@ int confine_caps(const Orlop__Service *s, uint64_t *ret, struct err *err) {
                         err);
 }
 
-int confine_filter(const Orlop__Service *s, uint64_t capabilities, int *ret, struct err *err) {
+int confine_filter(const char *app, const Orlop__Service *s, uint64_t capabilities, int *ret,
+                   struct err *err) {
     *ret = -1;
     if (s->seccomp_unconfined || (s->privileged && !s->seccomp_profile)) return 0;
     int fd = s->seccomp_profile ? prepare_seccomp_profile(s->seccomp_profile, capabilities, err)
@@ -22,6 +25,11 @@ int confine_filter(const Orlop__Service *s, uint64_t capabilities, int *ret, str
     if (fd >= 0 && s->resources && s->resources->root_bytes) {
         auto_fd int whole = fd;
         fd = prepare_seccomp_in_project(whole, err);
+    }
+    if (fd >= 0 && tenant_len(app) &&
+        !microvm_wanted(s)) { /* its output is a pipe that the keeper reads */
+        auto_fd int whole = fd;
+        fd = prepare_seccomp_holds_no_pipe(whole, err);
     }
     if (fd < 0) return err_wrap(err, fd, "seccomp profile");
     *ret = fd;
@@ -32,8 +40,8 @@ bool confine_no_new_privs(const Orlop__Service *s) {
     return !s->new_privileges && !s->privileged;
 }
 
-int confine_exec(const Orlop__Service *s, bool privileged, Orlop__KeeperExec *e, int *ret_filter,
-                 struct err *err) {
+int confine_exec(const char *app, const Orlop__Service *s, bool privileged, Orlop__KeeperExec *e,
+                 int *ret_filter, struct err *err) {
     Orlop__Service as = *s; /* shallow */
     as.privileged = s->privileged || privileged;
     int r = confine_caps(&as, &e->capabilities, err);
@@ -44,5 +52,5 @@ int confine_exec(const Orlop__Service *s, bool privileged, Orlop__KeeperExec *e,
     e->n_extra_groups = s->n_group_add;
     e->extra_group_names = s->group_names;
     e->n_extra_group_names = s->n_group_names;
-    return confine_filter(&as, e->capabilities, ret_filter, err);
+    return confine_filter(app, &as, e->capabilities, ret_filter, err);
 }

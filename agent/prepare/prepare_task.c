@@ -188,7 +188,7 @@ static int confine(struct prepare *p, struct err *err) {
                        s->userns_mode);
     int fd = -1;
     int r = confine_caps(s, &spec->capabilities, err);
-    if (r == 0) r = confine_filter(s, spec->capabilities, &fd, err);
+    if (r == 0) r = confine_filter(p->in->task->app, s, spec->capabilities, &fd, err);
     if (r < 0) return r;
     spec->fd_seccomp = -1;
     if (fd >= 0) {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A quota counts the files of a project, and without a user namespace the owner of a file may give
- * it to another project, or a folder's new files to none. These few instructions go before a
- * program: the usual one forbids the former to all, the latter has other uses. */
+/* A few instructions that go before a program, for those who are trusted less than others. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>
@@ -25,7 +23,9 @@ enum {
     FILTER_BYTES_MAX = PROCESS_FILTER_MAX * (int) sizeof(struct sock_filter)
 };
 
-static int write_prefix(int fd) {
+/* A quota counts the files of a project, and without a user namespace the owner of a file may give it to another project,
+ * or a folder's new files to none. The usual program forbids the former to all; the latter has other uses. */
+static int write_project(int fd) {
     const uint32_t notty = SECCOMP_RET_ERRNO | ENOTTY, nosys = SECCOMP_RET_ERRNO | ENOSYS;
     const struct sock_filter prefix[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
@@ -43,6 +43,25 @@ static int write_prefix(int fd) {
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
+/* The kernel holds a pipe's lock while these two wait for a silent socket at their other end, and whoever looks at the pipe
+ * waits with them, past any signal: the keeper, for a container's output. A sendfile with an offset, as web servers use it,
+ * reads from no socket. EINVAL is what files answer that cannot do it, so programs go on with read and write. */
+static int write_pipes(int fd) {
+    const struct sock_filter prefix[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 8), /* killed below */
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_splice, 5, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_sendfile, 0, 5),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[2])),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[2]) + 4),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EINVAL),
+    };
+    return fd_write_all(fd, prefix, sizeof prefix);
+}
+
 /* From its begin, whatever place the duplicates of FROM share. */
 static int copy(int from, int to) {
     ssize_t n;
@@ -51,7 +70,7 @@ static int copy(int from, int to) {
     return n < 0 ? -errno : 0;
 }
 
-int prepare_seccomp_in_project(int filter, struct err *err) {
+static int put_before(int (*write_prefix)(int fd), int filter, struct err *err) {
     auto_fd int fd = sys_memfd_create("orlop-seccomp", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     int r = fd < 0 ? fd : write_prefix(fd);
     if (r == 0) r = copy(filter, fd);
@@ -61,4 +80,12 @@ int prepare_seccomp_in_project(int filter, struct err *err) {
     if (fcntl(fd, F_ADD_SEALS, F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE) < 0)
         return err_set(err, -errno, "seal the seccomp program");
     return steal_fd(&fd);
+}
+
+int prepare_seccomp_in_project(int filter, struct err *err) {
+    return put_before(write_project, filter, err);
+}
+
+int prepare_seccomp_holds_no_pipe(int filter, struct err *err) {
+    return put_before(write_pipes, filter, err);
 }

@@ -134,6 +134,9 @@ kill "$(cat "$test_dir/pid")" "$(cat "$test_dir/pid1")" $metadata
 wait $metadata 2>/dev/null
 ip address delete $link_local/32 dev lan
 
+row "(the machine may splice a socket into a pipe)" "" splice eval '"$attack" pipes | head -n 1'
+row "box: the lock of a pipe, as of that which the keeper reads" "prepare_project.c: no splice" "" mallory exec -T box attack pipes
+
 # --- the node's memory and disk, beyond his limits
 echo x >file
 row "box: files into a tmpfs, by the agent's memory" "tree/unpack.c: disks only" "would be in a tmpfs" \

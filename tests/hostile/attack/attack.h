@@ -14,6 +14,7 @@ int attack_forge(int argc, char **argv);
 int attack_frame(int argc, char **argv);
 int attack_hear(int argc, char **argv);
 int attack_knock(int argc, char **argv);
+int attack_pipes(int argc, char **argv);
 int attack_memory(int argc, char **argv);
 int attack_move_dev(int argc, char **argv);
 int attack_reach(int argc, char **argv);

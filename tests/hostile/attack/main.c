@@ -12,11 +12,12 @@ static const struct {
     {"devices", attack_devices},   {"executables", attack_executables},
     {"forge", attack_forge},       {"frame", attack_frame},
     {"hear", attack_hear},         {"knock", attack_knock},
-    {"memory", attack_memory},     {"move-dev", attack_move_dev},
-    {"reach", attack_reach},       {"read", attack_read},
-    {"say", attack_say},           {"scan", attack_scan},
-    {"syscalls", attack_syscalls}, {"terminal", attack_terminal},
-    {"trace", attack_trace},       {"write", attack_write},
+    {"pipes", attack_pipes},       {"memory", attack_memory},
+    {"move-dev", attack_move_dev}, {"reach", attack_reach},
+    {"read", attack_read},         {"say", attack_say},
+    {"scan", attack_scan},         {"syscalls", attack_syscalls},
+    {"terminal", attack_terminal}, {"trace", attack_trace},
+    {"write", attack_write},
 };
 
 int main(int argc, char **argv) {

@@ -55,8 +55,9 @@ void *core_must(void *p) {
     return p;
 }
 
-int confine_exec(const Orlop__Service *s, bool privileged, Orlop__KeeperExec *e, int *ret_filter,
-                 struct err *err) {
+int confine_exec(const char *app, const Orlop__Service *s, bool privileged, Orlop__KeeperExec *e,
+                 int *ret_filter, struct err *err) {
+    (void) app;
     (void) s;
     (void) privileged;
     (void) e;

@@ -289,6 +289,26 @@ static void test_seccomp_keeps_files_in_their_project(void **state) {
 #endif
 }
 
+static uint32_t sendfile_answer(uint64_t offset_at) {
+    const struct seccomp_data d = {
+        .nr = SYS_sendfile, .arch = seccomp_arch_native(), .args = {1, 3, offset_at}};
+    return filter_answer(program, n_program, &d);
+}
+
+static void test_seccomp_lets_nobody_hold_a_pipe(void **state) {
+    const uint32_t arch = seccomp_arch_native(), invalid = SECCOMP_RET_ERRNO | EINVAL;
+    (void) state;
+    auto_fd int usual = prepare_seccomp(docker14, NULL);
+    auto_fd int fd = prepare_seccomp_holds_no_pipe(usual, NULL);
+    read_program(fd);
+    assert_int_equal(answer(arch, SYS_splice, 0), invalid);
+    assert_int_equal(sendfile_answer(0), invalid);
+    assert_int_equal((int) sendfile_answer(4096), ALLOW);
+    assert_int_equal((int) sendfile_answer(UINT64_C(1) << 32), ALLOW);
+    assert_int_equal((int) answer(arch, SYS_read, 0), ALLOW);
+    assert_int_equal((int) answer(arch, SYS_mount, 0), PERM);
+}
+
 /* An old profile under a new libc: what it cannot know is not there, what it leaves out is
  * denied. */
 static void test_seccomp_calls_newer_than_a_profile_are_not_there(void **state) {
@@ -516,6 +536,7 @@ int main(void) {
         cmocka_unit_test(test_seccomp_same_set_is_compiled_once),
         cmocka_unit_test(test_seccomp_keeps_files_from_other_projects),
         cmocka_unit_test(test_seccomp_keeps_files_in_their_project),
+        cmocka_unit_test(test_seccomp_lets_nobody_hold_a_pipe),
         cmocka_unit_test(test_seccomp_calls_newer_than_a_profile_are_not_there),
         cmocka_unit_test(test_overlay_of_many_layers_shows_the_top_one),
         cmocka_unit_test(test_overlay_missing_layer_is_named),
