@@ -192,7 +192,7 @@ int room_run(const struct room *room, const char *program, const struct strv *ar
              const struct strv *env, char ret_error[static ROOM_LINE_MAX]) {
     static char self[PROGRAM_PATH_MAX];
     struct err err = {0};
-    struct strv all = {0}, old = {0};
+    struct strv all = {0}, old = {0}, logins = {0};
     int ends[2];
     pid_t pid;
     const char *const head[] = {"orlop", "build", ROOM_VERB, room->network, room->dir, program};
@@ -205,12 +205,17 @@ int room_run(const struct room *room, const char *program, const struct strv *ar
     for (size_t i = 0; i < args->n; i++) ensure(strv_add(&all, args->v[i]) == 0);
     const struct program_fd fds[] = {
         {null, STDIN_FILENO}, {to, STDOUT_FILENO}, {to, STDERR_FILENO}};
+    /* Buildah asks no registry, and fails where these name a file that is not there. */
+    ensure(strv_add(&logins, "DOCKER_CONFIG") == 0 && strv_add(&logins, "REGISTRY_AUTH_FILE") == 0);
     keep_environment(env, &old);
+    keep_environment(&logins, &old);
     set_environment(env);
+    set_environment(&logins);
     ensure(setenv("TMPDIR", room->own, 1) == 0);
     int r = program_spawn(self, all.v, fds, array_len(fds), false, &pid);
     set_environment(&old);
     strv_fini(&old);
+    strv_fini(&logins);
     strv_fini(&all);
     if (r < 0) return cli_fail(EXIT_FAILED, "start %s: %s", self, err_text(r));
     fd_close(&to);

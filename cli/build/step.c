@@ -57,7 +57,7 @@ static int set_variable(json_t *env, const char *name, const char *value) {
 
 /* Behind the digest: "t=app/x"; NULL: it is another mount. */
 static const char *marked(const char *target) {
-    if (!str_starts(target, STEP_MOUNT)) return NULL;
+    if (strncmp(target, STEP_MOUNT, sizeof STEP_MOUNT - 1) != 0) return NULL;
     const char *slash = strchr(target + sizeof STEP_MOUNT - 1, '/');
     return slash && (str_starts(slash, "/t=") || str_starts(slash, "/e=")) ? slash + 1 : NULL;
 }

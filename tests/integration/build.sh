@@ -5,6 +5,7 @@
 command -v buildah >/dev/null || { echo "SKIP: buildah is not installed"; exit 77; }
 
 cd "$test_dir" || exit 1
+export DOCKER_CONFIG=$test_dir/no-logins # as in a CI job that has logged in nowhere
 mkdir -p web/sub other && echo kept >web/sub/a.ts && echo lost >web/sub/a.js && echo other >other/file && echo hidden >secret
 printf '*\n!**/*.ts\n' >web/.dockerignore
 cat >compose.yaml <<'Y'
