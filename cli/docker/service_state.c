@@ -69,10 +69,11 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
 
 /* --- a task ------------------------------------------------------------------------------------ */
 
-/* Once an update has failed, Orlop's current tasks are those of the revision before it. */
+/* Once an update has failed, Orlop's current tasks are those of the revision before it. `Spec` is that one's, too, unless the
+ * update is paused. */
 bool swarm_is_up_to_date(const Orlop__TaskInfo *t, const json_t *service) {
     const char *state = shape_text(json_object_get(service, "UpdateStatus"), "State");
-    if (!*state || str_eq(state, "updating")) return t->current;
+    if (!str_eq(state, "paused")) return t->current;
     return (json_int_t) t->revision == shape_integer(json_object_get(service, "Version"), "Index");
 }
 

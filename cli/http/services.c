@@ -33,14 +33,34 @@ static void add_services(struct services *s, const struct app_asked *a, int64_t 
     const Orlop__App *app = a->spec->app;
     for (size_t i = 0; i < app->n_services; i++) {
         struct swarm_service *one = &s->all[s->n++];
-        *one = (struct swarm_service){.of = a->spec, .def = app->services[i]};
+        *one = (struct swarm_service){
+            .of = a->spec, .def = app->services[i], .updated_unix_ms = updated_ms};
         for (size_t k = 0; k < a->status->n_services; k++)
             if (str_eq(a->status->services[k]->service, one->def->name))
                 one->now = a->status->services[k];
-        json_t *spec = swarm_spec(app, one->def);
-        one->shown = swarm_service(spec, a->spec, one->def, one->now, updated_ms);
+    }
+}
+
+/* An update that was rolled back stays the app's newest revision; Swarm's `Spec` is the one of before again. */
+static json_t *wanted_spec(const struct swarm_service *one) {
+    const Orlop__App *app = one->back ? one->back->app : NULL;
+    for (size_t i = 0; app && i < app->n_services; i++) {
+        if (!str_eq(app->services[i]->name, one->def->name)) continue;
+        Orlop__Service before = *app->services[i];
+        before.replicas = one->def->replicas;
+        return swarm_spec(app, &before);
+    }
+    return swarm_spec(one->of->app, one->def);
+}
+
+static void show_all(struct call *c) {
+    struct services *s = c->data;
+    for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
+        json_t *spec = wanted_spec(one);
+        one->shown = swarm_service(spec, one->of, one->def, one->now, one->updated_unix_ms);
         json_decref(spec);
     }
+    s->then(c);
 }
 
 /* ask_apps tells those by their tasks, and one that is removed just now has none. */
@@ -49,7 +69,7 @@ static bool is_container(const Orlop__App *app) {
     return s && docker_made(s->service_labels, s->n_service_labels, NULL);
 }
 
-static void show_all(struct call *c) {
+static void ask_rolled_back(struct call *c) {
     struct services *s = c->data;
     size_t n = 0;
     for (size_t i = 0; i < s->app_list->n_apps; i++)
@@ -58,7 +78,17 @@ static void show_all(struct call *c) {
     for (size_t i = 0; i < s->app_list->n_apps; i++)
         if (s->apps[i].spec && !s->apps[i].status->removing && !is_container(s->apps[i].spec->app))
             add_services(s, &s->apps[i], s->app_list->apps[i]->updated_unix_ms);
-    s->then(c);
+    for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
+        Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+        if (!one->now || !one->now->good_revision ||
+            one->now->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED)
+            continue;
+        q.app = one->of->app->name;
+        q.revision = one->now->good_revision;
+        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                    &one->back);
+    }
+    call_then(c, show_all);
 }
 
 /* A container by itself is no service, and there may be thousands: their apps are not asked for. */
@@ -82,7 +112,7 @@ static void ask_apps(struct call *c) {
                  &s->apps[i].status);
     }
     map_fini(&alone);
-    call_then(c, show_all);
+    call_then(c, ask_rolled_back);
 }
 
 void services_gather(struct call *c, void (*then)(struct call *c)) {
@@ -161,7 +191,7 @@ static void ask_previous(struct call *c) {
     struct services *s = c->data;
     const struct swarm_service *one = services_find(s, c->name);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    if (one && one->of->n_kept > 1) {
+    if (one && !one->back && one->of->n_kept > 1) {
         q.app = one->of->app->name;
         q.revision = one->of->kept[1];
         call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,

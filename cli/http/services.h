@@ -11,7 +11,9 @@
 struct swarm_service {
     const Orlop__AppSpecAnswer *of;
     Orlop__Service *def;
-    const Orlop__ServiceStatus *now; /* NULL: it has come or gone while we asked */
+    const Orlop__ServiceStatus *now;  /* NULL: it has come or gone while we asked */
+    const Orlop__AppSpecAnswer *back; /* to which its update was rolled back; NULL: it was not */
+    int64_t updated_unix_ms;
     json_t *shown;
 };
 

@@ -63,6 +63,12 @@ quiet docker service update --env-add SAYS=two --replicas 1 shop_web
 wait_until 60 served "two hush page" || fail "docker service update"
 quiet docker service rollback --detach shop_web
 wait_until 60 served "one hush page" || fail "docker service rollback"
+back() { [ "$(docker service inspect -f '{{.UpdateStatus.State}}' shop_web)" = rollback_completed ]; }
+quiet docker service update --detach --env-add SAYS=ill --health-cmd false --health-interval 100ms --health-retries 1 --update-failure-action rollback shop_web
+wait_until 60 back || fail "an update that fails: $(docker service inspect shop_web)"
+expect "what is wanted after it" "[SAYS=one]" "$(docker service inspect -f '{{.Spec.TaskTemplate.ContainerSpec.Env}}' shop_web)"
+quiet timeout 120 docker service scale shop_web=2
+expect "what was scaled" "[SAYS=one] 2/2" "$(docker service inspect -f '{{.Spec.TaskTemplate.ContainerSpec.Env}}' shop_web) $(docker service ls -f name=shop_web --format '{{.Replicas}}')"
 
 echo other >secret
 expect_code 1 deploy
