@@ -263,6 +263,9 @@ static int hold_back(int netlink, int index, uint64_t bytes, struct err *err) {
 static int set_up_host(int netlink, const Orlop__SandboxLink *l, struct err *err) {
     int index = index_of(netlink, l->host_name, err);
     if (index < 0) return index;
+    /* Before it is up, which is when the fast path looks whether it has a limit. */
+    int r = l->bytes ? hold_back(netlink, index, l->bytes, err) : 0;
+    if (r < 0) return r;
     struct attach_batch b;
     attach_batch_init(&b);
     if (have_ipv6()) add_no_ipv6(&b, index);
@@ -274,8 +277,7 @@ static int set_up_host(int netlink, const Orlop__SandboxLink *l, struct err *err
     /* No NLM_F_REPLACE: somebody else's route to this address is a mistake to be told. */
     add_host_route(&b, l, index, NLM_F_CREATE | NLM_F_EXCL);
     add_neighbour(&b, index, l->address, task_mac(l));
-    int r = attach_batch_run(&b, netlink, err);
-    if (r == 0 && l->bytes) r = hold_back(netlink, index, l->bytes, err);
+    r = attach_batch_run(&b, netlink, err);
     if (r == 0 && l->gateway) prefer_gateway(netlink, l, index);
     return r;
 }

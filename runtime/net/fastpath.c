@@ -36,7 +36,9 @@ enum fastpath_link fastpath_kind(const struct netlink_link *l) {
     if (!l->up || l->group >> 16 != NET__GROUP_BASE >> 16) return 0;
     if (str_eq(l->name, OVERLAY_DEVICE)) return FASTPATH_OVERLAY;
     if (!names_is_task_link(l->name)) return 0;
-    return str_eq(l->kind, "veth") ? FASTPATH_VETH : str_eq(l->kind, "tun") ? FASTPATH_TAP : 0;
+    /* A packet that is put straight into a veth's other end passes the limit by: it goes through the queue, as a tap's. */
+    if (str_eq(l->kind, "veth")) return l->limited ? FASTPATH_TAP : FASTPATH_VETH;
+    return str_eq(l->kind, "tun") ? FASTPATH_TAP : 0;
 }
 
 static void put_link(struct fastpath *f, struct netlink *rt, uint32_t index, uint32_t kind) {

@@ -173,6 +173,11 @@ static void link_forwarding(const struct nlattr *spec, struct netlink_link *l) {
     }
 }
 
+static bool is_token_bucket(const struct nlattr *qdisc) {
+    char name[IF_NAMESIZE];
+    return netlink_text(qdisc, name, sizeof name) && strcmp(name, "tbf") == 0;
+}
+
 int netlink_parse_link(const struct nlmsghdr *h, struct netlink_link *ret) {
     if (h->nlmsg_type != RTM_NEWLINK && h->nlmsg_type != RTM_DELLINK) return -EBADMSG;
     if (!has_extra(h, sizeof(struct ifinfomsg))) return -EBADMSG;
@@ -187,6 +192,7 @@ int netlink_parse_link(const struct nlmsghdr *h, struct netlink_link *ret) {
         uint16_t type = mnl_attr_get_type(a);
         if (type == IFLA_IFNAME && !netlink_text(a, l.name, sizeof l.name)) return -EBADMSG;
         if (type == IFLA_GROUP && !netlink_u32(a, &l.group)) return -EBADMSG;
+        if (type == IFLA_QDISC) l.limited = is_token_bucket(a);
         if (type == IFLA_LINKINFO) link_kind(a, &l);
         if (type == IFLA_AF_SPEC) link_forwarding(a, &l);
     }

@@ -49,6 +49,7 @@ struct netlink_link {
     bool up;
     bool loopback;
     bool forwarding; /* IPv4; true when the kernel does not say */
+    bool limited;    /* what leaves by it waits in a token bucket */
     char name[IF_NAMESIZE];
     char kind[16]; /* "bridge", "veth"; "" = hardware or unknown */
 };

@@ -14,6 +14,7 @@
 #include <bpf/libbpf.h>
 
 #include "far_rig.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/net/fastpath.h"
@@ -161,6 +162,29 @@ static void test_a_link_that_is_made_again_goes_on(void **state) {
     }
     close(server[0]);
     close(server[1]);
+}
+
+static void test_a_link_with_a_limit_gets_no_more(void **state) {
+    enum { RATE = 1 << 20, BYTES = 640 << 10, LEAST_MS = 400 }; /* 128 KiB pass at once */
+    static char data[64 << 10];
+    int server;
+    (void) state;
+    world_limit_links(RATE);
+    far_relink(WEB1);
+    world_limit_links(0);
+    far_settle();
+    far_shut(0); /* so it is the fast path that carries them */
+    auto_fd int client = connect_to(ASK1, far_tasks[WEB1].address, WEB1, &server);
+    int64_t begin = clock_mono_ms();
+    for (ssize_t got = 0; got < BYTES;) {
+        (void) !send(client, data, sizeof data, MSG_DONTWAIT | MSG_NOSIGNAL);
+        assert_true(world_await(server));
+        ssize_t n = recv(server, data, sizeof data, MSG_DONTWAIT);
+        assert_true(n > 0);
+        got += n;
+    }
+    assert_true(clock_mono_ms() - begin >= LEAST_MS);
+    close(server);
 }
 
 static int connect_from_port(uint16_t own, uint32_t address) {
@@ -313,6 +337,7 @@ int main(void) {
         FAR(test_a_connection_counts_until_its_end),
         FAR(test_clients_of_a_dead_task_hear_of_it),
         FAR(test_a_link_that_is_made_again_goes_on),
+        FAR(test_a_link_with_a_limit_gets_no_more),
         FAR(test_one_port_may_ask_one_task_twice),
         FAR(test_what_is_over_is_forgotten),
         FAR(test_a_retry_stays_with_the_task_that_answered),
