@@ -26,10 +26,10 @@ int confine_filter(const char *app, const Orlop__Service *s, uint64_t capabiliti
         auto_fd int whole = fd;
         fd = prepare_seccomp_in_project(whole, err);
     }
-    if (fd >= 0 && tenant_len(app) &&
-        !microvm_wanted(s)) { /* its output is a pipe that the keeper reads */
+    /* A guest's pipes and queues are those of its own kernel. */
+    if (fd >= 0 && tenant_len(app) && !microvm_wanted(s)) {
         auto_fd int whole = fd;
-        fd = prepare_seccomp_holds_no_pipe(whole, err);
+        fd = prepare_seccomp_of_tenant(whole, err);
     }
     if (fd < 0) return err_wrap(err, fd, "seccomp profile");
     *ret = fd;

@@ -65,7 +65,8 @@ must_use int prepare__seccomp_newer(int fd, int newest);
 /* FILTER, one of these two, without the ways to take files out of a quota's project: they answer as
  * a file system that has no projects. */
 must_use int prepare_seccomp_in_project(int filter, struct err *err);
-/* FILTER without the ways to hold the lock of a pipe for ever: splice, and sendfile without an offset, answer EINVAL. */
-must_use int prepare_seccomp_holds_no_pipe(int filter, struct err *err);
+/* FILTER without the ways to hold the lock of a pipe for ever: splice, and sendfile without an offset, answer EINVAL.
+ * Nor can a packet socket send past the limit of a link. */
+must_use int prepare_seccomp_of_tenant(int filter, struct err *err);
 
 #endif

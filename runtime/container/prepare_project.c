@@ -4,11 +4,13 @@
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/fs.h>
+#include <linux/if_packet.h>
 #include <linux/seccomp.h>
 #include <seccomp.h>
 #include <stddef.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -62,6 +64,28 @@ static int write_pipes(int fd) {
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
+/* With this option a packet socket sends past its device's queue, in which a link's limit is. The answer is that of a
+ * kernel without it. Both arguments are ints: the kernel looks at the lower halves only. */
+static int write_queues(int fd) {
+    const struct sock_filter prefix[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 7), /* killed below */
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_setsockopt, 0, 5),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[1])),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SOL_PACKET, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[2])),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_QDISC_BYPASS, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOPROTOOPT),
+    };
+    return fd_write_all(fd, prefix, sizeof prefix);
+}
+
+static int write_tenant(int fd) {
+    int r = write_pipes(fd);
+    return r < 0 ? r : write_queues(fd);
+}
+
 /* From its begin, whatever place the duplicates of FROM share. */
 static int copy(int from, int to) {
     ssize_t n;
@@ -86,6 +110,6 @@ int prepare_seccomp_in_project(int filter, struct err *err) {
     return put_before(write_project, filter, err);
 }
 
-int prepare_seccomp_holds_no_pipe(int filter, struct err *err) {
-    return put_before(write_pipes, filter, err);
+int prepare_seccomp_of_tenant(int filter, struct err *err) {
+    return put_before(write_tenant, filter, err);
 }

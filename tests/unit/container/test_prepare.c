@@ -5,6 +5,7 @@
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/fs.h>
+#include <linux/if_packet.h>
 #include <linux/seccomp.h>
 #include <sched.h>
 #include <setjmp.h>
@@ -299,7 +300,7 @@ static void test_seccomp_lets_nobody_hold_a_pipe(void **state) {
     const uint32_t arch = seccomp_arch_native(), invalid = SECCOMP_RET_ERRNO | EINVAL;
     (void) state;
     auto_fd int usual = prepare_seccomp(docker14, NULL);
-    auto_fd int fd = prepare_seccomp_holds_no_pipe(usual, NULL);
+    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
     read_program(fd);
     assert_int_equal(answer(arch, SYS_splice, 0), invalid);
     assert_int_equal(sendfile_answer(0), invalid);
@@ -307,6 +308,25 @@ static void test_seccomp_lets_nobody_hold_a_pipe(void **state) {
     assert_int_equal((int) sendfile_answer(UINT64_C(1) << 32), ALLOW);
     assert_int_equal((int) answer(arch, SYS_read, 0), ALLOW);
     assert_int_equal((int) answer(arch, SYS_mount, 0), PERM);
+}
+
+static uint32_t option_answer(uint64_t level, uint64_t name) {
+    const struct seccomp_data d = {
+        .nr = SYS_setsockopt, .arch = seccomp_arch_native(), .args = {3, level, name}};
+    return filter_answer(program, n_program, &d);
+}
+
+static void test_seccomp_lets_no_tenant_past_the_queue_of_a_link(void **state) {
+    const uint32_t unknown = SECCOMP_RET_ERRNO | ENOPROTOOPT;
+    const uint64_t upper = UINT64_C(1) << 32;
+    (void) state;
+    auto_fd int usual = prepare_seccomp(docker14, NULL);
+    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
+    read_program(fd);
+    assert_int_equal(option_answer(SOL_PACKET, PACKET_QDISC_BYPASS), unknown);
+    assert_int_equal(option_answer(upper | SOL_PACKET, upper | PACKET_QDISC_BYPASS), unknown);
+    assert_int_equal((int) option_answer(SOL_PACKET, PACKET_RX_RING), ALLOW);
+    assert_int_equal((int) option_answer(SOL_SOCKET, PACKET_QDISC_BYPASS), ALLOW);
 }
 
 /* An old profile under a new libc: what it cannot know is not there, what it leaves out is
@@ -537,6 +557,7 @@ int main(void) {
         cmocka_unit_test(test_seccomp_keeps_files_from_other_projects),
         cmocka_unit_test(test_seccomp_keeps_files_in_their_project),
         cmocka_unit_test(test_seccomp_lets_nobody_hold_a_pipe),
+        cmocka_unit_test(test_seccomp_lets_no_tenant_past_the_queue_of_a_link),
         cmocka_unit_test(test_seccomp_calls_newer_than_a_profile_are_not_there),
         cmocka_unit_test(test_overlay_of_many_layers_shows_the_top_one),
         cmocka_unit_test(test_overlay_missing_layer_is_named),
