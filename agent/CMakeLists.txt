@@ -14,10 +14,13 @@ target_link_libraries(orlop_agent_dns PUBLIC orlop_options orlop_base orlop_keep
 add_library(orlop_agent_threads STATIC core/threads.c)
 target_link_libraries(orlop_agent_threads PUBLIC orlop_options orlop_base PkgConfig::libuv)
 
+add_library(orlop_agent_env STATIC prepare/env.c)
+target_link_libraries(orlop_agent_env PUBLIC orlop_options orlop_base)
+
 # Logs and processes as streams of the bus; uses the keeper link of the library below.
 add_library(orlop_agent_streams STATIC exec/attach.c exec/copy.c exec/exec.c exec/io.c logs/logs.c logs/logwatch.c)
 target_link_libraries(orlop_agent_streams PUBLIC orlop_options orlop_base orlop_proto orlop_bus
-  orlop_agent_threads orlop_keeper_client orlop_logfile orlop_tree PkgConfig::libuv)
+  orlop_agent_env orlop_agent_threads orlop_keeper_client orlop_logfile orlop_tree PkgConfig::libuv)
 
 # Logs on their way to syslog and journald.
 add_library(orlop_agent_forward STATIC logs/cursor.c logs/forward.c logs/message.c logs/socket.c)
@@ -41,8 +44,8 @@ add_library(orlop_agent STATIC
   prepare/cdi_apply.c prepare/cleanup.c prepare/confine.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
   prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/microvm_task.c
   usage/process.c usage/usage.c
-  prepare/quota.c prepare/resources.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)
+  prepare/quota.c prepare/resources.c prepare/room.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)
 set_property(SOURCE session/inventory.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_agent_dns orlop_agent_forward
+target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_agent_dns orlop_agent_env orlop_agent_forward
   orlop_agent_images orlop_agent_threads orlop_agent_streams orlop_attach orlop_bus orlop_cgroup orlop_image orlop_keeper_client orlop_lane orlop_lease orlop_mount orlop_net
   orlop_prepare orlop_renewal orlop_pb_guest orlop_vm_host)

@@ -14,6 +14,7 @@
 
 #include "agent/keeper_link.h"
 #include "agent/prepare/confine.h"
+#include "agent/prepare/env.h"
 #include "agent/tail.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
@@ -132,13 +133,10 @@ static char **env_of(struct arena *a, const struct spec_merged *m, const Orlop__
         char *text = arena_alloc(a, size);
         if (!text) return NULL;
         snprintf(text, size, "%s=%s", kv->key, kv->value);
-        size_t at = 0;
-        while (at < n && strncmp(env[at], text, key + 1) != 0) at++;
-        env[at] = text;
-        if (at == n) n++;
+        env[n++] = text;
     }
     *ret_n = n;
-    return env;
+    return env_unique(env, ret_n) < 0 ? NULL : env;
 }
 
 int hooks_exec(struct klink *k, struct task *t, const Orlop__Hook *hook, struct hooks_exec *x,

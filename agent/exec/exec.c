@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "agent/exec/internal.h"
+#include "agent/prepare/env.h"
 #include "runtime/base/fd.h"
-#include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/keeper/client.h"
@@ -102,27 +102,14 @@ static const struct klink_exec_ops klink_ops = {
 
 /* ---- opening ---- */
 
-/* VARIABLE takes the place of the one of its name, or the next one. PLACES: name -> where it is in E's. */
-static int put_variable(struct map *places, Orlop__KeeperExec *e, char *variable) {
-    auto_free char *name = mem_printf("%.*s", (int) strcspn(variable, "="), variable);
-    char **place = name ? map_get(places, name) : NULL;
-    if (!name) return -ENOMEM;
-    *(place ? place : &e->env[e->n_env]) = variable;
-    return place ? 0 : map_set(places, name, &e->env[e->n_env++]);
-}
-
-/* The task's environment with the request's added over it. Both may have thousands, and the loop waits. */
+/* The task's environment with the request's added over it. */
 static int merge_env(struct arena *a, Orlop__KeeperExec *e, const Orlop__ExecRequest *req) {
-    char **own = e->env;
-    size_t n_own = e->n_env;
-    struct map places = {0};
-    e->env = arena_alloc(a, (n_own + req->n_env + 1) * sizeof *e->env);
-    e->n_env = 0;
-    int r = e->env ? 0 : -ENOMEM;
-    for (size_t i = 0; r == 0 && i < n_own; i++) r = put_variable(&places, e, own[i]);
-    for (size_t i = 0; r == 0 && i < req->n_env; i++) r = put_variable(&places, e, req->env[i]);
-    map_fini(&places);
-    return r;
+    char **all = arena_alloc(a, (e->n_env + req->n_env + 1) * sizeof *all);
+    if (!all) return -ENOMEM;
+    for (size_t i = 0; i < e->n_env; i++) all[i] = e->env[i];
+    for (size_t i = 0; i < req->n_env; i++) all[e->n_env++] = req->env[i];
+    e->env = all;
+    return env_unique(e->env, &e->n_env);
 }
 
 void pipes__close(struct pipes *p) {

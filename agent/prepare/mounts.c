@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "agent/prepare/dirs.h"
@@ -379,24 +378,17 @@ static int add_guest_file(struct mounts *m, const char *target, const struct fil
 static int add_file(struct mounts *m, const char *target, const struct file *f, struct err *err) {
     if (has_target(m, target)) return 0;
     if (m->vm) return add_guest_file(m, target, f, err);
+    int r = room_take(&m->room, f->len, err);
+    if (r < 0) return r;
     char path[PREPARE_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/%u", m->private_dir, m->next_file++);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0) return err_set(err, -errno, "make a file for %s", target);
-    int r = fd_write_all(fd, f->data, f->len);
+    r = fd_write_all(fd, f->data, f->len);
     if (r < 0) return err_set(err, r, "write the file for %s", target);
     if (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode & 0777) < 0)
         return err_set(err, -errno, "owner of the file for %s", target);
     return add_bind(m, &(struct prepare_bind){.source = path, .read_only = true}, target, err);
-}
-
-/* All tasks' files lie in one tmpfs: tenants leave a quarter of it to others. */
-static int leave_room(const struct mounts *m, struct err *err) {
-    struct statfs fs;
-    if (!tenant_len(m->in->task->app) || statfs(m->private_dir, &fs) < 0 ||
-        fs.f_bavail >= fs.f_blocks / 4)
-        return 0;
-    return err_say(err, -ENOSPC, "this node has no room for more files of tenants' containers");
 }
 
 static int add_content(struct mounts *m, const char *target, const struct file *f,
@@ -404,7 +396,6 @@ static int add_content(struct mounts *m, const char *target, const struct file *
     const char *app = m->in->task->app;
     m->content_bytes += f->len;
     int r = check_task_contents(tenant_len(app) ? app : "", m->content_bytes, err);
-    if (r == 0) r = leave_room(m, err);
     return r < 0 ? r : add_file(m, target, f, err);
 }
 
@@ -459,8 +450,7 @@ static int add_contents(struct mounts *m, Orlop__ContentUse *const *uses, size_t
 static int add_text(struct mounts *m, const char *target, const struct buf *b, struct err *err) {
     if (buf_error(b) < 0) return err_set(err, buf_error(b), "text of %s", target);
     struct file f = {b->data, b->len, 0, 0, 0644};
-    int r = leave_room(m, err);
-    return r < 0 ? r : add_file(m, target, &f, err);
+    return add_file(m, target, &f, err);
 }
 
 static int add_resolv_conf(struct mounts *m, struct buf *b, struct err *err) {
@@ -490,7 +480,8 @@ static int add_etc(struct mounts *m, struct err *err) {
 
 int mounts_add_files(struct mounts *m, struct err *err) {
     const Orlop__Service *s = m->in->task->spec;
-    int r = add_contents(m, s->secrets, s->n_secrets, 0, err);
+    int r = m->vm ? 0 : room_open(&m->room, m->private_dir, m->in->task->app, err);
+    if (r == 0) r = add_contents(m, s->secrets, s->n_secrets, 0, err);
     if (r == 0) r = add_contents(m, s->configs, s->n_configs, s->n_secrets, err);
     return r < 0 ? r : add_etc(m, err);
 }

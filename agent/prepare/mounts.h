@@ -11,6 +11,7 @@
 
 #include "agent/cdi/cdi.h"
 #include "agent/prepare/prepared.h"
+#include "agent/prepare/room.h"
 #include "agent/prepare/volumes.h"
 
 struct microvm;
@@ -21,6 +22,7 @@ struct mounts {
     const struct image_config *image;
     const char *private_dir; /* of this attempt, made */
     struct microvm *vm;      /* what is no tmpfs goes there; NULL: a container */
+    struct room room;        /* for a container's files in private_dir */
     unsigned next_file;
     size_t content_bytes; /* of secrets and configs, as they are written */
     size_t n_images;      /* mounted so far */

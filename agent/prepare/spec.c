@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/prepare/env.h"
 #include "proto/defaults.h"
 #include "proto/template.h"
 #include "proto/tenant.h"
@@ -56,13 +57,6 @@ static size_t key_length(const char *assignment) {
     return eq ? (size_t) (eq - assignment) : strlen(assignment);
 }
 
-/* The slot that holds KEY, or the next free one. */
-static char **env_slot(struct spec_merged *m, const char *key, size_t len) {
-    for (size_t i = 0; i < m->n_env; i++)
-        if (key_length(m->env[i]) == len && memcmp(m->env[i], key, len) == 0) return &m->env[i];
-    return &m->env[m->n_env++];
-}
-
 static char *assignment(struct arena *a, const char *key, const char *value,
                         const struct template_values *own) {
     size_t k = strlen(key), v = template_expand(value, own, NULL, 0);
@@ -101,7 +95,7 @@ static int merge_env(struct arena *a, const Orlop__TaskSpec *task, const struct 
     char host[SPEC_HOSTNAME_MAX];
     struct own_names names;
     const struct template_values *own = own_names(task, &names);
-    if (image->env.n > LIMIT_WORDS) /* each is looked for among all before it */
+    if (image->env.n > LIMIT_WORDS)
         return err_say(err, -E2BIG, "the image's environment has %zu variables; at most %d",
                        image->env.n, LIMIT_WORDS);
     m->env = arena_alloc(a, (image->env.n + s->n_environment + 2) * sizeof *m->env);
@@ -114,15 +108,15 @@ static int merge_env(struct arena *a, const Orlop__TaskSpec *task, const struct 
         if (len == 0 || !e[len]) continue; /* "K" without "=": Docker drops it, too */
         char *copy = arena_strdup(a, e);
         if (!copy) return err_set(err, -ENOMEM, "environment");
-        *env_slot(m, e, len) = copy;
+        m->env[m->n_env++] = copy;
     }
     for (size_t i = 0; i < s->n_environment; i++) {
         const Orlop__KeyValue *kv = s->environment[i];
         char *made = assignment(a, kv->key, kv->value, own);
         if (!made) return err_set(err, -ENOMEM, "environment");
-        *env_slot(m, kv->key, strlen(kv->key)) = made;
+        m->env[m->n_env++] = made;
     }
-    return 0;
+    return env_unique(m->env, &m->n_env) < 0 ? err_set(err, -ENOMEM, "environment") : 0;
 }
 
 static uint64_t or_else(uint64_t v, uint64_t image, uint64_t fallback) {

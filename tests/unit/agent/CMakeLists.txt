@@ -10,7 +10,7 @@ orlop_unit_test(test_agent_quota SOURCES test_quota.c LIBS orlop_agent)
 orlop_unit_test(test_agent_spec SOURCES test_spec.c LIBS orlop_agent)
 orlop_unit_test(test_agent_silent SOURCES test_silent.c LIBS orlop_agent)
 orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/agent/health.c
-  ${PROJECT_SOURCE_DIR}/agent/hooks.c LIBS orlop_agent_core orlop_pb_keeper)
+  ${PROJECT_SOURCE_DIR}/agent/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)
 orlop_unit_test(test_agent_kernel_limits SOURCES test_kernel_limits.c LIBS orlop_agent)
 orlop_unit_test(test_agent_asker SOURCES test_asker.c LIBS orlop_agent)
 orlop_unit_test(test_agent_usage SOURCES test_usage.c LIBS orlop_agent)

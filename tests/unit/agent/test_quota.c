@@ -5,9 +5,19 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "agent/prepare/quota.h"
+#include "agent/prepare/room.h"
+#include "runtime/base/fd.h"
 
 enum { GROUPS = 4, EACH = 10000, ALL = GROUPS * EACH };
 
@@ -39,10 +49,51 @@ static void test_files_of_a_tenant_are_as_many_as_its_part_of_the_disk_has(void 
     assert_int_equal(quota_files(UINT64_C(100) << 30), 100 * 65536);
 }
 
+/* As many containers of APP as get room in /tmp for one file of BYTES each. */
+static int fill(const char *app, size_t bytes, struct err *err) {
+    static int next;
+    for (int n = 0;; n++) {
+        char dir[32], file[48];
+        struct room room;
+        snprintf(dir, sizeof dir, "/tmp/%d", next++);
+        snprintf(file, sizeof file, "%s/0", dir);
+        assert_int_equal(mkdir(dir, 0700), 0);
+        assert_int_equal(room_open(&room, dir, app, err), 0);
+        int r = room_take(&room, bytes, err);
+        if (r == -ENOSPC) return n;
+        assert_int_equal(r, 0);
+        auto_fd int fd = open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        assert_true(fd >= 0);
+        if (bytes && posix_fallocate(fd, 0, (off_t) bytes) != 0) return n;
+    }
+}
+
+static void test_a_tenant_has_an_eighth_of_the_room_for_files(void **state) {
+    const size_t page = (size_t) sysconf(_SC_PAGESIZE);
+    struct err err = {0};
+    (void) state;
+    if (unshare(CLONE_NEWNS) < 0) skip();
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    assert_int_equal(mount("test", "/tmp", "tmpfs", 0, "nr_blocks=128"), 0);
+    assert_int_equal(fill("a@one", 3 * page + 1, &err), 4);
+    assert_non_null(strstr(err.text, "tenant a has"));
+    assert_int_equal(fill("a@two", 1, &err), 0);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "/tmp/0"), 0); /* a container has ended */
+    assert_int_equal(fill("a@two", 1, &err), 4);
+    assert_int_equal(fill("ab@one", 0, &err), 16); /* an empty file takes memory, too */
+    const char *const others[] = {"b@one", "c@one", "d@one", "e@one", "f@one"};
+    for (size_t i = 0; i < 5; i++) assert_int_equal(fill(others[i], 4 * page, &err), 4);
+    assert_int_equal(fill("g@one", 1, &err), 0);
+    assert_non_null(strstr(err.text, "tenants' containers"));
+    assert_int_equal(fill("of-none", 4 * page, &err), 8); /* the last quarter */
+    assert_int_equal(umount("/tmp"), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_files_of_a_tenant_are_as_many_as_its_part_of_the_disk_has),
         cmocka_unit_test(test_directories_of_a_large_xfs_have_projects_of_their_own),
+        cmocka_unit_test(test_a_tenant_has_an_eighth_of_the_room_for_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,9 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agent/health.h"
@@ -171,6 +173,39 @@ static void test_argv_follows_dockers_rules(void **state) {
         strv_fini(&f.image.cmd);
         arena_fini(&f.arena);
     }
+}
+
+/* The processor's time for an image with N variables, each name twice: the least of several tries. */
+static double merge_seconds(size_t n) {
+    static char names[4096][24], *env[array_len(names)];
+    char *entry[] = {text("/e")};
+    double least = 1e9;
+    for (size_t i = 0; i < n; i++) {
+        snprintf(names[i], sizeof names[i], "V%04u=%d", (unsigned) (i % (n / 2)), i >= n / 2);
+        env[i] = names[i];
+    }
+    for (int try = 0; try < 9; try++) {
+        struct fixture f;
+        init(&f);
+        f.image.entrypoint = (struct strv){.v = entry, .n = 1};
+        f.image.env = (struct strv){.v = env, .n = n};
+        clock_t begin = clock();
+        assert_int_equal(spec_merge(&f.arena, &f.task, &f.image, &f.merged, &f.err), 0);
+        double took = (double) (clock() - begin) / CLOCKS_PER_SEC;
+        if (took < least) least = took;
+        assert_int_equal(f.merged.n_env, 1 + n / 2);
+        for (size_t i = 0; i < n / 2; i++) assert_string_equal(f.merged.env[1 + i], env[n / 2 + i]);
+        assert_null(f.merged.env[f.merged.n_env]);
+        arena_fini(&f.arena);
+    }
+    return least;
+}
+
+/* 32 times as many: some 50 times the time, and their square would be 1,000. */
+static void test_many_variables_do_not_cost_their_square(void **state) {
+    (void) state;
+    double few = merge_seconds(128), many = merge_seconds(4096);
+    if (few > 0 && many > 300 * few) fail_msg("%f s for few, %f s for many", few, many);
 }
 
 static void test_environment_of_the_service_wins(void **state) {
@@ -489,6 +524,7 @@ int main(void) {
         cmocka_unit_test(test_templates_have_what_the_task_has),
         cmocka_unit_test(test_argv_follows_dockers_rules),
         cmocka_unit_test(test_environment_of_the_service_wins),
+        cmocka_unit_test(test_many_variables_do_not_cost_their_square),
         cmocka_unit_test(test_stop_signal_and_identity),
         cmocka_unit_test(test_healthcheck_is_merged_and_can_be_switched_off),
         cmocka_unit_test(test_healthcheck_that_is_too_long_is_refused),
