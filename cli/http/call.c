@@ -401,10 +401,14 @@ static int add_text(const char *text, size_t n, void *to) {
     return buf_add(to, text, n);
 }
 
+void call_write_json(const json_t *j, struct buf *to) {
+    (void) json_dump_callback(j, add_text, to, JSON_COMPACT | JSON_ENCODE_ANY);
+}
+
 void call_answer(struct call *c, unsigned status, json_t *body) {
     struct buf b;
     buf_init(&b, HTTP_ANSWER_MAX);
-    (void) json_dump_callback(need(body), add_text, &b, JSON_COMPACT | JSON_ENCODE_ANY);
+    call_write_json(need(body), &b);
     (void) buf_putc(&b, '\n');
     json_decref(body);
     http_answer(c->http, status, "application/json", &b);

@@ -135,22 +135,34 @@ static int by_age(const void *a, const void *b) {
     return d ? (d > 0 ? 1 : -1) : strverscmp((*x)->name, (*y)->name);
 }
 
+/* Each is written and freed before the next is made: all of ten thousand at once take ten times their text. */
 static void answer_list(struct call *c) {
     struct look *l = c->data;
-    json_t *list = need(json_array());
+    json_t *list = l->then ? need(json_array()) : NULL;
+    struct buf text;
+    size_t n = 0;
+    buf_init(&text, HTTP_ANSWER_MAX);
+    (void) buf_putc(&text, '[');
     docker_index_init(&l->index, l->networks, l->volumes);
-    for (size_t i = 0; i < l->tasks->n_tasks; i++) {
+    for (size_t i = 0; i < l->tasks->n_tasks && (!l->limit || n < l->limit); i++) {
         const Orlop__TaskInfo *t = l->tasks->tasks[i];
-        if (!is_meant(l, t) || (l->limit && json_array_size(list) >= l->limit)) continue;
+        if (!is_meant(l, t)) continue;
         struct docker_around x = around(l, t->app);
         json_t *one = docker_listed_container(t, &x);
-        if (is_shown(l->filters, one)) ensure(json_array_append(list, one) == 0);
+        if (list) {
+            ensure(json_array_append(list, one) == 0);
+        } else if (is_shown(l->filters, one)) {
+            if (n++) (void) buf_putc(&text, ',');
+            call_write_json(one, &text);
+        }
         json_decref(one);
     }
-    if (!l->then) {
-        call_answer(c, 200, list);
+    if (!list) {
+        (void) buf_puts(&text, "]\n");
+        http_answer(c->http, 200, "application/json", &text);
         return;
     }
+    buf_fini(&text);
     fini(c);
     c->fini = NULL;
     l->then(c, list, l->volumes);

@@ -45,7 +45,8 @@ static json_t *image_of(const struct room *r, const Orlop__ImageInfo *m) {
     for (size_t i = 0; i < r->usage->n_images; i++) {
         const Orlop__ImageUsage *u = r->usage->images[i];
         if (!str_eq(u->digest, m->digest)) continue;
-        create_set(j, "Size", json_integer((json_int_t) (u->own_bytes + u->shared_bytes)));
+        uint64_t bytes = u->own_bytes + u->shared_bytes;
+        create_set(j, "Size", json_integer((json_int_t) bytes));
         create_set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
     }
     return j;
