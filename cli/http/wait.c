@@ -14,8 +14,10 @@ enum { HOLD_MS = 30000 };
 struct waiting {
     const Orlop__TaskInspectAnswer *found;
     const Orlop__WriteAnswer *written;
-    bool next, removed;    /* until its next end, until it is no more */
-    char *name, *before;   /* its id, which outlasts a new name; its task when we came */
+    bool next, removed;  /* until its next end, until it is no more */
+    char *name, *before; /* its id, which outlasts a new name; its task when we came */
+    char *lived;         /* the task that had not ended at our last look; NULL: none */
+    const Orlop__TaskListAnswer *replaced;
     uint32_t attempt;      /* of that one */
     bool ran, ended, told; /* since then; TOLD: that it is to go */
     int code;
@@ -26,6 +28,7 @@ static void fini(struct call *c) {
     struct waiting *w = c->data;
     mem_free(w->name);
     mem_free(w->before);
+    mem_free(w->lived);
     mem_free(w);
 }
 
@@ -55,12 +58,43 @@ static void look_again(struct call *c) {
     call_then(c, look);
 }
 
+static void look_back(struct call *c) {
+    struct waiting *w = c->data;
+    const Orlop__TaskInfo *t = w->replaced && w->replaced->n_tasks ? w->replaced->tasks[0] : NULL;
+    w->ended = t && container_has_ended(t);
+    if (w->ended) {
+        w->code = t->status->exit_code;
+        answer(c);
+    } else {
+        look(c);
+    }
+}
+
+/* A restart may be over between two looks: then the task before says how it ended. True: that is being asked. */
+static bool has_missed_an_end(struct call *c, const Orlop__TaskInfo *t) {
+    struct waiting *w = c->data;
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    auto_free char *lived = steal_ptr(&w->lived);
+    if (!container_has_ended(t)) w->lived = need(mem_strdup(t->task));
+    if (!lived || str_eq(lived, t->task)) return false;
+    q.app = t->app;
+    q.services = &lived;
+    q.n_services = 1;
+    q.all = true;
+    call_ask_if(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
+                &w->replaced);
+    call_then(c, look_back);
+    return true;
+}
+
 static void look(struct call *c) {
     struct waiting *w = c->data;
     const Orlop__TaskInfo *t = w->found ? w->found->info : NULL;
+    if (t && !w->removed && has_missed_an_end(c, t)) return;
     bool over = t && container_has_ended(t);
     if (t && (!over || !str_eq(t->task, w->before) || t->status->attempt != w->attempt))
         w->ran = true;
+    if (t && !over && w->removed) w->ended = false; /* how it ends the last time counts */
     if (over && (w->ran || !(w->next || w->removed))) {
         w->ended = true;
         w->code = t->status->exit_code;
