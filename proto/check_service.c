@@ -433,11 +433,6 @@ static const char *confines_less(const Orlop__Service *s) {
 
 /* What would lead a tenant's task to what is not the tenant's. */
 static const char *opens_node(const Orlop__Service *s) {
-    for (size_t i = 0; i < s->n_ports; i++) { /* who asks there takes it for the machine itself */
-        const Orlop__Port *p = s->ports[i];
-        if ((p->published && p->published < 1024) || (p->slot && p->first < 1024))
-            return "a port below 1024";
-    }
     for (size_t i = 0; i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND) return "a bind mount";
     for (size_t i = 0; i < s->n_post_start; i++)
@@ -466,7 +461,20 @@ static const char *takes_of_all(const Orlop__Service *s) {
     return NULL;
 }
 
+static bool has_low_port(const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_ports; i++) {
+        const Orlop__Port *p = s->ports[i];
+        if ((p->published && p->published < 1024) || (p->slot && p->first < 1024)) return true;
+    }
+    return false;
+}
+
 static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
+    if (*a->tenant && has_low_port(s))
+        return err_say(err, -EINVAL,
+                       "tenant %s must not have a port below 1024: who asks there takes it for the "
+                       "machine itself; publish a higher one, as in \"8080:80\"",
+                       a->tenant);
     const char *what = *a->tenant ? opens_node(s) : NULL;
     for (size_t i = 0; *a->tenant && !what && i < a->n_volumes; i++)
         if (a->volumes[i]->n_options) what = "driver_opts of a volume";

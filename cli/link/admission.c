@@ -143,7 +143,8 @@ static int say_no_scheduler(const char *address, const struct err *err) {
         break;
     case EACCES:
         if (strstr(err->text, "another cluster"))
-            why = "the token is of another cluster than the scheduler there";
+            why = "the token is of another cluster than the scheduler there, or of before its "
+                  "'orlop ca rotate'";
         break;
     default:
         break;

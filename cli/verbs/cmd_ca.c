@@ -14,12 +14,13 @@ static const struct usage ls_usage = {
     .summary = "List who has a certificate of this cluster: nodes, schedulers and people."};
 static const struct usage rotate_usage = {
     .line = "ca rotate",
-    .summary = "Replace the cluster's CA. All get new certificates "
-               "by themselves, nothing is interrupted, and\n"
-               "the old one is trusted until the last of them has, or "
-               "for 90 days where people do not come.\n"
-               "Tokens that were made before end then. Say it again to "
-               "see who is missing."};
+    .summary =
+        "Replace the cluster's CA. All get new certificates "
+        "by themselves, nothing is interrupted, and\n"
+        "the old one is trusted until the last of them has, or "
+        "for 90 days where people do not come.\n"
+        "Tokens that were made before end. 'orlop ca ls' shows who still has the old one. While\n"
+        "somebody has, this only names them; after that it begins another rotation."};
 static const struct usage revoke_usage = {
     .line = "ca revoke NAME...",
     .summary = "End the certificates of people. Nodes leave with 'orlop node rm'.",

@@ -146,6 +146,7 @@ struct balance {
     struct quota_left left;             /* of what it has */
     struct quota_volumes volumes, next; /* likewise; of what would be wanted */
     uint32_t rules;
+    bool adds_nothing; /* is enough, also above a quota */
 };
 
 /* One quota. */
@@ -227,8 +228,9 @@ static int compare(const struct balance *b, struct err *why) {
         {"apps", u->apps, QUOTA_APPS_MAX, has->apps, 1, "", false},
         {"networks", u->networks, QUOTA_NETWORKS_MAX, has->networks, 1, "", false},
     };
-    for (size_t i = 0; i < array_len(lines); i++)
-        if (lines[i].may && lines[i].wants > lines[i].may) return too_much(b, &lines[i], why);
+    for (const struct line *l = lines; l < lines + array_len(lines); l++)
+        if (l->may && unless_fewer(b->adds_nothing, l->wants, l->has) > l->may)
+            return too_much(b, l, why);
     return 0;
 }
 
@@ -309,7 +311,16 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     if (r < 0) return r;
     quota_sum(s, t->name, old, &b.wants);
     add_app(s, &b.wants, app);
-    return weigh(s, &b, (struct quota_change){.app = app}, grows(s, old, app), why);
+    const struct quota_change next = {.app = app};
+    bool more = grows(s, old, app);
+    /* Whose quota was lowered gets below it step by step: with fewer replicas, and no more of anything. */
+    if (!more && s->rules >= RULES_LESS_IS_ALLOWED) {
+        struct balance less = {.t = t, .wants = b.wants, .adds_nothing = true};
+        struct quota_use before = {0};
+        quota_sum(s, t->name, NULL, &before);
+        if (b.wants.tasks < before.tasks && weigh(s, &less, next, true, NULL) == 0) return 0;
+    }
+    return weigh(s, &b, next, more, why);
 }
 
 int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,

@@ -60,6 +60,23 @@ static void test_quotas_are_told_by_what_is_exceeded(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, 0);
 }
 
+static void test_who_is_above_a_lowered_quota_may_ask_for_less(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.cpu_millis = 2000;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.replicas = 4;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    t.cpu_millis = 500;
+    assert_int_equal(tenancy_set(f, t, false).code, 0);
+    s.web.replicas = 3;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    s.web.replicas = 4;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+}
+
 /* Told to end, as by `down` or an update; its program does not care. */
 static void tell_to_end(struct task *t) {
     t->want = ORLOP__WANT__WANT_STOP;
@@ -541,6 +558,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_quotas_are_told_by_what_is_exceeded, tenancy_setup,
                                         tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_who_is_above_a_lowered_quota_may_ask_for_less,
+                                        tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_ports_are_looked_for_within_the_quota, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_no_port_of_a_range_is_the_machines_own, tenancy_setup,
