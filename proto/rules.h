@@ -24,7 +24,7 @@
  *          apply may name the revision that it changes; a tenant's volumes count as they are on the nodes, and its shares
  *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes; a file
  *          of its logs counts for 1 MiB at least; its people leave with a restore that does not have it; above its quota
- *          it may scale down
+ *          it may scale down; what has outlived its successor is replaced, too, when its node is down
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -54,6 +54,7 @@ enum {
     RULES_SMALL_LOGS = 7,
     RULES_RESTORE_PARTS = 7,
     RULES_LESS_IS_ALLOWED = 7,
+    RULES_KEPT_GOES_ON = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

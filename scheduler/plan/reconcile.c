@@ -79,6 +79,10 @@ static bool goes_on_elsewhere(const struct task *t) {
     const struct task *before = t->older;
     bool has_run = false;
     for (const struct task *o = before; o; o = o->older) has_run |= rule_started(o);
+    for (const struct task *o = before; o && o->want == ORLOP__WANT__WANT_STOP; o = o->older)
+        if (o->older && o->older->status.state == ORLOP__TASK_STATE__ORPHANED &&
+            o->older->ended_ms >= t->created_ms)
+            return has_run; /* those between were updates that failed */
     return has_run &&
            (before->status.state == ORLOP__TASK_STATE__ORPHANED || rule_displaced(before));
 }
@@ -102,9 +106,11 @@ static void pending(struct work *w, const struct task *t) {
 
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
-    const struct task *t = x->newest;
+    const struct task *t = x->newest, *kept = x->beside ? rule_kept_is_abandoned(t) : NULL;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
+    else if (kept)
+        plan__elsewhere(w->p, kept, t);
     else if (rule_out(t))
         ended(w, x);
     else if (t->want == ORLOP__WANT__WANT_DRAIN)

@@ -89,7 +89,8 @@ int apply__task_create(struct state *s, const Orlop__EntryTaskCreate *e, struct 
     struct task *old = rule_newest(s, svc, e->slot);
     uint32_t tries = old && rule_current(old) && rule_replaceable(old) ? old->tries + 1 : 0;
     bool continues = old && rule_continues(old);
-    r = orphan(s, old);
+    r = orphan(s, old ? rule_kept_is_abandoned(old) : NULL);
+    if (!r) r = orphan(s, old);
     if (r < 0) return r;
     char id[64];
     snprintf(id, sizeof id, "%lu.%lu.%u", (unsigned long) s->inc, (unsigned long) s->applied_idx,

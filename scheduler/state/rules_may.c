@@ -51,6 +51,13 @@ static int may_create_beside(const struct state *s, const struct task *serves,
     return 0;
 }
 
+struct task *rule_kept_is_abandoned(const struct task *newest) {
+    if (!rules_are(newest->service, RULES_KEPT_GOES_ON) || !rule_out(newest)) return NULL;
+    struct task *kept = newest->older;
+    while (kept && !rule_lives(kept)) kept = kept->older;
+    return kept && rule_abandoned(kept) ? kept : NULL;
+}
+
 int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
                     const char *replaces, struct err *why) {
     if (!rule_wants(svc, slot))
@@ -58,7 +65,7 @@ int rule_may_create(const struct state *s, const struct service *svc, uint32_t s
     const struct task *t = rule_newest(s, svc, slot);
     if (!str_eq(replaces, t ? t->id : ""))
         return err_say(why, -ESTALE, "slot %u of %s has another task now", slot, svc->name);
-    if (!t) return 0;
+    if (!t || rule_kept_is_abandoned(t)) return 0;
     const struct task *older = rule_beside(svc, slot, t);
     if (rule_abandoned(t) && !(older && rule_settled(older))) return 0;
     const struct task *serves = rule_beside(svc, slot, NULL);
