@@ -22,6 +22,7 @@ static void explain_stay(const struct state *s, const struct task *t, struct err
     struct err why = {0};
     *ret = (struct err){0};
     state_task_name(t, name);
+    if (rule_final(next) && !rule_current(next)) next = t; /* that was an update's, which failed */
     if (stay_ties(t, what))
         err_say(ret, -EBUSY, "%s stays: %s is here", name, what);
     else if (next != t && rule_final(next))
