@@ -391,6 +391,14 @@ inline int has_moved(const struct now *n, const struct packet *p, struct fastpat
     return 1;
 }
 
+/* All machines come by one device. The way back leads to the one where the sender lives. */
+inline int is_forged(const struct now *n, const struct fastpath_flow *f) {
+    if (n->skb->ifindex != n->set->overlay) return 0;
+    struct fastpath_tuple other = reverse(&f->to);
+    const struct fastpath_flow *back = bpf_map_lookup_elem(&orlop_flows_1, &other);
+    return back && !is_from(n->skb, &back->way);
+}
+
 /* Ways change under a connection. 0: there is none now. */
 inline int renew(const struct now *n, struct fastpath_flow *f) {
     struct fastpath_way way;
@@ -410,6 +418,7 @@ int fastpath(struct __sk_buff *skb) {
     if (!n.set || !parse(skb, &p)) return TC_ACT_OK;
     struct fastpath_flow *known = bpf_map_lookup_elem(&orlop_flows_1, &p.tuple), flow = {0};
     if (known && known->from != skb->ifindex && !has_moved(&n, &p, known)) return TC_ACT_OK;
+    if (known && is_forged(&n, known)) return TC_ACT_SHOT;
     if (known && p.syn && !p.ack && is_over(known)) {
         forget(&p.tuple, &known->to);
         known = NULL;

@@ -326,18 +326,28 @@ bool far_frame_arrives(int sender, uint8_t from, uint32_t source) {
     return world_await(f.udp[WEB2]) && world_take(f.udp[WEB2], SOCK_DGRAM, NULL, NULL);
 }
 
-void far_send_syn(int sender, uint8_t from, uint32_t source, uint16_t port) {
-    enum { SYN = 2, WORDS = 5 << 4 };
+static void send_segment(int sender, uint8_t from, uint32_t source, uint16_t port, uint8_t flags) {
+    enum { WORDS = 5 << 4 };
     struct {
         uint8_t source[4], destination[4], protocol[2],
             length[2]; /* what the checksum covers, too */
         uint8_t tcp[20];
     } p = {.protocol = {0, IPPROTO_TCP},
            .length = {0, sizeof p.tcp},
-           .tcp = {(uint8_t) (port >> 8), (uint8_t) port, 0, 80, [12] = WORDS, SYN, 0xff, 0xff}};
+           .tcp = {(uint8_t) (port >> 8), (uint8_t) port, 0, 80, [12] = WORDS, flags, 0xff, 0xff}};
     put32(p.source, source);
     put32(p.destination, far_tasks[WEB2].address);
     uint16_t sum = htons(checksum((const uint8_t *) &p, sizeof p));
     memcpy(p.tcp + 16, &sum, sizeof sum);
     send_frame(sender, from, source, IPPROTO_TCP, p.tcp, sizeof p.tcp);
+}
+
+void far_send_syn(int sender, uint8_t from, uint32_t source, uint16_t port) {
+    enum { SYN = 2 };
+    send_segment(sender, from, source, port, SYN);
+}
+
+void far_send_reset(int sender, uint8_t from, uint32_t source, uint16_t port) {
+    enum { RST = 4 };
+    send_segment(sender, from, source, port, RST);
 }

@@ -84,5 +84,7 @@ bool far_frame_arrives(int sender, uint8_t from, uint32_t source);
 void far_send_datagram(int sender, uint8_t from, uint32_t source, uint16_t port);
 /* The same, but it asks web2 for a connection, and nobody waits for it. */
 void far_send_syn(int sender, uint8_t from, uint32_t source, uint16_t port);
+/* The same, to end one. */
+void far_send_reset(int sender, uint8_t from, uint32_t source, uint16_t port);
 
 #endif

@@ -282,6 +282,21 @@ static void test_who_asks_lives_where_the_frame_comes_from(void **state) {
     assert_int_equal(half_open(WEB2), 1);
 }
 
+/* The program does not look at sequence numbers: it would forget the connection. */
+static void test_a_machine_ends_no_connection_of_others(void **state) {
+    (void) state;
+    struct sockaddr_in own = {0};
+    socklen_t size = sizeof own;
+    far_settle();
+    auto_fd int server = -1;
+    auto_fd int client = connect_to(ASK1, far_tasks[WEB2].address, WEB2, &server);
+    assert_int_equal(getsockname(client, (struct sockaddr *) &own, &size), 0);
+    far_send_reset(f.machine[2], 3, far_tasks[ASK1].address, ntohs(own.sin_port));
+    assert_true(far_frame_arrives(f.machine[2], 3, far_tasks[WEB3].address)); /* comes behind it */
+    far_shut(1);
+    assert_talks(client, server);
+}
+
 /* --- by time --- */
 
 static bool note(const void *arg, const struct conntrack_entry *e) {
@@ -342,6 +357,7 @@ int main(void) {
         FAR(test_what_is_over_is_forgotten),
         FAR(test_a_retry_stays_with_the_task_that_answered),
         FAR(test_who_asks_lives_where_the_frame_comes_from),
+        FAR(test_a_machine_ends_no_connection_of_others),
     };
     if (geteuid() == 0 && libbpf_probe_bpf_prog_type(BPF_PROG_TYPE_SCHED_CLS, NULL) != 1) {
         printf("skipped: this kernel runs no programs for packets\n");
