@@ -68,6 +68,7 @@ struct cluster {
         char ca[CERT_NAME_MAX + 1]; /* that it comes with */
         size_t open;                /* schedulers that are being told */
         bool failed;
+        int told; /* errno of the last refusal that was logged */
     } rekey;
 };
 

@@ -18,6 +18,7 @@
 #include "proto/identity/seal.h"
 #include "runtime/base/log.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/roles.h"
 #include "scheduler/raft/store.h"
 
 static void propose_name(struct cluster *c) {
@@ -34,13 +35,23 @@ static void on_told(void *ctx, struct bus_stream *stream, const struct err *err)
     struct cluster *c = ctx;
     (void) stream;
     if (err->code) c->rekey.failed = true;
+    if (err->code && err->code != c->rekey.told) {
+        log_warn("log.key", "error=\"%s\" next=\"the present one stays; it is tried again\"",
+                 err->text);
+        c->rekey.told = err->code;
+    }
     if (--c->rekey.open || c->closing) return;
     if (!c->rekey.failed && c->sched->ready) propose_name(c);
 }
 
+/* Who has the older CA's key can still answer under any name: only the log knows the keys of members. */
 static struct bus_conn *conn_of(const struct cluster *c, const char *node) {
     const struct member *m = book_find(c, 0, node);
-    return m ? peers_conn(c, m->id) : NULL;
+    struct bus_conn *conn = m ? peers_conn(c, m->id) : NULL;
+    const Orlop__StoredPrincipal *row;
+    if (!conn) return NULL;
+    struct bus_peer peer = bus_conn_peer(conn);
+    return roles_find(c->sched, &peer, &row, NULL) == 0 ? conn : NULL;
 }
 
 /* Schedulers that have joined and are not in Raft yet count, too: they will read the log. */
@@ -102,11 +113,16 @@ void rekey_turn(struct cluster *c) {
         tell_all(c);
 }
 
+/* Not of a scheduler that is not known here, as Raft is: a forged one would fill the few places that there are. */
 void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__LogKey *m = (const void *) req;
     const Orlop__Empty yes = ORLOP__EMPTY__INIT;
     struct err err = {0};
-    int r = m->key.len == SEAL_KEY_LEN && s->seal ? seal_add(s->seal, m->key.data, &err) : -EINVAL;
+    const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
+    const Orlop__StoredPrincipal *row;
+    int r = roles_find(s, &peer, &row, &err);
+    if (!r)
+        r = m->key.len == SEAL_KEY_LEN && s->seal ? seal_add(s->seal, m->key.data, &err) : -EINVAL;
     if (r < 0)
         bus_fail(stream, r, "%s", err.code ? err.text : "a key has 32 bytes");
     else

@@ -273,21 +273,26 @@ static void first_answer(void *ctx, struct bus_stream *stream, const struct err 
     if (!ret->code) ret->code = 1;
 }
 
-/* What the scheduler at URL says to P who asks for the members, which each answers by itself: asked once. */
-static int ask_at(const char *url, const struct who *p, struct err *ret) {
+/* What the scheduler at URL says to P: asked once. */
+static int ask_once(const char *url, const struct who *p, uint32_t method,
+                    const ProtobufCMessage *q, struct err *ret) {
     static const struct bus_stream_ops ops = {.closed = first_answer};
     struct identity *id = members_identity(p);
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct bus_stream *stream;
     struct client *c;
     *ret = (struct err){0};
     assert_int_equal(client_dial(url, id, MEMBERS_PATIENCE_MS, &c, ret), 0);
     identity_free(id);
-    assert_int_equal(
-        bus_request_pb(client_conn(c), ORLOP__METHOD__MEMBER_LIST, &q.base, &ops, ret, &stream), 0);
+    assert_int_equal(bus_request_pb(client_conn(c), method, q, &ops, ret, &stream), 0);
     while (!ret->code) client_turn(c);
     client_close(c);
     return ret->code == 1 ? 0 : ret->code;
+}
+
+/* For the members, which each answers by itself. */
+static int ask_at(const char *url, const struct who *p, struct err *ret) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    return ask_once(url, p, ORLOP__METHOD__MEMBER_LIST, &q.base, ret);
 }
 
 /* What `orlop join` leaves on the machine of P, a scheduler at ADDRESS that has heard of nobody yet. */
@@ -328,6 +333,11 @@ static void test_scheduler_without_a_log_lets_nobody_in(void **state) {
     assert_non_null(strstr(err.text, "has not heard yet who is of this cluster"));
     assert_int_equal(ask_at("tls://127.0.0.1:7673", &bob, &err), -EAGAIN);
     assert_int_equal(ask_at("tls://127.0.0.1:7673", &old, &err), -EAGAIN);
+    uint8_t bytes[SEAL_KEY_LEN] = {1};
+    Orlop__LogKey key = ORLOP__LOG_KEY__INIT;
+    key.key = (ProtobufCBinaryData){sizeof bytes, bytes};
+    assert_int_equal(
+        ask_once("tls://127.0.0.1:7673", &old, ORLOP__METHOD__LOG_KEY, &key.base, &err), -EAGAIN);
     client_close(fresh.root);
     members_kill(&fresh);
     members_forget(&ada, false);
