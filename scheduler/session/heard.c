@@ -32,6 +32,7 @@ bool agents_afford(struct agents *a, const struct bus_peer *p, enum agents_share
         [AGENTS_SHARE_VIEWS] = {2, BUS_FRAME_MAX},
         [AGENTS_SHARE_REQUESTS] = {256, 4096},
     };
+    ensure(rates[what].bytes);
     if (!agents__is_plain(a, p)) return true;
     struct agent *g = agents__agent(a, p->name);
     uint32_t cost = 1 + (uint32_t) (len / rates[what].bytes);

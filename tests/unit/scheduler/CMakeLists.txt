@@ -47,6 +47,7 @@ orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identit
 foreach(name test_lockout test_taken_node)
   orlop_unit_test(${name} SOURCES ${name}.c members.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)
 endforeach()
+target_sources(test_taken_node PRIVATE fake_node.c)
 foreach(name test_cluster test_lockout test_taken_node)
   target_compile_definitions(${name} PRIVATE SCHEDULER_PROGRAM="$<TARGET_FILE:orlop_scheduler_program>")
   add_dependencies(${name} orlop_scheduler_program)
