@@ -173,6 +173,7 @@ tar = io.BytesIO()
 with tarfile.open(fileobj=tar, mode="w") as t:
     t.addfile(tarfile.TarInfo("file"))
 unstarted.put_archive("/", tar.getvalue())
+unstarted.rename("unstarted")  # which makes the planner look at it
 short = client.containers.create("busybox", "true", auto_remove=True)
 events = client.events(decode=True, filters={"container": short.id})
 short.start()
