@@ -281,13 +281,13 @@ void call_upgrade(struct call *c, const char *type,
         http_stream(c->http, 200, type, on_drained);
 }
 
-/* Orlop keeps the answer to the last write of each of its clients alone: so calls that write at the same time are different
- * clients to it. It remembers only so many of them, which is why the next call takes the same number again. */
+/* Orlop refuses a write that is older than its client's last one, as one would be that is asked again after a change of the
+ * leader: so calls that write at the same time are different clients to it. It remembers only so many of them, which is why
+ * the next call takes the same number again. */
 void call_request_id(struct call *c, Orlop__RequestId *id) {
     struct orlop *o = c->orlop;
     if (!c->writer) c->writer = memchr(o->writers, false, sizeof o->writers);
-    if (!c->writer)
-        c->writer = o->writers; /* shared: at worst one of the two is told to ask again */
+    if (!c->writer) c->writer = o->writers; /* shared, where all are taken */
     *c->writer = true;
     uint16_t number = (uint16_t) (c->writer - o->writers);
     memcpy(c->id, o->id, sizeof c->id);

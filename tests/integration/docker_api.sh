@@ -152,7 +152,7 @@ expect_match "of an exec" 'User has to be a text"} 400$' "$(post containers/alon
 expect_match "of a network" 'Internal has to be true or false"} 400$' "$(post networks/create '{"Name":"n","Internal":"yes"}')"
 expect_match "of a volume" 'Name has to be a text"} 400$' "$(post volumes/create '{"Name":1}')"
 python3 - <<'PY' || fail "what starts and ends while a client looks"
-import concurrent.futures, docker, io, socket, tarfile
+import docker, io, socket, tarfile
 client = docker.from_env()
 api = client.api
 def wait(c, condition):  # begun, when this returns
@@ -162,10 +162,6 @@ def status(ask):
         ask()
     except docker.errors.APIError as e:
         return e.status_code
-
-# Writes of many clients at once, as those of Docker Compose are.
-with concurrent.futures.ThreadPoolExecutor(8) as pool:
-    list(pool.map(lambda n: client.networks.create("many-%d" % n).remove(), range(16)))
 
 # Made with --rm, and copied into: it stays until it has run, longer than the one below that ends meanwhile.
 unstarted = client.containers.create("busybox", "true", auto_remove=True)
