@@ -38,6 +38,9 @@ must_use int microvm_add_root(struct microvm *vm, int root, struct err *err);
  * in another machine. */
 must_use int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *m,
                                 struct err *err);
+/* May it have the anonymous volume DIR, beside those in PARENT? -EFBIG: a tenant's has too many of earlier revisions. */
+must_use int microvm_admit_anonymous(const struct microvm *vm, const char *parent, const char *dir,
+                                     struct err *err);
 /* The image DIGEST, merged below ROOT, for M. */
 must_use int microvm_add_image(struct microvm *vm, const char *digest, int root,
                                const Orlop__Mount *m, struct err *err);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* A machine's disks are files of the node: an image's, which all its machines share; and those that are
  * written, which take the room of what is in them. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -187,6 +189,38 @@ static uint64_t size_of(const struct microvm *vm, const Orlop__Mount *m) {
         if (*m->source && str_eq(task->volumes[i]->key, m->source))
             bytes = task->volumes[i]->size_bytes;
     return bytes ? bytes : (uint64_t) DEFAULT_DISK_GIB << 30;
+}
+
+static uint64_t bytes_of_disks(const char *parent) {
+    char disk[NAME_MAX + sizeof "/disk"];
+    uint64_t bytes = 0;
+    struct stat st;
+    DIR *d = opendir(parent);
+    if (!d) return 0;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        snprintf(disk, sizeof disk, "%s/disk", e->d_name);
+        if (*e->d_name != '.' && fstatat(dirfd(d), disk, &st, AT_SYMLINK_NOFOLLOW) == 0)
+            bytes += (uint64_t) st.st_size;
+    }
+    closedir(d);
+    return bytes;
+}
+
+/* Those that nothing mounts any more stay, for a rollback. Beside those of its file and of its image there is room for
+ * one of them. */
+int microvm_admit_anonymous(const struct microvm *vm, const char *parent, const char *dir,
+                            struct err *err) {
+    static const Orlop__Mount anonymous = ORLOP__MOUNT__INIT;
+    const Orlop__Service *s = vm->in->task->spec;
+    uint64_t root = tenant_len(vm->in->task->app) && s->resources ? s->resources->root_bytes : 0;
+    uint64_t roots = 2;
+    if (!root || access(dir, F_OK) == 0) return 0;
+    for (size_t i = 0; i < s->n_mounts; i++)
+        roots += s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*s->mounts[i]->source;
+    if ((bytes_of_disks(parent) + size_of(vm, &anonymous)) / roots <= root) return 0;
+    return err_say(err, -EFBIG,
+                   "it has anonymous volumes of earlier revisions, which no quota counts: `up -V` "
+                   "begins with new ones");
 }
 
 int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *m,

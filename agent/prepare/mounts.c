@@ -119,7 +119,7 @@ static int share_root(const struct mounts *m, const char *volumes, struct err *e
         return 0;
     snprintf(upper, sizeof upper, "%s/" PREPARE_ROOT,
              prepare_task_dir(m->in->paths, task->task, dir));
-    return quota_join(volumes, upper, err);
+    return quota_join(volumes, upper, task->spec->resources->root_bytes, err);
 }
 
 /* The folder of an anonymous volume: by its place in its task, so that a restart finds it again. */
@@ -130,7 +130,7 @@ static int anonymous_dir(struct mounts *m, const char *target, char dir[static V
     int r = fd_mkdirs(AT_FDCWD, parent, 0700);
     if (r < 0) return err_set(err, r, "make %s", parent);
     anonymous_path(m->in->paths, m->in->task->task, target, dir);
-    return m->vm ? 0 : share_root(m, parent, err);
+    return m->vm ? microvm_admit_anonymous(m->vm, parent, dir, err) : share_root(m, parent, err);
 }
 
 static int named_dir(struct mounts *m, const Orlop__Mount *mount, char dir[static VOLUMES_PATH_MAX],

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/prepare/quota.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/dqblk_xfs.h>
@@ -10,11 +11,13 @@
 #include <sys/stat.h>
 
 #include "runtime/base/fd.h"
+#include "runtime/base/str.h"
 #include "runtime/base/sys.h"
 
 enum {
     BLOCK_BYTES = 1024, /* of a struct if_dqblk, whatever the file system's are */
     FILE_BYTES = 16 << 10,
+    DEPTH_MAX = 200,
     FILES_MIN = 1 << 16, /* more than an image writes that has little room */
 };
 
@@ -96,12 +99,54 @@ int quota_limit(const char *upper, const char *work, uint64_t bytes, uint64_t fi
     return r < 0 ? err_set(err, r, "limit what is written to %s", upper) : 0;
 }
 
-int quota_join(const char *path, const char *upper, struct err *err) {
+/* Links and the like cannot be opened, and take next to nothing. */
+static int move_entry(int dir, const char *name, uint32_t project, int depth, uint64_t *bytes);
+
+static int move_folder(int dir, uint32_t project, int depth, uint64_t *bytes) {
+    if (depth > DEPTH_MAX) return -ELOOP;
+    DIR *d = fd_entries(dir);
+    int r = d ? 0 : -errno;
+    for (struct dirent *e; r == 0 && d && (e = readdir(d)) != NULL;)
+        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
+            r = move_entry(dir, e->d_name, project, depth, bytes);
+    if (d) closedir(d);
+    return r;
+}
+
+static int move_entry(int dir, const char *name, uint32_t project, int depth, uint64_t *bytes) {
+    struct stat st;
+    struct fsxattr x;
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return -errno;
+    if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) return 0;
+    auto_fd int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return -errno;
+    *bytes += (uint64_t) st.st_blocks * 512 / (S_ISDIR(st.st_mode) ? 1 : st.st_nlink);
+    if (S_ISDIR(st.st_mode)) {
+        int r = set_project(fd, project);
+        return r < 0 ? r : move_folder(fd, project, depth + 1, bytes);
+    }
+    if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0) return -errno;
+    x.fsx_projid = project;
+    return ioctl(fd, FS_IOC_FSSETXATTR, &x) < 0 ? -errno : 0;
+}
+
+/* Each root is another project: what stayed in that of the last one would have its room as well, for each update. DIR
+ * itself is marked last, so that an agent that dies meanwhile begins again. */
+int quota_join(const char *path, const char *upper, uint64_t bytes, struct err *err) {
+    struct fsxattr x = {0};
+    uint64_t has = 0;
     auto_fd int u = open_dir(upper);
     auto_fd int dir = open_dir(path);
     uint32_t project = 0;
     if (u < 0 || dir < 0) return err_set(err, -errno, "open %s and %s", upper, path);
     int r = project_of(u, &project);
+    if (r == 0 && ioctl(dir, FS_IOC_FSGETXATTR, &x) < 0) r = -errno;
+    if (r == 0 && x.fsx_projid && x.fsx_projid != project) r = move_folder(dir, project, 0, &has);
+    if (r == -EDQUOT || (r == 0 && has > bytes))
+        return err_say(err, -EFBIG,
+                       "its anonymous volumes have more than the %llu MiB of its root: give it a "
+                       "larger `storage_opt: size`, or new ones by `up -V`",
+                       (unsigned long long) (bytes >> 20));
     if (r == 0) r = set_project(dir, project);
     return r < 0 ? err_set(err, r, "limit what is written to %s", path) : 0;
 }

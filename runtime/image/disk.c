@@ -87,10 +87,10 @@ static int make(struct image_store *s, const char *hex, int root, struct err *er
         (void) err_set(err, r, "measure the image");
     if (r == 0) r = image__make_disk(&g, all, err);
     if (r == -EDQUOT && g.room)
-        (void) err_say(err, r,
-                       "a tenant's image must not take more than %llu MiB as a disk: the holes of "
-                       "its files are written there",
-                       (unsigned long long) (g.room >> 20));
+        r = err_say(err, -EFBIG, /* for good */
+                    "a tenant's image must not take more than %llu MiB as a disk: the holes of "
+                    "its files are written there",
+                    (unsigned long long) (g.room >> 20));
     if (r == 0) {
         auto_fd int fd = openat(g.dir, IMAGE_DISK_STAGED, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
         r = fd < 0 ? -errno : seal(fd);

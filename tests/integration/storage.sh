@@ -86,6 +86,12 @@ on() { # MKFS...: of an empty disk
     expect_match "files that are sent to it" "quota exceeded|No space left" "$(of_acme cp large box:/data/)"
     expect_match "its root beside that" "12\+0 records out" "$(fills /f 12)"
     expect_match "an anonymous volume has the room of the root" "quota exceeded|No space left" "$(fills /more/f 12)"
+    of_acme exec -T box rm /f /more/f >/dev/null
+    expect_match "room there again" "12\+0 records out" "$(fills /more/f 12)"
+    out=$(of_acme up -d --force-recreate) || fail "another root for acme: $out"
+    inherits() { of_acme exec -T box test -s /more/f >/dev/null && [ "$(of_acme ps -q | wc -l)" = 1 ]; }
+    wait_until 60 inherits || fail "acme has lost its anonymous volume: $(of_acme why box)"
+    expect_match "it has the room of the next root, too" "quota exceeded|No space left" "$(fills /f 12)"
     of_acme down >/dev/null || fail "down of acme"
     expect "what its volume takes" "20.0 MiB/100 MiB" "$(orlop tenant ls --format '{{.Disk}}')"
     of_acme down -v >/dev/null; of_acme volume rm acme_data >/dev/null

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/microvm.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/room.h"
 #include "runtime/base/fd.h"
@@ -89,11 +90,45 @@ static void test_a_tenant_has_an_eighth_of_the_room_for_files(void **state) {
     assert_int_equal(umount("/tmp"), 0);
 }
 
+/* One disk of a root's size for each target that a revision has had. */
+static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
+    char parent[] = "/tmp/orlop-anonymous-XXXXXX", dir[64], disk[80];
+    Orlop__Resources limits = ORLOP__RESOURCES__INIT;
+    Orlop__Mount volume = ORLOP__MOUNT__INIT, *mounts[] = {&volume};
+    Orlop__Service service = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    const struct prepare_input in = {.task = &task};
+    const struct microvm vm = {.in = &in};
+    struct err err = {0};
+    int answers[5] = {0};
+    (void) state;
+    limits.root_bytes = 1 << 30;
+    volume.kind = ORLOP__MOUNT__KIND__VOLUME;
+    service.resources = &limits;
+    service.mounts = mounts;
+    service.n_mounts = 1;
+    task.spec = &service;
+    task.app = (char[]){"acme@shop"};
+    assert_non_null(mkdtemp(parent));
+    for (int i = 0; i < 4; i++) {
+        snprintf(dir, sizeof dir, "%s/%d", parent, i);
+        snprintf(disk, sizeof disk, "%s/disk", dir);
+        answers[i] = microvm_admit_anonymous(&vm, parent, dir, &err);
+        auto_fd int fd =
+            mkdir(dir, 0700) < 0 ? -1 : open(disk, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        if (ftruncate(fd, 1 << 30) < 0) answers[i] = -errno;
+    }
+    answers[4] = microvm_admit_anonymous(&vm, parent, dir, &err); /* one that is there */
+    assert_int_equal(fd_remove_tree(AT_FDCWD, parent), 0);
+    assert_memory_equal(answers, ((int[]){0, 0, 0, -EFBIG, 0}), sizeof answers);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_files_of_a_tenant_are_as_many_as_its_part_of_the_disk_has),
         cmocka_unit_test(test_directories_of_a_large_xfs_have_projects_of_their_own),
         cmocka_unit_test(test_a_tenant_has_an_eighth_of_the_room_for_files),
+        cmocka_unit_test(test_anonymous_disks_of_a_tenant_do_not_pile_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

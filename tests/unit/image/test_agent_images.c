@@ -965,7 +965,7 @@ static void test_a_tenants_image_is_no_larger_as_a_disk(void **state) {
     auto_fd int root = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_fd int holes = openat(root, "holes", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(ftruncate(holes, 80 * MIB), 0);
-    assert_int_equal(image_disk(r->store.store, g->digest, root, &why), -EDQUOT);
+    assert_int_equal(image_disk(r->store.store, g->digest, root, &why), -EFBIG);
     assert_non_null(strstr(why.text, "must not take more than 64 MiB as a disk"));
     assert_int_equal(ftruncate(holes, MIB), 0);
     why = (struct err){0};
