@@ -38,7 +38,7 @@ struct storelog {
 typedef int (*storelog_cb)(void *ctx, const uint8_t *data, size_t len, struct err *err);
 
 /* Open (make) NAME in DIRFD and hand every record to CB, in order. A torn end is undone: *ret_torn
- * says how many bytes. -EBADMSG: damaged or cut off, the sentence names file and offset. NAME is
+ * says how many bytes. What was read is on the disk behind it. -EBADMSG: damaged or cut off, the sentence names file and offset. NAME is
  * kept. */
 must_use int storelog_open(struct storelog *l, int dirfd, const char *name, storelog_cb cb,
                            void *ctx, uint64_t *ret_torn, struct err *err);

@@ -9,7 +9,7 @@
  * Fails    by ending the process: behind a write that the disk refused nothing can be trusted.
  * Limits   STORE_QUEUE_MAX proposals waiting (-EAGAIN above); STORE_RESERVE_BYTES free on the disk,
  *          else proposals are refused with -ENOSPC before Raft sees them.
- * See      tests/unit/store/test_store.c, test_store_members.c
+ * See      tests/unit/store/test_store.c, test_store_members.c, tests/sim/raft
  */
 #ifndef ORLOP_SCHEDULER_STORE_H
 #define ORLOP_SCHEDULER_STORE_H
@@ -41,7 +41,8 @@ struct store_ops {
     /* The whole state; *ret is the store's (mem_free). */
     int (*snapshot)(void *ctx, uint8_t **ret, size_t *ret_len);
     int (*restore)(void *ctx, uint64_t idx, const uint8_t *data, size_t len);
-    /* This member leads from now on (TERM), or no longer (LEADING false). */
+    /* This member leads from now on (TERM), or no longer (LEADING false). With other voters it commits nothing
+     * before it has proposed an entry, and must not change the members before that one is applied. */
     void (*leading)(void *ctx, bool leading, uint64_t term);
 };
 

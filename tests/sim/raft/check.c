@@ -84,6 +84,8 @@ uint64_t check_committed(void) {
 }
 
 void check_read(uint64_t acknowledged) {
+    if (here->store && here->store->raft.state != RAFT_LEADER)
+        sim_violated("R4 reads never go back", "it answers, and knows that it leads no more");
     if (here->tally.idx < acknowledged)
         sim_violated("R4 reads never go back", "it answers from %llu; %llu was acknowledged before",
                      (ull) here->tally.idx, (ull) acknowledged);
