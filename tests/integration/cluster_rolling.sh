@@ -58,11 +58,15 @@ make_leader() {
     done
     fail "machine $1 is never elected"
 }
+# As `systemctl restart`, but without notice: all of Orlop's processes end, the containers live on.
+processes() { for role in anchor keeper proxy scheduler agent; do as "$1" holder $role; done; }
+has_ended() { [ -z "$(processes "$1")" ]; }
 upgrade() {
-    # shellcheck disable=SC2046 # three numbers
-    kill -KILL $(for role in anchor scheduler agent; do as "$1" holder $role; done)
+    local old
+    mapfile -t old < <(processes "$1")
+    kill -STOP "${old[@]}" # a keeper that sees its anchor die would start another
+    kill -KILL "${old[@]}"
     orlop_build[$1]=$ORLOP_BUILD
-    has_ended() { [ -z "$(as "$1" holder anchor)$(as "$1" holder scheduler)$(as "$1" holder agent)" ]; }
     wait_until 30 has_ended "$1" || fail "the processes of machine $1 do not end"
     machine_boot "$1"
     all_there "behind machine $1's upgrade"

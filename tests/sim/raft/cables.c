@@ -144,7 +144,8 @@ int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *
     (void) method, (void) m;
     if (!c->up) return -ENOTCONN;
     struct pipe *p = world_alloc(sizeof *p);
-    *p = (struct pipe){.conn = c, .out = {p, ops, ctx}, .in = {p}, .broken = c->broken};
+    *p = (struct pipe){
+        .conn = c, .out = {.pipe = p, .ops = ops, .ctx = ctx}, .in.pipe = p, .broken = c->broken};
     list_init(&p->frames);
     list_add_tail(&c->pipes, &p->link);
     put(p, OPEN, NULL, 0);
