@@ -31,6 +31,9 @@ static void bound_answer(struct store *s, struct raft_append_entries_result *r) 
     if (r->rejected) return;
     if (s->offering && r->term == s->offered_term) vouch(s, r->term, s->offered);
     uint64_t known = r->term == s->vouched_term ? s->vouched : 0;
+    /* To a message of an earlier term 0.15 answers with entries that are still being written, and its refusal of index 0
+     * reads as consent. */
+    if (s->offering && r->term != s->offered_term) known = 0;
     if (r->last_log_index > known) r->last_log_index = known;
 }
 
