@@ -64,6 +64,8 @@ int datadir_open(const char *dir, bool *ret_bootstrap, struct err *err) {
     if (r == 0 && !str_eq(text, MARKER_NEW))
         return err_say(err, -EBADMSG, "%s/" MARKER " is damaged: it should say 'ready'", dir);
     if (r < 0 && r != -ENOENT) return err_set(err, r, "read %s/" MARKER, dir);
+    /* Who wrote the marker may have been killed before its name was on the disk, where no other file may be first. */
+    if (r == 0 && fsync(fd) < 0) return err_set(err, -errno, "sync %s", dir);
     /* "new": nothing was ever acknowledged from here, the half-made log can go. */
     r = r == 0 ? other_files(fd, true) : make_new(fd, dir, err);
     if (r < 0) return err && err->code ? r : err_set(err, r, "empty %s", dir);
