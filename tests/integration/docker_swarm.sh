@@ -121,7 +121,7 @@ servers = {s["Spec"]["Name"]: [a["Addresses"][0].split("/")[0]
 assert servers.keys() == {"blog_ill", "blog_web", "shop_web"} and not servers["blog_ill"] and len(servers["blog_web"]) == 2, servers
 assert set(servers["blog_web"]) == {client.containers.get("blog-web-%d" % n).exec_run("hostname -i").output.decode().strip() for n in (1, 2)}
 
-job = client.services.create("busybox", ["echo", "done"], name="job", mode=docker.types.ServiceMode("replicated-job", 1))
+job = client.services.create("busybox", ["echo", "done"], name="job", mode={"ReplicatedJob": {"MaxConcurrent": 1, "TotalCompletions": 1}})
 assert next(job.logs(stdout=True, follow=True)) == b"done\n"
 api.update_service(job.id, job.version, labels={"a": "b"}, fetch_current_spec=True)
 try:
