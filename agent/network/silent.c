@@ -76,7 +76,9 @@ static void on_timer(uv_timer_t *timer) {
     struct err err = {0};
     ensure(t->state == TASK_RUNNING); /* else it is not watched */
     int r = look(w, t, &err);
-    if (r < 0) {
+    /* Who is not known to be silent gets requests, and takes its predecessor's place: so not for what passes. */
+    bool passes = r == -ENOMEM || r == -EMFILE || r == -ENFILE || r == -ENOBUFS || r == -ETIMEDOUT;
+    if (r < 0 && !passes) {
         log_warn("task.ports", "task=%s err=\"%s\" next=\"not known who listens\"", t->id,
                  err.text);
         w->ports = (struct task_ports){0};

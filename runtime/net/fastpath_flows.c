@@ -53,7 +53,7 @@ typedef bool (*over_cb)(const void *arg, const struct fastpath_tuple *t,
                         const struct fastpath_flow *f);
 
 static int forget_each(struct fastpath *f, over_cb over, const void *arg) {
-    static struct fastpath_tuple tuples[BATCH]; /* [loop] only */
+    static struct fastpath_tuple tuples[BATCH]; /* of the network's one thread */
     static struct fastpath_flow flows[BATCH];
     uint32_t place = 0, next = 0;
     bool begun = false, more = f->open;

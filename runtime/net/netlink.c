@@ -11,6 +11,8 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
+#include "runtime/base/mem.h"
+
 enum {
     DUMP_BYTES =
         64 * 1024, /* of a dump's messages: the kernel cuts its pages to what the reader offers */
@@ -86,12 +88,13 @@ static int take_messages(const struct netlink *n, const void *buf, size_t size, 
 }
 
 int netlink_dump(struct netlink *n, struct nlmsghdr *request, netlink_each_cb each, void *arg) {
-    static _Alignas(struct nlmsghdr) char buf[DUMP_BYTES]; /* [loop] only: one dump at a time */
+    auto_free void *buf = mem_alloc(DUMP_BYTES);
+    if (!buf) return -ENOMEM;
     struct answer a = {.each = each, .arg = arg};
     request->nlmsg_flags |= NLM_F_DUMP;
     int r = send_request(n, request);
     while (r >= 0) {
-        ssize_t got = receive(n, buf, sizeof buf);
+        ssize_t got = receive(n, buf, DUMP_BYTES);
         r = got < 0 ? (int) got : take_messages(n, buf, (size_t) got, &a);
         if (r == END) return a.result < 0 ? a.result : a.interrupted ? -EINTR : 0;
     }

@@ -2,7 +2,7 @@
 /* runtime/net/netlink.h - request, acknowledgement and dump over one netlink socket; strict parsers
  * of what the kernel tells about links and addresses.
  *
- * Thread   [loop]. Blocking, but the kernel answers within the call.
+ * Thread   [any], one for each socket. Blocking, but the kernel answers within the call.
  * Limits   parsers accept any bytes (fuzzed): an attribute of the wrong size counts as absent.
  * See      tests/fuzz/fuzz_netlink.c
  */

@@ -62,6 +62,31 @@ static void test_look_finds_what_listens_there_and_nothing_else(void **state) {
     assert_true(seen.reached[10] && !seen.reached[20]);
 }
 
+struct two_looks {
+    struct found first, second;
+    int second_netns;
+};
+
+static void see_and_look_elsewhere(const struct listener *l, void *arg) {
+    struct two_looks *t = arg;
+    see(l, &t->first);
+    assert_int_equal(listeners_look(t->second_netns, see, &t->second, NULL), 0);
+}
+
+/* As the agent's loop and its network's thread do at times. */
+static void test_two_dumps_at_once_each_have_their_own_answer(void **state) {
+    (void) state;
+    auto_fd int one = world_netns(), other = world_netns();
+    int fds[] = {world_listen(one, SOCK_STREAM, 10), world_listen(one, SOCK_STREAM, 11),
+                 world_listen(other, SOCK_STREAM, 20), world_listen(other, SOCK_STREAM, 21)};
+    struct two_looks t = {.second_netns = other};
+    const struct found want = {.reached = {[10] = true, [11] = true}};
+    assert_int_equal(listeners_look(one, see_and_look_elsewhere, &t, NULL), 0);
+    assert_memory_equal(&t.first, &want, sizeof want);
+    assert_true(t.second.reached[20] && t.second.reached[21]);
+    for (size_t i = 0; i < array_len(fds); i++) fd_close(&fds[i]);
+}
+
 static void test_look_refuses_what_is_no_namespace(void **state) {
     (void) state;
     struct found seen = {0};
@@ -92,6 +117,7 @@ static void test_answer_that_does_not_come_is_an_error(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_look_finds_what_listens_there_and_nothing_else),
+        cmocka_unit_test(test_two_dumps_at_once_each_have_their_own_answer),
         cmocka_unit_test(test_answer_that_does_not_come_is_an_error),
         cmocka_unit_test(test_look_refuses_what_is_no_namespace),
     };
