@@ -52,7 +52,8 @@ static int may_create_beside(const struct state *s, const struct task *serves,
 }
 
 struct task *rule_kept_is_abandoned(const struct task *newest) {
-    if (!rules_are(newest->service, RULES_KEPT_GOES_ON) || !rule_out(newest)) return NULL;
+    if (!rules_are(newest->service, RULES_KEPT_GOES_ON) || !rule_out(newest) || rule_over(newest))
+        return NULL;
     struct task *kept = newest->older;
     while (kept && !rule_lives(kept)) kept = kept->older;
     return kept && rule_abandoned(kept) ? kept : NULL;

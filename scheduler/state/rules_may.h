@@ -15,7 +15,7 @@ bool rule_blocks(const struct task *t);
  * be. */
 const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
                               int64_t *wake_ms);
-/* NEWEST has ended, as after an update that failed, and the one that was kept in its slot is on a node that is down: that one.
+/* NEWEST has ended without the last word, as after an update that failed, and the one that was kept in its slot is on a node that is down: that one.
  * NULL: it is not so. */
 struct task *rule_kept_is_abandoned(const struct task *newest);
 /* T is of the revision whose update is paused, and serves: it is left as it is. */
