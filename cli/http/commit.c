@@ -136,7 +136,8 @@ static void add_zeros(struct buf *to, size_t n) {
 
 /* DOC is taken. */
 static void add_document(struct buf *to, const char *name, json_t *doc) {
-    auto_free char *text = need(json_dumps(need(doc), JSON_COMPACT));
+    ensure(doc);
+    auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
     size_t n = strlen(text);
     add_header(to, name, n);
     (void) buf_add(to, text, n);

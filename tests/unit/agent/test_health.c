@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/health.h"
@@ -43,6 +44,11 @@ static const struct task *task_of(const char *id) {
 }
 
 /* --- the parts that health.c and hooks.c call --- */
+
+void core_fatal(const char *what, int code) {
+    fail_msg("%s: %d", what, code);
+    abort();
+}
 
 void core_event(struct core *c, const struct rec_event *ev) {
     (void) c;
