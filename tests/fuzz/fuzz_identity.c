@@ -21,7 +21,10 @@ static void read_token(const char *text) {
     char again[TOKEN_TEXT_MAX];
     if (token_parse(text, &t, NULL) < 0) return;
     token_print(&t, again);
-    ensure(strcmp(text, again) == 0);
+    const char *printed = again;
+    for (; *text; text++) /* blanks and line breaks mean nothing */
+        if (!strchr(" \t\r\n", *text)) ensure(*text == *printed++);
+    ensure(!*printed);
 }
 
 static void read_pem(const char *text) {

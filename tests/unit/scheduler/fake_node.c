@@ -137,7 +137,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     }
     bool (*says)(struct bus_stream *, uint32_t) = n->says;
     if (says && says(s, method)) return;
-    if (memmem(body, len, "hunter2", 7)) n->passwords++;
+    if (len && memmem(body, len, "hunter2", 7)) n->passwords++;
     image.digest = n->digest;
     if (method == ORLOP__METHOD__REGISTRY_LOGIN)
         bus_answer_pb(s, &done.base);
