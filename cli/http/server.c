@@ -5,9 +5,11 @@
 #include "server.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <microhttpd.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -18,11 +20,12 @@
 #include "runtime/base/str.h"
 
 enum { BLOCK_BYTES = 16 << 10, INPUT_BYTES = 8 << 10, HANGUPS_A_TURN = 64 };
+enum { HEAD_LOOK_MS = 1, HEAD_PATIENCE_MS = 10000 };
 
 struct http_server {
     struct MHD_Daemon *daemon;
     uv_poll_t traffic, hangup;
-    uv_timer_t timer;
+    uv_timer_t timer, heads;
     int hangups;
     bool woken; /* since it ran last */
     const struct http_ops *ops;
@@ -57,7 +60,8 @@ struct http_request {
     /* Once it is upgraded: */
     struct MHD_UpgradeResponseHandle *plain; /* NULL: not yet, or closed */
     int fd;
-    uint32_t watched; /* of EPOLLIN and EPOLLOUT */
+    uint64_t head_until_ms; /* output waits until the client has read the headers; 0: it has */
+    uint32_t watched;       /* of EPOLLIN and EPOLLOUT */
     bool (*input)(void *ctx, const char *data, size_t n);
 };
 
@@ -185,8 +189,30 @@ static void close_plain(struct http_request *r) {
     wake(r->server);
 }
 
+static void on_heads(uv_timer_t *t) {
+    struct http_server *s = t->data;
+    list_each_safe (it, &s->requests) {
+        struct http_request *r = list_entry(it, struct http_request, all);
+        if (r->plain && r->head_until_ms && http_waiting(r)) pump(r);
+    }
+}
+
+/* python3-docker reads the headers through a buffer and the stream from the socket: what comes with the headers is lost to it.
+ * That a client has read is no event, so it is looked for. */
+static bool head_is_unread(struct http_request *r) {
+    uv_timer_t *t = &r->server->heads;
+    int unread = 0;
+    if (uv_now(t->loop) >= r->head_until_ms || ioctl(r->fd, SIOCOUTQ, &unread) < 0 || !unread) {
+        r->head_until_ms = 0;
+        return false;
+    }
+    if (!uv_is_active((uv_handle_t *) t)) (void) uv_timer_start(t, on_heads, HEAD_LOOK_MS, 0);
+    return true;
+}
+
 /* What there is, as far as the client takes it. */
 static void pump(struct http_request *r) {
+    if (!r->broken && http_waiting(r) && head_is_unread(r)) return;
     while (!r->broken && http_waiting(r)) {
         ssize_t n =
             send(r->fd, r->out.data + r->sent, http_waiting(r), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -234,6 +260,7 @@ static void on_upgraded(void *cls, struct MHD_Connection *c, void *own, const ch
     r->plain = h;
     r->fd = fd;
     r->watched = EPOLLIN;
+    r->head_until_ms = uv_now(r->server->heads.loop) + HEAD_PATIENCE_MS;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd, &e);
     if (n) take_input(r, extra, n);
     if (r->plain && (http_waiting(r) || r->ended)) pump(r);
@@ -504,7 +531,8 @@ static int watch(uv_loop_t *loop, struct http_server *s) {
     int r = uv_poll_init(loop, &s->traffic, i->epoll_fd);
     if (r == 0) r = uv_poll_init(loop, &s->hangup, s->hangups);
     if (r == 0) r = uv_timer_init(loop, &s->timer);
-    s->traffic.data = s->hangup.data = s->timer.data = s;
+    if (r == 0) r = uv_timer_init(loop, &s->heads);
+    s->traffic.data = s->hangup.data = s->timer.data = s->heads.data = s;
     if (r == 0) r = uv_poll_start(&s->traffic, UV_READABLE, on_traffic);
     return r == 0 ? uv_poll_start(&s->hangup, UV_READABLE, on_hangup) : r;
 }

@@ -48,7 +48,7 @@ orlop wait job -p shop >/dev/null || fail "wait"
 printed() { orlop logs shop-web-1 | grep err; }
 wait_until 60 printed || fail "web prints nothing"
 python3 - <<'PY' || fail "python3-docker"
-import docker, socket, subprocess
+import docker, os, socket, subprocess
 client = docker.from_env()
 assert client.ping() and client.version()["Version"]
 assert client.info()["Containers"] == 2
@@ -81,6 +81,15 @@ while next(events)["Action"] != "health_status: healthy":
     pass
 code, output = web.exec_run(["sh", "-c", "echo $A; echo err >&2; exit 3"], environment={"A": "a"}, demux=True)
 assert (code, output) == (3, (b"a\n", b"err\n"))
+# It loses what comes together with the headers: nothing does, however late it reads them.
+raw = socket.socket(socket.AF_UNIX)
+raw.connect(os.environ["DOCKER_HOST"].removeprefix("unix://"))
+late = client.api.exec_create(web.id, ["echo", "a"])["Id"]
+raw.sendall(b"POST /exec/%s/start HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: tcp\r\nContent-Length: 2\r\n\r\n{}" % late.encode())
+while client.api.exec_inspect(late)["ExitCode"] is None:
+    pass
+assert raw.recv(4096).endswith(b"\r\n\r\n") and raw.recv(4096).endswith(b"a\n")
+raw.close()
 _, cat = web.exec_run("cat", stdin=True, socket=True)
 cat = getattr(cat, "_sock", cat)
 cat.sendall(b"x" * 100000)
