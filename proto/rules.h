@@ -20,7 +20,7 @@
  *          volumes have gone
  *   6      a tenant's quota of volumes counts those, too, that no app has
  *   7      an app may have its published ports only while it runs; a container gets another name;
- *          another CA ends the tokens of before; a container that does not run is changed in place; an
+ *          another CA ends the tokens of before; a container is changed in place, or has the namespaces of another app's; an
  *          apply may name the revision that it changes; a tenant's volumes count as they are on the nodes, and its shares
  *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes; a file
  *          of its logs counts for 1 MiB at least; its people leave with a restore that does not have it; above its quota
@@ -46,6 +46,7 @@ enum {
     RULES_VOLUMES_LEFT = 6,
     RULES_PORTS_AT_RUN = 7,
     RULES_IN_PLACE = 7,
+    RULES_JOINS_ANY = 7,
     RULES_RENAME = 7,
     RULES_TOKENS_END = 7,
     RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
