@@ -232,6 +232,22 @@ static int check_placement(const Orlop__Service *s, struct err *err) {
     return r;
 }
 
+static int check_leanings(char *const *list, size_t n, const char *key, struct err *err) {
+    struct constraint c;
+    int r =
+        n > LIMIT_LEANINGS ? err_say(err, -EINVAL, "%zu items; at most %d", n, LIMIT_LEANINGS) : 0;
+    for (size_t i = 0; i < n && !r; i++) r = constraint_parse_leaning(list[i], &c, err);
+    return r < 0 ? err_wrap(err, r, "%s", key) : 0;
+}
+
+static int check_choice(const Orlop__Choice *c, struct err *err) {
+    if (!c) return 0;
+    if (c->priority > LIMIT_PRIORITY)
+        return err_say(err, -EINVAL, "priority %u; at most %d", c->priority, LIMIT_PRIORITY);
+    int r = check_leanings(c->prefer, c->n_prefer, "prefer", err);
+    return r < 0 ? r : check_leanings(c->avoid, c->n_avoid, "avoid", err);
+}
+
 static int check_machine(const Orlop__Service *s, struct err *err) {
     bool host = str_eq(s->network_mode, "host");
     if (*s->network_mode && !host && !str_eq(s->network_mode, "none"))
@@ -255,6 +271,7 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
             return err_say(err, -EINVAL, "sysctl \"%.80s\" is not the task's own",
                            s->sysctls[i]->key);
     r = check_placement(s, err);
+    if (r == 0) r = check_choice(s->choice, err);
     if (r == 0) r = check_nameservers(s, err);
     if (r == 0) r = check_words(s->dns_search, s->n_dns_search, "search domain", err);
     if (r == 0) r = check_words(s->dns_options, s->n_dns_options, "resolver option", err);

@@ -35,19 +35,36 @@ static bool take(const char *from, const char *to, char ret[static CONSTRAINT_TE
     return true;
 }
 
-int constraint_parse(const char *text, struct constraint *ret, struct err *err) {
+static int split(const char *text, struct constraint *ret, struct err *err) {
     const char *eq = strstr(text, "=="), *ne = strstr(text, "!="), *op = eq ? eq : ne;
     if (eq && ne && ne < eq) op = ne;
     *ret = (struct constraint){.differs = op && *op == '!'};
     if (!op || !take(text, op, ret->key) || !take(op + 2, text + strlen(text), ret->value))
         return err_say(err, -EINVAL,
                        "\"%.80s\" is no constraint: write KEY == VALUE or KEY != VALUE", text);
-    if (!is_known(ret->key))
-        return err_say(err, -EINVAL,
-                       "\"%.80s\" is nothing of a node: id, hostname, role, platform.os, "
-                       "platform.arch and labels.NAME are",
-                       ret->key);
     return 0;
+}
+
+int constraint_parse(const char *text, struct constraint *ret, struct err *err) {
+    int r = split(text, ret, err);
+    if (r < 0 || is_known(ret->key)) return r;
+    return err_say(err, -EINVAL,
+                   "\"%.80s\" is nothing of a node: id, hostname, role, platform.os, "
+                   "platform.arch and labels.NAME are",
+                   ret->key);
+}
+
+bool constraint_is_service(const struct constraint *c) {
+    return str_eq(c->key, "service");
+}
+
+int constraint_parse_leaning(const char *text, struct constraint *ret, struct err *err) {
+    int r = split(text, ret, err);
+    if (r < 0) return r;
+    if (!constraint_is_service(ret)) return constraint_parse(text, ret, err);
+    if (!ret->differs) return 0;
+    return err_say(err, -EINVAL, "write `service == %.63s`, in the other one of prefer and avoid",
+                   ret->value);
 }
 
 /* Other systems have their own word for an architecture. */

@@ -21,6 +21,10 @@ struct constraint {
 /* -EINVAL with a sentence: not "KEY == VALUE" or "KEY != VALUE", or a key that no node has. */
 must_use int constraint_parse(const char *text, struct constraint *ret, struct err *err);
 
+/* Of `prefer` and `avoid`: a constraint, or "service == NAME", the nodes that have a replica of that one of the same app. */
+must_use int constraint_parse_leaning(const char *text, struct constraint *ret, struct err *err);
+bool constraint_is_service(const struct constraint *c);
+
 /* What a constraint may ask of a node. */
 struct constraint_node {
     const char *id, *hostname, *arch;

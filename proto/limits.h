@@ -49,6 +49,11 @@ enum {
      * takes in a few seconds. */
     LIMIT_TARGETS = 65536,
 
+    LIMIT_PRIORITY = 1000000,
+    LIMIT_LEANINGS = 8,                  /* of a service's `prefer`, and of its `avoid` */
+    LIMIT_OVERCOMMIT_LEAST_PERCENT = 10, /* of a node, that reservations may add up to */
+    LIMIT_OVERCOMMIT_PERCENT = 10000,
+
     LIMIT_TENANT_PIDS = 4096, /* of one of its containers */
 };
 /* A node takes 64 MiB of wanted set at once: its tasks, twice while they are replaced, and what is known of all

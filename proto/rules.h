@@ -25,6 +25,7 @@
  *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes; a file
  *          of its logs counts for 1 MiB at least; its people leave with a restore that does not have it; above its quota
  *          it may scale down; what has outlived its successor is replaced, too, when its node is down
+ *          services have priorities and preferences, and the cluster may pack and overcommit
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -53,6 +54,7 @@ enum {
     RULES_VOLUMES_ON_NODES = 7,
     RULES_SHARES_HOLD = 7,
     RULES_SMALL_LOGS = 7,
+    RULES_CHOICE = 7,
     RULES_RESTORE_PARTS = 7,
     RULES_LESS_IS_ALLOWED = 7,
     RULES_KEPT_GOES_ON = 7,

@@ -24,6 +24,7 @@ void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufC
 void api__node_label(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_rebalance(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__node_placement(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_mode(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

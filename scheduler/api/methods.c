@@ -138,6 +138,8 @@ static const struct method rows[] = {
      &orlop__node_remove_request__descriptor, api__node_remove},
     {ORLOP__METHOD__NODE_REBALANCE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
      &orlop__node_rebalance_request__descriptor, api__node_rebalance},
+    {ORLOP__METHOD__NODE_PLACEMENT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__node_placement_request__descriptor, api__node_placement},
     {ORLOP__METHOD__NODE_MODE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
      &orlop__node_mode_request__descriptor, api__node_mode},
     {ORLOP__METHOD__NODE_LIST, NEED_READ, METHOD_READS, TENANTS_NEVER, BY_LEADER_OR_THIS, NODE_NONE,

@@ -8,6 +8,7 @@
 #include "scheduler/plan/rebalance.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/placing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/stay.h"
@@ -106,6 +107,11 @@ void api__node_mode(struct sched *s, struct bus_stream *stream, const ProtobufCM
     api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_MODE, req, r->request);
 }
 
+void api__node_placement(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__NodePlacementRequest *r = (const void *) req;
+    api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, req, r->request);
+}
+
 void api__node_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__NodeRemoveRequest *r = (const void *) req;
     api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_REMOVE, req, r->request);
@@ -137,6 +143,9 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     Orlop__NodeListAnswer m = ORLOP__NODE_LIST_ANSWER__INIT;
     struct store_view v = {0};
     char note[256];
+    Orlop__Placing placing;
+    placing_put(&s->state.placing, &placing);
+    m.placing = &placing;
     store_look(s->store, &v);
     m.note = (char *) (uintptr_t) cluster_note(&v, note, sizeof note);
     Orlop__NodeInfo *infos = arena_alloc(&a, (n + 1) * sizeof *infos);

@@ -90,6 +90,8 @@ const char *events_kind(const struct change *c) {
         [CHANGE_NODES_SILENT] = "node.silent",
         [CHANGE_NODE_REMOVED] = "node.removed",
         [CHANGE_TASK_MOVING] = "task.moving",
+        [CHANGE_TASK_PREEMPTED] = "task.preempted",
+        [CHANGE_PLACING] = "node.placement",
         [CHANGE_UPDATE] = "service.update",
         [CHANGE_NETWORK_CREATED] = "network.created",
         [CHANGE_NETWORK_REMOVED] = "network.removed",

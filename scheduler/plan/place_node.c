@@ -65,6 +65,7 @@ struct node place__loaded(const struct loads *l, const struct node *n) {
     const struct load *load = l ? index_get(&l->nodes, n->number) : NULL;
     return (struct node){
         .name = n->name,
+        .state = n->state,
         .inventory = n->inventory,
         .cpu_reserved_millis = n->cpu_reserved_millis + (load ? load->cpu_millis : 0),
         .memory_reserved_bytes = n->memory_reserved_bytes + (load ? load->memory_bytes : 0),

@@ -10,6 +10,8 @@
 #include "members.h"
 #include "net.h"
 #include "net_standing.h"
+#include "placing.h"
+#include "preemption.h"
 #include "proto/rules.h"
 #include "quota_net.h"
 #include "runtime/base/mem.h"
@@ -31,6 +33,8 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
     if (e->what_case == ORLOP__ENTRY__WHAT_NODE_LABEL)
         return apply__node_label(s, e->node_label, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NODE_MODE) return apply__node_mode(s, e->node_mode, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
+        return apply__node_placement(s, e->node_placement, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NODE_REMOVE)
         return apply__node_remove(s, e->node_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NODE_REBALANCE)
@@ -85,6 +89,8 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return contents_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return admit_network(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
+        return placing_is_known(s, "`orlop node placement`", why);
     return 0; /* administrators': few */
 }
 
@@ -249,6 +255,8 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return client_write(s, e, e->node_label->request, why);
     case ORLOP__ENTRY__WHAT_NODE_MODE:
         return client_write(s, e, e->node_mode->request, why);
+    case ORLOP__ENTRY__WHAT_NODE_PLACEMENT:
+        return client_write(s, e, e->node_placement->request, why);
     case ORLOP__ENTRY__WHAT_NODE_REMOVE:
         return client_write(s, e, e->node_remove->request, why);
     case ORLOP__ENTRY__WHAT_NODE_REBALANCE:
@@ -305,6 +313,8 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return apply__task_assign(s, e->task_assign, why);
     case ORLOP__ENTRY__WHAT_TASK_PLACE:
         return apply__task_place(s, e->task_place, why);
+    case ORLOP__ENTRY__WHAT_TASK_CLAIM:
+        return apply__task_claim(s, e->task_claim, why);
     case ORLOP__ENTRY__WHAT_TASK_DRAIN:
         return apply__task_drain(s, e->task_drain, why);
     case ORLOP__ENTRY__WHAT_TASK_STOP:

@@ -60,6 +60,7 @@ int apply__node_down(struct state *s, const Orlop__EntryNodeDown *e, struct err 
 int apply__task_create(struct state *s, const Orlop__EntryTaskCreate *e, struct err *why);
 int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct err *why);
 int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct err *why);
+void apply__drain_task(struct state *s, struct task *t);
 int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct err *why);
 int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err *why);
 int apply__task_status(struct state *s, const Orlop__EntryTaskStatus *e, struct err *why);

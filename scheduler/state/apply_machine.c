@@ -37,6 +37,7 @@ int apply__node_mode(struct state *s, const Orlop__NodeModeRequest *r, struct er
         return err_say(why, -EINVAL, "mode %d of a node is not known", (int) r->mode);
     if (n->mode == r->mode) return 0;
     n->mode = r->mode;
+    derived_stir(n);
     state__bump(&n->mod, &n->mod_before, s->applied_idx);
     state__emit_node(s, CHANGE_NODE_MODE, n, words[n->mode]);
     return 0;

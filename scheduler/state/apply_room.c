@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "apply_internal.h"
+#include "placing.h"
 #include "proto/check.h"
 #include "proto/rules.h"
 #include "quota_bytes.h"
@@ -41,7 +42,8 @@ static int check(const struct state *s, const struct quota_nodes *q, bool asked,
 
 int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool same,
                       struct err *why) {
-    int e = same ? 0 : quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
+    int e = placing_admits(s, q->spec->app, why);
+    if (!e && !same) e = quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
     if (!e && !same) e = quota_bytes_check_memory(s, q, why);
     return e ? e : check(s, q, true, why);
 }

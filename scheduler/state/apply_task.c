@@ -159,17 +159,20 @@ int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct er
     return 0;
 }
 
-int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct err *why) {
-    struct task *t;
-    int r = find_for(s, e->task, e->mod, &t, why);
-    if (!r) r = rule_may_drain(s, t, e->alone, why);
-    if (r < 0) return r;
+void apply__drain_task(struct state *s, struct task *t) {
     t->want = ORLOP__WANT__WANT_DRAIN;
     t->drain_idx = s->applied_idx;
     t->drain_ms = s->now_ms;
     wanted_changed(s, t);
     state__emit(s, CHANGE_TASK_DRAINING, t->service->app, t->service, t, NULL);
-    return 0;
+}
+
+int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct err *why) {
+    struct task *t;
+    int r = find_for(s, e->task, e->mod, &t, why);
+    if (!r) r = rule_may_drain(s, t, e->alone, why);
+    if (!r) apply__drain_task(s, t);
+    return r;
 }
 
 int apply__stop_task(struct state *s, struct task *t) {

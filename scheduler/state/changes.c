@@ -17,6 +17,7 @@ void state__touch_service(struct state *s, struct service *svc) {
 
 void state__touch_task(struct state *s, struct task *t) {
     t->ver = s->applied_idx;
+    derived_task(t);
     if (!t->node) return;
     list_del(&t->node_link);
     list_add_tail(&t->node->tasks, &t->node_link);
@@ -26,6 +27,7 @@ void state__touch_node(struct state *s, struct node *n) {
     list_del(&n->changed);
     list_add_tail(&s->nodes_changed, &n->changed);
     n->ver = s->applied_idx;
+    derived_stir(n);
 }
 
 void state__touch_network(struct state *s, struct network *n) {

@@ -8,6 +8,8 @@
 #include "images.h"
 #include "members.h"
 #include "net.h"
+#include "placing.h"
+#include "preemption.h"
 #include "proto/check.h"
 #include "rules.h"
 #include "runtime/base/mem.h"
@@ -243,6 +245,14 @@ static int check_task(const struct state *s, const Orlop__SnapshotTask *m, struc
     return 0;
 }
 
+static int get_preemption(struct state *s, struct task *t, const Orlop__SnapshotTask *m,
+                          struct err *err) {
+    struct node *n = state_node(s, m->claim);
+    if (!*m->claim) return *m->preempted_for ? preemption__mark(t, m->preempted_for) : 0;
+    if (!n || t->node || rule_final(t)) return BAD(err, "the claim of task %s is damaged", m->task);
+    return preemption__claim(t, n);
+}
+
 int snapshot_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err) {
     int r = check_task(s, m, err);
     if (r < 0) return r;
@@ -274,7 +284,8 @@ int snapshot_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err
     t->ended_ms = m->ended_unix_ms;
     struct node *n = *m->node ? state_node(s, m->node) : NULL;
     if (n) state__place(t, n, !t->status.gone);
-    return get_addresses(s, t, m, err);
+    r = get_preemption(s, t, m, err);
+    return r < 0 ? r : get_addresses(s, t, m, err);
 }
 
 /* --- the rest -------------------------------------------------------------------------------- */
@@ -350,6 +361,8 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     s->next_node = m->next_node; /* what is free from there on is not in the snapshot */
     s->node_up_ms = m->node_up_unix_ms;
     s->pools = pools_take(m->pools);
+    if (placing_take(&s->placing, m->placing, NULL) < 0)
+        return BAD(err, "its placement is damaged");
     EACH(m->tenants, m->n_tenants, get_tenant);
     EACH(m->apps, m->n_apps, get_app);
     EACH(m->networks, m->n_networks, get_network);

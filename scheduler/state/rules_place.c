@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "net.h"
+#include "placing.h"
+#include "preemption.h"
 #include "proto/microvm.h"
 #include "proto/tenant.h"
 #include "runtime/base/str.h"
@@ -20,28 +22,48 @@ uint64_t rule_memory(const Orlop__Service *s) {
     return s->resources ? s->resources->memory_reservation_bytes : 0;
 }
 
+struct room_for rule_room(const struct spec_service *def) {
+    const Orlop__Resources *r = def->def->resources;
+    return (struct room_for){r ? r->cpu_reservation_millis : 0, rule_memory(def->def)};
+}
+
+struct node rule_node_for(const struct node *n, const struct task *t) {
+    const struct preemption *own = t ? preemption_claim(t) : NULL;
+    const struct room_for less = own && own->node == n ? own->room : (struct room_for){0};
+    return (struct node){.name = n->name,
+                         .state = n->state,
+                         .inventory = n->inventory,
+                         .cpu_reserved_millis = n->cpu_reserved_millis,
+                         .memory_reserved_bytes = n->memory_reserved_bytes,
+                         .cpu_claimed_millis = n->cpu_claimed_millis - less.cpu_millis,
+                         .memory_claimed_bytes = n->memory_claimed_bytes - less.memory_bytes,
+                         .told_bytes = n->told_bytes};
+}
+
+static const char *kept_note(uint64_t claimed) {
+    return claimed ? ", or kept for a higher priority" : "";
+}
+
 int rule_fits(const struct node *n, const struct spec_service *def, struct err *why) {
-    static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
-    const Orlop__Resources *r = def->def->resources ? def->def->resources : &none;
-    uint64_t memory = rule_memory(def->def);
-    if (!fits(memory, n->memory_reserved_bytes, n->inventory->memory_bytes))
-        return err_say(why, -ENOSPC,
-                       "%s needs %lu MiB of memory; %lu of %lu MiB are reserved on node %s",
-                       def->def->name, (unsigned long) (memory >> 20),
-                       (unsigned long) (n->memory_reserved_bytes >> 20),
-                       (unsigned long) (n->inventory->memory_bytes >> 20), n->name);
-    if (!fits(r->cpu_reservation_millis, n->cpu_reserved_millis, n->inventory->cpu_millis))
-        return err_say(why, -ENOSPC,
-                       "%s needs %lu thousandths of a CPU; %lu of %lu are reserved on node %s",
-                       def->def->name, (unsigned long) r->cpu_reservation_millis,
-                       (unsigned long) n->cpu_reserved_millis,
-                       (unsigned long) n->inventory->cpu_millis, n->name);
+    const struct room_for want = rule_room(def);
+    uint64_t memory = n->memory_reserved_bytes + n->memory_claimed_bytes;
+    uint64_t cpu = n->cpu_reserved_millis + n->cpu_claimed_millis;
+    if (!fits(want.memory_bytes, memory, placing_memory_bytes(n)))
+        return err_say(
+            why, -ENOSPC, "%s needs %lu MiB of memory; %lu of %lu MiB are reserved on node %s%s",
+            def->def->name, (unsigned long) (want.memory_bytes >> 20),
+            (unsigned long) (memory >> 20), (unsigned long) (placing_memory_bytes(n) >> 20),
+            n->name, kept_note(n->memory_claimed_bytes));
+    if (!fits(want.cpu_millis, cpu, placing_cpu_millis(n)))
+        return err_say(
+            why, -ENOSPC, "%s needs %lu thousandths of a CPU; %lu of %lu are reserved on node %s%s",
+            def->def->name, (unsigned long) want.cpu_millis, (unsigned long) cpu,
+            (unsigned long) placing_cpu_millis(n), n->name, kept_note(n->cpu_claimed_millis));
     return 0;
 }
 
 int rule_hears(const struct node *n, const struct spec_service *def, struct err *why) {
-    const uint64_t most =
-        2 * LIMIT_NODE_TASKS_BYTES; /* some are there twice while they are replaced */
+    const uint64_t most = RULE_HEARS_BYTES;
     if (def->task_bytes <= most && n->told_bytes <= most - def->task_bytes) return 0;
     return err_say(
         why, -ENOSPC,
@@ -143,6 +165,12 @@ static int is_where_it_must(const struct state *s, const struct task *t, const s
     return 0;
 }
 
+static int has_room_for(const struct node *n, const struct task *t, struct err *why) {
+    if (!t->preemption) return rule_fits(n, t->def, why);
+    const struct node seen = rule_node_for(n, t);
+    return rule_fits(&seen, t->def, why);
+}
+
 int rule_may_assign(const struct state *s, const struct task *t, const struct node *n,
                     Orlop__TaskAddress *const *addresses, size_t n_addresses, struct err *why) {
     if (t->status.state != ORLOP__TASK_STATE__PENDING || t->want != ORLOP__WANT__WANT_RUN)
@@ -154,7 +182,7 @@ int rule_may_assign(const struct state *s, const struct task *t, const struct no
         r = err_say(why, -ESTALE, "what task %s shares is on node %s", t->id, joined->name);
     if (r == 0) r = is_where_it_must(s, t, n, why);
     if (r == 0) r = rule_belongs(n, t->service, t->def, 0, why);
-    if (r == 0) r = rule_fits(n, t->def, why);
+    if (r == 0) r = has_room_for(n, t, why);
     if (r < 0) return r;
     const Orlop__Service *def = t->def->def;
     if (n_addresses != def->n_networks)

@@ -17,7 +17,16 @@ must_use int rule_belongs(const struct node *n, const struct service *svc,
                           const struct spec_service *def, uint32_t more, struct err *why);
 /* What a task of S is counted with. */
 uint64_t rule_memory(const Orlop__Service *s);
+struct room_for {
+    uint64_t cpu_millis, memory_bytes;
+};
+struct room_for rule_room(const struct spec_service *def);
+/* N for rule_fits() and rule_hears() alone, as T (may be NULL) sees it: without its own claim. */
+struct node rule_node_for(const struct node *n, const struct task *t);
+/* Beside what is reserved and claimed on N. */
 must_use int rule_fits(const struct node *n, const struct spec_service *def, struct err *why);
+#define RULE_HEARS_BYTES                                                                           \
+    (2 * (uint64_t) LIMIT_NODE_TASKS_BYTES) /* some are there twice while they are replaced */
 /* Does N take what a task of DEF brings along, beside what it is told already? The planner's alone. */
 must_use int rule_hears(const struct node *n, const struct spec_service *def, struct err *why);
 must_use int rule_may_assign(const struct state *s, const struct task *t, const struct node *n,

@@ -9,6 +9,8 @@
 #include "contents.h"
 #include "images.h"
 #include "members.h"
+#include "placing.h"
+#include "preemption.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "tenants.h"
@@ -118,6 +120,8 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->renew = t->renew;
     out->forget = t->forget;
     out->move = t->move;
+    if (preemption_claim(t)) out->claim = t->preemption->node->name;
+    if (preemption_left_for(t)) out->preempted_for = t->preemption->left_for;
     out->orders = &t->orders;
     out->root = t->root;
     if (!NEW_LIST(a, out, addresses, t->n_addresses, Orlop__TaskAddress)) return -ENOMEM;
@@ -351,6 +355,9 @@ int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
     Orlop__Pools pools;
     pools_put(&s->pools, &pools);
     if (s->pools.chosen) m.pools = &pools;
+    Orlop__Placing placing;
+    placing_put(&s->placing, &placing);
+    if (s->rules >= RULES_CHOICE) m.placing = &placing;
     m.next_node = s->next_node;
     m.time_unix_ms = s->now_ms;
     m.node_up_unix_ms = s->node_up_ms;

@@ -134,6 +134,7 @@ static int hash_service(const struct spec *p, struct spec_service *out) {
     bare.replicas = 0;
     bare.n_service_labels = 0; /* nothing of a task, as is the next */
     bare.update = bare.rollback = NULL;
+    bare.choice = NULL;
     auto_free Orlop__Port *ports = mem_array(bare.n_ports + 1, sizeof *ports);
     auto_free Orlop__Port **list = mem_array(bare.n_ports + 1, sizeof *list);
     if (!ports || !list) return -ENOMEM;

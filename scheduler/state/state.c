@@ -4,11 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "placing.h"
 #include "proto/tenant.h"
 #include "runtime/base/str.h"
 
 void state_init(struct state *s) {
-    *s = (struct state){.inc = 0, .next_service = 1, .pools = POOLS_FIXED};
+    *s = (struct state){
+        .inc = 0, .next_service = 1, .pools = POOLS_FIXED, .placing = PLACING_DEFAULT};
+    list_init(&s->derived.stirred);
     list_init(&s->resting);
     list_init(&s->clients_by_age);
     list_init(&s->services_changed);

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "agent.pb-c.h"
+#include "derived.h"
 #include "identities.h"
 #include "index.h"
 #include "logins.h"
@@ -110,6 +111,7 @@ struct service {
     size_t n_vips;
     char facts[STATE_FACTS_MAX][SPEC_HASH_MAX]; /* specs that completed, newest first */
     size_t n_facts;
+    struct mates mates;
     struct list tasks;   /* struct task.service_link, oldest first */
     struct list changed; /* in state.services_changed, ordered by ver */
     uint64_t ver;        /* idx of the last change that nodes must see */
@@ -134,9 +136,11 @@ struct task {
     struct node *node; /* NULL while PENDING */
     Orlop__Want want;
     bool forced, lost;
-    bool renew;  /* another one is to follow it, whatever became of it */
-    bool forget; /* removed by people: deleted as soon as it is gone */
-    bool move;   /* to another node, when one has room */
+    bool renew;                    /* another one is to follow it, whatever became of it */
+    bool forget;                   /* removed by people: deleted as soon as it is gone */
+    bool move;                     /* to another node, when one has room */
+    bool mate;                     /* it is in service.mates */
+    struct preemption *preemption; /* preemption.h; NULL: it has no part in one */
     Orlop__TaskOrders orders;
     Orlop__TaskStatus status; /* strings owned by the task, NULL instead of "" never */
     uint32_t silent_ports[LIMIT_STATUS_PORTS], heard_ports[LIMIT_STATUS_PORTS]; /* of status */
@@ -154,6 +158,7 @@ struct task {
 
 struct node {
     char *name;
+    struct state *state;
     uint8_t store[16];
     uint64_t boot;
     struct arena arena;
@@ -170,6 +175,10 @@ struct node {
     struct list tasks; /* struct task.node_link, oldest change first */
     size_t n_tasks;    /* that hold */
     uint64_t cpu_reserved_millis, memory_reserved_bytes;
+    size_t n_global;    /* of those: every node has one */
+    struct list claims; /* struct preemption.link: room that is kept for pending tasks */
+    uint64_t cpu_claimed_millis, memory_claimed_bytes;
+    struct list stirred; /* in state.derived.stirred */
     uint64_t told_bytes; /* what those tasks are made of: LIMIT_NODE_TASKS_BYTES */
     struct list changed; /* in state.nodes_changed, ordered by ver */
     uint64_t ver;        /* idx of the last change that other nodes must see */
@@ -259,11 +268,13 @@ enum change_kind {
     CHANGE_PRINCIPAL_JOINED, /* TEXT: its name */
     CHANGE_PRINCIPAL_REMOVED,
     CHANGE_NODE_REMOVED,
-    CHANGE_TASK_MOVING,  /* to the node that TEXT says, or a better one */
-    CHANGE_NODES_SILENT, /* not of the log: this scheduler hears too few */
-    CHANGE_RESTORED,     /* all of it, from a backup */
-    CHANGE_APP_RUN,      /* a one-off beside its services; TEXT is its name */
-    CHANGE_TENANT_LIMIT, /* not of the log: it has reached a share; TEXT says which */
+    CHANGE_TASK_MOVING,    /* to the node that TEXT says, or a better one */
+    CHANGE_NODES_SILENT,   /* not of the log: this scheduler hears too few */
+    CHANGE_RESTORED,       /* all of it, from a backup */
+    CHANGE_APP_RUN,        /* a one-off beside its services; TEXT is its name */
+    CHANGE_TASK_PREEMPTED, /* TEXT says for whom */
+    CHANGE_PLACING,        /* TEXT says how it is now */
+    CHANGE_TENANT_LIMIT,   /* not of the log: it has reached a share; TEXT says which */
 };
 
 /* Told while an entry is applied; all pointers are borrowed for the call. */
@@ -281,6 +292,12 @@ struct change {
 };
 
 typedef void (*state_observer)(void *ctx, const struct change *change);
+
+/* How the cluster uses its nodes: placing.h. */
+struct placing {
+    bool pack;
+    uint32_t cpu_percent, memory_percent;
+};
 
 struct state {
     uint64_t inc, applied_idx;
@@ -317,6 +334,8 @@ struct state {
     size_t n_members;
     uint64_t next_member, members_idx; /* idx: of their last change */
     struct identities identities;
+    struct placing placing;
+    struct derived derived;
     state_observer observer;
     void *observer_ctx;
 };

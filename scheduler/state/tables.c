@@ -9,6 +9,7 @@
 #include "contents.h"
 #include "images.h"
 #include "net.h"
+#include "preemption.h"
 #include "rules_place.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -22,6 +23,7 @@ static void free_service(struct service *svc) {
     list_del(&svc->changed);
     update_end(svc);
     spec_unref(svc->oneoff);
+    derived_forget_mates(svc);
     mem_free(svc->vips);
     mem_free(svc->name);
     mem_free(svc);
@@ -39,6 +41,7 @@ static void free_node(struct node *n) {
 
 void state_fini(struct state *s) {
     void *value;
+    derived_forget(s);
     for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free_network(value);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         struct app *a = value;
@@ -175,6 +178,10 @@ int state__add_node(struct state *s, const char *name, struct node **ret) {
     struct node *n = mem_zalloc(sizeof *n);
     if (!n) return -ENOMEM;
     list_init(&n->tasks);
+    list_init(&n->claims);
+    list_init(&n->stirred);
+    n->state = s;
+    derived_forget(s);
     arena_init(&n->arena, 0);
     n->name = mem_strdup(name);
     if (!n->name || map_set(&s->nodes, name, n) < 0) {
@@ -190,6 +197,9 @@ int state__add_node(struct state *s, const char *name, struct node **ret) {
 
 void state__delete_node(struct state *s, struct node *n) {
     ensure(list_empty(&n->tasks));
+    list_each_safe (it, &n->claims)
+        preemption__give_up(list_entry(it, struct preemption, link)->task);
+    derived_forget(s);
     map_del(&s->nodes, n->name);
     index_del(&s->numbers, n->number);
     free_node(n);
@@ -287,6 +297,7 @@ int state__add_task(struct state *s, struct service *svc, const char *id, uint32
 }
 
 static void free_task(struct task *t) {
+    preemption__free(t);
     if (t->older) t->older->newer = t->newer;
     if (t->newer) t->newer->older = t->older;
     list_del(&t->service_link);
@@ -329,13 +340,16 @@ static void account(struct node *n, const struct task *t, int sign) {
     const Orlop__Resources *r = t->def->def->resources;
     uint64_t cpu = r ? r->cpu_reservation_millis : 0;
     uint64_t memory = rule_memory(t->def->def);
+    derived_stir(n);
     if (sign > 0) {
         n->n_tasks++;
+        n->n_global += spec_is_global(t->def);
         n->cpu_reserved_millis += cpu;
         n->memory_reserved_bytes += memory;
         n->told_bytes += t->def->task_bytes;
     } else {
         n->n_tasks--;
+        n->n_global -= spec_is_global(t->def);
         n->cpu_reserved_millis -= cpu;
         n->memory_reserved_bytes -= memory;
         n->told_bytes -= t->def->task_bytes;
@@ -347,6 +361,8 @@ void state__place(struct task *t, struct node *n, bool holds) {
     t->holds = holds;
     list_add_tail(&n->tasks, &t->node_link);
     if (holds) account(n, t, +1);
+    preemption__give_up(t);
+    derived_task(t);
 }
 
 /* What check_hello lets through (64 KiB packed) always fits, also when it is all unknown fields. */
@@ -354,6 +370,7 @@ enum { INVENTORY_BUDGET_BYTES = 16 << 20 };
 
 int state__take_inventory(struct node *n, const Orlop__Inventory *inv) {
     static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
+    derived_forget(n->state);
     arena_fini(&n->arena);
     arena_init(&n->arena, INVENTORY_BUDGET_BYTES);
     n->inventory = arena_copy(&n->arena, inv ? &inv->base : &none.base);
@@ -363,6 +380,7 @@ int state__take_inventory(struct node *n, const Orlop__Inventory *inv) {
 int state__set_label(struct node *n, const char *name, const char *value) {
     char *copy = value ? mem_strdup(value) : NULL;
     if (value && !copy) return -ENOMEM;
+    derived_forget(n->state);
     mem_free(map_get(&n->labels, name));
     if (copy) return map_set(&n->labels, name, copy);
     map_del(&n->labels, name);
@@ -374,12 +392,15 @@ void state__respec(struct task *t, struct spec *p) {
     spec_unref(t->spec);
     t->spec = spec_ref(p);
     t->def = spec_find(p, t->service->name);
+    preemption__give_up(t); /* it may want another room now */
     if (t->holds) account(t->node, t, +1);
 }
 
 int state__release(struct state *s, struct task *t) {
+    preemption__give_up(t);
     if (!t->holds) return 0;
     t->holds = false;
+    derived_task(t);
     account(t->node, t, -1);
     return net_release_task(s, t);
 }

@@ -188,6 +188,7 @@ static const struct row {
     ROW(NETWORK_LIST, network_list_request),
     ROW(VOLUME_CREATE, volume_create_request),
     ROW(NODE_MODE, node_mode_request),
+    ROW(NODE_PLACEMENT, node_placement_request),
     ROW(NODE_REMOVE, node_remove_request),
     ROW(NODE_REBALANCE, node_rebalance_request),
     ROW(TASK_USAGE, task_usage_request),

@@ -9,6 +9,7 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/placing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/rules_place.h"
@@ -97,7 +98,7 @@ static void nodes_add_up(const struct state *s) {
             memory += rule_memory(t->def->def);
         }
         ensure(tasks == n->n_tasks && memory == n->memory_reserved_bytes);
-        ensure(memory <= n->inventory->memory_bytes);
+        ensure(memory <= placing_memory_bytes(n));
     }
 }
 

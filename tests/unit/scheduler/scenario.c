@@ -56,6 +56,8 @@ static const char *kind_name(enum change_kind k) {
         "node.silent",
         "restored",
         "app.run",
+        [CHANGE_TASK_PREEMPTED] = "task.preempted",
+        [CHANGE_PLACING] = "node.placement",
     };
     return names[k];
 }
