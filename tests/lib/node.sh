@@ -42,9 +42,10 @@ holder() {
 }
 # The directory of cgroups of this node: runtime/base/paths.c makes its name of RUN's.
 node_cgroup() {
-    local i hash=$((0xcbf29ce484222325))
+    local i byte hash=$((0xcbf29ce484222325))
     for ((i = 0; i < ${#ORLOP_RUN_DIR}; i++)); do
-        hash=$(((hash ^ $(printf %d "'${ORLOP_RUN_DIR:i:1}")) * 0x100000001b3))
+        printf -v byte %d "'${ORLOP_RUN_DIR:i:1}"
+        hash=$(((hash ^ byte) * 0x100000001b3))
     done
     printf 'orlop-%08x' $((hash & 0xffffffff))
 }
