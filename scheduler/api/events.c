@@ -11,7 +11,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/state/names.h"
 
-enum { BATCH_MAX = 120 };
+enum { BATCH_MAX = 80 };
 
 struct follow {
     struct sched_waiter waiter;
