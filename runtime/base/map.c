@@ -5,10 +5,15 @@
 #include <string.h>
 
 #include "mem.h"
+#include "siphash.h"
 #include "str.h"
 
 /* index[] holds 1 + the entry's number, 0 = free. A deleted entry keeps its place in the index
  * until the next rebuild, so probing never has to move anything. */
+
+static uint64_t hash_of(const char *key) {
+    return siphash_secret(key, strlen(key));
+}
 
 void map_fini(struct map *m) {
     for (size_t i = 0; i < m->n; i++) mem_free(m->entries[i].key);
@@ -56,12 +61,12 @@ static int rebuild(struct map *m) {
 }
 
 void *map_get(const struct map *m, const char *key) {
-    struct map_entry *e = find(m, key, str_hash(key, strlen(key)));
+    struct map_entry *e = find(m, key, hash_of(key));
     return e ? e->value : NULL;
 }
 
 int map_set(struct map *m, const char *key, void *value) {
-    uint64_t hash = str_hash(key, strlen(key));
+    uint64_t hash = hash_of(key);
     struct map_entry *e = find(m, key, hash);
     if (e) {
         e->value = value;
@@ -80,7 +85,7 @@ int map_set(struct map *m, const char *key, void *value) {
 }
 
 void *map_del(struct map *m, const char *key) {
-    struct map_entry *e = find(m, key, str_hash(key, strlen(key)));
+    struct map_entry *e = find(m, key, hash_of(key));
     if (!e) return NULL;
     void *value = e->value;
     mem_free(e->key);

@@ -3,6 +3,7 @@
  *
  * Thread   one owner. Keys are copied; values are the caller's. Iteration is in order of insertion
  *          (of the keys still there), so that everything computed from a map is reproducible.
+ *          Hashes are not: they differ from process to process, so that nobody can choose keys that collide.
  */
 #ifndef ORLOP_BASE_MAP_H
 #define ORLOP_BASE_MAP_H

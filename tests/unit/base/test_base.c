@@ -21,6 +21,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/nearest.h"
 #include "runtime/base/paths.h"
+#include "runtime/base/siphash.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
 #include "runtime/base/text.h"
@@ -156,6 +157,34 @@ static void test_map_keeps_order_through_growth_and_deletes(void **state) {
     assert_int_equal(map_len(&m), 333);
     assert_null(map_get(&m, "k0"));
     assert_ptr_equal(map_get(&m, "k499"), &values[499]);
+    map_fini(&m);
+}
+
+/* As `openssl mac -macopt c-rounds:1 -macopt d-rounds:3 -macopt size:8 SIPHASH` has them. */
+static void test_siphash_is_siphash_1_3(void **state) {
+    (void) state;
+    uint8_t bytes[SIPHASH_KEY_LEN + 7];
+    for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t) i;
+    assert_int_equal(siphash(bytes, bytes, 0), 0xabac0158050fc4dcu);
+    assert_int_equal(siphash(bytes, bytes, 7), 0xd3927d989bb11140u);
+    assert_int_equal(siphash(bytes, bytes, 8), 0x369095118d299a8eu);
+    assert_int_equal(siphash(bytes, bytes, 23), 0x525a0e7fdae6c123u);
+}
+
+/* Keys that begin at one place under the hash that all can compute: each is looked for behind all the others. */
+static void test_map_spreads_keys_that_were_chosen_to_collide(void **state) {
+    enum { KEYS = 200, PLACES = 512 };
+    (void) state;
+    struct map m = {0};
+    char key[16];
+    for (unsigned i = 0; map_len(&m) < KEYS; i++) {
+        int n = snprintf(key, sizeof key, "%x", i);
+        if (str_hash(key, (size_t) n) % PLACES == 0) assert_int_equal(map_set(&m, key, &m), 0);
+    }
+    size_t at_one = 0;
+    for (size_t i = 0; i < m.n; i++) at_one += m.entries[i].hash % PLACES == 0;
+    assert_true(at_one < KEYS / 4);
+    assert_int_equal(m.entries[0].hash, siphash_secret(m.entries[0].key, strlen(m.entries[0].key)));
     map_fini(&m);
 }
 
@@ -381,6 +410,8 @@ int main(void) {
         cmocka_unit_test(test_str_ipv4_is_strict),
         cmocka_unit_test(test_str_mac_is_strict),
         cmocka_unit_test(test_map_keeps_order_through_growth_and_deletes),
+        cmocka_unit_test(test_siphash_is_siphash_1_3),
+        cmocka_unit_test(test_map_spreads_keys_that_were_chosen_to_collide),
         cmocka_unit_test(test_map_survives_each_failed_allocation),
         cmocka_unit_test(test_buf_stops_at_its_maximum),
         cmocka_unit_test(test_fd_replace_file_is_whole_or_nothing),
