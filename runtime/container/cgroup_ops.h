@@ -59,6 +59,7 @@ uint64_t cgroup__pids(uint64_t limit);
 must_use int cgroup__limit_all_pids(int parent, struct err *err);
 /* In the unit of v1: 1024 = one core; 0 = as all others. */
 uint64_t cgroup__shares(const struct cgroup_limits *l);
+unsigned long long cgroup__v2_weight(uint64_t shares);
 
 /* cgroup_stats.c: the sum of all numbers of TEXT that stand right behind KEY. */
 uint64_t cgroup__sum(const char *text, const char *key);

@@ -116,6 +116,13 @@ static int limit_memory(int dir, const struct cgroup_limits *l, struct err *err)
     return r;
 }
 
+/* As the kernel itself reckons: the usual 1024 shares are the usual weight of 100, which all have that say nothing. */
+unsigned long long cgroup__v2_weight(uint64_t shares) {
+    enum { MIN = 1, MAX = 10000 };
+    uint64_t weight = (shares * 100 + 512) / 1024;
+    return weight < MIN ? MIN : weight > MAX ? MAX : weight;
+}
+
 static int set_limits(int dir, const struct cgroup_limits *l, struct err *err) {
     int r = limit_memory(dir, l, err);
     unsigned long long quota = l->cpu_millis * PERIOD_US / 1000;
@@ -123,7 +130,7 @@ static int set_limits(int dir, const struct cgroup_limits *l, struct err *err) {
     if (r == 0 && quota) r = cgroup__write(dir, "cpu.max", err, "%llu %d", quota, PERIOD_US);
     unsigned long long shares = cgroup__shares(l);
     if (r == 0 && shares)
-        r = cgroup__write(dir, "cpu.weight", err, "%llu", 1 + (shares - 2) * 9999 / 262142);
+        r = cgroup__write(dir, "cpu.weight", err, "%llu", cgroup__v2_weight(shares));
     if (r == 0 && l->cpuset) r = cgroup__write(dir, "cpuset.cpus", err, "%s", l->cpuset);
     if (r == 0) r = cgroup__v2_io(dir, l, err);
     if (r == 0 && faccessat(dir, "pids.max", F_OK, 0) == 0)

@@ -235,7 +235,7 @@ static void test_make_limits_of_swap_cpus_and_devices(void **state) {
         if (l.rates) expect_file("blkio", "blkio.throttle.read_bps_device", "7:0 1048576");
         if (l.rates) expect_file("blkio", "blkio.throttle.write_iops_device", "7:0 77");
     } else {
-        expect_file("", "cpu.weight", "12\n");
+        expect_file("", "cpu.weight", "29\n");
         if (l.rates) expect_file("", "io.max", "7:0 rbps=1048576 wbps=max riops=max wiops=77");
     }
     drop("more");
@@ -460,8 +460,17 @@ static void test_kill_ends_all_and_remove_takes_sub_groups_r14(void **state) {
     drop("kill");
 }
 
+static void test_usual_shares_are_the_usual_weight(void **state) {
+    (void) state;
+    assert_int_equal(cgroup__v2_weight(1024), 100);
+    assert_int_equal(cgroup__v2_weight(512), 50);
+    assert_int_equal(cgroup__v2_weight(2), 1);
+    assert_int_equal(cgroup__v2_weight(262144), 10000);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_usual_shares_are_the_usual_weight),
         cmocka_unit_test(test_mountinfo_of_machines_gives_modes),
         cmocka_unit_test(test_names_that_lead_elsewhere_are_refused_r11),
         cmocka_unit_test(test_open_of_a_plain_folder_is_refused),
