@@ -2,6 +2,7 @@
 #include "check.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <errno.h>
 
 #include "check_service.h"
@@ -92,7 +93,15 @@ static int check_networks(const Orlop__App *a, struct err *err) {
     return r;
 }
 
-static int check_volumes(const Orlop__App *a, struct err *err) {
+/* Release 0.2.0 has kept a tenant's name for a volume as far as there was room, also to the middle of a placeholder. */
+static bool was_cut(const char *full) {
+    const char *name = tenant_bare(full);
+    for (const char *c = name; *c; c++)
+        if (!isalnum((unsigned char) *c) && !strchr("_.-{} ", *c)) return false;
+    return strlen(full) == TENANT_FULL_MAX - 1 && strstr(name, "{{");
+}
+
+static int check_volumes(const Orlop__App *a, bool stored, struct err *err) {
     struct map keys = {0};
     int r = 0;
     if (a->n_volumes > LIMIT_LIST)
@@ -102,7 +111,8 @@ static int check_volumes(const Orlop__App *a, struct err *err) {
         r = value_volume(v->key, err);
         bool own = *a->tenant && tenant_len(v->name) == strlen(a->tenant) + 1 &&
                    str_starts(v->name, a->tenant); /* as the scheduler keeps it */
-        if (!r) r = value_volume(own ? tenant_bare(v->name) : v->name, err);
+        if (!r && !(stored && own && was_cut(v->name)))
+            r = value_volume(own ? tenant_bare(v->name) : v->name, err);
         if (!r) r = check__volume_options(a, v, err);
         if (r < 0) err_wrap(err, r, "volume %.255s", v->key);
         if (!r) r = unique(&keys, "volume", v->key, err);
@@ -271,7 +281,12 @@ static int check_services(const Orlop__App *a, bool kept, size_t *ret_service, s
     return r;
 }
 
-static int check(const Orlop__App *a, bool kept, size_t *ret_service, struct err *err) {
+enum origin { ASKED, KEPT, STORED };
+
+static int check(const Orlop__App *a, enum origin from, size_t *ret_service, struct err *err) {
+    const bool kept = from != ASKED;
+    /* Release 0.2.0 has not asked again after it had added names, sizes and ports. */
+    const size_t most = from == STORED ? 2 * (size_t) CHECK_APP_BYTES : CHECK_APP_BYTES;
     *ret_service = SIZE_MAX;
     if (!check_is_app_name(a->name))
         return err_say(err, -EINVAL,
@@ -286,29 +301,34 @@ static int check(const Orlop__App *a, bool kept, size_t *ret_service, struct err
     size_t total = 0;
     int r = kept ? 0 : check__tenants_definitions(a, err);
     if (!r) r = check_networks(a, err);
-    if (!r) r = check_volumes(a, err);
+    if (!r) r = check_volumes(a, from == STORED, err);
     if (!r) r = check_contents(a->secrets, a->n_secrets, "secret", &total, err);
     if (!r) r = check_contents(a->configs, a->n_configs, "config", &total, err);
     if (!r) r = check_logins(a->logins, a->n_logins, err);
     if (!r) r = check_services(a, kept, ret_service, err);
     if (!r) r = check_circles(a, err);
-    if (!r && protobuf_c_message_get_packed_size(&a->base) > CHECK_APP_BYTES)
+    if (!r && protobuf_c_message_get_packed_size(&a->base) > most)
         r = err_say(err, -EINVAL, "the app is larger than %d bytes", CHECK_APP_BYTES);
     return r;
 }
 
 int check_app(const Orlop__App *a, struct err *err) {
     size_t service;
-    return check(a, false, &service, err);
+    return check(a, ASKED, &service, err);
 }
 
 int check_app_at(const Orlop__App *a, size_t *ret_service, struct err *err) {
-    return check(a, false, ret_service, err);
+    return check(a, ASKED, ret_service, err);
 }
 
 int check_app_kept(const Orlop__App *a, struct err *err) {
     size_t service;
-    return check(a, true, &service, err);
+    return check(a, KEPT, &service, err);
+}
+
+int check_app_stored(const Orlop__App *a, struct err *err) {
+    size_t service;
+    return check(a, STORED, &service, err);
 }
 
 /* --- what agents say ------------------------------------------------------------------------- */

@@ -25,6 +25,8 @@ must_use int check_app_at(const Orlop__App *app, size_t *ret_service, struct err
  * what, which grow with time. No code relies on them, and the state of before must stay
  * readable. */
 must_use int check_app_kept(const Orlop__App *a, struct err *err);
+/* The same of one in a snapshot, as the scheduler of any release has left it there. */
+must_use int check_app_stored(const Orlop__App *a, struct err *err);
 must_use int check_logins(Orlop__RegistryLogin *const *v, size_t n, struct err *err);
 
 /* Part of check_app: what takes the nodes of the cluster longest. */

@@ -13,7 +13,7 @@
 #include "quota_counts.h"
 #include "quota_net.h"
 
-/* The name is kept with its placeholders, in TENANT_FULL_MAX bytes: cut within one, no snapshot with it could be read. */
+/* The name is kept with its placeholders, in TENANT_FULL_MAX bytes: cut within one, it names no volume. */
 static int check_volume_names(const Orlop__App *a, struct err *why) {
     for (size_t i = 0; i < a->n_volumes; i++)
         if (strlen(tenant_bare(a->volumes[i]->name)) > CHECK_RESOURCE_NAME_MAX)
@@ -24,7 +24,7 @@ static int check_volume_names(const Orlop__App *a, struct err *why) {
     return 0;
 }
 
-/* The scheduler has added names, sizes and ports since the app was checked. A snapshot is checked as it is read. */
+/* The scheduler has added names, sizes and ports since the app was checked. Each later change of it checks it again. */
 static int check_readable(const struct spec *p, struct err *why) {
     if (!*p->app->tenant) return 0;
     int e = check_volume_names(p->app, why);

@@ -23,7 +23,7 @@
 #define BAD(err, ...) err_say((err), -EBADMSG, "snapshot: " __VA_ARGS__)
 
 static int make_spec(const Orlop__App *app, uint64_t revision, struct spec **ret, struct err *err) {
-    int r = app ? check_app_kept(app, err) : -EINVAL;
+    int r = app ? check_app_stored(app, err) : -EINVAL;
     if (r == -EINVAL) return BAD(err, "an app's revision is damaged");
     struct spec *p = NULL;
     if (!r) r = spec_copy(app, revision, &p);

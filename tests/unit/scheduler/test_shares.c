@@ -319,6 +319,25 @@ static void test_nothing_is_kept_that_a_snapshot_may_not_have(void **state) {
     expect(why, -EINVAL, "with what the scheduler adds to it");
 }
 
+/* What is refused above, as release 0.2.0 has kept it. */
+static void test_snapshot_of_a_release_that_has_kept_it_opens(void **state) {
+    struct fixture *f = *state;
+    struct state restored;
+    struct shop s;
+    char asked[500], kept[TENANT_FULL_MAX];
+    open_shop(f, &s, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    Orlop__App *app = state_app(&f->state, "acme@shop")->spec->app;
+    snprintf(asked, sizeof asked, "d{{%400s}}", ".Task.Slot");
+    app->volumes[0]->name = (char *) (uintptr_t) tenant_full("acme", asked, kept);
+    expect_snapshot_opens(&f->state, &restored);
+    assert_string_equal(state_app(&restored, "acme@shop")->spec->app->volumes[0]->name, kept);
+    state_fini(&restored);
+
+    kept[sizeof "acme@d{{"] = '/'; /* no release has written this */
+    assert_int_equal(check_app_stored(app, NULL), -EINVAL);
+}
+
 /* N ports, from FIRST on. */
 static void publish(struct shop *s, uint32_t first, size_t n) {
     static Orlop__Port ports[LIMIT_PORTS], *list[LIMIT_PORTS];
@@ -537,6 +556,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_apps_count_as_they_are_in_memory, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_nothing_is_kept_that_a_snapshot_may_not_have,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_snapshot_of_a_release_that_has_kept_it_opens,
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_tenants_leave_ports_to_others, tenancy_setup,
                                         tenancy_teardown),
