@@ -387,8 +387,13 @@ static void heartbeat_answered(void *ctx, int64_t sent_ms, bool lease) {
     alease_answered(a->lease, sent_ms, lease);
 }
 
-static const struct asession_ops session_ops = {.members = heard_members,
-                                                .answered = heartbeat_answered};
+static Orlop__ImageUse *images_taken(void *ctx, uint64_t *ret_serial) {
+    struct agent *a = ctx;
+    return a->image_requests ? agent_images_use(a->image_requests, ret_serial) : NULL;
+}
+
+static const struct asession_ops session_ops = {
+    .members = heard_members, .answered = heartbeat_answered, .image_use = images_taken};
 
 static int make_parts(struct agent *a, struct err *err) {
     struct core *c = &a->core;

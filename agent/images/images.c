@@ -47,6 +47,7 @@ void agent_images__unref(struct agent_images *a) {
     ensure(a->refs > 0);
     if (--a->refs) return;
     agent_images__forget_fetches(a);
+    agent_images__forget_use(a);
     mem_free(a);
 }
 

@@ -19,6 +19,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+#include "agent.pb-c.h"
 #include "manifest.pb-c.h"
 #include "proto/bus/bus.h"
 #include "runtime/base/str.h"
@@ -69,6 +70,10 @@ struct agent_images_wanted {
  * case. */
 bool agent_images_want(struct agent_images *a, struct bus_conn *c,
                        const struct agent_images_wanted *w, struct err *why);
+
+/* What tenants' images take here, as last measured: good until the loop goes on. NULL: nothing is known yet. Asking has
+ * it measured anew where the store has changed; *RET_SERIAL, from 1, rises with each result. */
+Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial);
 
 /* No more requests. Those under way end by themselves and keep the loop alive until then (an import
  * when its stream is closed): free the store only after the loop has run out. NULL allowed. */

@@ -22,11 +22,12 @@ struct agent_images {
     void *ctx;
     unsigned refs; /* the user's, and one for every request under way */
     unsigned imports, sendings;
-    struct list pulls;    /* pull.c; the oldest is first */
-    int64_t turn_ms;      /* AGENT_IMAGES_TURN_MS, but for tests */
-    int64_t collected_ms; /* 0: never */
-    struct map fetches;   /* struct fetch: fetch.c says by what */
-    struct list arrivals; /* struct arrival */
+    struct list pulls;      /* pull.c; the oldest is first */
+    int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, but for tests */
+    int64_t collected_ms;   /* 0: never */
+    struct map fetches;     /* struct fetch: fetch.c says by what */
+    struct list arrivals;   /* struct arrival */
+    struct images_use *use; /* use.c; NULL: nobody has asked yet */
 
     /* From node to node. */
     struct agent_images_self self; /* without a bus there are no others */
@@ -48,6 +49,8 @@ void agent_images__share_init(struct images_share *s, const struct agent_images 
                               uint64_t bytes);
 /* An image has come for SHARE: what is beyond it goes, soon. */
 void agent_images__shed(struct agent_images *a, const struct image_share *share);
+
+void agent_images__forget_use(struct agent_images *a);
 
 /* call.c: one request in the pool; the first member of what is known of it. */
 struct images_call;

@@ -54,6 +54,7 @@ struct asession {
     struct core *core;
     struct aview *view;
     struct afirewall *firewall;
+    uint64_t images_told; /* the serial of the ImageUse that this session has; 0: none */
     const struct asession_ops *ops;
     void *ctx;
     struct link links[SESSION_LINKS_MAX];

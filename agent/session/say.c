@@ -181,5 +181,9 @@ void say_heartbeat(struct asession *s) {
     h.n_crowded = aview_crowded(s->view, crowded);
     up.what_case = ORLOP__AGENT_UP__WHAT_HEARTBEAT;
     up.heartbeat = &h;
-    (void) send_up(s, &up); /* one that does not fit is not worth to be sent later */
+    uint64_t serial = 0;
+    h.images = s->ops->image_use ? s->ops->image_use(s->ctx, &serial) : NULL;
+    if (s->images_told == serial) h.images = NULL;
+    /* One that does not fit is not worth to be sent later. */
+    if (send_up(s, &up) && h.images) s->images_told = serial;
 }

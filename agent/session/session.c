@@ -122,6 +122,7 @@ static void follow(struct asession *s, struct link *l, const Orlop__Welcome *w) 
     s->leader = l;
     s->inc = w->inc;
     s->number = w->session;
+    s->images_told = 0;
     s->stage = S_WELCOMED;
     log_info("session.welcome", "inc=%" PRIu64 " session=%" PRIu64 " node=%s", w->inc, w->session,
              w->node);

@@ -199,14 +199,19 @@ static int tenant_update(struct cli *cli, int argc, char **argv) {
 
 /* --- ls, inspect, rm ------------------------------------------------------------------------- */
 
+typedef const char *(*number_text)(json_int_t n, char buf[static RENDER_BYTES_MAX]);
+
 /* "2/8": what is used of what there may be, if there is a limit. */
-static json_t *share(json_t *used, const struct field_of *of,
-                     const char *(*text)(json_int_t n, char buf[static RENDER_BYTES_MAX])) {
-    const char *key = strchr(of->field->key, '.') + 1;
-    json_int_t may = json_integer_value(json_object_get(json_object_get(of->row, "wanted"), key));
+static json_t *pair(json_t *used, json_int_t may, number_text text) {
     char a[RENDER_BYTES_MAX], b[RENDER_BYTES_MAX];
     text(json_integer_value(used), a);
     return need(may ? json_sprintf("%s/%s", a, text(may, b)) : json_string(a));
+}
+
+static json_t *share(json_t *used, const struct field_of *of, number_text text) {
+    const char *key = strchr(of->field->key, '.') + 1;
+    json_t *may = json_object_get(json_object_get(of->row, "wanted"), key);
+    return pair(used, json_integer_value(may), text);
 }
 
 static const char *count_text(json_int_t n, char buf[static RENDER_BYTES_MAX]) {
@@ -234,6 +239,12 @@ static json_t *cpus(json_t *used, const struct field_of *of) {
 static json_t *disk(json_t *used, const struct field_of *of) {
     json_t *may = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
     return json_integer_value(may) ? share(used, of, bytes_text) : need(json_string("no limit"));
+}
+
+/* They may take as much again as the quota of disk, on each node. */
+static json_t *images(json_t *used, const struct field_of *of) {
+    json_t *may = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
+    return pair(used, json_integer_value(may), bytes_text);
 }
 
 static json_t *memory(json_t *used, const struct field_of *of) {
@@ -266,6 +277,7 @@ static const struct field fields[] = {{"Name", "wanted.name", NULL, COLUMN, NULL
                                       {"Volumes", "used.volumes", counts, COLUMN, NULL},
                                       {"Ports", "used.ports", counts, COLUMN, NULL},
                                       {"Requests", "used.requests", requests, COLUMN, "REQUESTS/S"},
+                                      {"Images", "image_bytes", images, COLUMN, NULL},
                                       {0}};
 
 static int tenant_ls(struct cli *cli, int argc, char **argv) {

@@ -98,6 +98,7 @@ static int make(struct image_store *s, const char *hex, int root, struct err *er
                        renameat(g.dir, IMAGE_DISK_STAGED, s->disks, hex) < 0))
             r = -errno;
         if (r < 0) err_set(err, r, "keep the image's disk");
+        s->changes++;
     }
     image__stage_discard(&g);
     return r;

@@ -18,6 +18,7 @@
 #include <sys/types.h>
 
 #include "runtime/base/err.h"
+#include "runtime/base/map.h"
 #include "runtime/base/str.h"
 
 enum {
@@ -70,6 +71,16 @@ struct image_share {
 /* Adds the digests of the tenant's images that are not in use and beyond its share: those that were used longest ago. */
 must_use int image_share_excess(struct image_store *s, const struct image_share *share,
                                 struct strv *ret);
+
+/* What the images of each tenant take. Begins as {0}, and is kept from one measuring to the next. */
+struct image_taken {
+    struct map tenants; /* "<tenant>@" -> uint64_t, bytes */
+    struct map layers;  /* folder -> the same: one is walked through once */
+};
+must_use int image_taken_measure(struct image_store *s, struct image_taken *use);
+void image_taken_fini(struct image_taken *use);
+/* Rises when that may have changed. Never waits. */
+uint64_t image_taken_changes(const struct image_store *s);
 
 /* Import what FD (a pipe or file) holds: a tar of an OCI layout, of `docker save`, or of a root
  * file system (told apart by what is in it; also compressed by gzip or zstd). NAME "" = the names

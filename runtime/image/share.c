@@ -31,13 +31,17 @@ struct own {
     struct timespec used; /* last: the time of its config (query.c) */
 };
 
+static bool read_mark(const struct image_store *s, const char *hex, char ret[static MARK_MAX]) {
+    auto_fd int fd = openat(s->blobs, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -1 : fgetxattr(fd, mark, ret, MARK_MAX - 1);
+    if (n >= 0) ret[n] = 0;
+    return n >= 0;
+}
+
 /* TENANT NULL: as anybody's. */
 static bool is_marked(const struct image_store *s, const char *hex, const char *tenant) {
     char whose[MARK_MAX];
-    auto_fd int fd = openat(s->blobs, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : fgetxattr(fd, mark, whose, sizeof whose);
-    if (!tenant) return n >= 0;
-    return n == (ssize_t) strlen(tenant) && memcmp(whose, tenant, (size_t) n) == 0;
+    return read_mark(s, hex, whose) && (!tenant || str_eq(whose, tenant));
 }
 
 /* Entry I is the first of its image, which has no name that people gave. */
@@ -119,7 +123,34 @@ int image__share_layers(struct image_store *s, const struct image_share *share, 
 struct scale {
     struct map seen;
     uint64_t bytes;
+    const struct map *known; /* folders that were weighed before; may be NULL */
+    struct map *noted;       /* with KNOWN: those of now */
 };
+
+static void forget_sizes(struct map *m) {
+    void *bytes;
+    for (size_t i = 0; map_next(m, &i, NULL, &bytes);) mem_free(bytes);
+    map_fini(m);
+}
+
+static int note_size(struct map *m, const char *key, uint64_t bytes) {
+    uint64_t *copy = mem_alloc(sizeof *copy);
+    if (copy) *copy = bytes;
+    if (copy && map_set(m, key, copy) == 0) return 0;
+    mem_free(copy);
+    return -ENOMEM;
+}
+
+/* A layer is called by its content, so it weighs what it did. */
+static int weigh_folder(struct scale *w, int dir, const char *hex) {
+    const uint64_t *noted = w->known ? map_get(w->noted, hex) : NULL,
+                   *known = w->known && !noted ? map_get(w->known, hex) : noted;
+    int folder = known ? -1 : openat(dir, hex, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (!known && folder < 0) return 0;
+    uint64_t bytes = known ? *known : image__tree_bytes(folder, 0);
+    w->bytes += bytes;
+    return w->known && !noted ? note_size(w->noted, hex, bytes) : 0;
+}
 
 static int weigh_file(struct scale *w, int dir, const char *hex) {
     char key[IMAGE_HEX_MAX + 16];
@@ -127,9 +158,8 @@ static int weigh_file(struct scale *w, int dir, const char *hex) {
     (void) snprintf(key, sizeof key, "%d/%s", dir, hex);
     if (map_get(&w->seen, key) || fstatat(dir, hex, &st, AT_SYMLINK_NOFOLLOW) < 0) return 0;
     w->bytes += (uint64_t) st.st_blocks * 512;
-    int folder = S_ISDIR(st.st_mode) ? openat(dir, hex, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (folder >= 0) w->bytes += image__tree_bytes(folder, 0);
-    return map_set(&w->seen, key, w);
+    int r = S_ISDIR(st.st_mode) ? weigh_folder(w, dir, hex) : 0;
+    return r < 0 ? r : map_set(&w->seen, key, w);
 }
 
 /* Its blobs, its layers as they are unpacked, and its disk for micro-VMs. */
@@ -148,6 +178,53 @@ static int weigh(struct image_store *s, struct scale *w, const struct own *o) {
     image__manifest_fini(&m);
     image__config_doc_fini(&c);
     return r;
+}
+
+/* Of those of X from FIRST on whose mark, in WHOSE, is that of FIRST. These are struck out there. */
+static int weigh_tenant(struct image_store *s, const struct image_index *x, char (*whose)[MARK_MAX],
+                        size_t first, struct scale *w) {
+    int r = 0;
+    for (size_t i = x->n; r == 0 && i-- > first;) {
+        struct own o = {0};
+        if (!str_eq(whose[i], whose[first])) continue;
+        (void) snprintf(o.digest, sizeof o.digest, "sha256:%s", x->v[i].hex);
+        r = weigh(s, w, &o);
+        if (i > first) *whose[i] = 0;
+    }
+    map_fini(&w->seen);
+    return r;
+}
+
+int image_taken_measure(struct image_store *s, struct image_taken *use) {
+    struct image_index x = {0};
+    struct image_taken now = {0};
+    pthread_mutex_lock(&s->mutex);
+    int r = image__index_copy(&s->index, &x);
+    pthread_mutex_unlock(&s->mutex);
+    char(*whose)[MARK_MAX] = mem_array(x.n + 1, sizeof *whose);
+    if (!whose) r = -ENOMEM;
+    for (size_t i = 0; r == 0 && i < x.n; i++)
+        if (!read_mark(s, x.v[i].hex, whose[i]) || !is_first_of_unnamed(&x, i)) *whose[i] = 0;
+    for (size_t i = 0; r == 0 && i < x.n; i++) {
+        struct scale w = {.known = &use->layers, .noted = &now.layers};
+        if (!*whose[i]) continue;
+        r = weigh_tenant(s, &x, whose, i, &w);
+        if (r == 0) r = note_size(&now.tenants, whose[i], w.bytes);
+    }
+    mem_free(whose);
+    image__index_fini(&x);
+    image_taken_fini(r < 0 ? &now : use);
+    if (r == 0) *use = now;
+    return r;
+}
+
+void image_taken_fini(struct image_taken *use) {
+    forget_sizes(&use->tenants);
+    forget_sizes(&use->layers);
+}
+
+uint64_t image_taken_changes(const struct image_store *s) {
+    return s->changes;
 }
 
 /* --- room ------------------------------------------------------------------------------------ */

@@ -110,6 +110,7 @@ int image__store_swap(struct image_store *s, struct image_index *x, struct err *
     if (r < 0) return r;
     image__index_fini(&s->index);
     s->index = *x;
+    s->changes++;
     *x = (struct image_index){0};
     return 0;
 }

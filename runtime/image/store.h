@@ -25,6 +25,7 @@ struct image_store {
     int dir, lock, blobs /* blobs/sha256 */, layers, disks /* vmroot */, tmp;
     pthread_mutex_t ingest, mutex;
     struct image_index index; /* guarded by mutex */
+    _Atomic uint64_t changes; /* of the index, and disks that were made */
     struct image_limits limits;
     uint64_t next_stage; /* guarded by mutex */
     struct strv held;    /* digests, one entry a hold; guarded by mutex */

@@ -8,6 +8,7 @@
 #include "proto/defaults.h"
 #include "requests.h"
 #include "runtime/base/str.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/quota.h"
 #include "write.h"
@@ -70,6 +71,7 @@ static Orlop__TenantInfo *describe(struct sched *s, struct arena *a, const Orlop
     orlop__tenant_info__init(m);
     m->wanted = wanted(a, t);
     m->used = used(s, a, t->name);
+    m->image_bytes = agents_image_bytes(s->agents, t->name);
     return m->wanted && m->used && add_names(&s->state, a, m) == 0 ? m : NULL;
 }
 

@@ -181,6 +181,7 @@ void agents_free(struct agents *a) {
     void *value;
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
         map_fini(&((struct agent *) value)->crowded);
+        map_fini(&((struct agent *) value)->images);
         mem_free(value);
     }
     map_fini(&a->by_node);
@@ -240,6 +241,17 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .memory_used_bytes = g->memory_used_bytes,
         .cpu_permille = g->cpu_permille,
     };
+}
+
+uint64_t agents_image_bytes(const struct agents *a, const char *tenant) {
+    uint64_t most = 0;
+    void *value;
+    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
+        const struct agent *g = value;
+        uintptr_t kib = g->session ? (uintptr_t) map_get(&g->images, tenant) : 0;
+        if (kib > most) most = kib;
+    }
+    return most << 10;
 }
 
 const struct agents_firewall *agents_firewall_of(const struct agents *a, const char *node) {

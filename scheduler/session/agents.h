@@ -41,6 +41,8 @@ void agents_push(struct agents *a);
 /* Every node that is not down has applied this; UINT64_MAX: no node is up. */
 uint64_t agents_acked_idx(const struct agents *a);
 struct agents_info agents_info_of(const struct agents *a, const char *node);
+/* What the images of TENANT take on that one of the connected nodes where they take most. */
+uint64_t agents_image_bytes(const struct agents *a, const char *tenant);
 /* NULL: nothing is known of it. */
 const struct agents_firewall *agents_firewall_of(const struct agents *a, const char *node);
 

@@ -39,6 +39,16 @@ static void note_taken(struct agents_taken *t, const Orlop__Heartbeat *h) {
     }
 }
 
+/* Of tenants that there are, which bounds it. Without memory some are left out. */
+static void note_images(const struct state *s, struct agent *g, const Orlop__ImageUse *m) {
+    map_fini(&g->images);
+    for (size_t i = 0; i < m->n_tenants; i++) {
+        const Orlop__ImageUse__Of *of = m->tenants[i];
+        if (tenants_find(s, of->tenant))
+            (void) !map_set(&g->images, of->tenant, (void *) (uintptr_t) (of->bytes >> 10));
+    }
+}
+
 static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
     struct sched *sched = s->agents->sched;
     char text[EVENTS_TEXT_MAX];
@@ -106,6 +116,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     note_firewall(&g->firewall, h->firewall);
     note_taken(&g->taken, h);
     tell_crowded(s, h);
+    if (h->images) note_images(&s->agents->sched->state, g, h->images);
     if (!s->agents->sched->ready || g->down_proposed || s->stage != SESSION_SYNCED) return;
     if (h->idx == s->sent_idx && h->idx > s->acked_idx) { /* its Applied was lost */
         s->acked_idx = h->idx;

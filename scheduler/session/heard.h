@@ -68,6 +68,7 @@ struct agent { /* a node as far as we hear of it */
     struct shares_requests shares[AGENTS_SHARE__COUNT];
     struct map crowded; /* tenants of which it has said so since crowded_ms */
     int64_t crowded_ms;
+    struct map images; /* tenant -> what its images take there: KiB, in the place of a pointer */
     bool down_proposed;
     unsigned raised_after; /* so many restores the incarnation was raised for it */
 };

@@ -898,6 +898,18 @@ static bool is_here(struct rig *r, const struct registry *g) {
     return image_resolve(r->store.store, g->digest, found, NULL) == 0;
 }
 
+/* Whole MiB that heartbeats say of TENANT, once all is measured. */
+static uint64_t told_mib(struct rig *r, const char *tenant) {
+    uint64_t serial;
+    (void) agent_images_use(r->images, &serial);
+    while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+    const Orlop__ImageUse *m = agent_images_use(r->images, &serial);
+    assert_int_equal(r->images->refs, 1); /* nothing has changed, so nothing is measured */
+    for (size_t i = 0; i < m->n_tenants; i++)
+        if (str_eq(m->tenants[i]->tenant, tenant)) return m->tenants[i]->bytes / MIB;
+    return UINT64_MAX;
+}
+
 static void test_a_tenants_images_stay_within_its_share(void **state) {
     struct rig *r = rig_of(state);
     enum { FIRST, SECOND, THIRD, BOMB, LARGE, OTHERS, SHARE = 5 * MIB };
@@ -907,9 +919,12 @@ static void test_a_tenants_images_stay_within_its_share(void **state) {
     struct err why;
     assert_int_equal(pull_for(r, globex, g[OTHERS]->name, SHARE, &why), 0);
     assert_int_equal(pull_for(r, acme, g[FIRST]->name, SHARE, &why), 0);
+    assert_int_equal(told_mib(r, "acme"), 2);
     memcpy(r->used, g[FIRST]->digest, sizeof r->used);
     assert_int_equal(pull_for(r, acme, g[SECOND]->name, SHARE, &why), 0);
     assert_true(is_here(r, g[SECOND]));
+    assert_int_equal(told_mib(r, "acme"), 4);
+    assert_int_equal(told_mib(r, "globex"), 0);
 
     /* The oldest that is not in use makes room. */
     assert_int_equal(pull_for(r, acme, g[THIRD]->name, SHARE, &why), 0);
