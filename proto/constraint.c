@@ -77,11 +77,12 @@ static bool same_arch(const char *a, const char *b) {
     return strcasecmp(a, b) == 0;
 }
 
-/* The schedulers' own node is a manager, and this version has no other. An engine has no labels. */
+/* An engine has no labels. */
 static bool is(const struct constraint *c, const struct constraint_node *n) {
     if (str_eq(c->key, "node.id")) return str_eq(c->value, n->id);
     if (str_eq(c->key, "node.hostname")) return strcasecmp(c->value, n->hostname) == 0;
-    if (str_eq(c->key, "node.role")) return strcasecmp(c->value, "manager") == 0;
+    if (str_eq(c->key, "node.role"))
+        return strcasecmp(c->value, n->manager ? "manager" : "worker") == 0;
     if (str_eq(c->key, "node.platform.os")) return strcasecmp(c->value, "linux") == 0;
     if (str_eq(c->key, "node.platform.arch")) return same_arch(c->value, n->arch);
     const char *label = str_starts(c->key, "node.labels.")

@@ -29,6 +29,7 @@ bool constraint_is_service(const struct constraint *c);
 struct constraint_node {
     const char *id, *hostname, *arch;
     const struct map *labels; /* name -> value */
+    bool manager;             /* else a worker */
 };
 bool constraint_holds(const struct constraint *c, const struct constraint_node *n);
 

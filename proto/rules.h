@@ -25,7 +25,8 @@
  *          hold for changes that were on their way together; it pushes out nobody's requests or removed volumes; a file
  *          of its logs counts for 1 MiB at least; its people leave with a restore that does not have it; above its quota
  *          it may scale down; what has outlived its successor is replaced, too, when its node is down
- *          services have priorities and preferences, and the cluster may pack and overcommit
+ *          services have priorities and preferences, and the cluster may pack and overcommit;
+ *          a member keeps one key; `node.role == manager` means the schedulers' machines
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -58,6 +59,8 @@ enum {
     RULES_RESTORE_PARTS = 7,
     RULES_LESS_IS_ALLOWED = 7,
     RULES_KEPT_GOES_ON = 7,
+    RULES_ONE_KEY = 7,
+    RULES_MANAGERS = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

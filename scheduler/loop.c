@@ -189,7 +189,7 @@ static void observe(void *ctx, const struct change *c) {
     count_time(s, c);
     if (c->app) sched__work_of(s, c->app->name)->dirty = true;
     if (c->kind == CHANGE_NODE_UP || c->kind == CHANGE_NODE_DOWN || c->kind == CHANGE_NODE_LABELS ||
-        c->kind == CHANGE_NODE_MODE || c->kind == CHANGE_PLACING)
+        c->kind == CHANGE_NODE_MODE || c->kind == CHANGE_PLACING || c->kind == CHANGE_MEMBERS)
         sched_plan_all(s);
     if (c->kind == CHANGE_RESTORED) { /* nodes say Hello to the new incarnation, in time */
         s->restores++;
@@ -212,7 +212,9 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
         sched_die("an entry of the log cannot be read");
     }
     s->applying_ns = s->ready && map_len(&s->state.tenants) ? times_cpu_ns() : 0;
+    uint32_t rules = s->state.rules;
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("no memory while applying an entry");
+    if (rules != s->state.rules) sched_plan_all(s); /* they say where things may run, too */
     s->applied_ns = s->applying_ns ? times_cpu_ns() - s->applying_ns : 0;
     s->applying_ns = 0;
     sched__soon(s);

@@ -172,6 +172,7 @@ static int ask(struct client *c, const struct token *t, const char *name, struct
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     q.secret = (ProtobufCBinaryData){sizeof t->secret, (uint8_t *) (uintptr_t) t->secret};
     q.request = request;
+    q.keeps_key = true;
     q.name = (char *) (uintptr_t) name;
     r = client_try(c, ORLOP__METHOD__JOIN, &q.base, &orlop__join_answer__descriptor, &a->arena,
                    &answer, &err);

@@ -85,7 +85,8 @@ static void say_renewed(struct client *c, char *ca, struct arena *a) {
 
 /* By the way, as soon as there is another CA, or half of the certificate's days are over. What fails is tried with the
  * next command. */
-static bool renew(struct client *c, const char *dir, const struct cert_info *own) {
+static bool renew(struct client *c, const char *dir, const struct identity *id) {
+    const struct cert_info *own = identity_info(id);
     bool renewed = false;
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     char *key = NULL;
@@ -94,10 +95,11 @@ static bool renew(struct client *c, const char *dir, const struct cert_info *own
     void *answer;
     int64_t now_s = clock_unix_ms() / 1000;
     if (!is_due(c, own, now_s)) return false;
-    if (cert_new_key(&key, NULL) < 0) return false;
+    if (identity_key(id, &key, NULL) < 0) return false;
     arena_init(&a, 1 << 20);
     if (cert_request(key, &request, NULL) == 0) {
         q.request = request;
+        q.keeps_key = true;
         q.ca = (char *) (uintptr_t) own->issuer;
         const Orlop__RenewAnswer *m = NULL;
         unsigned patience = client_set_patience(c, 0); /* there is time, unless it has expired */
@@ -142,7 +144,7 @@ static int open_as(const char *name, bool may_renew, struct client **ret, struct
     r = members_load(dir, &a, &m, err);
     if (!r) r = dial_any(id, m, ret, err);
     bool again =
-        !r && may_renew && renew(*ret, dir, identity_info(id)) &&
+        !r && may_renew && renew(*ret, dir, id) &&
         identity_info(id)->until_s <= clock_unix_ms() / 1000; /* it let us in to renew only */
     arena_fini(&a);
     identity_free(id);

@@ -42,7 +42,7 @@ static int show(struct cli *cli, uint32_t method, void (*print)(const Orlop__Clu
 }
 
 static void print_principals(const Orlop__Cluster *m) {
-    static const char *const head[] = {"NAME", "ROLE", "JOINED", "CA"};
+    static const char *const head[] = {"NAME", "ROLE", "JOINED", "KEY", "CA"};
     struct table_out t;
     char age[RENDER_AGE_MAX];
     table_begin(&t, head, array_len(head));
@@ -51,6 +51,7 @@ static void print_principals(const Orlop__Cluster *m) {
         table_cell(&t, "%s", p->name);
         table_cell(&t, *p->tenant ? "%s %s" : "%s", p->role, p->tenant);
         table_cell(&t, "%s", render_age(p->joined_unix_ms, age));
+        table_cell(&t, "%s", p->keeps_key ? "fixed" : "open");
         table_cell(&t, "%s", p->ca);
     }
     table_print(&t);

@@ -139,10 +139,15 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
 
 /* --- questions ------------------------------------------------------------------------------- */
 
+/* For the key that we have: the cluster takes no other. */
 static int make_request(struct renewal *r, char **ret) {
+    struct identity *id;
     cert_forget_key(r->key);
     r->key = NULL;
-    int e = cert_new_key(&r->key, NULL);
+    int e = identity_load(r->dir, &id, NULL);
+    if (e < 0) return e;
+    e = identity_key(id, &r->key, NULL);
+    identity_free(id);
     return e < 0 ? e : cert_request(r->key, ret, NULL);
 }
 
@@ -151,9 +156,10 @@ static void ask(struct renewal *r, enum step step) {
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     auto_free char *request = NULL;
     if (!r->conn || r->out || r->closing) return;
-    if (step == WANT && make_request(r, &request) < 0) return; /* no memory: again later */
+    if (step == WANT && make_request(r, &request) < 0) return; /* again later */
     if (request) q.request = request;
     q.ca = r->info.issuer;
+    q.keeps_key = true;
     r->step = step;
     r->next = 0;
     if (bus_request_pb(r->conn, ORLOP__METHOD__RENEW, &q.base, &ops, r, &r->out) < 0) r->out = NULL;

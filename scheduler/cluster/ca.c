@@ -65,6 +65,7 @@ static int fill_principals(const struct state *s, struct arena *a, Orlop__Cluste
         out->ca = p->ca;
         out->joined_unix_ms = p->joined_unix_ms;
         out->tenant = p->tenant;
+        out->keeps_key = identities_keeps_key(p);
     }
     return 0;
 }
@@ -213,6 +214,7 @@ static void go_on(struct init_call *c) {
     struct err err = {0};
     int r = write_files(c, &err);
     if (!r) r = cluster_load(c->sched->cluster, &err);
+    if (!r) ca_turn(c->sched->cluster); /* our key into the log */
     if (r < 0) log_error("cluster.init", "error=\"%s\"", err.text);
     if (c->stream && r < 0)
         bus_fail(c->stream, r, "%s", err.text);
@@ -365,7 +367,7 @@ void ca_turn(struct cluster *c) {
     if (own->role != ROLE_SCHEDULER || !self || self->id != own->id) return;
     if (is_due(c)) renew_own(c, self);
     own = identity_info(c->identity);
-    renew_note(s, self, own->issuer, own->key);
+    renew_note(s, self, own->issuer, own->key, true);
     drop_unused(c);
     rekey_turn(c);
 }

@@ -51,7 +51,7 @@ bool join_name(const struct state *s, const char *wanted, char ret[static CERT_N
 struct join_call {
     struct sched *sched;
     struct bus_stream *stream; /* NULL: who asked is gone */
-    bool proposed;
+    bool proposed, keeps_key;
     unsigned tries;
     uint8_t hash[TOKEN_HASH_LEN], key[CERT_KEY_LEN];
     char wanted[CERT_NAME_MAX + 1];
@@ -126,7 +126,9 @@ static int propose(struct join_call *c) {
     p.role = (char *) (uintptr_t) role_name(ROLE_NODE); /* the token's own word counts */
     p.key = (ProtobufCBinaryData){sizeof c->key, c->key};
     p.ca = identities_ca(&c->sched->state)->name;
-    if (c->sched->state.rules >= RULES_KEYS_KNOWN) {
+    if (c->keeps_key && c->sched->state.rules >= RULES_ONE_KEY) {
+        p.only_key = p.key;
+    } else if (c->sched->state.rules >= RULES_KEYS_KNOWN) {
         p.keys = &p.key;
         p.n_keys = 1;
     }
@@ -178,7 +180,7 @@ void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, -ENOMEM, "no memory");
         return;
     }
-    *c = (struct join_call){.sched = s, .stream = stream};
+    *c = (struct join_call){.sched = s, .stream = stream, .keeps_key = q->keeps_key};
     bus_stream_accept(stream, &ops, c);
     snprintf(c->wanted, sizeof c->wanted, "%s", q->name);
     snprintf(c->request, sizeof c->request, "%s", q->request);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /*   RENEW, without a request     what there is; who asks says by the way which CA has signed its certificate
- *   RENEW, with one              its new key into the log, then its certificate: else it would come with a key that
- *                                nobody knows
+ *   RENEW, with one              its certificate; before that, of an older release, its new key into the log: else it
+ *                                would come with a key that nobody knows
  *   RENEW, with a name           what another scheduler was told, or a key that it is about to sign: into the log */
 #include "renew.h"
 
@@ -26,6 +26,7 @@ struct note {
     const char *ca; /* "": as it was */
     ProtobufCBinaryData keys[KEYS_SAID_MAX];
     size_t n_keys;
+    bool keeps; /* the first of them, and has no other */
 };
 
 static bool keys_count(const struct sched *s) {
@@ -41,6 +42,7 @@ static int propose(struct sched *s, const Orlop__StoredPrincipal *p, const struc
     m.ca = (char *) (uintptr_t) n->ca;
     m.keys = (ProtobufCBinaryData *) (uintptr_t) n->keys;
     m.n_keys = n->n_keys;
+    m.only_key = n->keeps ? n->keys[0] : (ProtobufCBinaryData){0};
     e.principal = &m;
     return sched_propose_one(s, ORLOP__ENTRY__WHAT_PRINCIPAL, &e, cb, ctx);
 }
@@ -57,16 +59,18 @@ static int tell_leader(const struct sched *s, const Orlop__StoredPrincipal *p, c
     q.ca = (char *) (uintptr_t) n->ca;
     q.keys = (ProtobufCBinaryData *) (uintptr_t) n->keys;
     q.n_keys = n->n_keys;
+    q.keeps_key = n->keeps;
     return leader ? bus_request_pb(leader, ORLOP__METHOD__RENEW, &q.base, ops, ctx, &out) : -EAGAIN;
 }
 
 /* When all have moved to the newest CA, the older one can go. */
 void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca,
-                const uint8_t key[static CERT_KEY_LEN]) {
+                const uint8_t key[static CERT_KEY_LEN], bool keeps) {
     static const struct bus_stream_ops nobody = {0};
-    struct note n = {.ca = ""};
+    struct note n = {.ca = "", .keeps = keeps && s->state.rules >= RULES_ONE_KEY};
+    if (identities_keeps_key(p)) n.keeps = false;
     if (!str_eq(p->ca, ca) && str_eq(identities_ca(&s->state)->name, ca)) n.ca = ca;
-    if (keys_count(s) && !identities_has_key(p, key))
+    if (n.keeps || (keys_count(s) && !p->only_key.len && !identities_has_key(p, key)))
         n.keys[n.n_keys++] = (ProtobufCBinaryData){CERT_KEY_LEN, (uint8_t *) (uintptr_t) key};
     if (!*n.ca && !n.n_keys) return;
     int r = s->ready ? propose(s, p, &n, NULL, NULL) : tell_leader(s, p, &n, &nobody, NULL);
@@ -76,10 +80,21 @@ void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca
 void renew_meet(struct sched *s, const struct bus_peer *peer) {
     if (peer->role == ROLE_NONE || !keys_count(s)) return;
     const Orlop__StoredPrincipal *p = identities_find(&s->state, peer->name);
-    if (p && p->id == peer->id && !p->n_keys) renew_note(s, p, "", peer->key);
+    if (p && p->id == peer->id && !identities_knows_keys(p)) renew_note(s, p, "", peer->key, false);
 }
 
 /* --- certificates ---------------------------------------------------------------------------- */
+
+/* Who is given a certificate throws away the one that it has. */
+static int check_request(const Orlop__StoredPrincipal *p, const char *request, struct err *why) {
+    uint8_t key[CERT_KEY_LEN];
+    if (!p->only_key.len) return 0;
+    int r = cert_request_key(request, key, why);
+    if (r < 0 || identities_has_key(p, key)) return r;
+    return err_say(why, -EPERM,
+                   "%s keeps its key: an older release of Orlop cannot renew its certificate",
+                   p->name);
+}
 
 /* REQUEST "": none is asked for. */
 static void answer(const struct sched *s, struct bus_stream *stream,
@@ -88,6 +103,7 @@ static void answer(const struct sched *s, struct bus_stream *stream,
     struct err err = {0};
     auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
     int r = cas ? 0 : err_set(&err, -ENOMEM, "renew a certificate");
+    if (!r && *request) r = check_request(p, request, &err);
     if (!r && *request) r = sign_issue(&s->state, p, request, &cert, &err);
     if (r < 0) {
         bus_fail(stream, r, "%s", err.text);
@@ -171,7 +187,7 @@ static void answer_later(struct sched *s, struct bus_stream *stream,
 /* Another scheduler says something of somebody. It can sign by itself, so it is given no certificate. */
 static void take_note(struct sched *s, struct bus_stream *stream, const struct bus_peer *peer,
                       const Orlop__RenewRequest *q) {
-    struct note n = {.ca = q->ca, .n_keys = q->n_keys};
+    struct note n = {.ca = q->ca, .n_keys = q->n_keys, .keeps = q->keeps_key && q->n_keys};
     struct err why = {0};
     const Orlop__StoredPrincipal *p = identities_find(&s->state, q->name);
     int r = roles_check(s, peer, NEED_PEER, &why);
@@ -216,10 +232,10 @@ void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
         bus_fail(stream, r, "%s", why.text);
         return;
     }
-    renew_note(s, p, q->ca, peer.key);
+    renew_note(s, p, q->ca, peer.key, q->keeps_key);
     struct note n = {
         .ca = "", .keys = {{sizeof peer.key, peer.key}, {sizeof key, key}}, .n_keys = 2};
-    if (*q->request && keys_count(s) && !identities_has_key(p, key))
+    if (*q->request && keys_count(s) && !p->only_key.len && !identities_has_key(p, key))
         answer_later(s, stream, p, &n, q->request);
     else
         answer(s, stream, p, q->request);

@@ -35,7 +35,7 @@ int roles_find(const struct sched *s, const struct bus_peer *p, const Orlop__Sto
         return err_say(why, -EKEYREVOKED,
                        "%s was removed from this cluster; a new token lets it in again",
                        *p->name ? p->name : "who has no certificate");
-    if (row->n_keys && !identities_has_key(row, p->key))
+    if (identities_knows_keys(row) && !identities_has_key(row, p->key))
         return s->ready ? err_say(why, -EKEYREVOKED,
                                   "the certificate of %s is none that this cluster has given it; a "
                                   "new token lets it in again",

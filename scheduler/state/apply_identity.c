@@ -15,6 +15,7 @@
 
 enum { ROW_BUDGET = 64 << 10 };
 static const int64_t day_ms = 24 * 3600 * 1000;
+static const uint8_t nobodys_key[CERT_KEY_LEN];
 
 /* --- rows ------------------------------------------------------------------------------------ */
 
@@ -248,7 +249,8 @@ const Orlop__StoredPrincipal *identities_scheduler(const struct state *s) {
 static int check_principal(const struct state *s, const Orlop__StoredPrincipal *p,
                            struct err *why) {
     if (!*p->name || strlen(p->name) > CERT_NAME_MAX || !p->id ||
-        role_of_name(p->role) == ROLE_NONE || p->key.len != CERT_KEY_LEN)
+        role_of_name(p->role) == ROLE_NONE || p->key.len != CERT_KEY_LEN ||
+        (p->only_key.len && p->only_key.len != CERT_KEY_LEN))
         return err_say(why, -EINVAL, "the new member is not well described");
     if (map_len(&s->identities.principals) >= IDENTITIES_MAX)
         return err_say(why, -ENOSPC, "a cluster has at most %d members", IDENTITIES_MAX);
@@ -278,7 +280,17 @@ int identities_have_room(const struct state *s, const char *tenant, struct err *
     return 0;
 }
 
+bool identities_knows_keys(const Orlop__StoredPrincipal *p) {
+    return p->only_key.len || p->n_keys;
+}
+
+bool identities_keeps_key(const Orlop__StoredPrincipal *p) {
+    return p->only_key.len && memcmp(p->only_key.data, nobodys_key, CERT_KEY_LEN) != 0;
+}
+
 bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[static CERT_KEY_LEN]) {
+    if (p->only_key.len)
+        return identities_keeps_key(p) && memcmp(p->only_key.data, key, CERT_KEY_LEN) == 0;
     for (size_t i = 0; i < p->n_keys; i++)
         if (p->keys[i].len == CERT_KEY_LEN && memcmp(p->keys[i].data, key, CERT_KEY_LEN) == 0)
             return true;
@@ -293,7 +305,8 @@ static void add_keys(Orlop__StoredPrincipal *m, const Orlop__StoredPrincipal *fr
 }
 
 /* It has another certificate, with another key, or of another CA. Who is in from several machines with copies of one
- * certificate asks with the same key again and again: it stays in front. */
+ * certificate asks with the same key again and again: it stays in front. The key that one keeps ends all others, and
+ * is changed by no entry: who has written this one may have been taken over. */
 static int move_principal(struct state *s, const Orlop__StoredPrincipal *p, struct err *why) {
     const Orlop__StoredPrincipal *old = identities_find(s, p->name);
     if (!old || old->id != p->id) return err_say(why, -ENOENT, "%s has left", p->name);
@@ -302,8 +315,12 @@ static int move_principal(struct state *s, const Orlop__StoredPrincipal *p, stru
     if (*p->ca) m.ca = p->ca;
     m.keys = keys;
     m.n_keys = 0;
-    add_keys(&m, p);
-    add_keys(&m, old);
+    if (s->rules >= RULES_ONE_KEY && p->only_key.len && !identities_keeps_key(old))
+        m.only_key = p->only_key;
+    if (!m.only_key.len) {
+        add_keys(&m, p);
+        add_keys(&m, old);
+    }
     return set_row(&s->identities.principals, p->name, &m.base);
 }
 
@@ -313,6 +330,7 @@ static int add_principal(struct state *s, const Orlop__StoredPrincipal *p, const
     m.role = (char *) (uintptr_t) role;
     m.tenant = tenant;
     m.joined_unix_ms = s->now_ms;
+    if (s->rules < RULES_ONE_KEY) m.only_key.len = 0;
     int r = set_row(&s->identities.principals, p->name, &m.base);
     if (r == 0) state__emit(s, CHANGE_PRINCIPAL_JOINED, NULL, NULL, NULL, p->name);
     return r;
@@ -365,6 +383,14 @@ int identities_forget_keys(struct state *s) {
         if (p->n_keys) r = set_row(&s->identities.principals, p->name, &m.base);
     }
     return r;
+}
+
+int identities_vacate(struct state *s) {
+    const Orlop__StoredPrincipal *p = identities_scheduler(s);
+    if (!p || !p->only_key.len) return 0;
+    Orlop__StoredPrincipal m = *p;
+    m.only_key.data = (uint8_t *) (uintptr_t) nobodys_key;
+    return set_row(&s->identities.principals, p->name, &m.base);
 }
 
 static void forget_removed(struct state *s) {

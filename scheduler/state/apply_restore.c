@@ -59,7 +59,7 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     identities_fini(none);
     if (none != &who)
         s->identities = who;
-    else if (identities_forget_keys(s) < 0)
+    else if (identities_forget_keys(s) < 0 || identities_vacate(s) < 0)
         return -ENOMEM;
     if (tenants_part_with(s, &tenants, parts) < 0) return -ENOMEM;
     s->next_member = next_member;

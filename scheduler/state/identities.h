@@ -47,6 +47,10 @@ const Orlop__StoredPrincipal *identities_row(const struct state *s, const char *
 /* Those that have not left. */
 const Orlop__StoredPrincipal *identities_find(const struct state *s, const char *name);
 const Orlop__StoredPrincipal *identities_find_key(const struct state *s, ProtobufCBinaryData key);
+/* False: P is of an older release, and its key is learned from who first comes under its name. */
+bool identities_knows_keys(const Orlop__StoredPrincipal *p);
+/* P has its one key for good. */
+bool identities_keeps_key(const Orlop__StoredPrincipal *p);
 /* One of P's certificates has KEY. */
 bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[static CERT_KEY_LEN]);
 const Orlop__StoredPrincipal *identities_scheduler(const struct state *s); /* the first one */
@@ -64,8 +68,10 @@ const void *identities_next(const struct map *table, size_t *i);
 
 /* Nobody comes in for it any more: its certificates and tokens are void. -ENOMEM. */
 must_use int identities_forget_tenant(struct state *s, const char *tenant);
-/* Whose certificates were renewed after what this state knows: they are learned anew. -ENOMEM. */
+/* Who does not keep its key may have got another after what this state knows: they are learned anew. -ENOMEM. */
 must_use int identities_forget_keys(struct state *s);
+/* A new machine takes the place of the first scheduler: nobody is that one until it has written its key. -ENOMEM. */
+must_use int identities_vacate(struct state *s);
 /* NAME is no scheduler any more; harmless when it has no certificate. -ENOMEM. */
 must_use int identities_demote(struct state *s, const char *name);
 

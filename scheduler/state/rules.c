@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "identities.h"
 #include "proto/constraint.h"
 #include "proto/join.h"
 #include "proto/microvm.h"
+#include "proto/rules.h"
 #include "runtime/base/str.h"
 #include "slots.h"
 #include "stay.h"
@@ -33,9 +35,15 @@ uint32_t rule_replicas(const struct service *svc) {
     return last;
 }
 
+/* By its row, which a node cannot change. Without one it speaks by api.sock, as a single machine does. */
+static bool is_manager(const struct node *n) {
+    const Orlop__StoredPrincipal *p = identities_row(n->state, n->name);
+    return !p || n->state->rules < RULES_MANAGERS || role_of_name(p->role) == ROLE_SCHEDULER;
+}
+
 static struct constraint_node seen_as(const struct node *n) {
-    return (struct constraint_node){n->name, n->inventory->hostname, n->inventory->arch,
-                                    &n->labels};
+    return (struct constraint_node){n->name, n->inventory->hostname, n->inventory->arch, &n->labels,
+                                    is_manager(n)};
 }
 
 bool rule_meets(const struct node *n, const char *constraint) {

@@ -54,6 +54,16 @@ on 3 orlop join "$(address 1)" --token "$token" >out || fail "join of a machine 
 expect "its name" "This machine is node m2-2 of the cluster now." "$(cat out)"
 wait_until 60 ups 3 || fail "the second node does not come: $(on 1 orlop node ls)"
 
+# Managers are the machines of schedulers, and no key is left that somebody could add to.
+printf '%s\n' 'name: roles' 'x-each: &each {image: busybox, stop_signal: SIGKILL, command: [sleep, inf]}' 'services:' \
+    '  a: {<<: *each, deploy: {mode: global, placement: {constraints: [node.role == manager]}}}' \
+    '  b: {<<: *each, deploy: {placement: {constraints: [node.role == worker, node.id != m2]}}}' >roles.yaml
+on 1 orlop image import "$images/busybox.tar" busybox >/dev/null || fail "import"
+on 1 orlop -f roles.yaml up -d >out 2>&1 || fail "up by roles: $(cat out)"
+expect "by roles" "a:m1 b:m2-2" "$(on 1 orlop ps -p roles --format '{{.Service}}:{{.Node}}' | xargs)"
+on 1 orlop down -p roles >/dev/null 2>&1 || fail "down"
+expect "keys that are fixed" 3 "$(on 1 orlop ca ls | grep -c ' fixed ')"
+
 # People: two roles, ended by name.
 for role in viewer admin; do
     t=$(on 1 orlop token create --role $role 2>/dev/null)

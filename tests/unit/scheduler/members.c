@@ -125,6 +125,7 @@ int members_try_join(struct members *w, struct token *t, const char *key, char *
     identity_free(pinned);
     j.secret = (ProtobufCBinaryData){sizeof t->secret, t->secret};
     j.name = name;
+    j.keeps_key = w->keeps_key;
     int r =
         members_ask(w, c, ORLOP__METHOD__JOIN, &j.base, &orlop__join_answer__descriptor, ret, err);
     client_close(c);
@@ -155,13 +156,17 @@ static int take_part(void *ctx, const uint8_t *data, size_t len) {
     return buf_add(ctx, data, len);
 }
 
-const Orlop__Snapshot *members_look_inside(struct members *w) {
-    struct buf b;
+void members_backup(struct members *w, struct buf *ret) {
     struct err err = {0};
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    buf_init(&b, 1 << 20);
-    assert_int_equal(client_stream(w->root, ORLOP__METHOD__BACKUP, &q.base, take_part, &b, &err),
+    buf_init(ret, 1 << 20);
+    assert_int_equal(client_stream(w->root, ORLOP__METHOD__BACKUP, &q.base, take_part, ret, &err),
                      0);
+}
+
+const Orlop__Snapshot *members_look_inside(struct members *w) {
+    struct buf b;
+    members_backup(w, &b);
     size_t head = BACKUP_HEAD + sizeof(struct snapshot_frame);
     const void *m = arena_unpack(&w->arena, &orlop__snapshot__descriptor,
                                  (const uint8_t *) b.data + head, b.len - head);

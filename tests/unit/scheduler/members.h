@@ -13,6 +13,7 @@
 #include "proto/identity/identity.h"
 #include "proto/identity/token.h"
 #include "raft.pb-c.h"
+#include "runtime/base/buf.h"
 
 enum { MEMBERS_PATIENCE_MS = 60000 };
 
@@ -23,6 +24,7 @@ struct members {
     struct client *root; /* by api.sock */
     struct arena arena;  /* all answers */
     const Orlop__Cluster *cluster;
+    bool keeps_key; /* who joins says so; else it is as of an older release */
 };
 
 /* Somebody with a certificate. */
@@ -52,6 +54,7 @@ int members_try_join(struct members *w, struct token *t, const char *key, char *
 struct identity *members_identity(const struct who *p);
 struct client *members_dial(const struct who *p);
 void members_forget(struct who *p, bool forged);
+void members_backup(struct members *w, struct buf *ret);
 /* What a scheduler that was taken over has: the whole state, and the CA's key in it. */
 const Orlop__Snapshot *members_look_inside(struct members *w);
 

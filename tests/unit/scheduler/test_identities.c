@@ -18,7 +18,9 @@
 #include "scheduler/cluster/sign.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/identities.h"
+#include "scheduler/state/rules.h"
 #include "scheduler/state/snapshot.h"
+#include "scheduler/state/tables.h"
 #include "scheduler/state/tenants.h"
 
 enum { HOUR_MS = 3600 * 1000 };
@@ -360,6 +362,95 @@ static void test_keys_are_learned_anew_after_a_loss(void **state) {
     }
 }
 
+/* An entry says that NAME keeps KEY, a letter. */
+static void fix_key(struct fixture *f, char *name, char key) {
+    uint8_t digest[CERT_KEY_LEN];
+    Orlop__StoredPrincipal p = *identities_find(&f->state, name);
+    Orlop__EntryPrincipal ep = ORLOP__ENTRY_PRINCIPAL__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    memset(digest, key, sizeof digest);
+    p.name = name;
+    p.only_key = (ProtobufCBinaryData){sizeof digest, digest};
+    ep.principal = &p;
+    e.what_case = ORLOP__ENTRY__WHAT_PRINCIPAL;
+    e.principal = &ep;
+    assert_int_equal(apply_one(f, &e).code, 0);
+}
+
+/* Which of the keys a to c alpha may come with. */
+static const char *taken_keys(struct fixture *f) {
+    static char text[4];
+    const Orlop__StoredPrincipal *p = identities_find(&f->state, "alpha");
+    uint8_t key[CERT_KEY_LEN];
+    size_t n = 0;
+    for (char c = 'a'; c <= 'c'; c++)
+        if (!identities_knows_keys(p) || identities_has_key(p, memset(key, c, sizeof key)))
+            text[n++] = c;
+    text[n] = 0;
+    return text;
+}
+
+/* Whoever has written the entries: a scheduler that was taken over may have led. */
+static void test_key_that_is_kept_is_changed_by_nothing(void **state) {
+    struct fixture *f = *state;
+    Orlop__EntryIncarnation inc = ORLOP__ENTRY_INCARNATION__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    begin(f);
+    assert_int_equal(give_key(f, "alpha", 1, 'a', 'b').code, 0);
+    f->state.rules = RULES_ONE_KEY - 1;
+    fix_key(f, "alpha", 'a');
+    assert_string_equal(taken_keys(f), "ab");
+    f->state.rules = RULES_ONE_KEY;
+    fix_key(f, "alpha", 'a');
+    assert_string_equal(taken_keys(f), "a");
+    assert_int_equal(give_key(f, "alpha", 1, 'a', 'b').code, 0);
+    fix_key(f, "alpha", 'c');
+    assert_string_equal(taken_keys(f), "a");
+
+    inc.inc = 1;
+    inc.recovered = true;
+    e.what_case = ORLOP__ENTRY__WHAT_INCARNATION;
+    e.incarnation = &inc;
+    assert_int_equal(apply_one(f, &e).code, 0);
+    assert_string_equal(taken_keys(f), "a");
+
+    assert_int_equal(identities_vacate(&f->state), 0);
+    assert_int_equal(give_key(f, "alpha", 1, 'a', 'b').code, 0);
+    assert_string_equal(taken_keys(f), "");
+    fix_key(f, "alpha", 'c');
+    assert_string_equal(taken_keys(f), "c");
+}
+
+static const char *role_of(struct fixture *f, const char *name) {
+    struct node *n = state_node(&f->state, name);
+    if (!n) {
+        assert_int_equal(state__add_node(&f->state, name, &n), 0);
+        assert_int_equal(state__take_inventory(n, NULL), 0);
+    }
+    bool manager = rule_meets(n, "node.role == manager");
+    assert_int_equal(rule_meets(n, "node.role != manager"), !manager);
+    assert_int_equal(rule_meets(n, "node.role == Worker"), !manager);
+    return manager ? "manager" : "worker";
+}
+
+static void test_managers_are_the_machines_of_schedulers(void **state) {
+    struct fixture *f = *state;
+    f->state.rules = RULES_MANAGERS;
+    assert_string_equal(role_of(f, "alpha"), "manager"); /* alone */
+    begin(f);
+    assert_int_equal(add_token(f, 'x', "node", 1).code, 0);
+    assert_int_equal(add_token(f, 'y', "scheduler", 1).code, 0);
+    assert_int_equal(join(f, 'x', "beta", 2, 'b', "CA 1").code, 0);
+    assert_int_equal(join(f, 'y', "gamma", 3, 'c', "CA 1").code, 0);
+    assert_string_equal(role_of(f, "alpha"), "manager");
+    assert_string_equal(role_of(f, "beta"), "worker");
+    assert_string_equal(role_of(f, "gamma"), "manager");
+    assert_int_equal(identities_demote(&f->state, "gamma"), 0);
+    assert_string_equal(role_of(f, "gamma"), "worker");
+    f->state.rules = RULES_MANAGERS - 1;
+    assert_string_equal(role_of(f, "beta"), "manager");
+}
+
 static void test_snapshot_has_all_of_it(void **state) {
     struct fixture *f = *state;
     begin(f);
@@ -504,6 +595,8 @@ int main(void) {
         T(test_only_the_first_one_needs_no_token),
         T(test_keys_that_are_used_stay),
         T(test_keys_are_learned_anew_after_a_loss),
+        T(test_key_that_is_kept_is_changed_by_nothing),
+        T(test_managers_are_the_machines_of_schedulers),
         T(test_snapshot_has_all_of_it),
         T(test_certificate_is_of_today_in_a_quiet_cluster),
         cmocka_unit_test_setup_teardown(test_a_restore_gives_no_tenant_to_other_people, setup,

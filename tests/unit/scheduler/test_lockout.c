@@ -195,6 +195,97 @@ static void test_forged_certificate_is_good_for_nothing(void **state) {
     members_forget(&forged, true);
 }
 
+/* The scheduler BY tells the leader that the member of FORGED has that key. */
+static void plant(struct members *w, const struct who *by, const struct who *forged, bool keeps) {
+    Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
+    struct client *c = members_dial(by);
+    struct cert_info info;
+    struct err err;
+    const void *answer;
+    assert_int_equal(cert_look(forged->cert, &info, &err), 0);
+    ProtobufCBinaryData key = {sizeof info.key, info.key};
+    q.name = forged->name;
+    q.keys = &key;
+    q.n_keys = 1;
+    q.keeps_key = keeps;
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__RENEW, &q.base,
+                                 &orlop__renew_answer__descriptor, &answer, &err),
+                     0);
+    client_close(c);
+}
+
+/* As this release does it. */
+static int renew_same_key(struct members *w, struct who *p) {
+    Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
+    struct client *c = members_dial(p);
+    const Orlop__RenewAnswer *m = NULL;
+    struct err err;
+    assert_int_equal(cert_request(p->key, &q.request, &err), 0);
+    q.keeps_key = true;
+    int r = members_ask(w, c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &m,
+                        &err);
+    client_close(c);
+    mem_free(q.request);
+    if (r == 0) p->cert = m->cert;
+    if (r == 0) p->cas = m->cas;
+    return r;
+}
+
+static bool keeps_key(struct members *w, const char *name) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__Cluster *m;
+    members_must(w, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &orlop__cluster__descriptor, &m);
+    for (size_t i = 0; i < m->n_principals; i++)
+        if (str_eq(m->principals[i]->name, name)) return m->principals[i]->keeps_key;
+    return false;
+}
+
+static void wait_for_key(struct members *w, const char *name) {
+    for (int64_t left = MEMBERS_PATIENCE_MS; !keeps_key(w, name); left -= 10) {
+        if (left < 0) fail_msg("the key of %s stays open", name);
+        (void) client_wait(w->root, 10);
+    }
+}
+
+static void test_scheduler_gives_no_member_a_key(void **state) {
+    struct members *w = *state;
+    w->keeps_key = true;
+    struct who got = {0}, ada = members_join(w, "admin", "ada"),
+               old = members_join(w, "scheduler", "old");
+    struct who forged = forge(&ada, members_look_inside(w)->cas[0]);
+    plant(w, &old, &forged, false);
+    plant(w, &old, &forged, true);
+    remove_one(w, &old);
+    rotate(w);
+    assert_int_equal(use(w, &forged, ORLOP__METHOD__TOKEN_LIST), -EKEYREVOKED);
+    assert_int_equal(renew_same_key(w, &forged), -EKEYREVOKED);
+    assert_int_equal(renew(w, &ada, NULL, &got), -EPERM); /* it would be of no use to her */
+    assert_int_equal(renew_same_key(w, &ada), 0);
+    assert_int_equal(use(w, &ada, ORLOP__METHOD__TOKEN_LIST), 0);
+    members_forget(&ada, false);
+    members_forget(&old, false);
+    members_forget(&forged, true);
+}
+
+/* One of an older release can be given a key. That ends with the first certificate that it gets after its upgrade. */
+static void test_upgraded_member_has_its_own_key_alone(void **state) {
+    struct members *w = *state;
+    struct who ada = members_join(w, "admin", "ada"), old = members_join(w, "scheduler", "old");
+    struct who forged = forge(&ada, members_look_inside(w)->cas[0]);
+    plant(w, &old, &forged, false);
+    remove_one(w, &old);
+    rotate(w);
+    assert_false(keeps_key(w, ada.name));
+    assert_int_equal(use(w, &forged, ORLOP__METHOD__TOKEN_LIST), 0);
+    assert_int_equal(renew_same_key(w, &ada), 0);
+    wait_for_key(w, ada.name);
+    assert_int_equal(use(w, &forged, ORLOP__METHOD__TOKEN_LIST), -EKEYREVOKED);
+    assert_int_equal(use(w, &ada, ORLOP__METHOD__TOKEN_LIST), 0);
+    members_forget(&ada, false);
+    members_forget(&old, false);
+    members_forget(&forged, true);
+}
+
 /* Each handshake shows the new CA, so the pin in a token keeps nobody out. */
 static void test_tokens_end_with_their_ca(void **state) {
     struct members *w = *state;
@@ -425,6 +516,58 @@ static void test_scheduler_that_is_behind_lets_nobody_in(void **state) {
     members_forget(&s, false);
 }
 
+/* The scheduler is lost, and a new one begins with BACKUP and `orlop init`. */
+static void begin_again(struct members *w, const struct buf *backup) {
+    static const struct bus_stream_ops ops = {.closed = first_answer};
+    Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
+    Orlop__ClusterInitRequest init = ORLOP__CLUSTER_INIT_REQUEST__INIT;
+    Orlop__Empty none = ORLOP__EMPTY__INIT;
+    struct bus_stream *stream;
+    struct err err = {0};
+    const void *answer;
+    members_kill(w);
+    snprintf(w->state, sizeof w->state, "%s/state2", w->dir);
+    members_run(w);
+    members_must(w, ORLOP__METHOD__APP_LIST, &none.base, &orlop__app_list_answer__descriptor,
+                 &answer);
+    assert_int_equal(
+        bus_request_pb(client_conn(w->root), ORLOP__METHOD__RESTORE, &q.base, &ops, &err, &stream),
+        0);
+    assert_int_equal(bus_send(stream, backup->data, backup->len), 0);
+    bus_end(stream);
+    assert_int_equal(end_asking(w->root, &err), 0);
+    init.address = w->cluster->members[0]->address;
+    members_must(w, ORLOP__METHOD__CLUSTER_INIT, &init.base, &orlop__cluster__descriptor,
+                 &w->cluster);
+}
+
+/* He has the CA's key, and comes before the members do. */
+static void test_who_has_the_backup_is_nobody_after_a_restore(void **state) {
+    struct members *w = *state;
+    struct buf backup;
+    char *first = w->cluster->members[0]->node;
+    w->keeps_key = true;
+    struct who ada = members_join(w, "admin", "ada");
+    struct who forged = forge(&ada, members_look_inside(w)->cas[0]);
+    wait_for_key(w, first);
+    members_backup(w, &backup);
+    begin_again(w, &backup);
+    assert_int_equal(use(w, &forged, ORLOP__METHOD__TOKEN_LIST), -EKEYREVOKED);
+    assert_int_equal(use(w, &ada, ORLOP__METHOD__TOKEN_LIST), 0);
+
+    /* The new machine has the place of the lost one, with a key of its own. */
+    struct identity *own;
+    auto_free char *dir = mem_printf("%s/cluster", w->state);
+    wait_for_key(w, first);
+    assert_int_equal(identity_load(dir, &own, NULL), 0);
+    assert_memory_equal(members_look_inside(w)->principals[0]->only_key.data,
+                        identity_info(own)->key, CERT_KEY_LEN);
+    identity_free(own);
+    buf_fini(&backup);
+    members_forget(&ada, false);
+    members_forget(&forged, true);
+}
+
 /* What the table in README.md says of those who may only look, and of plain nodes. */
 static void test_roles_do_no_more_than_they_may(void **state) {
     static const uint32_t never[] = {ORLOP__METHOD__BACKUP,     ORLOP__METHOD__TOKEN_CREATE,
@@ -508,6 +651,9 @@ int main(void) {
         TEST(test_whoever_was_removed_stays_out),
         TEST(test_nobody_gets_the_certificate_of_another),
         TEST(test_forged_certificate_is_good_for_nothing),
+        TEST(test_scheduler_gives_no_member_a_key),
+        TEST(test_upgraded_member_has_its_own_key_alone),
+        TEST(test_who_has_the_backup_is_nobody_after_a_restore),
         TEST(test_tokens_end_with_their_ca),
         TEST(test_repeated_join_tells_the_logs_key_to_a_scheduler_alone),
         TEST(test_log_gets_another_key_with_the_ca),
