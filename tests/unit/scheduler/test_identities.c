@@ -383,9 +383,9 @@ static const char *taken_keys(struct fixture *f) {
     const Orlop__StoredPrincipal *p = identities_find(&f->state, "alpha");
     uint8_t key[CERT_KEY_LEN];
     size_t n = 0;
-    for (char c = 'a'; c <= 'c'; c++)
-        if (!identities_knows_keys(p) || identities_has_key(p, memset(key, c, sizeof key)))
-            text[n++] = c;
+    for (const char *c = "abc"; *c; c++)
+        if (!identities_knows_keys(p) || identities_has_key(p, memset(key, *c, sizeof key)))
+            text[n++] = *c;
     text[n] = 0;
     return text;
 }
