@@ -31,13 +31,14 @@ struct http_server {
     const struct http_ops *ops;
     void *ctx;
     struct list requests;
-    size_t queued; /* in all `out` */
+    struct list unread; /* of those: output waits until their clients have read the headers */
+    size_t queued;      /* in all `out` */
 };
 
 enum { HEADER_NAME_MAX = 64 };
 
 struct http_request {
-    struct list all;
+    struct list all, unread;
     struct http_server *server;
     struct MHD_Connection *connection;
     struct MHD_Response *response;
@@ -191,9 +192,12 @@ static void close_plain(struct http_request *r) {
 
 static void on_heads(uv_timer_t *t) {
     struct http_server *s = t->data;
-    list_each_safe (it, &s->requests) {
-        struct http_request *r = list_entry(it, struct http_request, all);
-        if (r->plain && r->head_until_ms && http_waiting(r)) pump(r);
+    const struct list *last = s->unread.prev; /* who is still unread goes behind it */
+    for (bool more = !list_empty(&s->unread); more;) {
+        struct http_request *r = list_entry(s->unread.next, struct http_request, unread);
+        more = &r->unread != last;
+        list_del(&r->unread);
+        if (r->plain) pump(r);
     }
 }
 
@@ -206,6 +210,7 @@ static bool head_is_unread(struct http_request *r) {
         r->head_until_ms = 0;
         return false;
     }
+    if (list_empty(&r->unread)) list_add_tail(&r->server->unread, &r->unread);
     if (!uv_is_active((uv_handle_t *) t)) (void) uv_timer_start(t, on_heads, HEAD_LOOK_MS, 0);
     return true;
 }
@@ -411,6 +416,7 @@ static struct http_request *begin(struct http_server *s, struct MHD_Connection *
     if (!r) return NULL;
     r->server = s;
     r->connection = c;
+    list_init(&r->unread);
     r->method = mem_strdup(method);
     r->path = mem_strdup(path);
     buf_init(&r->body, HTTP_BODY_MAX);
@@ -491,6 +497,7 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
     if (!r) return;
     *own = NULL;
     list_del(&r->all);
+    list_del(&r->unread);
     if (r->gone) r->gone(r->ctx);
     if (r->response) MHD_destroy_response(r->response);
     forget(r);
@@ -544,6 +551,7 @@ int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, v
     s->ops = ops;
     s->ctx = ctx;
     list_init(&s->requests);
+    list_init(&s->unread);
     s->daemon = MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE, 0, NULL, NULL, on_request, s,
         MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
