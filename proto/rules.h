@@ -27,6 +27,8 @@
  *          it may scale down; what has outlived its successor is replaced, too, when its node is down
  *          services have priorities and preferences, and the cluster may pack and overcommit;
  *          a member keeps one key; `node.role == manager` means the schedulers' machines
+ *          services have priorities and preferences, and the cluster may pack and overcommit
+ *          one entry makes and assigns many tasks; a network is as large as its app needs it
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -61,6 +63,8 @@ enum {
     RULES_KEPT_GOES_ON = 7,
     RULES_ONE_KEY = 7,
     RULES_MANAGERS = 7,
+    RULES_MANY_TASKS = 7,
+    RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -8,7 +8,7 @@ add_library(orlop_scheduler_core STATIC
   state/apply_identity.c
   state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
   state/apply_restore.c state/apply_room.c state/apply_run.c state/restore_running.c
-  state/blocks.c state/changes.c state/logins_apart.c state/rules_may.c state/tables.c
+  state/blocks.c state/changes.c state/logins_apart.c state/rules_may.c state/tables.c state/task.c
   state/contents.c state/images.c state/index.c state/logins.c state/members.c state/names.c state/net.c state/order.c state/restore.c state/rules.c state/snapshot.c state/spec.c
   state/net_standing.c state/rules_place.c state/quota.c state/quota_bytes.c state/quota_counts.c state/quota_disk.c state/quota_left.c state/quota_net.c state/quota_nodes.c state/quota_volumes.c state/state.c state/stay.c state/tenants.c state/update.c state/volname.c)
 target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop_proto
@@ -18,7 +18,7 @@ target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop
 add_library(orlop_scheduler STATIC
   loop.c main.c
   core/events.c core/group.c core/roles.c core/sched.c core/times.c core/turns.c
-  session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/serving.c session/session.c session/status.c session/up.c session/view.c
+  session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/serving.c session/session.c session/status.c session/up.c session/view.c session/view_shared.c
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c
   api/dry_run.c api/exec.c api/image_given.c api/image_names.c api/requests.c api/scope.c api/stores.c api/status.c api/tenants.c api/told.c api/watch.c api/why.c
   api/methods.c api/route.c api/tokens.c api/write.c

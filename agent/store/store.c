@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/store/tables.h"
+#include "proto/endpoints.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -214,6 +215,9 @@ int astore_check_wanted(const struct astore *s, uint64_t inc, const Orlop__Wante
 }
 
 int astore_stage_wanted(struct astore *s, const Orlop__Wanted *w, struct err *err) {
+    for (size_t i = 0; i < w->n_services; i++) /* on disk it would refuse every start */
+        if (endpoints_check(w->services[i]->endpoint_changes) < 0)
+            return err_say(err, -EBADMSG, "the endpoints of a service cannot be understood");
     Orlop__StoreWanted sw = ORLOP__STORE_WANTED__INIT;
     union {
         const Orlop__Wanted *in;

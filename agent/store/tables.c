@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/endpoints.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/storelog.h"
 #include "store.pb-c.h"
@@ -124,7 +125,12 @@ static void drop_service(struct store_tables *t, const char *key) {
 static int put_service(struct store_tables *t, const char *key, const Orlop__ViewService *s) {
     const struct astore_object *o = map_get(&t->services, key);
     if (o) store_changes_service(&t->changes, o->message);
-    int r = put_object(&t->services, key, &s->base);
+    Orlop__ViewService whole;
+    struct arena a;
+    arena_init(&a, BATCH_BUDGET);
+    int r = endpoints_apply(o ? o->message : NULL, s, &a, &whole);
+    if (r == 0) r = put_object(&t->services, key, &whole.base);
+    arena_fini(&a);
     if (r == 0) store_changes_service(&t->changes, s);
     return r;
 }

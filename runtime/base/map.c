@@ -40,7 +40,7 @@ static void index_entry(uint32_t *index, size_t cap, uint64_t hash, uint32_t num
 /* Make room for one more: drop deleted entries, grow, index anew. */
 static int rebuild(struct map *m) {
     size_t cap = 8;
-    while (cap < m->live * 2 + 2) cap *= 2;
+    while (cap < m->live + m->live / 2 + 2) cap *= 2;
     struct map_entry *entries = mem_array(cap, sizeof *entries);
     uint32_t *index = mem_array(cap * 2, sizeof *index);
     if (!entries || !index) {

@@ -52,14 +52,14 @@ static void *fresh(struct describe *d, const ProtobufCMessageDescriptor *desc) {
 /* --- a task ---------------------------------------------------------------------------------- */
 
 static void trouble_of_end(const struct task *t, struct err *ret) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     const char *state = gate_state_name(st->state);
     if (st->oom)
         err_say(ret, -EINVAL, "%s: killed because it used more memory than its limit", state);
     else if (*st->reason)
         err_say(ret, -EINVAL, "%s: %s", state, st->reason);
-    else if (st->signal)
-        err_say(ret, -EINVAL, "%s: ended by signal %d", state, st->signal);
+    else if (t->more->signal)
+        err_say(ret, -EINVAL, "%s: ended by signal %d", state, t->more->signal);
     else if (st->exit_known)
         err_say(ret, -EINVAL, "%s: exit code %d", state, st->exit_code);
     else
@@ -93,7 +93,7 @@ static void trouble_of_node(const struct describe *d, const struct task *t, stru
 }
 
 void describe_trouble(struct describe *d, const struct task *t, struct err *ret) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     char restarts[TOLD_TEXT_MAX];
     *ret = (struct err){0};
     if (told_ended(t))
@@ -109,11 +109,11 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
         err_say(ret, -EAGAIN, "it is paused: `orlop unpause %s` lets it go on", t->service->name);
     } else if (st->state == ORLOP__TASK_STATE__RUNNING) {
         if (st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY)
-            err_say(ret, -EINVAL, "its health check fails%s%s", *st->health_output ? ": " : "",
-                    st->health_output);
+            err_say(ret, -EINVAL, "its health check fails%s%s", *t->more->health_output ? ": " : "",
+                    t->more->health_output);
         else if (st->health == ORLOP__HEALTH__HEALTH_STARTING)
             err_say(ret, -EAGAIN, "its health check has not succeeded yet%s%s",
-                    *st->health_output ? ": " : "", st->health_output);
+                    *t->more->health_output ? ": " : "", t->more->health_output);
         else if (*st->reason) /* out of memory, a log that does not reach its server */
             err_say(ret, st->oom ? -ENOMEM : -EAGAIN, "%s", st->reason);
         else if (told_loops(t, d->now_ms) && told_restarts(t, d->now_ms, restarts))
@@ -157,11 +157,8 @@ static bool is_newest(const struct state *s, const struct task *t) {
 
 /* Its node has told the command, too. */
 static Orlop__TaskStatus *status_of(struct describe *d, const struct task *t) {
-    if (!d->without_values || str_empty(t->status.command))
-        return (Orlop__TaskStatus *) (uintptr_t) &t->status;
-    Orlop__TaskStatus *m = arena_alloc(&d->arena, sizeof *m);
-    if (!m) return NULL;
-    *m = t->status;
+    Orlop__TaskStatus *m = task_status_in(t, &d->arena);
+    if (!m || !d->without_values || !*m->command) return m;
     m->command = blank_command(&d->arena, m->command);
     return m->command ? m : NULL;
 }
@@ -169,14 +166,15 @@ static Orlop__TaskStatus *status_of(struct describe *d, const struct task *t) {
 Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     Orlop__TaskInfo *out = fresh(d, &orlop__task_info__descriptor);
     if (!out) return NULL;
-    char name[STATE_NAME_MAX];
-    out->addresses = arena_alloc(&d->arena, (t->n_addresses + 1) * sizeof(void *));
+    char name[STATE_NAME_MAX], container[STATE_CONTAINER_MAX];
+    out->addresses = task_addresses_in(t, &d->arena);
+    out->n_addresses = t->holds ? t->n_addresses : 0;
+    out->container = arena_strdup(&d->arena, task_container(t, container));
     out->name = arena_strdup(&d->arena, state_task_name(t, name));
     out->command = (char *) (uintptr_t) command_of(d, t);
     if (d->without_values && out->command) out->command = blank_command(&d->arena, out->command);
-    if (!out->addresses || !out->name || !out->command) return NULL;
+    if (!out->addresses || !out->container || !out->name || !out->command) return NULL;
     out->task = t->id;
-    out->container = (char *) (uintptr_t) t->container;
     out->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
     out->service = t->service->name;
     out->oneoff = t->def->def->oneoff != NULL;
@@ -184,8 +182,6 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     if (t->node) out->node = t->node->name;
     out->status = status_of(d, t);
     if (!out->status) return NULL;
-    for (size_t i = 0; t->holds && i < t->n_addresses; i++)
-        out->addresses[out->n_addresses++] = &t->addresses[i];
     out->image = t->def->def->image;
     out->image_digest = t->def->def->image_digest;
     out->newest = is_newest(d->s, t) && !t->forget;
@@ -230,7 +226,7 @@ static bool hopeless(const struct task *t, int64_t now_ms) {
 }
 
 static void count(struct census *c, const struct describe *d, const struct task *t) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     bool newest = is_newest(d->s, t), loops = told_loops(t, d->now_ms);
     if (st->state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up) c->running++;
     bool wanted = rule_current(t) || rule_is_left(t), ended = told_ended(t);

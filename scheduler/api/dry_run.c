@@ -34,7 +34,7 @@ static Orlop__DryRunChange__What compare(const struct task *was, const struct ta
     if (runs(was) && !runs(is) && is->want == ORLOP__WANT__WANT_STOP)
         return ORLOP__DRY_RUN_CHANGE__WHAT__STOPPED;
     if (str_eq(was->id, is->id)) return ORLOP__DRY_RUN_CHANGE__WHAT__KEPT;
-    bool goes_on = !runs(was) && str_eq(was->root, is->root); /* with its files */
+    bool goes_on = !runs(was) && str_eq(task_root(was), task_root(is)); /* with its files */
     return goes_on ? ORLOP__DRY_RUN_CHANGE__WHAT__STARTED : ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED;
 }
 

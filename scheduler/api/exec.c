@@ -64,7 +64,7 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
 static bool awaits_client(const struct task *t) {
     if (!t || !t->node || t->status.state != ORLOP__TASK_STATE__STARTING) return false;
     const Orlop__OneOff *of = t->def->def->oneoff;
-    return of ? of->attached : t->orders.client != ORLOP__CLIENT__CLIENT_NONE;
+    return of ? of->attached : t->more->orders.client != ORLOP__CLIENT__CLIENT_NONE;
 }
 
 void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

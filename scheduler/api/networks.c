@@ -29,15 +29,15 @@ void api__pools(struct sched *s, struct bus_stream *stream, const ProtobufCMessa
 }
 
 static Orlop__NetworkContainer *container(struct arena *a, const struct task *t, uint32_t address) {
-    char name[STATE_NAME_MAX], text[STR_IPV4_MAX];
+    char name[STATE_NAME_MAX], text[STR_IPV4_MAX], id[STATE_CONTAINER_MAX];
     Orlop__NetworkContainer *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
     orlop__network_container__init(m);
     m->name = arena_strdup(a, state_task_name(t, name));
     m->task = t->id;
-    m->container = (char *) (uintptr_t) t->container;
+    m->container = arena_strdup(a, task_container(t, id));
     m->address = arena_strdup(a, str_from_ipv4(address, text));
-    return m->name && m->address ? m : NULL;
+    return m->name && m->container && m->address ? m : NULL;
 }
 
 static int add_containers(const struct state *s, struct arena *a, const struct network *n,

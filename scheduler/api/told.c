@@ -53,25 +53,25 @@ static bool has(const uint32_t *v, size_t n, uint32_t port) {
 }
 
 /* Where it can be reached. */
-static size_t list_heard(const Orlop__TaskStatus *st, char *ret, size_t size) {
+static size_t list_heard(const struct task *t, char *ret, size_t size) {
     size_t n = 0, found = 0;
     *ret = 0;
-    for (size_t i = 0; i < st->n_heard_ports; i++) {
-        if (has(st->silent_ports, st->n_silent_ports, st->heard_ports[i])) continue;
-        int r = snprintf(ret + n, size - n, "%s%u", found++ ? ", " : "", st->heard_ports[i]);
+    for (size_t i = 0; i < t->more->n_heard_ports; i++) {
+        if (has(t->more->silent_ports, t->status.n_silent_ports, t->more->heard_ports[i])) continue;
+        int r = snprintf(ret + n, size - n, "%s%u", found++ ? ", " : "", t->more->heard_ports[i]);
         n += r > 0 && (size_t) r < size - n ? (size_t) r : 0;
     }
     return found;
 }
 
 bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     char name[STATE_NAME_MAX], heard[LIMIT_STATUS_PORTS * 8];
     *ret = 0;
     if (!st->n_silent_ports || !t->ready_ms || !rule_serving(t)) return false;
-    size_t n = list_heard(st, heard, sizeof heard);
-    uint32_t port = st->silent_ports[0];
-    bool loopback = has(st->heard_ports, st->n_heard_ports, port);
+    size_t n = list_heard(t, heard, sizeof heard);
+    uint32_t port = t->more->silent_ports[0];
+    bool loopback = has(t->more->heard_ports, t->more->n_heard_ports, port);
     if (now_ms - t->ready_ms < (n || loopback ? TOLD_ELSEWHERE_MS : TOLD_NOWHERE_MS)) return false;
     state_task_name(t, name);
     if (loopback)
@@ -88,9 +88,9 @@ bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT
 
 const char *told_deaf(const struct task *t, char ret[static TOLD_TEXT_MAX]) {
     char heard[LIMIT_STATUS_PORTS * 8];
-    size_t n = list_heard(&t->status, heard, sizeof heard);
+    size_t n = list_heard(t, heard, sizeof heard);
     int len = snprintf(ret, TOLD_TEXT_MAX, "nothing listens on port %u of the new one yet%s%s",
-                       t->status.silent_ports[0], n ? "; it listens on " : "", heard);
+                       t->more->silent_ports[0], n ? "; it listens on " : "", heard);
     if (update_is_silent(t))
         snprintf(ret + len, TOLD_TEXT_MAX - (size_t) len,
                  "; its update fails if that stays so for %d s", UPDATE_SILENT_MS / 1000);
@@ -104,7 +104,7 @@ bool told_loops(const struct task *t, int64_t now_ms) {
 }
 
 bool told_restarts(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     char up[SPAN_MAX + 16] = "", since[SPAN_MAX];
     *ret = 0;
     if (!st->restarts || rule_final(t)) return false;
@@ -114,7 +114,7 @@ bool told_restarts(const struct task *t, int64_t now_ms, char ret[static TOLD_TE
     }
     snprintf(ret, TOLD_TEXT_MAX, "%srestarted %u time%s in %s%s%s", up, st->restarts,
              st->restarts == 1 ? "" : "s", span(now_ms - t->created_ms, since),
-             *st->last_end ? ", last: " : "", st->last_end);
+             *t->more->last_end ? ", last: " : "", t->more->last_end);
     return true;
 }
 

@@ -54,7 +54,7 @@ static void explain_restarts(struct why *w, const struct task *t, const char *na
     if (!told_restarts(t, w->d.now_ms, text)) return;
     char *line = describe_printf(&w->d, "%s: %s", name, text);
     if (!w->n || !str_eq(w->lines[w->n - 1], line)) say(w, line); /* it may be its trouble */
-    add_log(w, t, t->status.last_ended_unix_ms);
+    add_log(w, t, t->more->last_ended_unix_ms);
 }
 
 /* Rejected or lost: the scheduler goes on trying, whoever has stopped to wait for it. */
@@ -82,10 +82,10 @@ static bool explain_stopped(struct why *w, const struct service *svc, uint32_t s
     const struct task *t = rule_newest(w->d.s, svc, slot);
     if (!slots_has(&svc->resting, slot)) return false;
     if (t && !t->forget)
-        say(w,
-            describe_printf(&w->d, "%s: %s; `orlop start %s` starts it", state_task_name(t, name),
-                            t->orders.kill ? "killed by `orlop kill`" : "stopped by `orlop stop`",
-                            svc->name));
+        say(w, describe_printf(
+                   &w->d, "%s: %s; `orlop start %s` starts it", state_task_name(t, name),
+                   t->more->orders.kill ? "killed by `orlop kill`" : "stopped by `orlop stop`",
+                   svc->name));
     else
         say(w, describe_printf(&w->d, "%s-%s-%u: removed by `orlop rm`; `orlop up` makes it anew",
                                tenant_bare(svc->app->name), svc->name, slot));

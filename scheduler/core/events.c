@@ -20,7 +20,7 @@ struct event {
     uint64_t idx;
     bool exited;
     int32_t exit_code, signal;
-    char container[STATE_CONTAINER_MAX];
+    char root[STATE_TASK_ID_MAX], container[STATE_CONTAINER_MAX]; /* made of it when it is read */
     char app[2 * TENANT_NAME_MAX], service[64], task[64], name[STATE_NAME_MAX],
         text[EVENTS_TEXT_MAX], image[EVENTS_TEXT_MAX];
 };
@@ -28,15 +28,18 @@ struct event {
 struct events {
     uint64_t next;
     size_t n;
-    struct event *order[EVENTS_MAX]; /* the first N, the oldest first */
-    uint32_t whose[EVENTS_MAX];      /* the same: 0 is no tenant's */
+    struct event **order; /* N of them, the oldest first: a window that moves through ORDERS */
+    uint32_t *whose;      /* the same: 0 is no tenant's */
+    struct event *orders[2 * EVENTS_MAX];
+    uint32_t owners[2 * EVENTS_MAX];
     struct event all[EVENTS_MAX];
 };
 
 int events_new(struct events **ret) {
     struct events *e = mem_zalloc(sizeof *e);
     if (!e) return -ENOMEM;
-    for (size_t i = 0; i < EVENTS_MAX; i++) e->order[i] = &e->all[i];
+    e->order = e->orders;
+    e->whose = e->owners;
     *ret = e;
     return 0;
 }
@@ -107,10 +110,13 @@ const char *events_kind(const struct change *c) {
     return (size_t) c->kind < array_len(kinds) && kinds[c->kind] ? kinds[c->kind] : "unknown";
 }
 
+/* As much as there is room for; the rest of TO is zeros. */
+#define KEEP(to, text) memcpy(to, text, strnlen(text, sizeof(to) - 1))
+
 static void write_text(struct event *e, const struct change *c) {
-    const Orlop__TaskStatus *st = c->task ? &c->task->status : NULL;
+    const struct task_status *st = c->task ? &c->task->status : NULL;
     if (c->text && *c->text)
-        snprintf(e->text, sizeof e->text, "%s", c->text);
+        KEEP(e->text, c->text);
     else if (c->kind == CHANGE_APP_APPLIED || c->kind == CHANGE_APP_SCALED)
         snprintf(e->text, sizeof e->text, "revision %lu", (unsigned long) c->app->spec->revision);
     else if (c->kind == CHANGE_TASK_ASSIGNED && c->node)
@@ -123,7 +129,7 @@ static void write_text(struct event *e, const struct change *c) {
 }
 
 static int32_t end_signal(const struct task *t) {
-    int number = t->orders.kill ? SIGKILL : words_signal(t->def->def->stop_signal, NULL);
+    int number = t->more->orders.kill ? SIGKILL : words_signal(t->def->def->stop_signal, NULL);
     return number > 0 ? number : 0;
 }
 
@@ -143,17 +149,26 @@ static size_t which_goes(const struct events *e, uint32_t owner) {
     return own >= shares_one(EVENTS_MAX) ? first : 0;
 }
 
+/* The one at AT leaves the order: those before it move up, which are none for the oldest. */
+static struct event *take_out(struct events *e, size_t at) {
+    struct event *gone = e->order[at];
+    memmove(e->order + 1, e->order, at * sizeof *e->order);
+    memmove(e->whose + 1, e->whose, at * sizeof *e->whose);
+    e->order++;
+    e->whose++;
+    e->n--;
+    if (e->order > e->orders + EVENTS_MAX) {
+        e->order = memmove(e->orders, e->order, e->n * sizeof *e->order);
+        e->whose = memmove(e->owners, e->whose, e->n * sizeof *e->whose);
+    }
+    return gone;
+}
+
 /* At the end of the order. */
 static struct event *make_room(struct events *e, uint32_t owner) {
-    if (e->n == EVENTS_MAX) {
-        size_t at = which_goes(e, owner), behind = --e->n - at;
-        struct event *gone = e->order[at];
-        memmove(&e->order[at], &e->order[at + 1], behind * sizeof *e->order);
-        memmove(&e->whose[at], &e->whose[at + 1], behind * sizeof *e->whose);
-        e->order[e->n] = gone;
-    }
+    struct event *ev = e->n < EVENTS_MAX ? &e->all[e->n] : take_out(e, which_goes(e, owner));
     e->whose[e->n] = owner;
-    return e->order[e->n++];
+    return e->order[e->n++] = ev;
 }
 
 void events_note(struct events *e, const struct change *c) {
@@ -163,21 +178,21 @@ void events_note(struct events *e, const struct change *c) {
     *ev = (struct event){
         .number = e->next++, .kind = events_kind(c), .time_ms = c->time_ms, .idx = c->idx};
     const struct service *svc = c->service ? c->service : c->task ? c->task->service : NULL;
-    snprintf(ev->app, sizeof ev->app, "%.*s", (int) sizeof ev->app - 1, app);
-    if (svc) snprintf(ev->service, sizeof ev->service, "%s", svc->name);
+    KEEP(ev->app, app);
+    if (svc) KEEP(ev->service, svc->name);
     if (c->task) {
-        snprintf(ev->task, sizeof ev->task, "%s", c->task->id);
-        memcpy(ev->container, c->task->container, sizeof ev->container);
+        KEEP(ev->task, c->task->id);
+        KEEP(ev->root, task_root(c->task));
         ev->exited = c->kind == CHANGE_TASK_STATE && c->task->status.exit_known;
         ev->exit_code = ev->exited ? c->task->status.exit_code : 0;
         state_task_name(c->task, ev->name);
-        snprintf(ev->image, sizeof ev->image, "%s", c->task->def->def->image);
+        KEEP(ev->image, c->task->def->def->image);
         if (c->kind == CHANGE_TASK_STOPPING) ev->signal = end_signal(c->task);
-        if (c->kind == CHANGE_TASK_STATE && c->task->orders.kill) ev->signal = SIGKILL;
+        if (c->kind == CHANGE_TASK_STATE && c->task->more->orders.kill) ev->signal = SIGKILL;
     } else if (c->node) {
-        snprintf(ev->name, sizeof ev->name, "%s", c->node->name);
+        KEEP(ev->name, c->node->name);
     } else if (c->network) {
-        snprintf(ev->name, sizeof ev->name, "%s", c->network->name);
+        KEEP(ev->name, c->network->name);
     }
     write_text(ev, c);
 }
@@ -201,7 +216,8 @@ bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out) {
             end = mid;
     }
     if (at == e->n) return false;
-    const struct event *ev = e->order[at];
+    struct event *ev = e->order[at];
+    if (*ev->root && !*ev->container) task_container_of(ev->root, ev->container);
     *number = ev->number;
     orlop__event__init(out);
     out->time_unix_ms = ev->time_ms;

@@ -26,33 +26,48 @@ static bool is_aux(const Orlop__Network *def, uint32_t address) {
     return false;
 }
 
-static bool is_usable(const struct search *x, uint32_t address) {
+/* --- blocks ---------------------------------------------------------------------------------- */
+
+/* What the plan has done to a block, as the value of an index. */
+struct picked {
+    uint16_t bits;  /* addresses that it has given away */
+    uint16_t owner; /* the node that has got the block; 0: it had one */
+};
+
+static struct picked picked_of(const struct search *x, uint32_t block) {
+    uintptr_t v = (uintptr_t) index_get(&x->p->picked, index_pair(x->n->id, block));
+    return (struct picked){(uint16_t) v, (uint16_t) (v >> 16)};
+}
+
+/* Who has BLOCK, or gets it by this plan. */
+static uint32_t owner_of(const struct search *x, uint32_t block) {
+    const struct block *b = blocks_of(x->n, block);
+    return b ? b->owner : picked_of(x, block).owner;
+}
+
+/* A bit for each address of BLOCK that a task has, or gets by this plan. */
+static uint32_t taken_of(const struct search *x, uint32_t block) {
+    const struct block *b = blocks_of(x->n, block);
+    return (b ? b->held : 0U) | picked_of(x, block).bits;
+}
+
+/* ADDRESS is not taken. USED: also one that has rested. */
+static bool is_usable(const struct search *x, uint32_t address, bool used) {
     const struct network *n = x->n;
     if (address - x->first >= x->hosts || index_get(&n->reserved, address)) return false;
-    if (index_get(&x->p->picked, index_pair(n->id, address))) return false;
     const struct holding *h = state_holding(x->p->s, n->id, address);
-    if (h && (h->held || h->barrier_idx > x->p->acked_idx)) return false;
+    if (h && (!used || h->barrier_idx > x->p->acked_idx)) return false;
     return net_address_free(x->p->s, n, address, x->svc, NULL) == 0 && !is_aux(x->def, address);
 }
 
-/* --- blocks ---------------------------------------------------------------------------------- */
-
-/* Who has the block of ADDRESS, or gets it by this plan. */
-static const struct node *owner_of(const struct search *x, uint32_t address) {
-    const struct block *b = blocks_of(x->n, address);
-    if (b) return blocks_owner(b);
-    return index_get(&x->p->blocks, index_pair(x->n->id, blocks_first(address)));
-}
-
-/* USED: also one that has rested. */
 static uint32_t in_block(const struct search *x, uint32_t block, bool used) {
+    uint32_t taken = taken_of(x, block);
     for (uint32_t i = 0; i < BLOCK_SIZE; i++)
-        if (is_usable(x, block + i) && (used || !state_holding(x->p->s, x->n->id, block + i)))
-            return block + i;
+        if (!(taken >> i & 1) && is_usable(x, block + i, used)) return block + i;
     return 0;
 }
 
-/* What nodes have of a network, by node and then by address. */
+/* The blocks with room that nodes have of a network, by node and then by address. */
 struct owned {
     size_t n;
     struct {
@@ -76,9 +91,10 @@ static const struct owned *owned_of(const struct search *x) {
         return NULL;
     }
     o->n = 0;
-    for (size_t i = 0; (b = index_next(&x->n->blocks, &i)); o->n++) {
-        o->blocks[o->n].node = blocks_owner(b)->number;
-        o->blocks[o->n].address = b->address;
+    for (size_t i = 0; (b = index_next(&x->n->blocks, &i));) {
+        if (b->held == UINT16_MAX) continue;
+        o->blocks[o->n].node = b->owner;
+        o->blocks[o->n++].address = b->address;
     }
     qsort(o->blocks, o->n, sizeof o->blocks[0], by_node);
     return o;
@@ -129,7 +145,9 @@ static uint32_t anywhere(const struct search *x) {
     uint32_t cursor = at ? (uint32_t) at : x->n->next_host;
     for (uint32_t i = 0; i < x->hosts; i++) {
         uint32_t address = x->first + (cursor + i) % x->hosts;
-        if (is_usable(x, address)) return address;
+        uint32_t block = blocks_first(address);
+        if (!(taken_of(x, block) >> (address - block) & 1) && is_usable(x, address, true))
+            return address;
     }
     return 0;
 }
@@ -137,12 +155,14 @@ static uint32_t anywhere(const struct search *x) {
 static int note(const struct search *x, uint32_t address) {
     struct plan *p = x->p;
     uintptr_t next = (address & ~net_mask(x->n->prefix_len)) + 1;
-    int r = index_set(&p->picked, index_pair(x->n->id, address), p);
-    if (!r) r = index_set(&p->cursors, x->n->id, (void *) next);
-    if (r < 0 || owner_of(x, address)) return r;
     uint32_t block = blocks_first(address);
-    r = index_set(&p->blocks, index_pair(x->n->id, block), (void *) (uintptr_t) x->node);
-    return r < 0 ? r : index_set(&p->given, given_key(x), (void *) (uintptr_t) block);
+    struct picked was = picked_of(x, block);
+    bool is_new = !owner_of(x, block);
+    uintptr_t now =
+        (is_new ? x->node->number : was.owner) << 16 | was.bits | 1U << (address - block);
+    int r = index_set(&p->picked, index_pair(x->n->id, block), (void *) now);
+    if (!r) r = index_set(&p->cursors, x->n->id, (void *) next);
+    return r < 0 || !is_new ? r : index_set(&p->given, given_key(x), (void *) (uintptr_t) block);
 }
 
 /* *RET_PREFIX_LEN: of where X searches. */
@@ -161,7 +181,8 @@ int address_none(struct plan *p, const struct network *n, struct err *why) {
     if (!why) return -ENOSPC;
     struct search x = begin(p, n, NULL, NULL, &prefix_len);
     for (uint32_t i = 0; i < x.hosts; i++)
-        room += state_holding(p->s, n->id, x.first + i) || is_usable(&x, x.first + i);
+        room += blocks_holder(n, x.first + i) || state_holding(p->s, n->id, x.first + i) ||
+                is_usable(&x, x.first + i, true);
     char text[STR_IPV4_MAX];
     return err_say(
         why, -ENOSPC,

@@ -37,7 +37,7 @@ static int choose_address(struct plan *p, const struct task *t, const struct nod
 /* The node that has the files with which T goes on. */
 static const struct node *home(const struct task *t) {
     for (const struct task *o = t->older; o; o = o->older)
-        if (o->node && str_eq(o->root, t->root)) return o->node;
+        if (o->node && str_eq(task_root(o), task_root(t))) return o->node;
     return NULL;
 }
 
@@ -181,6 +181,56 @@ bool plan__assign(struct plan *p, const struct task *t) {
     e->addresses = addresses;
     e->n_addresses = t->def->def->n_networks;
     return true;
+}
+
+/* Appends to E the node and the addresses of T. */
+static int choose_for_many(struct plan *p, const struct task *t, Orlop__EntryTasksMake *e) {
+    const struct node *n;
+    int r = choose_node(p, t, &n, NULL);
+    for (size_t i = 0; i < e->n_networks && !r; i++) {
+        Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT;
+        r = choose_address(p, t, n, i, &address, NULL);
+        e->networks[i] = r < 0 ? e->networks[i] : address.network;
+        e->addresses[e->n_addresses + i] = address.address;
+    }
+    if (!r) r = loads_add(&p->loads, n, t->service, t->def);
+    if (r < 0) return r;
+    e->slots[e->n_slots++] = t->slot;
+    e->nodes[e->n_nodes++] = n->number;
+    e->n_addresses += e->n_networks;
+    return 0;
+}
+
+size_t plan__make(struct plan *p, const struct service *svc, const uint32_t *slots, size_t n) {
+    size_t room = p->n < PLAN_ENTRIES_MAX ? PLAN_MANY_MAX - p->n_many : 0,
+           most = n < room ? n : room;
+    Orlop__EntryTasksMake m = ORLOP__ENTRY_TASKS_MAKE__INIT, *e;
+    struct task t = {.service = (struct service *) (uintptr_t) svc, /* as each will be */
+                     .spec = state_spec_of(svc),
+                     .def = rule_wanted(svc)};
+    m.n_networks = t.def->def->n_networks;
+    m.slots = arena_alloc(&p->arena, (2 * most + (most + 1) * m.n_networks + 1) * sizeof *m.slots);
+    int r = m.slots ? 0 : -ENOMEM;
+    if (!r) {
+        m.nodes = m.slots + most;
+        m.networks = m.nodes + most;
+        m.addresses = m.networks + m.n_networks;
+    }
+    while (!r && m.n_slots < most) {
+        t.slot = slots[m.n_slots];
+        r = choose_for_many(p, &t, &m);
+    }
+    if (r == -ENOMEM) p->error = r;
+    if (!r && most < n) p->full = true;
+    e = m.n_slots ? plan__add(p, ORLOP__ENTRY__WHAT_TASKS_MAKE, m.base.descriptor) : NULL;
+    if (!e) return 0;
+    m.app = svc->app->name;
+    m.service = svc->name;
+    m.mod = svc->mod;
+    m.planned_idx = p->s->applied_idx;
+    *e = m;
+    p->n_many += m.n_slots;
+    return m.n_slots;
 }
 
 int plan_waiting(const struct state *s, const struct task *t, uint64_t acked_idx, struct err *why) {

@@ -25,4 +25,8 @@ void plan__elsewhere(struct plan *p, const struct task *t, const struct task *re
  * room for tasks of its spec now. */
 bool plan__assign(struct plan *p, const struct task *t);
 
+/* One entry that makes and assigns tasks for the N empty SLOTS of SVC: for how many of them, from the first on. It ends
+ * where one cannot be placed, or the plan is full. */
+size_t plan__make(struct plan *p, const struct service *svc, const uint32_t *slots, size_t n);
+
 #endif

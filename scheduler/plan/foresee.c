@@ -51,7 +51,7 @@ static bool is_job(const struct app *a, const char *service) {
 /* What the node of T says next, when all goes well. False: nothing. */
 static bool obey(const struct app *a, const struct task *t, int64_t now_ms,
                  Orlop__TaskStatus *ret) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     if (!t->node || !t->holds || !t->node->up) return false;
     bool stops = t->want == ORLOP__WANT__WANT_STOP || st->state == ORLOP__TASK_STATE__STOPPING;
     bool job = is_job(a, t->service->name);

@@ -19,7 +19,6 @@ void plan_fini(struct plan *p) {
     loads_fini(&p->loads);
     index_fini(&p->cursors);
     index_fini(&p->picked);
-    index_fini(&p->blocks);
     index_fini(&p->owned);
     index_fini(&p->given);
     arena_fini(&p->arena);

@@ -5,7 +5,7 @@
  *          is only a proposal: apply evaluates each condition again (state/rules.h). The planner
  *          keeps no memory: a new leader goes on from the state.
  * Thread   [loop].
- * Limits   PLAN_ENTRIES_MAX entries a plan; what is left over comes with the next one.
+ * Limits   PLAN_ENTRIES_MAX entries a plan, and PLAN_MANY_MAX tasks in those for many; what is left over comes with the next one.
  * See      tests/unit/scheduler/scenarios: golden traces
  */
 #ifndef ORLOP_SCHEDULER_PLAN_PLAN_H
@@ -15,6 +15,8 @@
 
 enum {
     PLAN_ENTRIES_MAX = 512,
+    PLAN_MANY_MIN = 16,      /* empty slots of a service that are worth one entry for all */
+    PLAN_MANY_MAX = 2000,    /* tasks in such entries: their events fit into the ring */
     PLAN_DRAIN_MS = 2000,    /* from TaskDrain to TaskStop at the latest */
     PLAN_ONEOFF_MS = 600000, /* `run --rm`: who reads its last words removes it before */
     PLAN_ENDED_MS = 2000,    /* App.remove_ended: who waits for its end hears how it was */
@@ -32,12 +34,13 @@ struct plan {
     struct arena arena; /* the entries */
     Orlop__Entry *entries[PLAN_ENTRIES_MAX];
     size_t n;
+    size_t n_many;   /* tasks in its EntryTasksMake */
     bool full;       /* plan again at once after these are applied */
     int64_t wake_ms; /* plan again then, though nothing has changed; INT64_MAX = never */
     struct loads loads;
     size_t moving; /* containers that change their node, SIZE_MAX: not counted yet */
-    struct index cursors, picked, blocks, owned, given; /* address.h */
-    int error;                                          /* -ENOMEM */
+    struct index cursors, picked, owned, given; /* address.h */
+    int error;                                  /* -ENOMEM */
 };
 
 void plan_init(struct plan *p, const struct state *s, int64_t now_ms, uint64_t acked_idx);

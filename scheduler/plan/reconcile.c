@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Wanted replicas against the tasks there are, service by service.
  *
- *   slot empty ................. TaskCreate
+ *   slot empty ................. TaskCreate; many, gate open: TasksMake, which assigns them, too
  *   PENDING, gate open ......... TaskAssign (assign.c)
  *   its node is down ........... TaskCreate once another has room, unless what it needs is there alone
  *   outdated ................... replaced as its update says (roll.c)
@@ -107,6 +107,7 @@ static void pending(struct work *w, const struct task *t) {
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
     const struct task *t = x->newest, *kept = x->beside ? rule_kept_is_abandoned(t) : NULL;
+    if (x->made) return;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
     else if (kept)
@@ -119,6 +120,23 @@ static void one_slot(struct work *w, uint32_t slot) {
         pending(w, t);
     else if (rule_abandoned(t) && !(x->beside && rule_settled(x->beside)))
         plan__elsewhere(w->p, t, t);
+}
+
+/* Who is pending has waited longer, and comes first. */
+static void fill_many(struct work *w) {
+    if (w->replicas < PLAN_MANY_MIN || w->gate != GATE_OPEN || !rules_are(w->svc, RULES_MANY_TASKS))
+        return;
+    auto_free uint32_t *empty = mem_array(w->replicas, sizeof *empty);
+    size_t n = 0;
+    if (!empty) w->p->error = -ENOMEM;
+    for (uint32_t slot = 1; empty && slot <= w->replicas; slot++) {
+        const struct task *t = w->slots[slot].newest;
+        if (t && !t->node && rule_lives(t)) return;
+        if (!t && rule_wishes(&w->wish, slot)) empty[n++] = slot;
+    }
+    size_t made = n < PLAN_MANY_MIN ? 0 : plan__make(w->p, w->svc, empty, n);
+    if (w->p->full) made = n; /* the next plan has the rest */
+    for (size_t i = 0; i < made; i++) w->slots[empty[i]].made = true;
 }
 
 /* --- one service ----------------------------------------------------------------------------- */
@@ -163,6 +181,7 @@ static void look(struct work *w, bool may_leave) {
         if (x->newest && may_leave) let_go(w->p, x->newest);
         if (x->beside && may_leave) let_go(w->p, x->beside);
     }
+    fill_many(w);
     for (uint32_t slot = 1; slot <= w->replicas; slot++)
         if (rule_wishes(&w->wish, slot)) one_slot(w, slot);
     plan__roll(w);
@@ -258,7 +277,7 @@ int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
     void *value;
     int r = mark_needed(a, &needed);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
+    for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         bool may_leave = !leaving(svc) || !map_get(&needed, svc->name);
         r = service(p, svc, may_leave);

@@ -185,6 +185,7 @@ void agents_free(struct agents *a) {
         mem_free(value);
     }
     map_fini(&a->by_node);
+    view_shared_fini(&a->views);
     mem_free(a);
 }
 
@@ -199,6 +200,7 @@ void agents_lead(struct agents *a) {
 
 void agents_follow(struct agents *a) {
     session_fail_all(a);
+    view_shared_fini(&a->views);
 }
 
 void agents_know_members(struct agents *a, agents_members_cb members, void *ctx) {

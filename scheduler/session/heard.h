@@ -8,6 +8,7 @@
 
 #include "scheduler/core/sched.h"
 #include "scheduler/state/shares.h"
+#include "view_shared.h"
 
 struct session;
 
@@ -82,6 +83,7 @@ struct agents {
     void *members_ctx;
     struct map by_node; /* name -> struct agent */
     struct list sessions;
+    struct view_shared views;
     uint64_t counter;
     uv_timer_t tick;
     int64_t began_ms, tick_due_ms;

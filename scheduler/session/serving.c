@@ -64,3 +64,18 @@ bool serving_takes(const struct serving *v, const struct task *t, uint32_t netwo
         if (could_take(v, o, network) && can_stand_in(o, t)) return false;
     return true;
 }
+
+bool serving_endpoint(const struct serving *v, const struct task *t, uint32_t network,
+                      Orlop__Endpoint *ret) {
+    for (size_t i = 0; i < t->n_addresses && t->holds && !rule_final(t); i++) {
+        if (t->addresses[i].network != network) continue;
+        *ret = (Orlop__Endpoint) ORLOP__ENDPOINT__INIT;
+        ret->task = t->id;
+        ret->address = t->addresses[i].address;
+        ret->leaving = serving_leaves(v, t);
+        ret->serving = ret->leaving || serving_takes(v, t, network);
+        ret->slot = t->slot;
+        return true;
+    }
+    return false;
+}

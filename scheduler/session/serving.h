@@ -22,4 +22,8 @@ bool serving_leaves(const struct serving *v, const struct task *t);
  * one slot to one alone. */
 bool serving_takes(const struct serving *v, const struct task *t, uint32_t network);
 
+/* T as an endpoint on NETWORK; its id is borrowed. False: it is none. */
+bool serving_endpoint(const struct serving *v, const struct task *t, uint32_t network,
+                      Orlop__Endpoint *ret);
+
 #endif

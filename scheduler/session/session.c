@@ -23,7 +23,7 @@ void session_unref(struct session *s) {
     if (--s->refs) return;
     session_batch_fini(&s->pending);
     view_free_parts(&s->out);
-    map_fini(&s->facts);
+    view_sent_fini(&s->sent);
     arena_fini(&s->hello_arena);
     mem_free(s);
 }
@@ -138,7 +138,8 @@ void session_push(struct session *s) {
         s->checked_idx = st->applied_idx;
         return;
     }
-    struct view_request r = {st, n, s->number, s->want_full, s->sent_idx, s->acked_idx, &s->facts};
+    struct view_request r = {st,           n,        s->number,        s->want_full, s->sent_idx,
+                             s->acked_idx, &s->sent, &s->agents->views};
     bool any = false;
     int e = view_build(&r, &s->out, &any);
     if (e == -ESTALE) {

@@ -12,6 +12,7 @@
 
 #include "heard.h"
 #include "runtime/base/list.h"
+#include "view.h"
 
 enum { SESSION_BATCH_BYTES = 32 << 20 }; /* of statuses */
 
@@ -52,7 +53,7 @@ struct session {
     uint64_t sync_idx; /* its NodeSync: applied by the node = may be up */
     int64_t synced_ms;
     bool want_full, up_proposed;
-    struct map facts;
+    struct view_sent sent;
     struct list out; /* struct view_part: packed AgentDown messages */
     size_t n_out;
 

@@ -6,7 +6,6 @@
 #include "claims.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/state/blocks.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/tables.h"
@@ -15,6 +14,7 @@
 #include "serving.h"
 
 enum { PART_BUDGET = 64 << 20, PART_ITEMS = 4096 };
+enum { FEW_SLOTS = 2 }; /* with slot 0: one replica is not worth a log of its changes */
 
 /* One message under way. Objects are borrowed from the state until it is packed. */
 struct build {
@@ -86,15 +86,19 @@ static void *fresh(struct build *b, const ProtobufCMessageDescriptor *desc) {
     return m;
 }
 
-/* Room for one more in a list of the part, which a first use makes. */
+/* LIST, which has N of SIZE bytes, with room for one more. NULL: no memory. */
+static void *with_room(struct build *b, void *list, size_t n, size_t size) {
+    if (n & (n - 1)) return list; /* it is full at each power of two */
+    void *more = arena_alloc(&b->arena, (n ? 2 * n : 1) * size);
+    if (!more) b->error = -ENOMEM;
+    return more && n ? memcpy(more, list, n * size) : more;
+}
+
 #define PUSH(b, list, n, item)                                                                     \
     do {                                                                                           \
-        if (!(b)->w.list)                                                                          \
-            (b)->w.list = arena_alloc(&(b)->arena, PART_ITEMS * sizeof *(b)->w.list);              \
-        if ((b)->w.list)                                                                           \
-            (b)->w.list[(b)->w.n++] = (item);                                                      \
-        else                                                                                       \
-            (b)->error = -ENOMEM;                                                                  \
+        void *room = with_room(b, (b)->w.list, (b)->w.n, sizeof *(b)->w.list);                     \
+        if (room) (b)->w.list = room;                                                              \
+        if (room) (b)->w.list[(b)->w.n++] = (item);                                                \
         (b)->any = true;                                                                           \
         (b)->items++;                                                                              \
     } while (0)
@@ -166,12 +170,11 @@ static void add_task(struct build *b, const struct task *t) {
     if (rule_forgotten(t)) return;
     make_room(b);
     Orlop__TaskSpec *out = fresh(b, &orlop__task_spec__descriptor);
-    Orlop__TaskAddress **v = arena_alloc(&b->arena, (t->n_addresses + 1) * sizeof(void *));
+    Orlop__TaskAddress **v = task_addresses_in(t, &b->arena);
     if (!out || !v) {
         b->error = -ENOMEM;
         return;
     }
-    for (size_t i = 0; i < t->n_addresses; i++) v[i] = &t->addresses[i];
     out->task = t->id;
     out->app = t->service->app->name;
     out->service = t->service->name;
@@ -184,8 +187,8 @@ static void add_task(struct build *b, const struct task *t) {
     out->addresses = v;
     out->n_addresses = t->n_addresses;
     out->assigned_idx = t->assigned_idx;
-    out->root = (char *) (uintptr_t) t->root;
-    out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->orders;
+    out->root = (char *) (uintptr_t) task_root(t);
+    out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
     const Orlop__Tenant *tenant = tenants_find(b->r->s, t->spec->app->tenant);
     if (tenant) out->device_bytes = tenant->device_bytes;
     if (tenant && !images_are_given(b->r->s, t->def->def))
@@ -211,38 +214,6 @@ static void add_tasks(struct build *b) {
 
 /* --- networks, services, facts --------------------------------------------------------------- */
 
-static void add_route(struct build *b, Orlop__ViewNetwork *out, uint32_t address,
-                      uint32_t prefix_len, const struct node *node) {
-    Orlop__ViewRoute *m = fresh(b, &orlop__view_route__descriptor);
-    if (!m) return;
-    m->address = address;
-    m->prefix_len = prefix_len;
-    m->node = node->name;
-    out->routes[out->n_routes++] = m;
-}
-
-/* A block to whom most of it belongs, and what others have in it one by one. */
-static void add_routes_to(struct build *b, Orlop__ViewNetwork *out, const struct network *n,
-                          const struct block *k) {
-    const struct node *self = b->r->node, *owner = blocks_owner(k);
-    if (owner != self && n->prefix_len <= BLOCK_PREFIX)
-        add_route(b, out, k->address, BLOCK_PREFIX, owner);
-    else if (owner != self)
-        add_route(b, out, n->subnet, n->prefix_len, owner);
-    for (uint32_t i = 0; i < BLOCK_SIZE; i++)
-        if (k->holders[i] && k->holders[i] != owner && k->holders[i] != self)
-            add_route(b, out, k->address + i, 32, k->holders[i]);
-}
-
-static void add_routes(struct build *b, Orlop__ViewNetwork *out, const struct network *n) {
-    size_t most = n->blocks.n * (BLOCK_SIZE + 1);
-    const struct block *k;
-    if (map_len(&b->r->s->nodes) < 2) return;
-    out->routes = arena_alloc(&b->arena, (most + 1) * sizeof(void *));
-    if (!out->routes) b->error = -ENOMEM;
-    for (size_t i = 0; !b->error && (k = index_next(&n->blocks, &i));) add_routes_to(b, out, n, k);
-}
-
 static void add_network(struct build *b, const struct network *n) {
     make_room(b);
     Orlop__ViewNetwork *out = fresh(b, &orlop__view_network__descriptor);
@@ -262,7 +233,9 @@ static void add_network(struct build *b, const struct network *n) {
         out->connections = tenants_connections(tenant);
         out->link_bytes = tenant->link_bytes;
     }
-    add_routes(b, out, n);
+    if (map_len(&b->r->s->nodes) > 1 &&
+        view_shared_routes(b->r->shared, b->r->s, n, b->r->node, &b->arena, out) < 0)
+        b->error = -ENOMEM;
     b->bytes += orlop__view_network__get_packed_size(out);
     PUSH(b, networks, n_networks, out);
 }
@@ -287,26 +260,34 @@ static bool is_outer(const struct state *s, const struct spec *spec, const struc
     return false;
 }
 
-static void add_endpoints(struct build *b, Orlop__ViewService *out, const struct service *svc,
-                          uint32_t network) {
+static void list_endpoints(struct build *b, Orlop__ViewService *out, const struct service *svc,
+                           uint32_t network) {
     size_t n = 0;
     list_each (it, &svc->tasks) n++;
     out->endpoints = arena_alloc(&b->arena, (n + 1) * sizeof(void *));
     if (!out->endpoints) b->error = -ENOMEM;
     const struct serving v = serving_of(svc, b->r->node);
     list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        for (size_t i = 0; i < t->n_addresses && t->holds && !rule_final(t) && !b->error; i++) {
-            if (t->addresses[i].network != network) continue;
-            Orlop__Endpoint *e = fresh(b, &orlop__endpoint__descriptor);
-            if (!e) return;
-            e->task = t->id;
-            e->address = t->addresses[i].address;
-            e->leaving = serving_leaves(&v, t);
-            e->serving = e->leaving || serving_takes(&v, t, network);
-            e->slot = t->slot;
+        Orlop__Endpoint *e = b->error ? NULL : fresh(b, &orlop__endpoint__descriptor);
+        if (e && serving_endpoint(&v, list_entry(it, struct task, service_link), network, e))
             out->endpoints[out->n_endpoints++] = e;
-        }
+    }
+}
+
+/* A node that is not up sees its own tasks otherwise than all others do. */
+static bool sees_as_others(const struct node *n) {
+    return n->up && n->inventory->rules >= RULES_ENDPOINT_CHANGES;
+}
+
+static void add_endpoints(struct build *b, Orlop__ViewService *out, const struct service *svc,
+                          uint32_t network) {
+    uint64_t place = (uintptr_t) index_get(&b->r->sent->places, out->id);
+    if (!sees_as_others(b->r->node) || (!place && svc->n_slots <= FEW_SLOTS)) {
+        index_del(&b->r->sent->places, out->id);
+        list_endpoints(b, out, svc, network);
+    } else if (view_shared_endpoints(b->r->shared, svc, network, &place, out) < 0 ||
+               index_set(&b->r->sent->places, out->id, (void *) (uintptr_t) place) < 0) {
+        b->error = -ENOMEM;
     }
 }
 
@@ -352,7 +333,7 @@ static void add_fact(struct build *b, const struct service *svc) {
     state__slot_key(svc, 0, key);
     const struct spec_service *wanted = rule_wanted(svc);
     bool done = wanted && state__has_fact(svc, wanted->hash);
-    bool sent = map_get(b->r->facts, key) != NULL;
+    bool sent = map_get(&b->r->sent->facts, key) != NULL;
     if (done == sent) return;
     make_room(b);
     Orlop__ViewFact *out = fresh(b, &orlop__view_fact__descriptor);
@@ -360,8 +341,8 @@ static void add_fact(struct build *b, const struct service *svc) {
     out->app = svc->app->name;
     out->service = svc->name;
     if (done) out->spec_hash = (char *) (uintptr_t) wanted->hash;
-    if (!done) map_del(b->r->facts, key);
-    if (done && map_set(b->r->facts, key, b->r->facts) < 0) b->error = -ENOMEM;
+    if (!done) map_del(&b->r->sent->facts, key);
+    if (done && map_set(&b->r->sent->facts, key, b->r->sent) < 0) b->error = -ENOMEM;
     PUSH(b, facts, n_facts, out);
 }
 
@@ -441,6 +422,8 @@ static void add_tomb(struct build *b, const struct tomb *t) {
         break;
     case TOMB_SERVICE:
         if (index_get(&b->sent_services, t->id)) return; /* it is back */
+        index_del(&b->r->sent->places, t->id);
+        view_shared_forget(b->r->shared, t->id);
         make_room(b);
         PUSH(b, services_gone, n_services_gone, t->id);
         break;
@@ -463,10 +446,11 @@ static void add_tomb(struct build *b, const struct tomb *t) {
 
 static void add_gone(struct build *b) {
     uint64_t since = b->r->full ? b->r->acked : b->r->from;
-    list_each (it, &b->r->s->tombs) {
-        const struct tomb *t = list_entry(it, struct tomb, link);
-        if (!b->r->full && t->idx > since) add_tomb(b, t);
-    }
+    const struct list *head = &b->r->s->tombs;
+    struct list *at = head->prev;
+    while (!b->r->full && at != head && list_entry(at, struct tomb, link)->idx > since)
+        at = at->prev;
+    for (at = at->next; at != head; at = at->next) add_tomb(b, list_entry(at, struct tomb, link));
     list_each (it, &b->r->s->volumes_gone) {
         const struct tomb *t = list_entry(it, struct tomb, link);
         if (t->idx > since) add_tomb(b, t);
@@ -488,7 +472,8 @@ bool view_has_news(const struct state *s, const struct node *node, uint64_t sinc
 int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {
     if (!r->full && r->from < r->s->tombs_since) return -ESTALE;
     struct build b = {.r = r, .parts = parts, .first = true};
-    if (r->full) map_fini(r->facts);
+    if (r->full) view_sent_fini(r->sent);
+    if (r->full) view_shared_begin_full(r->shared);
     arena_init(&b.arena, PART_BUDGET);
     open_part(&b);
     add_peers(&b);
@@ -497,6 +482,7 @@ int view_build(const struct view_request *r, struct list *parts, bool *ret_any) 
     add_tasks(&b);
     add_gone(&b);
     if (b.any || r->full) close_part(&b, false);
+    if (r->full && sees_as_others(r->node)) view_shared_end_full(r->shared);
     arena_fini(&b.arena);
     index_fini(&b.sent_services);
     if (b.error) view_free_parts(parts);

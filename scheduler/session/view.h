@@ -11,7 +11,7 @@
 #ifndef ORLOP_SCHEDULER_SESSION_VIEW_H
 #define ORLOP_SCHEDULER_SESSION_VIEW_H
 
-#include "scheduler/state/state.h"
+#include "view_shared.h"
 
 enum { VIEW_PART_BYTES = 512 << 10 };
 
@@ -21,14 +21,26 @@ struct view_part {
     uint8_t data[]; /* an AgentDown */
 };
 
+/* What a session was sent. */
+struct view_sent {
+    struct map facts;    /* "app/service" that is done */
+    struct index places; /* view id -> its place in the changes of that service's endpoints */
+};
+
+static inline void view_sent_fini(struct view_sent *v) {
+    map_fini(&v->facts);
+    index_fini(&v->places);
+}
+
 struct view_request {
     const struct state *s;
     const struct node *node;
     uint64_t session;
     bool full;
-    uint64_t from;     /* delta: what the node has */
-    uint64_t acked;    /* full: what it had applied, for volumes_gone */
-    struct map *facts; /* in, out: "app/service" that the session was sent as done */
+    uint64_t from;          /* delta: what the node has */
+    uint64_t acked;         /* full: what it had applied, for volumes_gone */
+    struct view_sent *sent; /* in, out */
+    struct view_shared *shared;
 };
 
 /* Whether there may be anything for NODE behind SINCE: what thousands of sessions ask after each

@@ -311,6 +311,8 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return apply__task_create(s, e->task_create, why);
     case ORLOP__ENTRY__WHAT_TASK_ASSIGN:
         return apply__task_assign(s, e->task_assign, why);
+    case ORLOP__ENTRY__WHAT_TASKS_MAKE:
+        return apply__tasks_make(s, e->tasks_make, why);
     case ORLOP__ENTRY__WHAT_TASK_PLACE:
         return apply__task_place(s, e->task_place, why);
     case ORLOP__ENTRY__WHAT_TASK_CLAIM:

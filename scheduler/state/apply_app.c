@@ -186,8 +186,8 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     m.changed = changed;
     logins_take(&a->logins, logins);
     if (r->create && apply__create_only(s, a, r) < 0) return -ENOMEM;
-    if (r->has_timeout) apply__hurry(s, a, r);
-    if (r->renew_volumes) apply__renew_volumes(s, a);
+    if (r->has_timeout && apply__hurry(s, a, r) < 0) return -ENOMEM;
+    if (r->renew_volumes && apply__renew_volumes(s, a) < 0) return -ENOMEM;
     m.started = r->start ? apply__start_again(s, a, r) : 0;
     size_t len;
     auto_free uint8_t *data = pb_pack(&m.base, &len);

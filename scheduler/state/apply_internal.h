@@ -38,9 +38,9 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
 /* `up --no-start`, of the services that R includes: containers are there, and at rest until `start`. */
 must_use int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
 /* What R replaces is given R's time to stop. */
-void apply__hurry(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
+int apply__hurry(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
 /* Nor hands it its anonymous volumes on. */
-void apply__renew_volumes(struct state *s, struct app *a);
+int apply__renew_volumes(struct state *s, struct app *a);
 /* No slot of it is at rest any more. */
 void apply__end_rest(struct service *svc);
 int apply__app_delete(struct state *s, const Orlop__EntryAppDelete *e, struct err *why);
@@ -59,6 +59,7 @@ int apply__node_down(struct state *s, const Orlop__EntryNodeDown *e, struct err 
 
 int apply__task_create(struct state *s, const Orlop__EntryTaskCreate *e, struct err *why);
 int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct err *why);
+int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct err *why);
 int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct err *why);
 void apply__drain_task(struct state *s, struct task *t);
 int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct err *why);

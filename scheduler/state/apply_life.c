@@ -54,14 +54,27 @@ void apply__end_rest(struct service *svc) {
 
 /* --- the verbs ------------------------------------------------------------------------------- */
 
-static void order_stop(struct life *l) {
-    list_each (it, &l->svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot != l->slot || rule_final(t)) continue;
-        t->orders.has_timeout = l->r->has_timeout;
-        t->orders.timeout_ms = l->r->timeout_ms;
-        state__touch_task(l->s, t);
-    }
+static int order_timeout(struct state *s, struct task *t, bool has_timeout, uint64_t timeout_ms) {
+    Orlop__TaskOrders orders = t->more->orders;
+    orders.has_timeout = has_timeout;
+    orders.timeout_ms = timeout_ms;
+    state__touch_task(s, t);
+    return task__set_orders(t, &orders);
+}
+
+static int order_kill(struct task *t) {
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (orders) orders->kill = true;
+    return orders ? 0 : -ENOMEM;
+}
+
+static int order_stop(struct life *l) {
+    struct task *t = state_newest(l->svc, l->slot);
+    int r = 0;
+    while (t && t->older) t = t->older;
+    for (; t && !r; t = t->newer)
+        if (!rule_final(t)) r = order_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
+    return r;
 }
 
 static void told(struct life *l, const char *what) {
@@ -72,7 +85,7 @@ static void told(struct life *l, const char *what) {
 static int stop(struct life *l) {
     bool rests = slots_has(&l->svc->resting, l->slot); /* on its way: there may be less patience */
     if (rule_over(l->newest) || (rests && rule_final(l->newest))) return 0;
-    order_stop(l);
+    if (order_stop(l) < 0) return -ENOMEM;
     rest(l);
     told(l, "stopped by `orlop stop`");
     return 0;
@@ -87,7 +100,9 @@ static void run_again(struct life *l) {
 static int start(struct life *l) {
     bool over = rule_over(l->newest), rested = wake(l);
     if (!rested && !over) return 0;
-    l->newest->orders.next_client = l->r->client;
+    Orlop__TaskOrders orders = l->newest->more->orders;
+    orders.next_client = l->r->client;
+    if (task__set_orders(l->newest, &orders) < 0) return -ENOMEM;
     if (rule_final(l->newest)) run_again(l);
     told(l, "started by `orlop start`");
     return 0;
@@ -96,7 +111,7 @@ static int start(struct life *l) {
 static int restart(struct life *l) {
     if (rule_final(l->newest) || slots_has(&l->svc->resting, l->slot)) return start(l);
     if (!l->newest->node || l->newest->want != ORLOP__WANT__WANT_RUN) return 0;
-    order_stop(l);
+    if (order_stop(l) < 0) return -ENOMEM;
     run_again(l);
     l->svc->restarted_idx = l->s->applied_idx;
     told(l, "restarted by `orlop restart`");
@@ -110,8 +125,8 @@ static int kill_now(struct life *l) {
     list_each_safe (it, &l->svc->tasks) {
         struct task *t = list_entry(it, struct task, service_link);
         if (t->slot != l->slot || rule_final(t)) continue;
-        t->orders.kill = true;
-        int r = apply__stop_task(l->s, t);
+        int r = order_kill(t);
+        if (!r) r = apply__stop_task(l->s, t);
         if (r < 0) return r;
     }
     return 0;
@@ -127,9 +142,11 @@ static int send_signal(struct life *l) {
     if (!l->r->signal || l->r->signal == SIGKILL) return kill_now(l);
     if (t->status.state != ORLOP__TASK_STATE__RUNNING || t->want == ORLOP__WANT__WANT_STOP)
         return 0;
-    t->orders.signals++;
-    t->orders.last_signals = t->orders.last_signals << 8 | (uint8_t) l->r->signal;
-    t->orders.last |= asks_for_the_end(l->r->signal);
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (!orders) return -ENOMEM;
+    orders->signals++;
+    orders->last_signals = orders->last_signals << 8 | (uint8_t) l->r->signal;
+    orders->last |= asks_for_the_end(l->r->signal);
     state__touch_task(l->s, t);
     char what[48];
     snprintf(what, sizeof what, "signal %d by `orlop kill`", l->r->signal);
@@ -142,8 +159,10 @@ static int set_paused(struct life *l, bool paused) {
     if (rule_paused(t) == paused || t->status.state != ORLOP__TASK_STATE__RUNNING ||
         t->want != ORLOP__WANT__WANT_RUN)
         return 0;
-    t->orders.pause_boot = paused ? t->status.boot : 0;
-    t->orders.pause_attempt = paused ? t->status.attempt : 0;
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (!orders) return -ENOMEM;
+    orders->pause_boot = paused ? t->status.boot : 0;
+    orders->pause_attempt = paused ? t->status.attempt : 0;
     t->ready_ms = rule_runs_well(t) ? l->s->now_ms : 0;
     state__touch_task(l->s, t);
     told(l, paused ? "paused by `orlop pause`" : "to go on after its pause");
@@ -385,10 +404,10 @@ static int hurry_removal(struct state *s, const struct app *a, const Orlop__AppL
             l.newest = list_entry(it, struct task, service_link);
             l.slot = l.newest->slot;
             if (rule_final(l.newest) || !l.newest->node || (r->n_names && !is_named(&l))) continue;
-            if (r->has_timeout) order_stop(&l);
+            if (r->has_timeout && order_stop(&l) < 0) return -ENOMEM;
             if (r->verb != ORLOP__LIFE_VERB__LIFE_KILL) continue;
-            l.newest->orders.kill = true;
-            int e = apply__stop_task(s, l.newest);
+            int e = order_kill(l.newest);
+            if (!e) e = apply__stop_task(s, l.newest);
             if (e < 0) return e;
         }
     }
@@ -401,7 +420,7 @@ static int kill_older(struct state *s, const struct app *a, const Orlop__AppLife
     for (size_t i = 0; i < r->n_names && !e; i++) {
         struct task *t = older(s, a, r->names[i]);
         if (!t) continue;
-        t->orders.kill = true;
+        if (order_kill(t) < 0) return -ENOMEM;
         state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, "killed by `orlop kill`");
         e = apply__stop_task(s, t);
     }
@@ -456,17 +475,18 @@ static int create(struct life *l) {
     state__emit(l->s, CHANGE_TASK_CREATED, l->svc->app, l->svc, t, NULL);
     rest(l);
     l->touched = true;
-    return state__set_text(&t->status.reason, "not started yet");
+    return task__set_reason(t, "not started yet");
 }
 
 /* It was stopped, or the file has changed. */
-static void stay_down(struct life *l) {
+static int stay_down(struct life *l) {
     if (!rule_final(l->newest)) {
-        order_stop(l);
+        if (order_stop(l) < 0) return -ENOMEM;
         told(l, "stopped by `orlop up --no-start`: the file has changed");
     }
     l->touched = true;
     rest(l);
+    return 0;
 }
 
 int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
@@ -484,7 +504,7 @@ int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequ
             if (!l.newest)
                 e = create(&l);
             else if (!rule_over(l.newest) && (rule_final(l.newest) || !rule_current(l.newest)))
-                stay_down(&l);
+                e = stay_down(&l);
             if (e < 0) return e;
             any |= l.touched;
         }
@@ -493,30 +513,32 @@ int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequ
     return 0;
 }
 
-void apply__hurry(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
+int apply__hurry(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
             if (rule_final(t) || (rule_current(t) && !svc->removed)) continue;
-            t->orders.has_timeout = true;
-            t->orders.timeout_ms = r->timeout_ms;
-            state__touch_task(s, t);
+            if (order_timeout(s, t, true, r->timeout_ms) < 0) return -ENOMEM;
         }
     }
+    return 0;
 }
 
 /* Those that have ended, too: their node keeps the files for who follows. */
-void apply__renew_volumes(struct state *s, struct app *a) {
+int apply__renew_volumes(struct state *s, struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
-            if (rule_current(t) || svc->removed || t->orders.renew_volumes) continue;
-            t->orders.renew_volumes = true;
+            if (rule_current(t) || svc->removed || t->more->orders.renew_volumes) continue;
+            Orlop__TaskOrders *orders = task__orders(t);
+            if (!orders) return -ENOMEM;
+            orders->renew_volumes = true;
             state__touch_task(s, t);
         }
     }
+    return 0;
 }

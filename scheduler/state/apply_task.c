@@ -5,6 +5,7 @@
 
 #include "apply_internal.h"
 #include "net.h"
+#include "proto/check_bounds.h"
 #include "rules_may.h"
 #include "rules_place.h"
 #include "runtime/base/mem.h"
@@ -79,14 +80,29 @@ int apply__prune_unwanted(struct state *s, struct service *svc) {
     return svc->removed && list_empty(&svc->tasks) ? state__delete_service(s, svc) : 0;
 }
 
-int apply__task_create(struct state *s, const Orlop__EntryTaskCreate *e, struct err *why) {
-    struct service *svc = state_service(s, e->app, e->service);
-    if (!svc) return err_say(why, -ENOENT, "app %s has no service %s", e->app, e->service);
-    if (!state__mod_is(svc->mod, svc->mod_before, e->mod, s->applied_idx))
+static int follow(struct task *t, const struct task *old, bool continues) {
+    Orlop__TaskOrders orders = ORLOP__TASK_ORDERS__INIT;
+    orders.new_volumes = old->more->orders.renew_volumes;
+    orders.client = old->more->orders.next_client;
+    int r = task__set_orders(t, &orders);
+    return !r && continues ? task__set_root(t, task_root(old)) : r;
+}
+
+static int service_for(const struct state *s, const char *app, const char *name, uint64_t mod,
+                       struct service **ret, struct err *why) {
+    struct service *svc = state_service(s, app, name);
+    *ret = svc;
+    if (!svc) return err_say(why, -ENOENT, "app %s has no service %s", app, name);
+    if (!state__mod_is(svc->mod, svc->mod_before, mod, s->applied_idx))
         return err_say(why, -ESTALE, "service %s has changed meanwhile", svc->name);
-    int r = rule_may_create(s, svc, e->slot, e->replaces, why);
+    return 0;
+}
+
+static int create(struct state *s, struct service *svc, uint32_t slot, const char *replaces,
+                  struct err *why) {
+    int r = rule_may_create(s, svc, slot, replaces, why);
     if (r < 0) return r;
-    struct task *old = rule_newest(s, svc, e->slot);
+    struct task *old = rule_newest(s, svc, slot);
     uint32_t tries = old && rule_current(old) && rule_replaceable(old) ? old->tries + 1 : 0;
     bool continues = old && rule_continues(old);
     r = orphan(s, old ? rule_kept_is_abandoned(old) : NULL);
@@ -96,46 +112,32 @@ int apply__task_create(struct state *s, const Orlop__EntryTaskCreate *e, struct 
     snprintf(id, sizeof id, "%lu.%lu.%u", (unsigned long) s->inc, (unsigned long) s->applied_idx,
              ++s->next_task);
     struct task *t;
-    r = state__add_task(s, svc, id, e->slot, state_spec_of(svc), &t);
+    r = state__add_task(s, svc, id, slot, state_spec_of(svc), &t);
     if (r < 0) return r;
     t->status.state = ORLOP__TASK_STATE__PENDING;
     t->want = ORLOP__WANT__WANT_RUN;
     t->generation = svc->generation;
     t->created_ms = s->now_ms;
     t->tries = tries;
-    t->orders.new_volumes = old && old->orders.renew_volumes;
-    t->orders.client = old ? old->orders.next_client : ORLOP__CLIENT__CLIENT_NONE;
-    if (continues) state__set_root(t, old->root);
+    r = old ? follow(t, old, continues) : 0;
+    if (r < 0) return r;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx); /* nodes hear of it once it has one */
     state__emit(s, CHANGE_TASK_CREATED, svc->app, svc, t, NULL);
-    return prune(s, svc, e->slot);
+    return prune(s, svc, slot);
 }
 
-static int take_addresses(struct state *s, struct task *t, const Orlop__EntryTaskAssign *e,
-                          const struct node *node) {
-    t->addresses = mem_array(e->n_addresses + 1, sizeof *t->addresses);
-    if (!t->addresses) return -ENOMEM;
-    for (size_t i = 0; i < e->n_addresses; i++) {
-        orlop__task_address__init(&t->addresses[i]);
-        t->addresses[i].network = e->addresses[i]->network;
-        t->addresses[i].address = e->addresses[i]->address;
-        t->n_addresses++;
-        int r =
-            net_hold(s, state_network(s, t->addresses[i].network), t->addresses[i].address, node);
-        if (r < 0) return r;
-    }
-    return 0;
+int apply__task_create(struct state *s, const Orlop__EntryTaskCreate *e, struct err *why) {
+    struct service *svc;
+    int r = service_for(s, e->app, e->service, e->mod, &svc, why);
+    return r < 0 ? r : create(s, svc, e->slot, e->replaces, why);
 }
 
-int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct err *why) {
-    struct task *t = state_task(s, e->task);
-    struct node *n = state_node(s, e->node);
-    if (!t || !n) return err_say(why, -ENOENT, "task %s or node %s is gone", e->task, e->node);
-    if (!state__mod_is(n->mod, n->mod_before, e->mod, s->applied_idx))
-        return err_say(why, -ESTALE, "node %s has changed meanwhile", n->name);
-    int r = rule_may_assign(s, t, n, e->addresses, e->n_addresses, why);
-    if (r < 0) return r;
-    r = take_addresses(s, t, e, n);
+static int assign(struct state *s, struct task *t, struct node *n,
+                  Orlop__TaskAddress *const *addresses, size_t n_addresses, struct err *why) {
+    int r = rule_may_assign(s, t, n, addresses, n_addresses, why);
+    if (!r) r = task__set_addresses(t, addresses, n_addresses);
+    for (size_t i = 0; i < n_addresses && !r; i++)
+        r = net_hold(s, state_network(s, addresses[i]->network), addresses[i]->address, n);
     if (r < 0) return r;
     t->status.state = ORLOP__TASK_STATE__ASSIGNED;
     t->assigned_idx = s->applied_idx;
@@ -146,6 +148,42 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
     state__touch_service(s, t->service);
     state__emit(s, CHANGE_TASK_ASSIGNED, t->service->app, t->service, t, NULL);
     return 0;
+}
+
+int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct err *why) {
+    struct task *t = state_task(s, e->task);
+    struct node *n = state_node(s, e->node);
+    if (!t || !n) return err_say(why, -ENOENT, "task %s or node %s is gone", e->task, e->node);
+    if (!state__mod_is(n->mod, n->mod_before, e->mod, s->applied_idx))
+        return err_say(why, -ESTALE, "node %s has changed meanwhile", n->name);
+    return assign(s, t, n, e->addresses, e->n_addresses, why);
+}
+
+/* What is refused of it is planned again: it counts as done when one task was made. */
+int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct err *why) {
+    Orlop__TaskAddress addresses[CHECK_NETWORKS_MAX], *list[CHECK_NETWORKS_MAX];
+    struct service *svc;
+    size_t made = 0;
+    if (s->rules < RULES_MANY_TASKS || e->n_networks > CHECK_NETWORKS_MAX ||
+        e->n_nodes != e->n_slots || e->n_addresses != e->n_slots * e->n_networks)
+        return err_say(why, -EINVAL, "no entry for many tasks");
+    int r = service_for(s, e->app, e->service, e->mod, &svc, why);
+    if (r < 0) return r;
+    for (size_t k = 0; k < e->n_networks; k++) {
+        orlop__task_address__init(list[k] = &addresses[k]);
+        addresses[k].network = e->networks[k];
+    }
+    for (size_t i = 0; i < e->n_slots && r != -ENOMEM; i++) {
+        struct node *n = state_node_numbered(s, e->nodes[i]);
+        r = create(s, svc, e->slots[i], "", NULL);
+        made += r == 0;
+        if (r < 0 || !n || n->mod > e->planned_idx) continue;
+        for (size_t k = 0; k < e->n_networks; k++)
+            addresses[k].address = e->addresses[i * e->n_networks + k];
+        r = assign(s, state_newest(svc, e->slots[i]), n, list, e->n_networks, NULL);
+    }
+    if (r == -ENOMEM) return r;
+    return made ? 0 : err_say(why, -ESTALE, "the slots of %s are not empty any more", svc->name);
 }
 
 int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct err *why) {
@@ -232,7 +270,7 @@ int apply__end_task(struct state *s, struct task *t, Orlop__TaskState state, boo
         t->lost = lost;
         t->ended_ms = s->now_ms;
         t->status.ended_unix_ms = s->now_ms;
-        int r = state__set_text(&t->status.reason, reason);
+        int r = task__set_reason(t, reason);
         if (r < 0) return r;
         state__emit(s, CHANGE_TASK_STATE, t->service->app, t->service, t, reason);
     }
@@ -243,44 +281,14 @@ int apply__end_task(struct state *s, struct task *t, Orlop__TaskState state, boo
 
 /* An end is the top: a node decides it once and for all, and the agent that tells it need not know
  * which attempt the one before it had come to. OLD is none. */
-static bool newer(const Orlop__TaskStatus *old, const Orlop__TaskStatus *st) {
+static bool newer(const struct task_status *old, const Orlop__TaskStatus *st) {
     if (rule_state_is_final(st->state)) return true;
     if (st->boot != old->boot) return st->boot > old->boot;
     if (st->attempt != old->attempt) return st->attempt > old->attempt;
     return st->state >= old->state; /* the same state again: its health or restarts may be new */
 }
 
-static int take_status(struct task *t, const Orlop__TaskStatus *st) {
-    int r = state__set_text(&t->status.reason, st->reason);
-    if (!r) r = state__set_text(&t->status.health_output, st->health_output);
-    if (!r) r = state__set_text(&t->status.last_end, st->last_end);
-    /* It never changes, and an agent that was started anew does not know it. */
-    if (!r && *st->command) r = state__set_text(&t->status.command, st->command);
-    if (r < 0) return r;
-    Orlop__TaskStatus *to = &t->status;
-    to->boot = st->boot;
-    to->attempt = st->attempt;
-    to->state = st->state;
-    to->health = st->health;
-    to->exit_known = st->exit_known;
-    to->exit_code = st->exit_code;
-    to->signal = st->signal;
-    to->oom = st->oom;
-    to->started_unix_ms = st->started_unix_ms;
-    to->ended_unix_ms = st->ended_unix_ms;
-    to->pid = st->pid;
-    to->restarts = st->restarts;
-    to->failures = st->failures;
-    to->paused = st->paused;
-    to->last_exit_known = st->last_exit_known;
-    to->last_exit_code = st->last_exit_code;
-    to->last_ended_unix_ms = st->last_ended_unix_ms;
-    state__set_ports(t, st);
-    to->anonymous = st->anonymous;
-    return 0;
-}
-
-static void tell(struct state *s, const struct task *t, const Orlop__TaskStatus *before,
+static void tell(struct state *s, const struct task *t, const struct task_status *before,
                  bool new_reason) {
     const struct service *svc = t->service;
     if (before->attempt && (before->boot != t->status.boot || before->attempt != t->status.attempt))
@@ -288,7 +296,7 @@ static void tell(struct state *s, const struct task *t, const Orlop__TaskStatus 
     if (before->state != t->status.state)
         state__emit(s, CHANGE_TASK_STATE, svc->app, svc, t, t->status.reason);
     else if (before->health != t->status.health)
-        state__emit(s, CHANGE_TASK_HEALTH, svc->app, svc, t, t->status.health_output);
+        state__emit(s, CHANGE_TASK_HEALTH, svc->app, svc, t, t->more->health_output);
     else if (before->paused != t->status.paused)
         state__emit(s, CHANGE_TASK_PAUSED, svc->app, svc, t, NULL);
     else if (t->status.oom && new_reason && t->status.state == ORLOP__TASK_STATE__RUNNING)
@@ -298,7 +306,7 @@ static void tell(struct state *s, const struct task *t, const Orlop__TaskStatus 
 /* It has not begun to be prepared there: why is all that is new. */
 static int take_waiting(struct state *s, struct task *t, const Orlop__TaskStatus *st) {
     if (s->rules < RULES_TASK_WAITS || t->status.state != ORLOP__TASK_STATE__ASSIGNED) return 0;
-    return state__set_text(&t->status.reason, st->reason);
+    return task__set_reason(t, st->reason);
 }
 
 int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus *st) {
@@ -312,9 +320,9 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
         return 0;
     bool ran_well = rule_runs_well(t);
     size_t silent = t->status.n_silent_ports;
-    Orlop__TaskStatus before = t->status; /* its numbers; its texts are gone after the next line */
+    struct task_status before = t->status; /* its numbers; its texts are gone after the next line */
     bool new_reason = !str_eq(t->status.reason, st->reason);
-    int r = take_status(t, st);
+    int r = task__set_status(t, st);
     if (r < 0) return r;
     if (!rule_runs_well(t))
         t->ready_ms = 0;
@@ -366,16 +374,14 @@ static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase 
 }
 
 int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct err *why) {
-    struct service *svc = state_service(s, e->app, e->service);
-    if (!svc) return err_say(why, -ENOENT, "app %s has no service %s", e->app, e->service);
-    if (!state__mod_is(svc->mod, svc->mod_before, e->mod, s->applied_idx))
-        return err_say(why, -ESTALE, "service %s has changed meanwhile", svc->name);
+    struct service *svc;
+    int r = service_for(s, e->app, e->service, e->mod, &svc, why);
+    if (r < 0) return r;
     struct update_count c;
     update_count(s, svc, s->now_ms, false, &c);
     if (*e->no_place) update_has_no_place(svc, e->no_place, &c);
     if (!rule_wanted(svc) || e->phase == svc->update.phase || update_next(svc, &c) != e->phase)
         return err_say(why, -ECANCELED, "the update of %s has another next step", svc->name);
-    int r = 0;
     if (e->phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
         update_end(svc);
     } else {

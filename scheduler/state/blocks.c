@@ -10,17 +10,25 @@ const struct block *blocks_of(const struct network *n, uint32_t address) {
     return index_get(&n->blocks, blocks_first(address));
 }
 
-static size_t count(const struct block *b, const struct node *node) {
-    size_t n = 0;
+_Static_assert(STATE_NODES_MAX <= UINT16_MAX && BLOCK_SIZE == 16, "struct block");
+
+uint32_t blocks_holder(const struct network *n, uint32_t address) {
+    const struct block *b = blocks_of(n, address);
+    return b ? b->holders[address - b->address] : 0;
+}
+
+static unsigned count(const struct block *b, uint16_t node) {
+    unsigned n = 0;
     for (size_t i = 0; i < BLOCK_SIZE; i++) n += b->holders[i] == node;
     return n;
 }
 
-const struct node *blocks_owner(const struct block *b) {
-    const struct node *best = NULL;
-    size_t most = 0;
-    for (size_t i = 0; i < BLOCK_SIZE; i++) {
-        size_t n = b->holders[i] ? count(b, b->holders[i]) : 0;
+/* Of those that have equally many, the first. */
+static uint16_t has_most(const struct block *b) {
+    unsigned most = 0, all = BLOCK_SIZE - count(b, 0);
+    uint16_t best = 0;
+    for (size_t i = 0; i < BLOCK_SIZE && 2 * most <= all; i++) {
+        unsigned n = b->holders[i] ? count(b, b->holders[i]) : 0;
         if (n <= most) continue;
         most = n;
         best = b->holders[i];
@@ -30,13 +38,18 @@ const struct node *blocks_owner(const struct block *b) {
 
 /* One holder more or less is no news as long as the block is all its owner's. */
 static bool is_news(const struct block *b) {
-    const struct node *owner = blocks_owner(b);
-    return !owner || count(b, owner) + count(b, NULL) < BLOCK_SIZE;
+    return !b->owner || count(b, b->owner) + count(b, 0) < BLOCK_SIZE;
 }
 
-/* A single node routes nothing; who joins it begins with a full set. */
-static void tell(struct state *s, struct network *n, bool news) {
-    if (news && map_len(&s->nodes) > 1) state__touch_network(s, n);
+static void set_holder(struct state *s, struct network *n, struct block *b, uint32_t address,
+                       uint32_t node) {
+    bool news = is_news(b);
+    uint32_t at = address - b->address;
+    b->holders[at] = (uint16_t) node;
+    b->held = (uint16_t) (node ? b->held | 1U << at : b->held & ~(1U << at));
+    b->owner = has_most(b);
+    /* A single node routes nothing; who joins it begins with a full set. */
+    if ((news || is_news(b)) && map_len(&s->nodes) > 1) state__touch_network(s, n);
 }
 
 int blocks_take(struct state *s, struct network *n, uint32_t address, const struct node *node) {
@@ -49,19 +62,16 @@ int blocks_take(struct state *s, struct network *n, uint32_t address, const stru
         }
         b->address = blocks_first(address);
     }
-    bool news = is_news(b);
-    b->holders[address - b->address] = node;
-    tell(s, n, news || is_news(b));
+    ensure(!b->holders[address - b->address]);
+    set_holder(s, n, b, address, node->number);
     return 0;
 }
 
 void blocks_leave(struct state *s, struct network *n, uint32_t address) {
     struct block *b = index_get(&n->blocks, blocks_first(address));
     if (!b) return;
-    bool news = is_news(b);
-    b->holders[address - b->address] = NULL;
-    tell(s, n, news || is_news(b));
-    if (count(b, NULL) == BLOCK_SIZE) mem_free(index_del(&n->blocks, b->address));
+    set_holder(s, n, b, address, 0);
+    if (!b->held) mem_free(index_del(&n->blocks, b->address));
 }
 
 void blocks_fini(struct network *n) {

@@ -15,8 +15,10 @@
 enum { BLOCK_PREFIX = 28, BLOCK_SIZE = 1 << (32 - BLOCK_PREFIX) };
 
 struct block {
-    uint32_t address; /* the first */
-    const struct node *holders[BLOCK_SIZE];
+    uint32_t address;             /* the first */
+    uint16_t holders[BLOCK_SIZE]; /* numbers of nodes; 0: nobody */
+    uint16_t held;                /* a bit for each */
+    uint16_t owner;               /* who has most of it */
 };
 
 /* NODE has a task with ADDRESS of N, or had: nodes hear of the routes that this changes. */
@@ -25,8 +27,8 @@ must_use int blocks_take(struct state *s, struct network *n, uint32_t address,
 void blocks_leave(struct state *s, struct network *n, uint32_t address);
 void blocks_fini(struct network *n);
 
-/* Who has most of B. */
-const struct node *blocks_owner(const struct block *b);
+/* The number of the node whose task has ADDRESS; 0: none has. */
+uint32_t blocks_holder(const struct network *n, uint32_t address);
 /* The block of ADDRESS; NULL: nobody has anything of it. */
 const struct block *blocks_of(const struct network *n, uint32_t address);
 

@@ -16,21 +16,26 @@ bool names_app(const char *app, const char *name) {
 }
 
 bool names_id_of(const struct task *t, const char *name) {
-    return str_eq(t->id, name) || (strlen(name) >= ID_MIN && str_starts(t->container, name));
+    char id[STATE_CONTAINER_MAX];
+    return str_eq(t->id, name) ||
+           (strlen(name) >= ID_MIN && str_starts(task_container(t, id), name));
 }
 
 /* NULL: none has it, or several begin so. */
 static struct task *by_container(const struct state *s, const char *app, const char *id) {
     struct task *found = NULL;
+    int32_t head = strlen(id) >= ID_MIN ? task_head_of(id) : -1;
     void *value;
-    for (size_t i = 0; strlen(id) >= ID_MIN && map_next(&s->tasks, &i, NULL, &value);) {
+    for (size_t i = 0; head >= 0 && map_next(&s->tasks, &i, NULL, &value);) {
         struct task *t = value;
-        if (!str_starts(t->container, id) || !tenant_same(app, t->service->app->name)) continue;
-        if (found && !str_eq(found->container, t->container)) return NULL;
+        if (t->container_head != head || !names_id_of(t, id) ||
+            !tenant_same(app, t->service->app->name))
+            continue;
+        if (found && !str_eq(task_root(found), task_root(t))) return NULL;
         if (!found || t->created_ms >= found->created_ms) found = t;
     }
     struct task *now = found ? rule_newest(s, found->service, found->slot) : NULL;
-    return now && str_eq(now->container, found->container) ? now : found;
+    return now && str_eq(task_root(now), task_root(found)) ? now : found;
 }
 
 struct task *names_task(const struct state *s, const char *app, const char *name) {
@@ -69,13 +74,14 @@ static bool means_container(const struct state *s, const char *app, const struct
 
 bool names_mean(const struct state *s, const char *app, const struct names *names,
                 const struct task *t) {
-    char own[STATE_NAME_MAX];
+    char own[STATE_NAME_MAX], id[STATE_CONTAINER_MAX];
     const struct service *svc = t->service;
     if (!map_len(&names->said) || !tenant_same(app, svc->app->name)) return false;
     if (names_has(names, svc->name) && str_eq(app, svc->app->name)) return true;
+    if (names->id_lengths) task_container(t, id);
     for (int len = ID_MIN; names->id_lengths && len < STATE_CONTAINER_MAX; len++) {
         if (!(names->id_lengths >> (len - 1) & 1)) continue;
-        snprintf(own, sizeof own, "%.*s", len, t->container);
+        snprintf(own, sizeof own, "%.*s", len, id);
         if (means_container(s, app, names, own)) return true;
     }
     return means_container(s, app, names, t->id) ||
@@ -112,9 +118,11 @@ static void list_services(struct listing *l, const struct app *a) {
 static void list_containers(struct listing *l, const struct state *s, const char *app) {
     void *value;
     char name[STATE_NAME_MAX];
-    for (size_t i = 0; !l->cut && map_next(&s->slots, &i, NULL, &value);)
-        if (tenant_same(app, ((const struct task *) value)->service->app->name))
-            list_name(l, state_task_name(value, name));
+    for (size_t i = 0; !l->cut && map_next(&s->tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!t->newer && tenant_same(app, t->service->app->name))
+            list_name(l, state_task_name(t, name));
+    }
 }
 
 int names_unknown(const struct state *s, const char *app, const char *name, struct err *why) {

@@ -69,8 +69,9 @@ void net_expire(struct state *s) {
 }
 
 int net_hold(struct state *s, struct network *n, uint32_t address, const struct node *node) {
-    int r = hold(s, n->id, address);
-    if (!r) r = blocks_take(s, n, address, node);
+    struct holding *rest = index_get(&s->addresses, index_pair(n->id, address));
+    if (rest) forget(s, rest);
+    int r = blocks_take(s, n, address, node);
     if (r < 0) return r;
     n->n_users++;
     n->next_host = (address & ~net_mask(n->prefix_len)) + 1;
@@ -316,8 +317,9 @@ int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m)
 }
 
 int net_restore_rest(struct state *s, const Orlop__SnapshotRest *m) {
-    const struct holding *old = state_holding(s, m->network, m->address);
-    if (old) return 0; /* in use, or there twice: the first one counts */
+    const struct network *n = state_network(s, m->network);
+    if (state_holding(s, m->network, m->address) || (n && blocks_holder(n, m->address)))
+        return 0; /* in use, or there twice: the first one counts */
     int r = hold(s, m->network, m->address);
     if (r < 0) return r;
     let_rest(s, m->network, m->address, m->barrier_idx, "");
@@ -377,9 +379,11 @@ int net_release_task(struct state *s, struct task *t) {
     for (size_t i = 0; i < t->n_addresses; i++) {
         struct network *n = state_network(s, t->addresses[i].network);
         if (!n) continue;
+        int r = hold(s, n->id, t->addresses[i].address); /* what rests has a row */
+        if (r < 0) return r;
         let_rest(s, n->id, t->addresses[i].address, barrier, ""); /* its own network's */
         blocks_leave(s, n, t->addresses[i].address);
-        int r = leave(s, n);
+        r = leave(s, n);
         if (r < 0) return r;
     }
     return net_settle_vips(s, t->service);
@@ -391,19 +395,20 @@ int net_release_task(struct state *s, struct task *t) {
 int net_address_free(const struct state *s, const struct network *n, uint32_t address,
                      const struct service *svc, struct err *why) {
     char text[STR_IPV4_MAX];
-    str_from_ipv4(address, text);
     uint32_t host = address & ~net_mask(n->prefix_len);
     if (!net_contains(n, address) || host == 0 || host == ~net_mask(n->prefix_len) ||
         address == n->gateway)
-        return err_say(why, -EINVAL, "address %s is no host address of network %s", text, n->name);
+        return err_say(why, -EINVAL, "address %s is no host address of network %s",
+                       str_from_ipv4(address, text), n->name);
     const struct service *owner = index_get(&n->reserved, address);
     if (owner && owner != svc)
-        return err_say(why, -EADDRINUSE, "address %s is reserved for service %s", text,
-                       owner->name);
+        return err_say(why, -EADDRINUSE, "address %s is reserved for service %s",
+                       str_from_ipv4(address, text), owner->name);
+    bool held = blocks_holder(n, address);
     const struct holding *h = state_holding(s, n->id, address);
-    if (!h || rested(s, h) || (owner && !h->held)) return 0;
-    return err_say(why, -EADDRINUSE, "address %s is %s", text,
-                   h->held ? "in use" : "at rest after its last use");
+    if (!held && (!h || rested(s, h) || owner)) return 0;
+    return err_say(why, -EADDRINUSE, "address %s is %s", str_from_ipv4(address, text),
+                   held ? "in use" : "at rest after its last use");
 }
 
 /* --- VIPs ----------------------------------------------------------------------------------------

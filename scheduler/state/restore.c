@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "blocks.h"
 #include "contents.h"
 #include "images.h"
 #include "members.h"
@@ -193,17 +194,11 @@ static int get_node(struct state *s, const Orlop__SnapshotNode *m, struct err *e
 
 static int get_addresses(struct state *s, struct task *t, const Orlop__SnapshotTask *m,
                          struct err *err) {
-    t->addresses = mem_array(m->n_addresses + 1, sizeof *t->addresses);
-    if (!t->addresses) return -ENOMEM;
-    for (size_t i = 0; i < m->n_addresses; i++) {
-        Orlop__TaskAddress *to = &t->addresses[t->n_addresses++];
-        orlop__task_address__init(to);
-        to->network = m->addresses[i]->network;
-        to->address = m->addresses[i]->address;
-        if (!t->holds) continue;
+    if (task__set_addresses(t, m->addresses, m->n_addresses) < 0) return -ENOMEM;
+    for (size_t i = 0; t->holds && i < t->n_addresses; i++) {
+        const struct task_address *to = &t->addresses[i];
         struct network *n = state_network(s, to->network);
-        const struct holding *h = n ? state_holding(s, n->id, to->address) : NULL;
-        if (!n || !net_contains(n, to->address) || (h && h->held))
+        if (!n || !net_contains(n, to->address) || blocks_holder(n, to->address))
             return BAD(err, "an address of task %s is damaged", t->id);
         uint32_t next_host = n->next_host;
         int r = net_hold(s, n, to->address, t->node);
@@ -213,30 +208,11 @@ static int get_addresses(struct state *s, struct task *t, const Orlop__SnapshotT
     return 0;
 }
 
-static int get_status(struct task *t, const Orlop__TaskStatus *m) {
-    char *id = t->id;
-    int r = state__set_text(&t->status.reason, m->reason);
-    if (!r) r = state__set_text(&t->status.health_output, m->health_output);
-    if (!r) r = state__set_text(&t->status.last_end, m->last_end);
-    if (!r) r = state__set_text(&t->status.command, m->command);
-    if (r < 0) return r;
-    Orlop__TaskStatus own = t->status;
-    t->status = *m;
-    t->status.base = own.base;
-    t->status.task = id;
-    t->status.reason = own.reason;
-    t->status.health_output = own.health_output;
-    t->status.last_end = own.last_end;
-    state__set_ports(t, m);
-    t->status.command = own.command;
-    return 0;
-}
-
 static int check_task(const struct state *s, const Orlop__SnapshotTask *m, struct err *err) {
     Orlop__TaskStatus *st = m->status;
     if (!check_is_task_id(m->task) || (*m->root && !check_is_task_id(m->root)) ||
         state_task(s, m->task) || !st || check_statuses(&st, 1, NULL) < 0 || m->slot == 0 ||
-        m->slot > LIMIT_REPLICAS || m->want < ORLOP__WANT__WANT_RUN ||
+        m->slot > LIMIT_REPLICAS || m->n_addresses > UINT8_MAX || m->want < ORLOP__WANT__WANT_RUN ||
         m->want > ORLOP__WANT__WANT_STOP || (*m->node && !state_node(s, m->node)))
         return BAD(err, "task %.80s is damaged", m->task);
     bool final = rule_state_is_final(st->state), pending = st->state == ORLOP__TASK_STATE__PENDING;
@@ -262,8 +238,11 @@ int snapshot_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err
     if (!p || !spec_find(p, m->service)) return BAD(err, "task %s has no spec", m->task);
     struct task *t;
     r = state__add_task(s, svc, m->task, m->slot, p, &t);
-    if (!r) r = get_status(t, m->status);
+    if (!r) r = task__set_status(t, m->status);
+    if (!r && m->orders) r = task__set_orders(t, m->orders);
+    if (!r && *m->root) r = task__set_root(t, m->root);
     if (r < 0) return r;
+    t->status.gone = m->status->gone;
     t->want = m->want;
     t->generation = m->generation;
     t->forced = m->forced;
@@ -273,10 +252,6 @@ int snapshot_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err
     t->renew = m->renew;
     t->forget = m->forget;
     t->move = m->move;
-    const ProtobufCMessage base = t->orders.base; /* without what a newer version has added */
-    if (m->orders) t->orders = *m->orders;
-    t->orders.base = base;
-    if (*m->root) state__set_root(t, m->root);
     t->created_ms = m->created_unix_ms;
     t->assigned_idx = m->assigned_idx;
     t->drain_idx = m->drain_idx;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "blocks.h"
 #include "rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -60,8 +61,8 @@ static bool same_network(const struct running *r, uint32_t id) {
 static bool has_its_addresses(const struct running *r, const Orlop__SnapshotTask *m) {
     for (size_t i = 0; i < m->n_addresses; i++) {
         const Orlop__TaskAddress *a = m->addresses[i];
-        const struct holding *h = state_holding(r->s, a->network, a->address);
-        if (!same_network(r, a->network) || (h && h->held)) return false;
+        const struct network *n = state_network(r->s, a->network);
+        if (!same_network(r, a->network) || (n && blocks_holder(n, a->address))) return false;
     }
     return true;
 }

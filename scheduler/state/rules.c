@@ -175,7 +175,7 @@ bool rule_abandoned(const struct task *t) {
 }
 
 bool rule_paused(const struct task *t) {
-    const Orlop__TaskOrders *o = &t->orders;
+    const Orlop__TaskOrders *o = &t->more->orders;
     return o->pause_attempt && o->pause_attempt == t->status.attempt &&
            o->pause_boot == t->status.boot && t->status.state == ORLOP__TASK_STATE__RUNNING;
 }
@@ -250,8 +250,8 @@ bool rule_slot_free(const struct task *t) {
 }
 
 struct task *rule_newest(const struct state *s, const struct service *svc, uint32_t slot) {
-    char key[STATE_SLOT_KEY_MAX];
-    return map_get(&s->slots, state__slot_key(svc, slot, key));
+    (void) s;
+    return state_newest(svc, slot);
 }
 
 const struct task *rule_container(const struct state *s, const struct service *svc, uint32_t slot) {

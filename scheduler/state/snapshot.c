@@ -106,7 +106,7 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->revision = t->spec->revision;
     if (t->node) out->node = t->node->name;
     out->want = t->want;
-    out->status = &t->status;
+    out->status = task_status_in(t, a);
     out->created_unix_ms = t->created_ms;
     out->assigned_idx = t->assigned_idx;
     out->drain_idx = t->drain_idx;
@@ -122,12 +122,11 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->move = t->move;
     if (preemption_claim(t)) out->claim = t->preemption->node->name;
     if (preemption_left_for(t)) out->preempted_for = t->preemption->left_for;
-    out->orders = &t->orders;
-    out->root = t->root;
-    if (!NEW_LIST(a, out, addresses, t->n_addresses, Orlop__TaskAddress)) return -ENOMEM;
-    for (size_t i = 0; i < t->n_addresses; i++) out->addresses[i] = &t->addresses[i];
+    out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
+    out->root = (char *) (uintptr_t) task_root(t);
+    out->addresses = task_addresses_in(t, a);
     out->n_addresses = t->n_addresses;
-    return 0;
+    return out->status && out->addresses ? 0 : -ENOMEM;
 }
 
 static int put_apps(struct arena *a, const struct state *s, Orlop__Snapshot *out) {

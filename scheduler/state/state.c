@@ -50,9 +50,8 @@ static struct task *by_container_name(const struct state *s, const char *name) {
         for (size_t k = 0; map_next(&a->services, &k, NULL, &value);) {
             const struct service *svc = value;
             const struct spec_service *def = spec_find(state_newest_spec(svc), svc->name);
-            char key[STATE_SLOT_KEY_MAX];
             if (def && str_eq(def->def->container_name, tenant_bare(name)))
-                return map_get(&s->slots, state__slot_key(svc, 1, key));
+                return state_newest(svc, 1);
         }
     }
     return NULL;
@@ -62,14 +61,16 @@ struct task *state_task_named(const struct state *s, const char *name) {
     char key[STATE_SLOT_KEY_MAX];
     size_t n = strlen(name);
     const char *last = strrchr(name, '-');
-    if (!last || n >= sizeof key) return by_container_name(s, name);
+    uint32_t slot;
+    if (!last || n >= sizeof key || last[1] == '0' || str_to_u32(last + 1, SLOTS_MAX, &slot) < 0)
+        return by_container_name(s, name);
     memcpy(key, name, n + 1);
-    key[last - name] = '/';
-    for (const char *dash = strchr(name, '-'); dash && dash < last; dash = strchr(dash + 1, '-')) {
-        key[dash - name] = '/';
-        struct task *t = map_get(&s->slots, key);
-        if (t) return t;
-        key[dash - name] = '-';
+    key[last - name] = '\0';
+    for (char *dash = strchr(key, '-'); dash; dash = strchr(dash + 1, '-')) {
+        *dash = '\0';
+        const struct service *svc = state_service(s, key, dash + 1);
+        if (svc && state_newest(svc, slot)) return state_newest(svc, slot);
+        *dash = '-';
     }
     return by_container_name(s, name);
 }

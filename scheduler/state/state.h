@@ -30,6 +30,7 @@
 #include "runtime/base/map.h"
 #include "slots.h"
 #include "spec.h"
+#include "task.h"
 
 enum {
     STATE_HISTORY = 10,       /* older revisions kept for each app */
@@ -112,48 +113,11 @@ struct service {
     char facts[STATE_FACTS_MAX][SPEC_HASH_MAX]; /* specs that completed, newest first */
     size_t n_facts;
     struct mates mates;
+    struct task **newest; /* of each slot below n_slots; NULL: it has none */
+    uint32_t n_slots;
     struct list tasks;   /* struct task.service_link, oldest first */
     struct list changed; /* in state.services_changed, ordered by ver */
     uint64_t ver;        /* idx of the last change that nodes must see */
-};
-
-enum {
-    STATE_TASK_ID_MAX = 64,
-    STATE_CONTAINER_MAX = 65, /* as Docker's: 64 hexadecimal digits */
-};
-
-struct task {
-    char *id;
-    char root[STATE_TASK_ID_MAX]; /* the first of those whose files it goes on with, or itself */
-    char container
-        [STATE_CONTAINER_MAX]; /* what people's programs know it by: made of ROOT, so it stays
-                                            the same through stop, start and restart */
-    struct service *service;
-    uint32_t slot;
-    uint64_t generation;
-    struct spec *spec; /* of its revision */
-    const struct spec_service *def;
-    struct node *node; /* NULL while PENDING */
-    Orlop__Want want;
-    bool forced, lost;
-    bool renew;                    /* another one is to follow it, whatever became of it */
-    bool forget;                   /* removed by people: deleted as soon as it is gone */
-    bool move;                     /* to another node, when one has room */
-    bool mate;                     /* it is in service.mates */
-    struct preemption *preemption; /* preemption.h; NULL: it has no part in one */
-    Orlop__TaskOrders orders;
-    Orlop__TaskStatus status; /* strings owned by the task, NULL instead of "" never */
-    uint32_t silent_ports[LIMIT_STATUS_PORTS], heard_ports[LIMIT_STATUS_PORTS]; /* of status */
-    Orlop__TaskAddress *addresses;
-    size_t n_addresses;
-    bool holds;     /* addresses and resources are accounted to it */
-    uint32_t tries; /* rejected or lost predecessors in a row */
-    uint64_t assigned_idx, drain_idx;
-    int64_t created_ms, drain_ms, ended_ms;
-    int64_t ready_ms;                    /* it runs well since then; 0: it does not */
-    struct task *older, *newer;          /* of its slot */
-    struct list service_link, node_link; /* node_link: ordered by ver */
-    uint64_t ver;
 };
 
 struct node {
@@ -202,7 +166,7 @@ struct network {
     struct arena arena;
 };
 
-/* One address in use or at rest. Network 0: a VIP, or a subnet under its first address. */
+/* One address at rest; or, of network 0, in use: a VIP, or a subnet under its first address. What tasks hold is in blocks.h. */
 struct holding {
     uint32_t network, address;
     bool held;
@@ -307,7 +271,6 @@ struct state {
     int64_t node_up_ms; /* when a node last came up: nothing could go on before */
     uint64_t term;      /* of the last LeaderStart: that one was applied in this life when not 0 */
     struct map apps, nodes, tasks, clients;
-    struct map slots;         /* "<app>/<service>/<slot>" -> the newest struct task */
     struct map network_names; /* "<tenant>/<name>" -> struct network */
     struct map homes;         /* volume -> name of its node: stay.h */
     struct index numbers;     /* of nodes -> struct node */
@@ -358,6 +321,10 @@ const struct client *state_client(const struct state *s, const uint8_t id[static
 struct network *state_network_of(const struct state *s, const struct spec *spec, const char *key);
 const struct holding *state_holding(const struct state *s, uint32_t network, uint32_t address);
 
+static inline struct task *state_newest(const struct service *svc, uint32_t slot) {
+    return slot < svc->n_slots ? svc->newest[slot] : NULL;
+}
+
 static inline struct spec *state_newest_spec(const struct service *svc) {
     return svc->oneoff ? svc->oneoff : svc->app->spec;
 }
@@ -378,7 +345,7 @@ static inline uint64_t state_view_id(const struct service *svc, uint32_t network
 enum { STATE_NAME_MAX = 160 };
 const char *state_task_name(const struct task *t, char buf[static STATE_NAME_MAX]);
 
-/* The keys of state.slots and state.network_names. */
+/* A name for a slot, and the key of state.network_names. */
 enum { STATE_SLOT_KEY_MAX = 224, STATE_NETWORK_KEY_MAX = 600 };
 const char *state__slot_key(const struct service *svc, uint32_t slot,
                             char buf[static STATE_SLOT_KEY_MAX]);

@@ -2,7 +2,6 @@
 #include "tables.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,6 +23,7 @@ static void free_service(struct service *svc) {
     update_end(svc);
     spec_unref(svc->oneoff);
     derived_forget_mates(svc);
+    mem_free(svc->newest);
     mem_free(svc->vips);
     mem_free(svc->name);
     mem_free(svc);
@@ -67,7 +67,6 @@ void state_fini(struct state *s) {
     map_fini(&s->nodes);
     map_fini(&s->tasks);
     map_fini(&s->clients);
-    map_fini(&s->slots);
     map_fini(&s->network_names);
     index_fini(&s->networks);
     index_fini(&s->addresses);
@@ -229,67 +228,35 @@ void state__delete_client(struct state *s, struct client *c) {
 
 /* --- tasks ------------------------------------------------------------------------------------ */
 
-static char empty_text[] = "";
-
-int state__set_text(char **at, const char *text) {
-    char *copy = NULL;
-    if (!str_empty(text)) {
-        copy = mem_strdup(text);
-        if (!copy) return -ENOMEM;
-    }
-    state__free_text(at);
-    *at = copy ? copy : empty_text;
+static int make_slot(struct service *svc, uint32_t slot) {
+    if (slot < svc->n_slots) return 0;
+    uint32_t n = slot + 1 + slot / 4;
+    struct task **v = mem_resize(svc->newest, n, sizeof *v);
+    if (!v) return -ENOMEM;
+    memset(v + svc->n_slots, 0, (n - svc->n_slots) * sizeof *v);
+    svc->newest = v;
+    svc->n_slots = n;
     return 0;
-}
-
-void state__free_text(char **at) {
-    if (*at && **at) mem_free(*at);
-    *at = empty_text;
-}
-
-static size_t copy_ports(uint32_t to[static LIMIT_STATUS_PORTS], const uint32_t *from, size_t n) {
-    n = n < LIMIT_STATUS_PORTS ? n : LIMIT_STATUS_PORTS;
-    if (n) memcpy(to, from, n * sizeof *to);
-    return n;
-}
-
-void state__set_ports(struct task *t, const Orlop__TaskStatus *from) {
-    Orlop__TaskStatus *to = &t->status;
-    to->n_silent_ports = copy_ports(t->silent_ports, from->silent_ports, from->n_silent_ports);
-    to->n_heard_ports = copy_ports(t->heard_ports, from->heard_ports, from->n_heard_ports);
-    to->silent_ports = t->silent_ports;
-    to->heard_ports = t->heard_ports;
-}
-
-void state__set_root(struct task *t, const char *root) {
-    unsigned char digest[(STATE_CONTAINER_MAX - 1) / 2];
-    snprintf(t->root, sizeof t->root, "%s", root);
-    ensure(EVP_Digest(root, strlen(root), digest, NULL, EVP_sha256(), NULL) == 1);
-    for (size_t i = 0; i < 2 * sizeof digest; i++)
-        t->container[i] = "0123456789abcdef"[digest[i / 2] >> (i % 2 ? 0 : 4) & 15];
-    t->container[2 * sizeof digest] = '\0';
 }
 
 int state__add_task(struct state *s, struct service *svc, const char *id, uint32_t slot,
                     struct spec *spec, struct task **ret) {
-    struct task *t = mem_zalloc(sizeof *t);
-    if (!t) return -ENOMEM;
-    orlop__task_status__init(&t->status);
-    orlop__task_orders__init(&t->orders);
-    t->status.reason = t->status.health_output = t->status.last_end = t->status.command =
-        empty_text;
+    const struct spec_service *def = spec_find(spec, svc->name);
+    size_t before = map_len(&s->tasks);
+    struct task *t = def && make_slot(svc, slot) == 0 ? mem_alloc(sizeof *t) : NULL;
+    if (!t || map_set(&s->tasks, id, t) < 0) {
+        mem_free(t);
+        return -ENOMEM;
+    }
+    ensure(map_len(&s->tasks) > before);
+    task__init(t, s->tasks.entries[s->tasks.n - 1].key);
     t->service = svc;
     t->slot = slot;
     t->spec = spec_ref(spec);
-    t->def = spec_find(spec, svc->name);
-    t->id = mem_strdup(id);
-    state__set_root(t, id);
-    char key[STATE_SLOT_KEY_MAX];
-    t->older = map_get(&s->slots, state__slot_key(svc, slot, key));
-    if (!t->id || !t->def || map_set(&s->tasks, id, t) < 0 || map_set(&s->slots, key, t) < 0)
-        return -ENOMEM;
+    t->def = def;
+    t->older = svc->newest[slot];
     if (t->older) t->older->newer = t;
-    t->status.task = t->id;
+    svc->newest[slot] = t;
     list_add_tail(&svc->tasks, &t->service_link);
     svc->app->n_tasks++;
     *ret = t;
@@ -299,34 +266,22 @@ int state__add_task(struct state *s, struct service *svc, const char *id, uint32
 static void free_task(struct task *t) {
     preemption__free(t);
     if (t->older) t->older->newer = t->newer;
-    if (t->newer) t->newer->older = t->older;
+    if (t->newer)
+        t->newer->older = t->older;
+    else
+        t->service->newest[t->slot] = t->older;
     list_del(&t->service_link);
     list_del(&t->node_link);
-    state__free_text(&t->status.reason);
-    state__free_text(&t->status.health_output);
-    state__free_text(&t->status.last_end);
-    state__free_text(&t->status.command);
+    task__fini(t);
     spec_unref(t->spec);
-    mem_free(t->addresses);
-    mem_free(t->id);
     mem_free(t);
-}
-
-/* The name means the newest task of the slot that is left. */
-static int rename_slot(struct state *s, const struct task *t) {
-    char name[STATE_SLOT_KEY_MAX];
-    state__slot_key(t->service, t->slot, name);
-    if (map_get(&s->slots, name) != t) return 0;
-    if (t->older) return map_set(&s->slots, name, t->older);
-    map_del(&s->slots, name);
-    return 0;
 }
 
 int state__delete_task(struct state *s, struct task *t) {
     int r = state__release(s, t);
     if (!r && t->node) r = state__tomb(s, TOMB_TASK, 0, t->id, t->node->name);
-    if (!r) r = rename_slot(s, t);
     if (r < 0) return r;
+    if (!t->newer) t->service->newest[t->slot] = t->older; /* for the observer already */
     state__emit(s, CHANGE_TASK_DELETED, t->service->app, t->service, t, NULL);
     map_del(&s->tasks, t->id);
     t->service->app->n_tasks--;

@@ -16,8 +16,6 @@ must_use int state__add_service(struct state *s, struct app *a, const char *name
                                 struct service **ret);
 must_use int state__add_task(struct state *s, struct service *svc, const char *id, uint32_t slot,
                              struct spec *spec, struct task **ret);
-/* ROOT is the first of those whose files T goes on with: they are one container. */
-void state__set_root(struct task *t, const char *root);
 must_use int state__add_node(struct state *s, const char *name, struct node **ret);
 void state__delete_node(struct state *s, struct node *n); /* nothing is left of it */
 must_use int state__add_client(struct state *s, const char *key, struct client **ret);
@@ -38,12 +36,6 @@ void state__place(struct task *t, struct node *n, bool holds);
 must_use int state__release(struct state *s, struct task *t);
 /* T goes on as a task of P, which says the same of it. */
 void state__respec(struct task *t, struct spec *p);
-
-must_use int state__set_text(char **at,
-                             const char *text); /* a string field of a message that we own */
-void state__free_text(char **at);
-/* Those that FROM names; T has room for as many as the edge lets in. */
-void state__set_ports(struct task *t, const Orlop__TaskStatus *from);
 
 must_use int state__push_history(struct app *a, struct spec *old); /* TAKES OLD */
 void state__trim_history(struct app *a);

@@ -72,7 +72,7 @@ bool update_can_overlap(const struct task *old, struct err *why) {
         return false;
     }
     bool newer = rules_are(old->service, RULES_SERVING_STAYS);
-    if (newer && !moves && old->status.anonymous && !old->orders.renew_volumes) {
+    if (newer && !moves && old->status.anonymous && !old->more->orders.renew_volumes) {
         err_say(why, -EBUSY, "the new one goes on with the anonymous volumes of the old one");
         return false;
     }
@@ -174,7 +174,7 @@ bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms)
 }
 
 static bool ended_badly(const struct task *t) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     if (st->state == ORLOP__TASK_STATE__COMPLETE)
         return rules_are(t->service, RULES_SERVING_STAYS) && !rule_is_oneshot(t->service);
     return st->state == ORLOP__TASK_STATE__FAILED || st->state == ORLOP__TASK_STATE__REJECTED;
@@ -182,7 +182,7 @@ static bool ended_badly(const struct task *t) {
 
 static bool fails(const struct state *s, const struct task *t, int64_t now_ms, bool waits,
                   int64_t *wake_ms) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     if (rule_final(t)) return !rule_went_with_node(t) && ended_badly(t);
     if (st->failures >= UPDATE_FAILURES) return true;
     if (update_is_silent(t) && rule_ready(t)) return now_ms >= t->ready_ms + UPDATE_SILENT_MS;
@@ -200,7 +200,7 @@ static bool fails(const struct state *s, const struct task *t, int64_t now_ms, b
 }
 
 static void describe_failure(const struct task *t, char ret[static UPDATE_REASON_MAX]) {
-    const Orlop__TaskStatus *st = &t->status;
+    const struct task_status *st = &t->status;
     char name[STATE_NAME_MAX];
     state_task_name(t, name);
     const char *next = strstr(st->reason, "; starts again"); /* not when it is told any more */
@@ -209,11 +209,11 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
         snprintf(ret, UPDATE_REASON_MAX, "%s ended %u times in a row%s%.*s", name, st->failures,
                  *st->reason ? ": " : "", len < 200 ? len : 200, st->reason);
     else if (update_is_silent(t) && rule_ready(t))
-        snprintf(ret, UPDATE_REASON_MAX, "nothing listens on port %u of %s", st->silent_ports[0],
-                 name);
+        snprintf(ret, UPDATE_REASON_MAX, "nothing listens on port %u of %s",
+                 t->more->silent_ports[0], name);
     else if (st->state == ORLOP__TASK_STATE__RUNNING)
         snprintf(ret, UPDATE_REASON_MAX, "the health check of %s fails%s%.200s", name,
-                 *st->health_output ? ": " : "", st->health_output);
+                 *t->more->health_output ? ": " : "", t->more->health_output);
     else if (!rule_final(t))
         snprintf(ret, UPDATE_REASON_MAX, "%s has not come to run in %d minutes%s%.200s", name,
                  UPDATE_PROGRESS_MS / 60000, *st->reason ? ": " : "", st->reason);

@@ -108,6 +108,7 @@ static void add_app(struct state *s, uint32_t first) {
 
 static void make(struct state *s) {
     state_init(s);
+    s->rules = RULES_NEWEST;
     chance = 88172645463325252u;
     for (uint32_t i = 1; i <= n_nodes; i++) add_node(s, i);
     for (uint32_t i = 0; i < n_services; i += APP_SERVICES) add_app(s, i);
@@ -220,14 +221,19 @@ static int compare(const void *a, const void *b) {
     return x < y ? -1 : x > y;
 }
 
+static size_t allocated(void) {
+    struct mallinfo2 m = mallinfo2();
+    return m.uordblks + m.hblkhd; /* large tables are mapped */
+}
+
 static void one_at_a_time(double *ret_rate, double *ret_p99_us, double *ret_bytes) {
     static double us[SINGLES_MAX];
     struct state s;
     size_t n = 0;
     make(&s);
-    struct mallinfo2 before = mallinfo2();
+    size_t before = allocated();
     uint64_t filled = fill(&s);
-    *ret_bytes = (double) (mallinfo2().uordblks - before.uordblks) / (double) filled;
+    *ret_bytes = (double) (allocated() - before) / (double) filled;
     for (double begin = cpu_s(), now = begin; n < SINGLES_MAX && now < begin + seconds;) {
         struct loads loads = {0};
         const struct service_of *d = &services[below(n_services)];

@@ -29,20 +29,22 @@ static void addresses_have_one_holder(const struct state *s) {
             snprintf(key, sizeof key, "%x/%x", t->addresses[k].network, t->addresses[k].address);
             ensure(!map_get(&holders, key));
             ensure(map_set(&holders, key, t) == 0);
-            const struct holding *h =
-                state_holding(s, t->addresses[k].network, t->addresses[k].address);
-            ensure(h && h->held);
-            const struct block *b =
-                blocks_of(state_network(s, h->network), t->addresses[k].address);
-            ensure(b && b->holders[h->address - b->address] == t->node);
+            const struct task_address *a = &t->addresses[k];
+            ensure(!state_holding(s, a->network, a->address));
+            ensure(blocks_holder(state_network(s, a->network), a->address) == t->node->number);
             held++;
         }
     }
     map_fini(&holders);
     size_t counted = 0;
-    struct holding *h;
-    for (size_t i = 0; (h = index_next(&s->addresses, &i));)
-        if (h->network && h->held) counted++;
+    const struct network *n;
+    const struct block *b;
+    for (size_t i = 0; (n = index_next(&s->networks, &i));)
+        for (size_t k = 0; (b = index_next(&n->blocks, &k));)
+            for (size_t at = 0; at < BLOCK_SIZE; at++) {
+                ensure(!b->holders[at] == !(b->held >> at & 1));
+                counted += b->holders[at] != 0;
+            }
     ensure(counted == held);
 }
 
@@ -53,6 +55,7 @@ static void slot_is_chained(const struct task *t) {
         it = it->prev;
     const struct task *older =
         it == &t->service->tasks ? NULL : list_entry(it, struct task, service_link);
+    ensure(!t->newer == (state_newest(t->service, t->slot) == t));
     ensure(t->older == older && (!older || older->newer == t));
 }
 

@@ -205,7 +205,7 @@ void check_close(const char *task, bool living) {
 
 /* People sent it. */
 static bool was_passed_on(const struct task *t, int signal) {
-    for (uint64_t v = t ? t->orders.last_signals : 0; v; v >>= 8)
+    for (uint64_t v = t ? t->more->orders.last_signals : 0; v; v >>= 8)
         if ((int) (v & 0xff) == signal) return true;
     return false;
 }

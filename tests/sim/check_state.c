@@ -261,7 +261,7 @@ static void on_change(void *ctx, const struct change *c) {
 /* --- after an entry -------------------------------------------------------------------------- */
 
 /* An end is the top, whatever the attempt. */
-static bool lower(const struct check_task *old, const Orlop__TaskStatus *now) {
+static bool lower(const struct check_task *old, const struct task_status *now) {
     if (rule_state_is_final(now->state)) return false;
     if (rule_state_is_final((Orlop__TaskState) old->state)) return true;
     if (now->boot != old->boot) return now->boot < old->boot;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <stdio.h>
 
+#include "proto/endpoints.h"
 #include "proto/rules.h"
 #include "runtime/base/str.h"
 #include "scenario_int.h"
@@ -11,13 +12,14 @@
 void scenario__sync(struct scenario *sc, char **w, size_t n) {
     Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;
     Orlop__Version acked = ORLOP__VERSION__INIT;
-    Orlop__TaskStatus *list[WORDS_MAX];
+    Orlop__TaskStatus *list[WORDS_MAX], all[WORDS_MAX];
     sync.node = w[1];
     acked.inc = sc->s.inc;
     acked.idx = sc->s.applied_idx;
     sync.acked = &acked;
     sync.tasks = list;
-    for (size_t i = 2; i < n; i++) list[sync.n_tasks++] = &state_task_named(&sc->s, w[i])->status;
+    for (size_t i = 2; i < n; i++)
+        task_tell_status(state_task_named(&sc->s, w[i]), list[sync.n_tasks++] = &all[i - 2]);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync);
 }
 
@@ -31,13 +33,15 @@ static void node_up(struct scenario *sc, char *name) {
 
 /* It is heard again, and all that it should have is there. */
 void scenario__up(struct scenario *sc, char *name) {
-    static Orlop__TaskStatus *list[4096];
+    static Orlop__TaskStatus *list[4096], all[4096];
     Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;
     sync.node = name;
     sync.tasks = list;
     list_each (it, &state_node(&sc->s, name)->tasks) {
         struct task *t = list_entry(it, struct task, node_link);
-        if (t->holds) list[sync.n_tasks++] = &t->status;
+        if (!t->holds) continue;
+        list[sync.n_tasks] = &all[sync.n_tasks];
+        task_tell_status(t, list[sync.n_tasks++]);
     }
     Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
     up.node = name;
@@ -163,24 +167,31 @@ static void show_part(struct scenario *sc, const struct view_part *part) {
     for (size_t i = 0; i < w->n_peers_gone; i++)
         buf_printf(sc->out, "  no peer: %s\n", w->peers_gone[i]);
     for (size_t i = 0; i < w->n_networks; i++) show_network(sc, w->networks[i]);
-    for (size_t i = 0; i < w->n_services; i++) show_service(sc, w->services[i]);
+    for (size_t i = 0; i < w->n_services; i++) {
+        Orlop__ViewService whole;
+        ensure(endpoints_apply(NULL, w->services[i], &a, &whole) == 0);
+        show_service(sc, &whole);
+    }
     arena_fini(&a);
 }
 
 void scenario__view(struct scenario *sc, char **w, size_t n) {
     struct list parts;
-    struct map facts = {0};
+    struct view_sent sent = {0};
+    struct view_shared shared = {0};
     bool any;
     list_init(&parts);
     struct view_request r = {.s = &sc->s,
                              .node = state_node(&sc->s, w[1]),
                              .full = n < 3,
                              .from = sc->viewed_idx,
-                             .facts = &facts};
+                             .sent = &sent,
+                             .shared = &shared};
     ensure(view_build(&r, &parts, &any) == 0);
     list_each (it, &parts) show_part(sc, list_entry(it, struct view_part, link));
     view_free_parts(&parts);
-    map_fini(&facts);
+    view_sent_fini(&sent);
+    view_shared_fini(&shared);
     sc->viewed_idx = sc->s.applied_idx;
 }
 

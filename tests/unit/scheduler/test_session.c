@@ -127,6 +127,9 @@ int view_build(const struct view_request *r, struct list *parts, bool *ret_any) 
     (void) r, (void) parts, (void) ret_any;
     return 0;
 }
+void view_shared_fini(struct view_shared *v) {
+    (void) v;
+}
 void view_free_parts(struct list *parts) {
     (void) parts;
 }

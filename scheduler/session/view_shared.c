@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "view_shared.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "proto/endpoints.h"
+#include "runtime/base/mem.h"
+#include "scheduler/state/blocks.h"
+#include "serving.h"
+
+enum { BYTES_MAX = 64 << 20, LOG_SLACK_BYTES = 256, ENDPOINT_BYTES = 20, PLACE_BITS = 27 };
+_Static_assert(BYTES_MAX < 1 << PLACE_BITS, "a place is the number of a log, and a byte of it");
+
+/* --- endpoints ------------------------------------------------------------------------------- */
+
+struct told {
+    uint32_t address;
+    bool serving, leaving;
+};
+
+struct log {
+    uint64_t id, number;
+    uint64_t idx;      /* it has all changes up to here */
+    uint64_t full_set; /* the last one that has asked for it */
+    struct told *told; /* as of IDX, in the order of the service's tasks */
+    size_t n_told;
+    struct buf changes;
+    struct buf all; /* the endpoints as of IDX; empty: not made yet */
+};
+
+static void free_log(struct log *l) {
+    if (!l) return;
+    buf_fini(&l->changes);
+    buf_fini(&l->all);
+    mem_free(l->told);
+    mem_free(l);
+}
+
+/* The endpoints of now. */
+struct listing {
+    Orlop__Endpoint e;
+    bool is_new; /* since the log's idx */
+};
+
+static struct listing *list_all(const struct service *svc, uint32_t network, uint64_t since,
+                                size_t *ret_n) {
+    size_t n = 0;
+    list_each (it, &svc->tasks) n++;
+    struct listing *all = mem_resize(NULL, n + 1, sizeof *all);
+    if (!all) return NULL;
+    const struct serving v = serving_of(svc, NULL);
+    n = 0;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        all[n].is_new = t->assigned_idx > since;
+        n += serving_endpoint(&v, t, network, &all[n].e);
+    }
+    *ret_n = n;
+    return all;
+}
+
+/* Tasks keep their order, and none becomes an endpoint but by its assignment: the old ones are found in one pass. What
+ * is gone comes first, as a new one may have its address. False: the log cannot say it. */
+static bool put_changes(struct log *l, const struct listing *now, size_t n) {
+    struct endpoints_writer w = {.to = &l->changes};
+    size_t at = 0;
+    for (size_t i = 0; i < n; i++) {
+        const Orlop__Endpoint *e = &now[i].e;
+        if (now[i].is_new) continue;
+        while (at < l->n_told && l->told[at].address != e->address)
+            endpoints_put_gone(&w, l->told[at++].address);
+        if (at == l->n_told) return false;
+        if (l->told[at].serving != e->serving || l->told[at].leaving != e->leaving)
+            endpoints_put_set(&w, e);
+        at++;
+    }
+    while (at < l->n_told) endpoints_put_gone(&w, l->told[at++].address);
+    for (size_t i = 0; i < n; i++)
+        if (now[i].is_new) endpoints_put_new(&w, &now[i].e);
+    return !buf_error(&l->changes);
+}
+
+static int catch_up(struct view_shared *v, struct log *l, const struct service *svc,
+                    uint32_t network) {
+    size_t n;
+    auto_free struct listing *now = list_all(svc, network, l->idx, &n);
+    struct told *told = now ? mem_array(n, sizeof *told) : NULL;
+    if (!told) return -ENOMEM;
+    if (!l->number || !put_changes(l, now, n) ||
+        l->changes.len > LOG_SLACK_BYTES + 2 * ENDPOINT_BYTES * n) {
+        buf_reset(&l->changes);
+        l->number = ++v->n_logs;
+    }
+    for (size_t i = 0; i < n; i++)
+        told[i] = (struct told){now[i].e.address, now[i].e.serving, now[i].e.leaving};
+    mem_free(l->told);
+    l->told = told;
+    l->n_told = n;
+    l->idx = svc->app->state->applied_idx;
+    buf_fini(&l->all);
+    return 0;
+}
+
+static int make_all(struct log *l, const struct service *svc, uint32_t network) {
+    struct endpoints_writer w = {.to = &l->all};
+    const struct serving v = serving_of(svc, NULL);
+    Orlop__Endpoint e;
+    buf_init(&l->all, BYTES_MAX);
+    list_each (it, &svc->tasks)
+        if (serving_endpoint(&v, list_entry(it, struct task, service_link), network, &e))
+            endpoints_put_new(&w, &e);
+    if (!buf_error(&l->all)) return 0;
+    buf_fini(&l->all);
+    return -ENOMEM;
+}
+
+static struct log *log_of(struct view_shared *v, uint64_t id) {
+    struct log *l = index_get(&v->services, id);
+    if (l) return l;
+    l = mem_zalloc(sizeof *l);
+    if (!l || index_set(&v->services, id, l) < 0) {
+        mem_free(l);
+        return NULL;
+    }
+    l->id = id;
+    buf_init(&l->changes, BYTES_MAX);
+    return l;
+}
+
+int view_shared_endpoints(struct view_shared *v, const struct service *svc, uint32_t network,
+                          uint64_t *place, Orlop__ViewService *out) {
+    struct log *l = log_of(v, state_view_id(svc, network));
+    if (!l) return -ENOMEM;
+    l->full_set = v->full_sets;
+    int r = l->idx == svc->app->state->applied_idx ? 0 : catch_up(v, l, svc, network);
+    out->keeps_endpoints = *place >> PLACE_BITS == l->number;
+    if (!r && !out->keeps_endpoints && !l->all.len) r = make_all(l, svc, network);
+    if (r < 0) return r;
+    const struct buf *b = out->keeps_endpoints ? &l->changes : &l->all;
+    size_t from = out->keeps_endpoints ? *place % (1 << PLACE_BITS) : 0;
+    if (b->len > from)
+        out->endpoint_changes = (ProtobufCBinaryData){b->len - from, (uint8_t *) b->data + from};
+    *place = l->number << PLACE_BITS | l->changes.len;
+    return 0;
+}
+
+void view_shared_forget(struct view_shared *v, uint64_t id) {
+    free_log(index_del(&v->services, id));
+}
+
+void view_shared_begin_full(struct view_shared *v) {
+    v->full_sets++;
+}
+
+void view_shared_end_full(struct view_shared *v) {
+    const struct log *l;
+    for (size_t i = 0; (l = index_next(&v->services, &i));) {
+        if (l->full_set == v->full_sets) continue;
+        view_shared_forget(v, l->id);
+        i--; /* another one may have moved up */
+    }
+}
+
+/* --- routes ---------------------------------------------------------------------------------- */
+
+/* Each as the field ViewNetwork.routes has it, one behind the other. */
+struct routes {
+    struct buf packed;
+    size_t n;
+    struct {
+        uint32_t node, end;
+    } each[];
+};
+
+enum { ROUTES_FIELD = 160, ROUTES_TAG_BYTES = 2, ROUTE_BYTES_MAX = 128 };
+
+static void forget_routes(struct view_shared *v) {
+    struct routes *r;
+    for (size_t i = 0; (r = index_next(&v->networks, &i));) {
+        buf_fini(&r->packed);
+        mem_free(r);
+    }
+    index_fini(&v->networks);
+}
+
+static void add_route(struct routes *r, const struct state *s, uint32_t address,
+                      uint32_t prefix_len, uint32_t node) {
+    Orlop__ViewRoute m = ORLOP__VIEW_ROUTE__INIT, *list[] = {&m};
+    Orlop__ViewNetwork alone = ORLOP__VIEW_NETWORK__INIT;
+    uint8_t bytes[ROUTE_BYTES_MAX];
+    m.address = address;
+    m.prefix_len = prefix_len;
+    m.node = state_node_numbered(s, node)->name;
+    alone.routes = list;
+    alone.n_routes = 1;
+    ensure(orlop__view_network__get_packed_size(&alone) <= sizeof bytes);
+    (void) buf_add(&r->packed, bytes, orlop__view_network__pack(&alone, bytes));
+    r->each[r->n].node = node;
+    r->each[r->n++].end = (uint32_t) r->packed.len;
+}
+
+/* A block to whom most of it belongs, and what others have in it one by one. */
+static const struct routes *routes_of(struct view_shared *v, const struct state *s,
+                                      const struct network *n) {
+    const struct block *k;
+    if (v->routes_idx != s->applied_idx) forget_routes(v);
+    v->routes_idx = s->applied_idx;
+    struct routes *r = index_get(&v->networks, n->id);
+    if (r) return r;
+    r = mem_alloc(sizeof *r + n->blocks.n * BLOCK_SIZE * sizeof r->each[0]);
+    if (!r || index_set(&v->networks, n->id, r) < 0) {
+        mem_free(r);
+        return NULL;
+    }
+    r->n = 0;
+    buf_init(&r->packed, BYTES_MAX);
+    for (size_t i = 0; (k = index_next(&n->blocks, &i));) {
+        if (n->prefix_len <= BLOCK_PREFIX)
+            add_route(r, s, k->address, BLOCK_PREFIX, k->owner);
+        else
+            add_route(r, s, n->subnet, n->prefix_len, k->owner);
+        for (uint32_t at = 0; at < BLOCK_SIZE; at++)
+            if (k->holders[at] && k->holders[at] != k->owner)
+                add_route(r, s, k->address + at, 32, k->holders[at]);
+    }
+    return r;
+}
+
+/* protobuf-c writes an unknown field as its tag and its bytes: so all routes go as one, without the first one's tag. */
+int view_shared_routes(struct view_shared *v, const struct state *s, const struct network *n,
+                       const struct node *self, struct arena *a, Orlop__ViewNetwork *out) {
+    const struct routes *r = routes_of(v, s, n);
+    if (!r || buf_error(&r->packed)) return -ENOMEM;
+    ProtobufCMessageUnknownField *field = arena_alloc(a, sizeof *field + r->packed.len);
+    if (!field) return -ENOMEM;
+    uint8_t *to = (uint8_t *) (field + 1);
+    size_t len = 0, from = 0;
+    for (size_t i = 0; i <= r->n; i++) {
+        if (i < r->n && r->each[i].node != self->number) continue;
+        size_t end = i ? r->each[i - 1].end : 0;
+        memcpy(to + len, buf_str(&r->packed) + from, end - from);
+        len += end - from;
+        if (i < r->n) from = r->each[i].end;
+    }
+    if (!len) return 0;
+    *field = (ProtobufCMessageUnknownField){ROUTES_FIELD, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED,
+                                            len - ROUTES_TAG_BYTES, to + ROUTES_TAG_BYTES};
+    out->base.unknown_fields = field;
+    out->base.n_unknown_fields = 1;
+    return 0;
+}
+
+void view_shared_fini(struct view_shared *v) {
+    struct log *l;
+    for (size_t i = 0; (l = index_next(&v->services, &i));) free_log(l);
+    index_fini(&v->services);
+    forget_routes(v);
+}

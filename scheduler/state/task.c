@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "task.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+static char empty_text[] = "";
+static const struct task_more no_more = {
+    .orders = ORLOP__TASK_ORDERS__INIT, .health_output = empty_text, .last_end = empty_text};
+
+/* --- the container's id ---------------------------------------------------------------------- */
+
+enum { DIGEST_BYTES = (STATE_CONTAINER_MAX - 1) / 2, HEAD_DIGITS = 4 };
+static const char digits[] = "0123456789abcdef";
+
+/* To look it up takes longer than to use it. */
+static EVP_MD *sha256;
+static void fetch_sha256(void) {
+    sha256 = EVP_MD_fetch(NULL, "SHA256", NULL);
+}
+
+static void digest_of(const char *root, unsigned char ret[static DIGEST_BYTES]) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    ensure(pthread_once(&once, fetch_sha256) == 0);
+    ensure(EVP_Digest(root, strlen(root), ret, NULL, sha256, NULL) == 1);
+}
+
+const char *task_container_of(const char *root, char buf[static STATE_CONTAINER_MAX]) {
+    unsigned char digest[DIGEST_BYTES];
+    digest_of(root, digest);
+    for (size_t i = 0; i < 2 * sizeof digest; i++)
+        buf[i] = digits[digest[i / 2] >> (i % 2 ? 0 : 4) & 15];
+    buf[2 * sizeof digest] = '\0';
+    return buf;
+}
+
+int32_t task_head_of(const char *prefix) {
+    int32_t head = 0;
+    if (strspn(prefix, digits) < HEAD_DIGITS) return -1;
+    for (size_t i = 0; i < HEAD_DIGITS; i++)
+        head = head << 4 | (int32_t) (strchr(digits, prefix[i]) - digits);
+    return head;
+}
+
+static void set_head(struct task *t) {
+    unsigned char digest[DIGEST_BYTES];
+    digest_of(task_root(t), digest);
+    t->container_head = (uint16_t) (digest[0] << 8 | digest[1]);
+}
+
+/* --- as messages ----------------------------------------------------------------------------- */
+
+void task_tell_status(const struct task *t, Orlop__TaskStatus *ret) {
+    const struct task_status *st = &t->status;
+    const struct task_more *more = t->more;
+    orlop__task_status__init(ret);
+    ret->task = t->id;
+    ret->boot = st->boot;
+    ret->attempt = st->attempt;
+    ret->state = st->state;
+    ret->health = st->health;
+    ret->exit_known = st->exit_known;
+    ret->exit_code = st->exit_code;
+    ret->oom = st->oom;
+    ret->reason = st->reason;
+    ret->command = st->command;
+    ret->gone = st->gone;
+    ret->started_unix_ms = st->started_unix_ms;
+    ret->ended_unix_ms = st->ended_unix_ms;
+    ret->pid = st->pid;
+    ret->restarts = st->restarts;
+    ret->failures = st->failures;
+    ret->paused = st->paused;
+    ret->anonymous = st->anonymous;
+    ret->n_silent_ports = st->n_silent_ports;
+    ret->silent_ports = (uint32_t *) (uintptr_t) more->silent_ports;
+    ret->n_heard_ports = more->n_heard_ports;
+    ret->heard_ports = (uint32_t *) (uintptr_t) more->heard_ports;
+    ret->signal = more->signal;
+    ret->health_output = more->health_output;
+    ret->last_end = more->last_end;
+    ret->last_exit_known = more->last_exit_known;
+    ret->last_exit_code = more->last_exit_code;
+    ret->last_ended_unix_ms = more->last_ended_unix_ms;
+}
+
+Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a) {
+    Orlop__TaskStatus *m = arena_alloc(a, sizeof *m);
+    if (m) task_tell_status(t, m);
+    return m;
+}
+
+Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a) {
+    Orlop__TaskAddress **v = arena_alloc(a, (t->n_addresses + 1U) * sizeof *v);
+    for (size_t i = 0; v && i < t->n_addresses; i++) {
+        v[i] = arena_alloc(a, sizeof **v);
+        if (!v[i]) return NULL;
+        orlop__task_address__init(v[i]);
+        v[i]->network = t->addresses[i].network;
+        v[i]->address = t->addresses[i].address;
+    }
+    return v;
+}
+
+/* --- changes --------------------------------------------------------------------------------- */
+
+static void free_text(char *text) {
+    if (text != empty_text) mem_free(text);
+}
+
+static int set_text(char **at, const char *text) {
+    if (str_eq(*at, text ? text : "")) return 0;
+    char *copy = str_empty(text) ? empty_text : mem_strdup(text);
+    if (!copy) return -ENOMEM;
+    free_text(*at);
+    *at = copy;
+    return 0;
+}
+
+static struct task_more *own_more(struct task *t) {
+    struct task_more *more = t->more == &no_more ? mem_dup(&no_more, sizeof no_more)
+                                                 : (struct task_more *) (uintptr_t) t->more;
+    if (more) t->more = more;
+    return more;
+}
+
+void task__init(struct task *t, char *id) {
+    *t = (struct task){.id = id, .more = &no_more, .addresses = &t->only_address};
+    t->status.reason = t->status.command = empty_text;
+    set_head(t);
+}
+
+void task__fini(struct task *t) {
+    free_text(t->status.reason);
+    free_text(t->status.command);
+    free_text(t->more->health_output);
+    free_text(t->more->last_end);
+    if (t->more != &no_more) mem_free(own_more(t));
+    if (t->addresses != &t->only_address) mem_free(t->addresses);
+}
+
+Orlop__TaskOrders *task__orders(struct task *t) {
+    struct task_more *more = own_more(t);
+    return more ? &more->orders : NULL;
+}
+
+int task__set_orders(struct task *t, const Orlop__TaskOrders *orders) {
+    Orlop__TaskOrders known = *orders;
+    known.base = no_more.orders.base; /* without what a newer version has added */
+    if (t->more == &no_more && !orlop__task_orders__get_packed_size(&known)) return 0;
+    Orlop__TaskOrders *own = task__orders(t);
+    if (own) *own = known;
+    return own ? 0 : -ENOMEM;
+}
+
+int task__set_root(struct task *t, const char *root) {
+    if (str_eq(root, task_root(t))) return 0;
+    struct task_more *more = own_more(t);
+    if (!more) return -ENOMEM;
+    snprintf(more->root, sizeof more->root, "%s", root);
+    set_head(t);
+    return 0;
+}
+
+/* There is room for as many as the edge lets in. */
+static uint8_t copy_ports(uint32_t to[static LIMIT_STATUS_PORTS], const uint32_t *from, size_t n) {
+    n = n < LIMIT_STATUS_PORTS ? n : LIMIT_STATUS_PORTS;
+    if (n) memcpy(to, from, n * sizeof *to);
+    return (uint8_t) n;
+}
+
+static bool says_more(const Orlop__TaskStatus *m) {
+    return m->signal || m->n_silent_ports || m->n_heard_ports || !str_empty(m->health_output) ||
+           !str_empty(m->last_end) || m->last_exit_known || m->last_exit_code ||
+           m->last_ended_unix_ms;
+}
+
+static int set_more(struct task *t, const Orlop__TaskStatus *from) {
+    if (t->more == &no_more && !says_more(from)) return 0;
+    struct task_more *to = own_more(t);
+    if (!to) return -ENOMEM;
+    to->signal = from->signal;
+    to->last_exit_known = from->last_exit_known;
+    to->last_exit_code = from->last_exit_code;
+    to->last_ended_unix_ms = from->last_ended_unix_ms;
+    t->status.n_silent_ports =
+        copy_ports(to->silent_ports, from->silent_ports, from->n_silent_ports);
+    to->n_heard_ports = copy_ports(to->heard_ports, from->heard_ports, from->n_heard_ports);
+    int r = set_text(&to->health_output, from->health_output);
+    return r < 0 ? r : set_text(&to->last_end, from->last_end);
+}
+
+int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
+    struct task_status *to = &t->status;
+    to->boot = from->boot;
+    to->attempt = from->attempt;
+    to->state = from->state;
+    to->health = from->health;
+    to->exit_known = from->exit_known;
+    to->exit_code = from->exit_code;
+    to->oom = from->oom;
+    to->started_unix_ms = from->started_unix_ms;
+    to->ended_unix_ms = from->ended_unix_ms;
+    to->pid = from->pid;
+    to->restarts = from->restarts;
+    to->failures = from->failures;
+    to->paused = from->paused;
+    to->anonymous = from->anonymous;
+    int r = set_text(&to->reason, from->reason);
+    /* It never changes, and an agent that was started anew does not know it. */
+    if (!r && !str_empty(from->command)) r = set_text(&to->command, from->command);
+    return r < 0 ? r : set_more(t, from);
+}
+
+int task__set_reason(struct task *t, const char *reason) {
+    return set_text(&t->status.reason, reason);
+}
+
+int task__set_addresses(struct task *t, Orlop__TaskAddress *const *v, size_t n) {
+    struct task_address *to = n > 1 ? mem_array(n, sizeof *to) : &t->only_address;
+    if (!to) return -ENOMEM;
+    ensure(n <= UINT8_MAX && !t->n_addresses);
+    for (size_t i = 0; i < n; i++) to[i] = (struct task_address){v[i]->network, v[i]->address};
+    t->addresses = to;
+    t->n_addresses = (uint8_t) n;
+    return 0;
+}

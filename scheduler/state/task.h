@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/state/task.h - the row of a task, of which there may be a million.
+ *
+ * Role     holds what every task has. What few have is in `more`, which the others share; what follows
+ *          from the row is made when somebody asks.
+ * Thread   [loop]. -ENOMEM as in tables.h.
+ * See      tests/bench/place: the bytes of a task
+ */
+#ifndef ORLOP_SCHEDULER_STATE_TASK_H
+#define ORLOP_SCHEDULER_STATE_TASK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "agent.pb-c.h"
+#include "proto/arena.h"
+#include "proto/limits.h"
+#include "runtime/base/list.h"
+#include "spec.h"
+
+enum {
+    STATE_TASK_ID_MAX = 64,
+    STATE_CONTAINER_MAX = 65, /* as Docker's: 64 hexadecimal digits */
+};
+
+struct task_address {
+    uint32_t network, address;
+};
+
+/* As in TaskStatus. Texts are the task's own, and never NULL. */
+struct task_status {
+    uint64_t boot;
+    int64_t started_unix_ms, ended_unix_ms;
+    char *reason, *command;
+    Orlop__TaskState state;
+    Orlop__Health health;
+    uint32_t attempt, restarts, failures;
+    int32_t exit_code, pid;
+    uint8_t n_silent_ports;
+    bool exit_known : 1, oom : 1, gone : 1, paused : 1, anonymous : 1;
+};
+
+struct task_more {
+    char root[STATE_TASK_ID_MAX]; /* "": the task itself */
+    Orlop__TaskOrders orders;
+    /* The rest of TaskStatus. */
+    char *health_output, *last_end;
+    int64_t last_ended_unix_ms;
+    int32_t signal, last_exit_code;
+    bool last_exit_known;
+    uint8_t n_heard_ports;
+    uint32_t silent_ports[LIMIT_STATUS_PORTS], heard_ports[LIMIT_STATUS_PORTS];
+};
+
+struct task {
+    struct list service_link;
+    struct service *service;
+    const struct spec_service *def;
+    struct node *node;          /* NULL while PENDING */
+    struct task *older, *newer; /* of its slot */
+    uint32_t slot;
+    Orlop__Want want;
+    uint32_t tries;          /* rejected or lost predecessors in a row */
+    uint16_t container_head; /* the first four digits of task_container() */
+    uint8_t n_addresses;
+    bool forced : 1, lost : 1;
+    bool renew : 1;  /* another one is to follow it, whatever became of it */
+    bool forget : 1; /* removed by people: deleted as soon as it is gone */
+    bool move : 1;   /* to another node, when one has room */
+    bool holds : 1;  /* addresses and resources are accounted to it */
+    bool mate : 1;   /* it is in service.mates */
+    struct task_status status;
+    const struct task_more *more;  /* never NULL */
+    struct preemption *preemption; /* preemption.h; NULL: it has no part in one */
+    uint64_t generation;
+    int64_t ready_ms;  /* it runs well since then; 0: it does not */
+    char *id;          /* the key of state.tasks */
+    struct spec *spec; /* of its revision */
+    struct task_address *addresses, only_address;
+    uint64_t assigned_idx, drain_idx;
+    int64_t created_ms, drain_ms, ended_ms;
+    struct list node_link; /* ordered by ver */
+    uint64_t ver;
+};
+
+/* The first of those whose files T goes on with, or T itself. */
+static inline const char *task_root(const struct task *t) {
+    return *t->more->root ? t->more->root : t->id;
+}
+
+/* What people's programs know a container by: made of its ROOT, so it stays the same through stop, start and restart. */
+const char *task_container_of(const char *root, char buf[static STATE_CONTAINER_MAX]);
+static inline const char *task_container(const struct task *t,
+                                         char buf[static STATE_CONTAINER_MAX]) {
+    return task_container_of(task_root(t), buf);
+}
+/* `container_head` of the containers that begin with PREFIX; -1: none can. */
+int32_t task_head_of(const char *prefix);
+
+/* As messages have them; texts and ports are borrowed from T. NULL: no memory. */
+void task_tell_status(const struct task *t, Orlop__TaskStatus *ret);
+Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a);
+Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
+
+/* For tables.c, apply*.c and restore.c. */
+
+/* ID is borrowed for as long as T is. */
+void task__init(struct task *t, char *id);
+void task__fini(struct task *t);
+/* To be changed. NULL: no memory. */
+Orlop__TaskOrders *task__orders(struct task *t);
+must_use int task__set_orders(struct task *t, const Orlop__TaskOrders *orders);
+/* ROOT is the first of those whose files T goes on with: they are one container. */
+must_use int task__set_root(struct task *t, const char *root);
+/* All but `gone`; a command that FROM does not say stays. */
+must_use int task__set_status(struct task *t, const Orlop__TaskStatus *from);
+must_use int task__set_reason(struct task *t, const char *reason);
+/* Once; at most UINT8_MAX. */
+must_use int task__set_addresses(struct task *t, Orlop__TaskAddress *const *v, size_t n);
+
+#endif
