@@ -4,6 +4,7 @@ add_subdirectory(raft)
 # State and planning: pure, no loop, no bus. Tests and the simulator link only this.
 add_library(orlop_scheduler_core STATIC
   plan/address.c plan/assign.c plan/fit.c plan/foresee.c plan/gate.c plan/place.c plan/place_node.c plan/place_why.c plan/plan.c plan/rebalance.c plan/reconcile.c plan/roll.c
+  plan/fit_ask.c plan/fit_nodes.c plan/loads.c plan/preempt.c
   state/derived.c state/placing.c state/preemption.c
   state/apply_identity.c
   state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c

@@ -5,10 +5,15 @@
 #include "manifest.h"
 #include "proto/constraint.h"
 #include "proto/defaults.h"
+#include "proto/limits.h"
 
 static bool is_job(const Orlop__Service *s) {
     return s->mode == ORLOP__SERVICE__MODE__REPLICATED_JOB ||
            s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+}
+
+static bool is_global(const Orlop__Service *s) {
+    return s->mode == ORLOP__SERVICE__MODE__GLOBAL || s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
 }
 
 static void mode(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *deploy) {
@@ -21,9 +26,7 @@ static void mode(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
     const char *word = cf_get_str(deploy, "mode");
     for (size_t i = 0; word && i < array_len(modes); i++)
         if (str_eq(word, modes[i].word)) s->mode = modes[i].mode;
-    bool global =
-        s->mode == ORLOP__SERVICE__MODE__GLOBAL || s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
-    if (global && s->replicas > 1)
+    if (is_global(s) && s->replicas > 1)
         cf_issue(m->c, cf_get(deploy, "mode"), "conflict",
                  "a global service runs once on each node: it takes no number of replicas");
 }
@@ -87,6 +90,48 @@ static void placement(struct cf_manifest *m, Orlop__Service *s, const struct cf_
     s->placement = p;
 }
 
+static void check_neighbour(struct cf_manifest *m, const Orlop__Service *s,
+                            const struct cf_node *at, const char *name, bool avoid) {
+    if (!cf_get(cf_get(m->model, "services"), name) && !cf_get(m->c->inactive, name))
+        cf_issue(m->c, at, "undefined-service", "there is no service \"%.100s\" in this project",
+                 name);
+    else if (!avoid && str_eq(name, s->name))
+        cf_issue(m->c, at, "conflict",
+                 "a service cannot prefer itself: `orlop node placement --strategy pack` puts "
+                 "replicas together");
+}
+
+static void leanings(struct cf_manifest *m, const Orlop__Service *s, const struct cf_node *list,
+                     bool avoid) {
+    if (list && list->n > LIMIT_LEANINGS)
+        cf_issue(m->c, list, "range", "%u items; at most %d", list->n, LIMIT_LEANINGS);
+    if (list && list->n && is_global(s))
+        cf_issue(
+            m->c, list, "conflict",
+            "a global service runs on each node: `deploy.placement.constraints` leaves some out");
+    for (uint32_t i = 0; list && i < list->n; i++) {
+        struct constraint c;
+        struct err err;
+        if (constraint_parse_leaning(list->items[i]->s, &c, &err) < 0)
+            cf_issue(m->c, list->items[i], "placement", "%s", err.text);
+        else if (constraint_is_service(&c))
+            check_neighbour(m, s, list->items[i], c.value, avoid);
+    }
+}
+
+static void choice(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *ours) {
+    const struct cf_node *priority = cf_get(ours, "priority"), *prefer = cf_get(ours, "prefer"),
+                         *avoid = cf_get(ours, "avoid");
+    if (!priority && !prefer && !avoid) return;
+    Orlop__Choice *c = s->choice = cf_m_alloc(m, sizeof *c);
+    orlop__choice__init(c);
+    if (priority) c->priority = (uint32_t) priority->u;
+    leanings(m, s, prefer, false);
+    leanings(m, s, avoid, true);
+    cf_m_texts(m, prefer, &c->prefer, &c->n_prefer);
+    cf_m_texts(m, avoid, &c->avoid, &c->n_avoid);
+}
+
 static uint32_t permille(struct cf_manifest *m, const struct cf_node *ratio) {
     if (!ratio) return 0;
     double f = ratio->kind == CF_FLOAT ? ratio->f : (double) cf_int(ratio);
@@ -130,6 +175,7 @@ void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
     mode(m, s, deploy);
     job_restart(m, s, n);
     placement(m, s, n);
+    choice(m, s, cf_get(n, "x-orlop"));
     s->update = update(m, cf_get(deploy, "update_config"));
     rollback(m, s, cf_get(deploy, "rollback_config"));
     cf_m_pairs(m, cf_get(deploy, "labels"), &s->service_labels, &s->n_service_labels);

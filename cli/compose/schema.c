@@ -2,6 +2,7 @@
 /* The rows. Nothing but data; schema.h says what the columns mean. */
 #include <string.h>
 
+#include "proto/limits.h"
 #include "proto/settings.h"
 #include "proto/value.h"
 #include "schema.h"
@@ -473,6 +474,10 @@ static const struct cf_table provider_table = {KEYS(provider_keys)};
 
 static const struct cf_key orlop_keys[] = {
     {"drain", DURATION, DOES},
+    {"priority", INT, .max = LIMIT_PRIORITY, DOES,
+     .why = "where no node has room, containers of a lower one leave"},
+    {"prefer", LIST, DOES, .why = "constraints that need not hold, or `service == NAME`"},
+    {"avoid", LIST, DOES, .why = "the opposite of `prefer`"},
     {"on_partition", TEXT, .words = WORDS("keep", "stop"), DOES,
      .why = "`stop`: never two at once; it ends where no scheduler is heard"},
 };

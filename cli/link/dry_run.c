@@ -25,6 +25,7 @@ static const char *word_of(Orlop__DryRunChange__What what) {
         [ORLOP__DRY_RUN_CHANGE__WHAT__STOPPED] = "Stopped",
         [ORLOP__DRY_RUN_CHANGE__WHAT__REMOVED] = "Removed",
         [ORLOP__DRY_RUN_CHANGE__WHAT__WAITING] = "Waiting",
+        [ORLOP__DRY_RUN_CHANGE__WHAT__PREEMPTED] = "Preempted",
     };
     return (size_t) what < array_len(words) ? words[what] : "Changed";
 }

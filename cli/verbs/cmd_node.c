@@ -10,6 +10,7 @@
 #include "cli/screen/inspect_print.h"
 #include "cli/screen/render.h"
 #include "node_change.h"
+#include "node_placement.h"
 #include "runtime/base/mem.h"
 #include "verbs.h"
 
@@ -108,6 +109,7 @@ static bool is_cluster(const void *answer) {
 static void say_note(const void *answer) {
     const Orlop__NodeListAnswer *a = answer;
     if (is_cluster(a) && *a->note) fprintf(stderr, "%s\n", a->note);
+    node_placement_note(a->placing);
 }
 
 static int node_ls(struct cli *cli, int argc, char **argv) {
@@ -193,6 +195,7 @@ static const struct verb verbs[] = {
     {"cordon", "place nothing new on a node", node_cordon},
     {"activate", "let a node have containers again", node_activate},
     {"rebalance", "move containers to nodes that have joined", node_rebalance},
+    {"placement", "spread or pack containers; overcommit", node_placement},
     {"demote", "a node is no scheduler any more", node_demote},
     {"rm", "forget a node that does not come back", node_rm},
     {0}};

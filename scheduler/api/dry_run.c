@@ -12,6 +12,7 @@
 #include "scheduler/plan/foresee.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/order.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/tenants.h"
@@ -78,10 +79,44 @@ static int add_service(struct dry *y, const struct state *s, const char *name) {
     return 0;
 }
 
+/* T, of the copy, has made room, and had not before. It may be of any app. */
+static int add_preempted(struct dry *y, const struct task *t) {
+    const struct task *next = rule_newest(y->d.s, t->service, t->slot);
+    const char *app = t->service->app->name;
+    bool others = y->after && !tenant_same(app, y->after->name), goes_on = next != t && next->node;
+    char name[STATE_NAME_MAX];
+    Orlop__DryRunChange *c = arena_alloc(&y->d.arena, sizeof *c);
+    if (!c || y->m.n_changes == y->room) return -ENOMEM;
+    orlop__dry_run_change__init(c);
+    c->what = ORLOP__DRY_RUN_CHANGE__WHAT__PREEMPTED;
+    c->name = describe_printf(&y->d, "%.*s%s", others ? (int) tenant_len(app) : 0, app,
+                              state_task_name(t, name));
+    c->service = t->service->name;
+    c->node = t->node->name;
+    c->text = describe_printf(&y->d, "for %s; it %s%s", preemption_left_for(t),
+                              goes_on ? "goes on on node " : "waits for room",
+                              goes_on ? next->node->name : "");
+    y->m.changes[y->m.n_changes++] = c;
+    return c->name && c->text ? 0 : -ENOMEM;
+}
+
+static int add_victims(struct dry *y, const struct state *s) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&y->d.s->tasks, &i, NULL, &value);) {
+        const struct task *t = value, *was = preemption_left_for(t) ? state_task(s, t->id) : NULL;
+        bool may_know =
+            was && y->after &&
+            (!tenant_len(y->after->name) || tenant_same(y->after->name, t->service->app->name));
+        if (may_know && t->node && !preemption_left_for(was)) r = add_preempted(y, t);
+    }
+    return r;
+}
+
 static int fill(struct dry *y, const struct state *s) {
     const char *name;
     int r = 0;
-    y->room = map_len(&s->tasks) + map_len(&y->d.s->tasks) + 1;
+    y->room = 2 * map_len(&s->tasks) + map_len(&y->d.s->tasks) + 1;
     y->m.changes = arena_alloc(&y->d.arena, y->room * sizeof(void *));
     if (!y->m.changes) return -ENOMEM;
     for (size_t i = 0; y->after && !y->after->removing && !r && i < y->after->spec->app->n_services;
@@ -90,7 +125,7 @@ static int fill(struct dry *y, const struct state *s) {
     for (size_t i = 0; y->before && !r && map_next(&y->before->services, &i, &name, NULL);)
         if (!y->after || y->after->removing || !spec_find(y->after->spec, name))
             r = add_service(y, s, name);
-    return r;
+    return r ? r : add_victims(y, s);
 }
 
 /* The write, as the log would have it; the app that it is for. NULL: there is none. */

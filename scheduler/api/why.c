@@ -15,6 +15,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
@@ -92,6 +93,14 @@ static bool explain_stopped(struct why *w, const struct service *svc, uint32_t s
     return true;
 }
 
+/* T, or the one before it in its slot, has made room. */
+static void explain_preempted(struct why *w, const struct task *t, const char *name) {
+    const struct task *victim = preemption_left_for(t) || !t->older ? t : t->older;
+    if (preemption_left_for(victim) && victim->node)
+        say(w, describe_printf(&w->d, "%s: had to leave node %s for %s", name, victim->node->name,
+                               preemption_left_for(victim)));
+}
+
 static void explain_task(struct why *w, const struct task *t) {
     char name[STATE_NAME_MAX];
     struct err why;
@@ -99,6 +108,7 @@ static void explain_task(struct why *w, const struct task *t) {
         explain_stopped(w, t->service, t->slot))
         return;
     state_task_name(t, name);
+    explain_preempted(w, t, name);
     describe_trouble(&w->d, t, &why);
     if (!why.code) {
         say(w, describe_printf(&w->d, "%s is %s%s", name, gate_state_name(t->status.state),
@@ -193,7 +203,8 @@ static void explain_own(struct why *w, const struct service *svc) {
         if (trouble.code && t->status.state == ORLOP__TASK_STATE__PENDING &&
             gate_check(w->d.s, svc, t->def, NULL) == GATE_OPEN)
             explain_task(w, t);
-        if (!trouble.code) explain_restarts(w, t, state_task_name(t, name));
+        if (!trouble.code) explain_preempted(w, t, state_task_name(t, name));
+        if (!trouble.code) explain_restarts(w, t, name);
     }
     if (st->outdated) explain_outdated(w, svc, st->outdated);
     if (*st->update_text) say(w, describe_printf(&w->d, "%s: %s", svc->name, st->update_text));

@@ -7,9 +7,11 @@
 #include "address.h"
 #include "gate.h"
 #include "place.h"
+#include "preempt.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
@@ -50,20 +52,30 @@ static struct place place_of(struct plan *p, const struct task *t) {
                           .loads = &p->loads};
 }
 
-/* Back to its files where that is possible: on another node it begins anew. */
+/* Where T, which is pending, may be. */
+static int place_for(struct plan *p, const struct task *t, struct place *ret, struct err *why) {
+    const struct task *old = rule_beside(t->service, t->slot, t);
+    *ret = place_of(p, t);
+    int r = rule_joined_node(t, &ret->only, why);
+    if (spec_is_global(t->def)) ret->only = state_node_numbered(p->s, t->slot);
+    if (old && rule_displaced(old)) ret->but = old->node;
+    return r;
+}
+
+/* Where room is kept for it, or back to its files, where that is possible: on another node it begins anew. */
 static int choose_node(struct plan *p, const struct task *t, const struct node **ret,
                        struct err *why) {
-    const struct task *old = rule_beside(t->service, t->slot, t);
-    struct place x = place_of(p, t);
-    int r = rule_joined_node(t, &x.only, why);
+    struct place x;
+    int r = place_for(p, t, &x, why);
     if (r < 0) return r;
-    if (spec_is_global(t->def)) x.only = state_node_numbered(p->s, t->slot);
-    if (old && rule_displaced(old)) x.but = old->node;
     struct place back = x;
-    back.only = home(t);
+    back.only = preemption_claim(t) ? preemption_claim(t)->node : home(t);
+    back.claimant = t;
     if (back.only && (!x.only || x.only == back.only) && place_pick(&back, ret, NULL) == 0)
         return 0;
-    return place_pick(&x, ret, why);
+    r = place_pick(&x, ret, why);
+    if (r < 0) *ret = NULL;
+    return r;
 }
 
 /* The node for what is to follow T, which cannot stay where it is. */
@@ -74,7 +86,8 @@ static int next_node(struct plan *p, const struct task *t, const struct node **r
     x.spec = state_spec_of(t->service);
     x.def = rule_wanted(t->service);
     x.but = t->node;
-    return r < 0 || !x.def ? -EAGAIN : place_pick(&x, ret, why);
+    r = r < 0 || !x.def ? -EAGAIN : place_pick(&x, ret, why);
+    return r == -ENOSPC && !t->move ? preempt_would(p, &x, ret) : r;
 }
 
 int plan_moves_to(const struct state *s, const struct task *t, struct err *why) {
@@ -94,8 +107,8 @@ bool plan__has_room(struct plan *p, const struct task *t) {
     return false;
 }
 
-/* The node for what is to follow T in its slot. ONLY: NULL, or the one that can have room. */
-static int next_place(struct plan *p, const struct task *t, const struct node *only,
+/* The node for what is to follow T in its slot. ONLY: NULL, or the one that can have room. PUSH: be it that others leave. */
+static int next_place(struct plan *p, const struct task *t, const struct node *only, bool push,
                       const struct node **ret, struct err *why) {
     struct place x = place_of(p, t);
     x.spec = state_spec_of(t->service);
@@ -103,14 +116,15 @@ static int next_place(struct plan *p, const struct task *t, const struct node *o
     int r = x.def ? rule_joined_node(t, &x.only, why) : -EAGAIN;
     if (spec_is_global(t->def)) x.only = t->node;
     if (!x.only) x.only = only;
-    return r < 0 ? r : place_pick(&x, ret, why);
+    if (!r) r = place_pick(&x, ret, why);
+    return r == -ENOSPC && push ? preempt_would(p, &x, ret) : r;
 }
 
 enum room plan__room(struct plan *p, const struct task *t, struct err *why) {
     const struct node *n;
     struct err beside = {0};
     bool both = update_can_overlap(t, &beside);
-    if (both && next_place(p, t, NULL, &n, why ? &beside : NULL) == 0) {
+    if (both && next_place(p, t, NULL, false, &n, why ? &beside : NULL) == 0) {
         if (loads_add(&p->loads, n, t->service, rule_wanted(t->service)) < 0) p->error = -ENOMEM;
         return ROOM_BESIDE;
     }
@@ -118,7 +132,7 @@ enum room plan__room(struct plan *p, const struct task *t, struct err *why) {
     const struct service *svc = both ? NULL : t->service;
     if (loads_take(&p->loads, t->node, svc, t->def) < 0) p->error = -ENOMEM;
     /* Nobody had room: nobody but its own node has any more of it. */
-    int r = next_place(p, t, both && !why && t->node->up ? t->node : NULL, &n, why);
+    int r = next_place(p, t, both && !why && t->node->up ? t->node : NULL, why != NULL, &n, why);
     if (loads_add(&p->loads, t->node, svc, t->def) < 0) p->error = -ENOMEM;
     if (r == 0 && why) *why = beside;
     return r == 0 ? ROOM_INSTEAD : r == -ENOSPC ? ROOM_NOWHERE : ROOM_UNKNOWN;
@@ -164,10 +178,18 @@ static int choose(struct plan *p, const struct task *t, const struct node **ret_
 }
 
 bool plan__assign(struct plan *p, const struct task *t) {
-    const struct node *n;
+    const struct node *n = NULL;
+    struct place x;
     Orlop__TaskAddress **addresses;
     int r = choose(p, t, &n, &addresses, NULL);
-    if (!r) r = loads_add(&p->loads, n, t->service, t->def);
+    if (r == -ENOSPC && !n && place_for(p, t, &x, NULL) == 0) {
+        if (preempt_for(p, &x, t)) return true;
+    } else if (r < 0) {
+        preempt_give_up(p, t);
+    } else {
+        preempt_release(p, t);
+        r = loads_add(&p->loads, n, t->service, t->def);
+    }
     if (r == -ENOMEM) p->error = r;
     /* Nothing tells when an address has rested long enough. */
     if (r == -ENOSPC || r == -EADDRINUSE) plan__wake(p, p->now_ms + 1000);
@@ -241,9 +263,11 @@ int plan_waiting(const struct state *s, const struct task *t, uint64_t acked_idx
                        gate_state_name(old->status.state));
     struct plan p;
     plan_init(&p, s, s->now_ms, acked_idx);
-    const struct node *n;
+    const struct node *n = NULL;
+    struct place x;
     Orlop__TaskAddress **addresses;
     int r = choose(&p, t, &n, &addresses, why);
+    if (r == -ENOSPC && !n && place_for(&p, t, &x, NULL) == 0) r = preempt_explain(&p, &x, t, why);
     plan_fini(&p);
     return r;
 }

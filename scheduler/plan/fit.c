@@ -2,88 +2,207 @@
 #include "fit.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 
-#include "runtime/base/map.h"
+#include "fit_ask.h"
 #include "runtime/base/mem.h"
-#include "scheduler/state/rules.h"
 
-enum { COLUMNS_MAX = 16 }; /* kept: a number for each node */
-
-/* A node, in the order of joining: that breaks ties. */
-struct row {
-    const struct node *node;
-    uint64_t filling; /* thousandths, then tasks; OUT: it takes nothing */
-    uint32_t mates;   /* of the service at hand */
-    uint32_t group;   /* while the groups are made */
-};
-#define OUT UINT64_MAX
-
-/* A row's place in a heap, lower is better. */
-struct worth {
-    uint32_t mates, row;
-    uint64_t filling;
+/* What a node is to the service at hand. */
+struct local {
+    uint16_t turn;       /* of another one: all is 0 */
+    int16_t mates, more; /* its replicas there; those of them that the plan gives */
+    int16_t near;        /* beside PLACE_NEUTRAL */
 };
 
-/* Nodes whose spreads have the same values, and that lack the same. */
+/* A class in its heap. */
+struct head {
+    uint32_t mates, class; /* in its zone of the second spread */
+    uint64_t key;
+};
+
+/* The classes of one tier and one zone of the first spread. */
 struct group {
-    bool lacks;
-    uint32_t zone[SPREADS_MAX];
-    uint32_t mates[SPREADS_MAX]; /* in those zones, when it was last looked at */
-    struct worth best;           /* likewise */
-    uint32_t first, n;           /* its heap, in fit.heap */
-};
-
-/* The nodes' values for a spread, as numbers from 0; those without one have the same. */
-struct column {
-    uint32_t n_zones;
-    uint32_t zones[]; /* by row */
+    uint64_t worth; /* the tier, then the mates in the zone */
+    struct head best;
+    uint32_t zone;
+    uint16_t first, n; /* its heap, in fit.heads */
 };
 
 struct fit {
-    struct row *rows;
-    uint32_t n_rows, n_up;
-    uint32_t *row_of;   /* number of a node -> its row */
-    struct map columns; /* spread -> struct column */
+    struct fit_nodes nodes;
+    uint64_t plan;  /* whose steps the rows have, */
+    uint32_t steps; /* and how many of them */
 
-    /* The replicas that are being placed. NULL: none. */
+    /* The service at hand. NULL: none. */
     const struct service *svc;
     const struct spec_service *def;
-    struct worth *heap;
-    struct group *groups; /* a heap as well */
-    uint32_t n_groups, cap_groups;
-    const struct column *spread[SPREADS_MAX];
-    uint32_t *zone_mates[SPREADS_MAX];
-};
+    struct load one;
+    struct leanings leanings;
+    const struct fit_answers *answers[FIT_QUESTIONS];
+    uint32_t most; /* on a node; 0: any number */
+    bool joined, has_ports, may_have_home;
+    uint16_t turn;
+    struct local *locals;              /* by number */
+    uint32_t *zone_mates[SPREADS_MAX]; /* by zone */
 
-static void forget_columns(struct fit *f) {
-    void *column;
-    for (size_t i = 0; map_next(&f->columns, &i, NULL, &column);) mem_free(column);
-    map_fini(&f->columns);
+    bool heaped; /* the heaps hold nothing worse than the truth */
+    struct head *heads;
+    struct group *groups;
+    uint32_t n_groups;
+    uint32_t picked;   /* the row at the top of them; NO_ROW: not known */
+    uint32_t *scratch; /* 3 for each row, and for one more */
+};
+#define NO_ROW UINT32_MAX
+
+static void fit_free(struct fit *f) {
+    fit_nodes_fini(&f->nodes);
+    for (size_t i = 0; i < SPREADS_MAX; i++) mem_free(f->zone_mates[i]);
+    mem_free(f->scratch);
+    mem_free(f->groups);
+    mem_free(f->heads);
+    mem_free(f->locals);
+    mem_free(f);
 }
 
-void fit_free(struct fit *f) {
-    if (!f) return;
-    forget_columns(f);
-    for (size_t i = 0; i < SPREADS_MAX; i++) mem_free(f->zone_mates[i]);
-    mem_free(f->groups);
-    mem_free(f->heap);
-    mem_free(f->row_of);
-    mem_free(f->rows);
-    mem_free(f);
+static int make(struct state *s) {
+    struct fit *f = s->derived.fit = mem_zalloc(sizeof *f);
+    size_t n = map_len(&s->nodes) + 1;
+    s->derived.fit_free = fit_free;
+    if (!f || fit_nodes_init(&f->nodes, s) < 0) return -ENOMEM;
+    f->locals = mem_array((size_t) f->nodes.last_number + 1, sizeof *f->locals);
+    f->heads = mem_array(n, sizeof *f->heads);
+    f->groups = mem_array(n, sizeof *f->groups);
+    f->scratch = mem_array(3 * n, sizeof *f->scratch);
+    for (size_t i = 0; i < SPREADS_MAX; i++)
+        if (!(f->zone_mates[i] = mem_array(n, sizeof(uint32_t)))) return -ENOMEM;
+    return f->locals && f->heads && f->groups && f->scratch ? 0 : -ENOMEM;
+}
+
+/* --- what the service has where -------------------------------------------------------------- */
+
+static struct local local_of(const struct fit *f, uint32_t number) {
+    return f->locals[number].turn == f->turn ? f->locals[number] : (struct local){.turn = f->turn};
+}
+
+static uint64_t key_of(const struct fit *f, uint32_t row) {
+    const struct local l = local_of(f, f->nodes.rows[row].number);
+    uint64_t mates = f->leanings.apart ? (uint16_t) l.mates & INT16_MAX : 0;
+    return fit_key(&f->nodes, row, (uint8_t) (PLACE_NEUTRAL + l.near), mates);
+}
+
+static uint32_t zone_of(const struct fit *f, size_t spread, uint32_t class) {
+    const struct fit_answers *a = f->answers[FIT_ZONE + spread];
+    return a ? a->of_class[class] : 0;
+}
+
+static uint32_t mates_around(const struct fit *f, size_t spread, uint32_t class) {
+    return f->zone_mates[spread][zone_of(f, spread, class)];
+}
+
+static void count_in_zones(struct fit *f, uint32_t class, uint32_t by) {
+    for (size_t i = 0; i < SPREADS_MAX && f->answers[FIT_ZONE + i]; i++)
+        f->zone_mates[i][zone_of(f, i, class)] += by;
+}
+
+static void count_step(struct fit *f, uint32_t row, int32_t by) {
+    const struct fit_row *r = &f->nodes.rows[row];
+    struct local l = local_of(f, r->number);
+    l.mates = (int16_t) (l.mates + by);
+    l.more = (int16_t) (l.more + by);
+    f->locals[r->number] = l;
+    count_in_zones(f, r->class, (uint32_t) by);
+}
+
+/* Those on nodes that are down are in no zone. What a node had that was removed has all gone again. */
+static void count_journal(struct fit *f, const struct mates *m) {
+    const struct fit_nodes *x = &f->nodes;
+    uint32_t *of_class = f->scratch;
+    bool zones = f->answers[FIT_ZONE];
+    if (zones) memset(of_class, 0, (x->n_classes + 1) * sizeof *of_class);
+    for (uint32_t i = 0; i < m->n; i++) {
+        uint32_t number = (uint32_t) abs(m->numbers[i]);
+        int by = m->numbers[i] > 0 ? 1 : -1;
+        if (number > x->last_number) continue;
+        struct local *l = &f->locals[number];
+        int had = l->mates & -(l->turn == f->turn); /* no branch: there is no telling */
+        *l = (struct local){.turn = f->turn, .mates = (int16_t) (had + by)};
+        if (zones) of_class[x->class_of[number]] += (uint32_t) by;
+    }
+    for (uint32_t c = 0; zones && c < x->n_classes; c++) count_in_zones(f, c, of_class[c]);
+}
+
+static int count_mates(struct fit *f, const struct loads *l, struct service *svc) {
+    if (derived_mates(svc) < 0) return -ENOMEM;
+    if (!++f->turn) memset(f->locals, 0, (f->nodes.last_number + 1) * sizeof *f->locals);
+    for (size_t i = 0; i < SPREADS_MAX; i++) {
+        const struct fit_answers *a = f->answers[FIT_ZONE + i];
+        memset(f->zone_mates[i], 0, (a ? a->n_values : 1) * sizeof(uint32_t));
+    }
+    count_journal(f, &svc->mates);
+    for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before)
+        count_step(f, f->nodes.row_of[l->steps[i - 1].node->number], l->steps[i - 1].by);
+    return 0;
+}
+
+/* A node that has what is preferred is better than its plain leaf says: it is marked at once. */
+static int count_neighbours(struct fit *f, const struct loads *l, struct service *svc, bool avoid) {
+    struct fit_nodes *x = &f->nodes;
+    uint32_t *of_row = f->scratch;
+    if (derived_mates(svc) < 0) return -ENOMEM;
+    memset(of_row, 0, x->n_rows * sizeof *of_row);
+    for (uint32_t i = 0; i < svc->mates.n; i++) {
+        uint32_t number = (uint32_t) abs(svc->mates.numbers[i]);
+        if (number <= x->last_number)
+            of_row[x->row_of[number]] += svc->mates.numbers[i] > 0 ? 1 : UINT32_MAX;
+    }
+    for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before)
+        of_row[x->row_of[l->steps[i - 1].node->number]] += (uint32_t) l->steps[i - 1].by;
+    for (uint32_t row = 0; row < x->n_rows; row++) {
+        if (!of_row[row]) continue;
+        struct local here = local_of(f, x->rows[row].number);
+        here.near = (int16_t) (here.near + (avoid ? 1 : -1));
+        f->locals[x->rows[row].number] = here;
+        if (here.near < 0 || x->rows[row].marked) fit_nodes_mark(x, row, key_of(f, row));
+    }
+    return 0;
+}
+
+static bool has_host_port(const Orlop__Service *def) {
+    for (size_t i = 0; i < def->n_ports; i++)
+        if (def->ports[i]->host) return true;
+    return false;
+}
+
+static int begin(struct fit *f, const struct place *p, bool joined) {
+    const Orlop__Service *def = p->def->def;
+    struct leanings *l = &f->leanings;
+    place__leanings(p, l);
+    int r = fit_ask(&f->nodes, p, l, f->answers);
+    if (!r) r = count_mates(f, p->loads, (struct service *) (uintptr_t) p->svc);
+    if (!r) fit_nodes_unmark(&f->nodes);
+    for (size_t i = 0; i < l->n_services && !r; i++)
+        r = count_neighbours(f, p->loads, l->services[i].svc, l->services[i].avoid);
+    if (r < 0) return r;
+    f->svc = p->svc;
+    f->def = p->def;
+    f->one = load_of(p->def);
+    f->most = def->placement ? def->placement->max_replicas_per_node : 0;
+    f->joined = joined;
+    f->has_ports = has_host_port(def);
+    f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests;
+    f->heaped = false;
+    return 0;
 }
 
 /* --- heaps ----------------------------------------------------------------------------------- */
 
-static bool worth_less(const struct worth *a, const struct worth *b) {
-    if (a->mates != b->mates) return a->mates < b->mates;
-    return a->filling != b->filling ? a->filling < b->filling : a->row < b->row;
+static bool head_less(const struct head *a, const struct head *b) {
+    return (a->mates < b->mates) | ((a->mates == b->mates) & (a->key < b->key));
 }
 
 static bool group_less(const struct group *a, const struct group *b) {
-    if (a->lacks != b->lacks) return b->lacks;
-    for (size_t i = 0; i < SPREADS_MAX; i++)
-        if (a->mates[i] != b->mates[i]) return a->mates[i] < b->mates[i];
-    return worth_less(&a->best, &b->best);
+    return (a->worth < b->worth) | ((a->worth == b->worth) & head_less(&a->best, &b->best));
 }
 
 /* The item at I has become worse: it goes down. */
@@ -91,244 +210,197 @@ static bool group_less(const struct group *a, const struct group *b) {
     static void name(type *heap, uint32_t n, uint32_t i) {                                         \
         const type item = heap[i];                                                                 \
         for (uint32_t next; (next = 2 * i + 1) < n; i = next) {                                    \
-            if (next + 1 < n && less(&heap[next + 1], &heap[next])) next++;                        \
+            if (next + 1 < n) next += less(&heap[next + 1], &heap[next]);                          \
             if (!less(&heap[next], &item)) break;                                                  \
             heap[i] = heap[next];                                                                  \
         }                                                                                          \
         heap[i] = item;                                                                            \
     }
-SINK(sink_worth, struct worth, worth_less)
+SINK(sink_head, struct head, head_less)
 SINK(sink_group, struct group, group_less)
 
-/* --- all nodes ------------------------------------------------------------------------------- */
-
-static uint64_t filling_of(const struct loads *l, const struct node *n) {
-    if (!n->up || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) return OUT;
-    struct filling f = place__filling(l, n);
-    return f.permille << 32 | (uint32_t) f.tasks;
+static uint64_t root_of(const struct fit *f, uint32_t class) {
+    const struct fit_answers *allows = f->answers[FIT_ALLOWS];
+    if (allows && !allows->of_class[class]) return FIT_OUT;
+    return f->nodes.twigs[f->nodes.classes[class].tree + 1].key;
 }
 
-static int make(const struct state *s, struct loads *l) {
-    struct fit *f = mem_zalloc(sizeof *f);
-    void *value;
-    uint32_t last = 0;
-    if (!f) return -ENOMEM;
-    f->rows = mem_array(map_len(&s->nodes) + 1, sizeof *f->rows);
-    for (size_t i = 0; f->rows && map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
-        f->rows[f->n_rows++] = (struct row){.node = n, .filling = filling_of(l, n)};
-        f->n_up += n->up;
-        if (n->number > last) last = n->number;
-    }
-    f->row_of = mem_array((size_t) last + 1, sizeof *f->row_of);
-    f->heap = mem_array((size_t) f->n_rows + 1, sizeof *f->heap);
-    if (!f->rows || !f->row_of || !f->heap) {
-        fit_free(f);
-        return -ENOMEM;
-    }
-    for (uint32_t i = 0; i < f->n_rows; i++) f->row_of[f->rows[i].node->number] = i;
-    l->fit = f;
-    return 0;
-}
-
-void fit_note(struct loads *l, const struct node *n, const struct service *svc, int by) {
-    struct fit *f = l->fit;
-    if (!f) return;
-    uint32_t row = f->row_of[n->number];
-    f->rows[row].filling = filling_of(l, n);
-    if (by < 0) f->svc = NULL; /* the node has become better */
-    if (!f->svc || svc != f->svc) return;
-    f->rows[row].mates++;
-    for (size_t i = 0; i < SPREADS_MAX; i++)
-        if (f->spread[i]) f->zone_mates[i][f->spread[i]->zones[row]]++;
-}
-
-/* --- the replicas at hand -------------------------------------------------------------------- */
-
-static void count_mates(struct fit *f, const struct place *p) {
-    bool more = place__has_mates(p->loads, p->svc);
-    for (uint32_t i = 0; i < f->n_rows; i++)
-        f->rows[i].mates = more ? place__more_mates(p->loads, f->rows[i].node, p->svc) : 0;
-    list_each (it, &p->svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (place__is_mate(t)) f->rows[f->row_of[t->node->number]].mates++;
-    }
-}
-
-static int number_zones(const struct fit *f, const char *spread, struct column *c) {
-    struct map seen = {0};
-    int r = map_set(&seen, "\n", (void *) 1); /* no label has this value */
-    for (uint32_t i = 0; i < f->n_rows && !r; i++) {
-        const char *value = place__label(f->rows[i].node, spread);
-        uintptr_t zone = value ? (uintptr_t) map_get(&seen, value) : 1;
-        if (!zone) r = map_set(&seen, value, (void *) (zone = map_len(&seen) + 1));
-        c->zones[i] = (uint32_t) zone - 1;
-    }
-    c->n_zones = (uint32_t) map_len(&seen);
-    map_fini(&seen);
-    return r;
-}
-
-static int column_of(struct fit *f, const char *spread, const struct column **ret) {
-    struct column *c = map_get(&f->columns, spread);
-    *ret = c;
-    if (c) return 0;
-    c = mem_alloc(sizeof *c + f->n_rows * sizeof *c->zones);
-    if (!c || number_zones(f, spread, c) < 0 || map_set(&f->columns, spread, c) < 0) {
-        mem_free(c);
-        return -ENOMEM;
-    }
-    *ret = c;
-    return 0;
-}
-
-static int look_at_spreads(struct fit *f, const struct place *p) {
-    const Orlop__Placement *how = p->def->def->placement;
-    if (map_len(&f->columns) >= COLUMNS_MAX) forget_columns(f);
-    for (size_t i = 0; i < SPREADS_MAX; i++) {
-        f->spread[i] = NULL;
-        if (!how || i >= how->n_spread) continue;
-        int r = column_of(f, how->spread[i], &f->spread[i]);
-        if (r < 0) return r;
-        mem_free(f->zone_mates[i]);
-        f->zone_mates[i] = mem_array(f->spread[i]->n_zones, sizeof(uint32_t));
-        if (!f->zone_mates[i]) return -ENOMEM;
-        for (uint32_t k = 0; k < f->n_rows; k++)
-            f->zone_mates[i][f->spread[i]->zones[k]] += f->rows[k].mates;
-    }
-    return 0;
-}
-
-static int add_group(struct fit *f, const struct group *g) {
-    if (f->n_groups == f->cap_groups) {
-        uint32_t cap = f->cap_groups ? 2 * f->cap_groups : 1;
-        struct group *more = mem_resize(f->groups, cap, sizeof *more);
-        if (!more) return -ENOMEM;
-        f->groups = more;
-        f->cap_groups = cap;
-    }
-    f->groups[f->n_groups++] = *g;
-    return 0;
-}
-
-/* Each row's group, and how many rows each has. */
-static int make_groups(struct fit *f, const struct place *p) {
-    struct index known = {0};
-    int r = 0;
+/* RET: 1 + the group of each class, 0 for one that has nothing to offer. */
+static void make_groups(struct fit *f, uint32_t *ret) {
+    const struct fit_answers *tiers = f->answers[FIT_TIER], *zones = f->answers[FIT_ZONE];
+    uint32_t *of_zone = ret + f->nodes.n_rows + 1,
+             *next = of_zone + f->nodes.n_rows + 1; /* as RET */
+    memset(of_zone, 0, (zones ? zones->n_values : 1) * sizeof *of_zone);
     f->n_groups = 0;
-    for (uint32_t i = 0; i < f->n_rows && !r; i++) {
-        struct row *row = &f->rows[i];
-        if (row->filling == OUT) continue;
-        struct group g = {.lacks = place__lacks_limits(row->node, p->def)};
-        for (size_t k = 0; k < SPREADS_MAX; k++)
-            if (f->spread[k]) g.zone[k] = f->spread[k]->zones[i];
-        uint64_t key = index_pair(g.zone[0] << 1 | g.lacks, g.zone[1]);
-        uintptr_t number = (uintptr_t) index_get(&known, key);
-        if (!number) {
-            r = add_group(f, &g);
-            number = f->n_groups;
-            if (!r) r = index_set(&known, key, (void *) number);
-            if (r < 0) break;
+    for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
+        ret[c] = 0;
+        if (root_of(f, c) == FIT_OUT) continue;
+        uint32_t zone = zone_of(f, 0, c), g = of_zone[zone];
+        uint64_t worth = index_pair(tiers ? tiers->of_class[c] : 0, f->zone_mates[0][zone]);
+        while (g && f->groups[g - 1].worth != worth) g = next[g];
+        if (!g) {
+            f->groups[f->n_groups] = (struct group){.worth = worth, .zone = zone};
+            g = ++f->n_groups;
+            next[g] = of_zone[zone];
+            of_zone[zone] = g;
         }
-        row->group = (uint32_t) number - 1;
-        f->groups[row->group].n++;
+        f->groups[g - 1].n++;
+        ret[c] = g;
     }
-    index_fini(&known);
-    return r;
-}
-
-static struct worth worth_of(const struct fit *f, uint32_t row) {
-    return (struct worth){f->rows[row].mates, row, f->rows[row].filling};
-}
-
-static void look_again(const struct fit *f, struct group *g) {
-    for (size_t i = 0; i < SPREADS_MAX; i++)
-        g->mates[i] = f->spread[i] ? f->zone_mates[i][g->zone[i]] : 0;
-    g->best = f->heap[g->first];
 }
 
 static void make_heaps(struct fit *f) {
-    uint32_t first = 0;
+    uint32_t *group_of = f->scratch, first = 0;
+    make_groups(f, group_of);
     for (uint32_t i = 0; i < f->n_groups; i++) {
-        f->groups[i].first = first;
+        f->groups[i].first = (uint16_t) first;
         first += f->groups[i].n;
         f->groups[i].n = 0;
     }
-    for (uint32_t i = 0; i < f->n_rows; i++) {
-        if (f->rows[i].filling == OUT) continue;
-        struct group *g = &f->groups[f->rows[i].group];
-        f->heap[g->first + g->n++] = worth_of(f, i);
+    for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
+        if (!group_of[c]) continue;
+        struct group *g = &f->groups[group_of[c] - 1];
+        f->heads[g->first + g->n++] = (struct head){mates_around(f, 1, c), c, root_of(f, c)};
     }
     for (uint32_t i = 0; i < f->n_groups; i++) {
         struct group *g = &f->groups[i];
-        for (uint32_t k = g->n / 2; k--;) sink_worth(&f->heap[g->first], g->n, k);
-        look_again(f, g);
+        for (uint32_t k = g->n / 2u; k--;) sink_head(&f->heads[g->first], g->n, k);
+        g->best = f->heads[g->first];
     }
     for (uint32_t i = f->n_groups / 2; i--;) sink_group(f->groups, f->n_groups, i);
+    f->heaped = true;
 }
 
-static int begin(struct fit *f, const struct place *p) {
-    f->svc = NULL;
-    count_mates(f, p);
-    int r = look_at_spreads(f, p);
-    if (!r) r = make_groups(f, p);
-    if (r < 0) return r;
-    make_heaps(f);
-    f->svc = p->svc;
-    f->def = p->def;
-    return 0;
-}
-
-/* The best row's group is at the top, and the row at the top of that one. False: there is none. */
-static bool settle(struct fit *f) {
-    while (f->n_groups) {
-        struct group *g = &f->groups[0];
-        struct worth *top = &f->heap[g->first], now = worth_of(f, top->row);
-        if (worth_less(top, &now)) {
-            *top = now;
-            sink_worth(top, g->n, 0);
-            continue;
-        }
-        struct group seen = *g;
-        look_again(f, g);
-        if (!group_less(&seen, g)) return true;
-        sink_group(f->groups, f->n_groups, 0);
+/* The key of H, if that is the truth; else a higher one that is no worse than the truth. */
+static uint64_t look_again(struct fit *f, const struct head *h) {
+    struct fit_nodes *x = &f->nodes;
+    uint32_t row = fit_row_in(h->key);
+    if (fit_leaf(x, row) == h->key && fit_has_room(&x->rows[row], &f->one)) {
+        uint64_t key = key_of(f, row);
+        if (key == h->key) return key;
+        fit_nodes_mark(x, row, key);
     }
+    return fit_nodes_lowest(x, h->class, &f->one);
+}
+
+/* One step for the group at the top. True: the head at its top is the best of all. */
+static bool settle(struct fit *f) {
+    struct group *g = &f->groups[0];
+    struct head *heap = &f->heads[g->first];
+    const struct head now = {mates_around(f, 1, heap->class), heap->class, look_again(f, heap)};
+    uint64_t worth = index_pair((uint32_t) (g->worth >> 32), f->zone_mates[0][g->zone]);
+    if (now.key == heap->key && now.mates == heap->mates && worth == g->worth) return true;
+    *heap = now.key == FIT_OUT ? heap[--g->n] : now;
+    if (g->n) {
+        sink_head(heap, g->n, 0);
+        g->worth = worth;
+        g->best = *heap;
+    } else {
+        *g = f->groups[--f->n_groups];
+    }
+    if (f->n_groups > 1) sink_group(f->groups, f->n_groups, 0);
     return false;
 }
 
-static void drop_best(struct fit *f) {
-    struct group *g = &f->groups[0];
-    struct worth *heap = &f->heap[g->first];
-    heap[0] = heap[--g->n];
-    if (g->n) {
-        sink_worth(heap, g->n, 0);
-        return;
+/* --- the plan's steps ------------------------------------------------------------------------ */
+
+static bool is_neighbour(const struct fit *f, const struct service *svc) {
+    for (size_t i = 0; i < f->leanings.n_services; i++)
+        if (f->leanings.services[i].svc == svc) return true;
+    return false;
+}
+
+/* The heaps go on after one more replica on the node that was picked: no other has become better, and it is at the top. */
+static void take_step(struct fit *f, const struct load_step *s) {
+    struct fit_nodes *x = &f->nodes;
+    bool own = f->svc && s->svc == f->svc && s->def == f->def;
+    bool picked = f->picked != NO_ROW && x->rows[f->picked].node == s->node;
+    uint32_t row = picked ? f->picked : x->row_of[s->node->number];
+    const struct load one = own ? f->one : load_of(s->def);
+    f->picked = NO_ROW;
+    fit_nodes_load(x, row, &one, s->by);
+    if (f->svc && is_neighbour(f, s->svc)) f->svc = NULL;
+    if (!f->svc) return;
+    if (s->svc == f->svc) count_step(f, row, s->by);
+    uint64_t key = key_of(f, row);
+    fit_nodes_mark(x, row, key);
+    f->heaped &= own && picked && s->by > 0;
+    if (f->heaped && key < f->groups[0].best.key)
+        f->groups[0].best.key = f->heads[f->groups[0].first].key = key;
+}
+
+static void catch_up(struct fit *f, struct state *s, const struct place *p) {
+    struct loads *l = p->loads;
+    if (!l->plan) l->plan = ++s->derived.plans;
+    if (f->plan != l->plan || !list_empty(&s->derived.stirred)) {
+        fit_nodes_follow(&f->nodes, s);
+        f->plan = l->plan;
+        f->steps = 0;
+        f->svc = NULL;
+        f->picked = NO_ROW;
     }
-    f->groups[0] = f->groups[--f->n_groups];
-    if (f->n_groups) sink_group(f->groups, f->n_groups, 0);
+    if (f->svc != p->svc || f->def != p->def) f->svc = NULL;
+    while (f->steps < l->n) take_step(f, &l->steps[f->steps++]);
+}
+
+/* --- the choice ------------------------------------------------------------------------------ */
+
+/* The rules that look at a node's tasks. Fewer count towards its most than are mates, never more. */
+static bool belongs(const struct fit *f, const struct place *p, const struct fit_row *r) {
+    if (!f->most && !f->has_ports && !f->joined) return true;
+    const struct local l = local_of(f, r->number);
+    bool full = f->most && l.mates >= (int64_t) f->most;
+    if (full && l.mates == l.more) return false;
+    if (!full && !f->has_ports && !f->joined) return true;
+    return place__belongs(p, r->node, (uint32_t) l.more, f->joined, NULL) == 0;
+}
+
+static const struct node *best(struct fit *f, const struct place *p) {
+    struct fit_nodes *x = &f->nodes;
+    uint32_t but = NO_ROW;
+    if (!f->heaped) make_heaps(f);
+    for (f->picked = NO_ROW; f->n_groups && f->picked == NO_ROW;) {
+        if (!settle(f)) continue;
+        uint32_t row = fit_row_in(f->groups[0].best.key);
+        if (x->rows[row].node == p->but) but = row;
+        if (row != but && belongs(f, p, &x->rows[row]))
+            f->picked = row;
+        else
+            fit_nodes_mark(x, row, FIT_OUT);
+    }
+    if (but != NO_ROW) { /* others may have it */
+        fit_nodes_mark(x, but, key_of(f, but));
+        f->heaped = false;
+    }
+    return f->picked == NO_ROW ? NULL : x->rows[f->picked].node;
+}
+
+static int pick_sole(const struct place *p, const struct node *sole, bool joined) {
+    if ((p->only && p->only != sole) || p->but == sole || !sole->up) return -EAGAIN;
+    if (loads_sum_up(p->loads) < 0) return -ENOMEM;
+    return place__takes(p, sole, joined, NULL) == 0 ? 0 : -ENOSPC;
+}
+
+static int prepare(struct state *s, const struct place *p, bool joined) {
+    int r = s->derived.fit ? 0 : make(s);
+    if (!r) catch_up(s->derived.fit, s, p);
+    if (!r && !s->derived.fit->svc) r = begin(s->derived.fit, p, joined);
+    if (r < 0) derived_forget(s);
+    return r;
 }
 
 int fit_pick(const struct place *p, const struct node **ret) {
-    bool joined = place__is_joined(p);
-    const struct node *home = place__home(p, joined), *sole = home ? home : p->only;
-    if (sole) {
-        *ret = sole;
-        if ((p->only && p->only != sole) || p->but == sole || !sole->up) return -EAGAIN;
-        return place__takes(p, sole, joined, NULL) == 0 ? 0 : -ENOSPC;
-    }
-    int r = p->loads->fit ? 0 : make(p->s, p->loads);
-    struct fit *f = p->loads->fit;
-    if (!r && (f->svc != p->svc || f->def != p->def)) r = begin(f, p);
+    struct state *s = p->svc->app->state;
+    const struct fit *f = s->derived.fit;
+    bool same = f && f->plan == p->loads->plan && f->svc == p->svc && f->def == p->def;
+    bool joined = same ? f->joined : place__is_joined(p);
+    const struct node *home = same && !f->may_have_home ? NULL : place__home(p, joined);
+    *ret = home ? home : p->only;
+    if (*ret) return pick_sole(p, *ret, joined);
+    if (!map_len(&s->nodes)) return -EAGAIN;
+    int r = prepare(s, p, joined);
     if (r < 0) return r;
-    for (; settle(f); drop_best(f)) {
-        const struct node *n = f->rows[f->heap[f->groups[0].first].row].node;
-        if (n == p->but) {
-            f->svc = NULL; /* others may have it */
-        } else if (place__takes(p, n, joined, NULL) == 0) {
-            *ret = n;
-            return 0;
-        }
-    }
-    return f->n_up > (p->but && p->but->up) ? -ENOSPC : -EAGAIN;
+    *ret = best(s->derived.fit, p);
+    if (*ret) return 0;
+    return s->derived.fit->nodes.n_up > (p->but && p->but->up) ? -ENOSPC : -EAGAIN;
 }

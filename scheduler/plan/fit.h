@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* scheduler/plan/fit.h - the node that the plain search picks, without a look at every node.
  *
- * Role     while replicas of one service are placed, no node becomes better: what it has only grows, and
- *          so do the counts of its zone. So the nodes stand in heaps, one for each zone, by what each was
- *          worth when it was last looked at; who is at the top, and is still worth that, is the best. Its
- *          rules are asked there and nowhere else. Whatever makes a node better ends the heaps.
- * Thread   [any].
- * Owns     its memory; derived from the state, and as short-lived as the plan.
+ * Role     nodes stand in trees, one for each class of equal nodes (fit_nodes.h), which last from plan to plan. For the service
+ *          at hand the classes stand in heaps, one for each zone, and the zones in another. What a heap or a leaf holds is never
+ *          worse than the truth: who is at the top, and is as good as it says, is the best. Else it gets its true worth and
+ *          sinks. So only nodes that come to the top are looked at, be it for one replica or for thousands.
+ * Thread   [loop].
+ * Owns     nothing: the state has the index (state/derived.h), and it is made when there is none.
+ * Limits   another service costs O(its replicas + classes), without a look at a task; each replica then O(log nodes).
  * See      place_search(), which says what is right: tests and the simulator compare the two
  */
 #ifndef ORLOP_SCHEDULER_PLAN_FIT_H
@@ -14,13 +15,7 @@
 
 #include "place_node.h"
 
-struct fit;
-
-void fit_free(struct fit *f);
-/* -ENOSPC: nodes are up, and none of them takes it; -EAGAIN: there is none, the search says why; -ENOMEM. P has loads,
- * whose index is made when there is none. */
+/* -ENOSPC: nodes are up, and none of them takes it; -EAGAIN: there is none, the search says why; -ENOMEM. P has loads. */
 must_use int fit_pick(const struct place *p, const struct node **ret);
-/* The loads of N have changed, by BY replicas of SVC (may be NULL). */
-void fit_note(struct loads *l, const struct node *n, const struct service *svc, int by);
 
 #endif

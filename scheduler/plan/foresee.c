@@ -116,17 +116,44 @@ static int report(struct state *s, const char *app, int64_t now_ms) {
     return e;
 }
 
-static int plan(struct state *s, const char *app, int64_t now_ms) {
+/* The apps of those that P makes leave have a part from now on. */
+static int note_victims(const struct plan *p, struct map *apps) {
+    for (size_t i = 0; i < p->n; i++) {
+        if (p->entries[i]->what_case != ORLOP__ENTRY__WHAT_TASK_CLAIM) continue;
+        const Orlop__EntryTaskClaim *e = p->entries[i]->task_claim;
+        for (size_t k = 0; k < e->n_victims; k++)
+            if (map_set(apps, state_task(p->s, e->victims[k])->service->app->name, apps) < 0)
+                return -ENOMEM;
+    }
+    return 0;
+}
+
+static int plan(struct state *s, const char *app, int64_t now_ms, struct map *apps) {
     struct plan *p = mem_alloc(sizeof *p);
     const struct app *a = state_app(s, app);
     if (!p) return -ENOMEM;
     plan_init(p, s, now_ms, UINT64_MAX);
     int r = a ? plan_app(p, a) : 0;
     size_t n = p->n;
+    if (r == 0) r = note_victims(p, apps);
     if (r == 0 && n) r = apply(s, now_ms, p->entries, n, NULL);
     plan_fini(p);
     mem_free(p);
     return r < 0 ? r : n > 0;
+}
+
+/* One plan for each of APPS, and what their nodes say. > 0: something has happened. */
+static int round_of(struct state *s, struct map *apps, int64_t now_ms, size_t *steps) {
+    const char *app;
+    int any = 0;
+    for (size_t i = 0; map_next(apps, &i, &app, NULL);) {
+        const struct app *a = state_app(s, app);
+        if (a) *steps += a->n_tasks + map_len(&a->services);
+        int planned = plan(s, app, now_ms, apps), said = planned < 0 ? 0 : report(s, app, now_ms);
+        if (planned < 0 || said < 0) return planned < 0 ? planned : said;
+        any |= planned | said;
+    }
+    return any;
 }
 
 int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const char *app,
@@ -139,19 +166,18 @@ int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const ch
         *why = refused;
         return refused.code;
     }
-    int quiet = 0;
+    struct map apps = {0};
     size_t steps = 0;
-    for (int i = 0; i < FORESEE_ROUNDS_MAX && quiet < 3; i++) {
-        const struct app *a = tenant_len(app) ? state_app(copy, app) : NULL;
-        if (a) steps += a->n_tasks + map_len(&a->services);
-        if (steps > FORESEE_TENANT_STEPS)
-            return err_say(why, -E2BIG,
-                           "this change of app %s has too many steps for a tenant's dry run",
-                           tenant_bare(app));
-        int planned = plan(copy, app, now_ms), said = planned < 0 ? 0 : report(copy, app, now_ms);
-        if (planned < 0 || said < 0) return planned < 0 ? planned : said;
-        quiet = planned || said ? 0 : quiet + 1;
+    r = map_set(&apps, app, &apps);
+    for (int i = 0, quiet = 0; r >= 0 && i < FORESEE_ROUNDS_MAX && quiet < 3; i++) {
+        r = round_of(copy, &apps, now_ms, &steps);
+        if (r >= 0 && tenant_len(app) && steps > FORESEE_TENANT_STEPS)
+            r = err_say(why, -E2BIG,
+                        "this change of app %s has too many steps for a tenant's dry run",
+                        tenant_bare(app));
+        quiet = r ? 0 : quiet + 1;
         now_ms += FORESEE_STEP_MS; /* pauses of an update, back-off */
     }
-    return 0;
+    map_fini(&apps);
+    return r < 0 ? r : 0;
 }

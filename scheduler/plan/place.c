@@ -9,33 +9,6 @@
 #include "runtime/base/str.h"
 #include "scheduler/state/stay.h"
 
-/* --- what the plan has given away ------------------------------------------------------------ */
-
-void loads_fini(struct loads *l) {
-    void *load;
-    for (size_t i = 0; (load = index_next(&l->nodes, &i));) mem_free(load);
-    index_fini(&l->nodes);
-    index_fini(&l->mates);
-    fit_free(l->fit);
-}
-
-static int change(struct loads *l, const struct node *n, const struct service *svc,
-                  const struct spec_service *def, int by) {
-    int r = place__load(l, n, svc, def, by);
-    if (!r) fit_note(l, n, svc, by);
-    return r;
-}
-
-int loads_add(struct loads *l, const struct node *n, const struct service *svc,
-              const struct spec_service *def) {
-    return change(l, n, svc, def, 1);
-}
-
-int loads_take(struct loads *l, const struct node *n, const struct service *svc,
-               const struct spec_service *def) {
-    return change(l, n, svc, def, -1);
-}
-
 /* --- score: lower is better ------------------------------------------------------------------ */
 
 static bool is_alike(const struct node *a, const struct node *b, const char *spread) {
@@ -43,12 +16,12 @@ static bool is_alike(const struct node *a, const struct node *b, const char *spr
     return a == b || (x && y && str_eq(x, y)) || (!x && !y);
 }
 
-/* Tasks of the service on N. */
-static uint32_t mates_on(const struct place *p, const struct node *n) {
-    uint32_t mates = 0;
+/* Tasks of SVC on N, with those of the plan. */
+static uint32_t mates_on(const struct place *p, const struct service *svc, const struct node *n) {
+    uint32_t mates = loads_mates(p->loads, n, svc);
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        mates += t->service == p->svc && place__is_mate(t);
+        mates += t->service == svc && place__is_mate(t);
     }
     return mates;
 }
@@ -62,12 +35,13 @@ static uint32_t mates_alike(const struct place *p, const struct node *n, const c
     }
     list_each (it, &p->s->nodes_changed) {
         const struct node *o = list_entry(it, struct node, changed);
-        if (is_alike(o, n, spread)) mates += place__more_mates(p->loads, o, p->svc);
+        if (is_alike(o, n, spread)) mates += loads_mates(p->loads, o, p->svc);
     }
     return mates;
 }
 
-enum { SCORES = SPREADS_MAX + 3, ZONES_MAX = 16 };
+enum { LACKS, MISSES, SPREAD, NEAR = SPREAD + SPREADS_MAX, MATES, RANK, SCORES };
+enum { ZONES_MAX = 16 };
 
 /* What was counted for a node counts for all that are like it. */
 struct zones {
@@ -88,17 +62,26 @@ static uint32_t mates_in_zone(const struct place *p, const struct node *n, size_
     return z->mates[spread][i];
 }
 
-/* Replicas of a service apart first, as it says and then by node; then even reservations, then even
- * counts. */
-static void score(const struct place *p, const struct node *n, struct zones *zones,
-                  uint64_t ret[static SCORES]) {
+static struct filling filling_of(const struct place *p, const struct node *n) {
+    const struct load more = loads_on(p->loads, n);
+    struct filling f = place__filling(n);
+    load_add(&f.has, &more, 1);
+    return f;
+}
+
+static void score(const struct place *p, const struct leanings *l, const struct node *n,
+                  struct zones *zones, uint64_t ret[static SCORES]) {
     const Orlop__Placement *how = p->def->def->placement;
+    const struct filling f = filling_of(p, n);
+    ret[LACKS] = place__lacks_limits(n, p->def);
+    ret[MISSES] = place__misses(l, n);
     for (size_t i = 0; i < SPREADS_MAX; i++)
-        ret[i] = how && i < how->n_spread ? mates_in_zone(p, n, i, zones) : 0;
-    struct filling f = place__filling(p->loads, n);
-    ret[SPREADS_MAX] = (uint32_t) (mates_on(p, n) + place__more_mates(p->loads, n, p->svc));
-    ret[SPREADS_MAX + 1] = f.permille;
-    ret[SPREADS_MAX + 2] = f.tasks;
+        ret[SPREAD + i] = how && i < how->n_spread ? mates_in_zone(p, n, i, zones) : 0;
+    ret[NEAR] = PLACE_NEUTRAL;
+    for (size_t i = 0; i < l->n_services; i++)
+        if (mates_on(p, l->services[i].svc, n)) ret[NEAR] += l->services[i].avoid ? 1 : UINT64_MAX;
+    ret[MATES] = l->apart ? mates_on(p, p->svc, n) : 0;
+    ret[RANK] = place__rank(&f, p->s->placing.pack);
 }
 
 static bool is_better(const uint64_t a[static SCORES], const uint64_t b[static SCORES]) {
@@ -109,19 +92,33 @@ static bool is_better(const uint64_t a[static SCORES], const uint64_t b[static S
 
 enum { WORTH_PERMILLE = 100 }; /* of a node's reservations: less is not worth a move */
 
+static bool is_better_filled(const struct place *p, const struct node *to,
+                             const struct node *from) {
+    const struct filling a = filling_of(p, to), b = filling_of(p, from);
+    if (p->s->placing.pack)
+        return place__is_open(place__rank(&a, true)) &&
+               place__rank(&a, true) <= place__rank(&b, true) &&
+               (place__permille(&a) != place__permille(&b) || a.has.tasks >= b.has.tasks);
+    if (place__permille(&a) + WORTH_PERMILLE < place__permille(&b)) return true;
+    return place__permille(&a) <= place__permille(&b) && a.has.tasks + 1 < b.has.tasks;
+}
+
+/* The task is among the replicas that FROM has. */
 bool place_is_better(const struct place *p, const struct node *to, const struct node *from) {
     const Orlop__Placement *how = p->def->def->placement;
     struct zones zones = {0};
+    struct leanings l;
     uint64_t a[SCORES], b[SCORES];
-    score(p, to, &zones, a);
-    score(p, from, &zones, b);
-    for (size_t i = 0; i <= SPREADS_MAX; i++) {
-        bool own = i == SPREADS_MAX;
-        if (!own && (!how || i >= how->n_spread || is_alike(to, from, how->spread[i]))) continue;
-        if (a[i] + 1 != b[i]) return a[i] + 1 < b[i];
-    }
-    if (a[SPREADS_MAX + 1] + WORTH_PERMILLE < b[SPREADS_MAX + 1]) return true;
-    return a[SPREADS_MAX + 1] <= b[SPREADS_MAX + 1] && a[SCORES - 1] + 1 < b[SCORES - 1];
+    if (loads_sum_up(p->loads) < 0) return false;
+    place__leanings(p, &l);
+    score(p, &l, to, &zones, a);
+    score(p, &l, from, &zones, b);
+    for (size_t i = 0; how && i < how->n_spread && i < SPREADS_MAX; i++)
+        a[SPREAD + i] += !is_alike(to, from, how->spread[i]);
+    a[MATES] += l.apart;
+    for (size_t i = MISSES; i < RANK; i++)
+        if (a[i] != b[i]) return a[i] < b[i];
+    return is_better_filled(p, to, from);
 }
 
 int place_search(const struct place *p, const struct node **ret, struct err *why) {
@@ -130,20 +127,20 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
     struct err last = {0};
     uint64_t lowest[SCORES] = {0}, now[SCORES];
     struct zones zones = {0};
-    bool best_lacks = false;
+    struct leanings l;
     size_t asked = 0;
-    bool joined = place__is_joined(p); /* to ask each node costs services times nodes */
+    bool joined = place__is_joined(p);
     void *value;
+    if (loads_sum_up(p->loads) < 0) return err_say(why, -ENOMEM, "no memory");
+    place__leanings(p, &l);
     for (size_t i = 0; map_next(&p->s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
         if (!n->up || (home && home != n) || (p->only && p->only != n) || n == p->but) continue;
         asked++;
         if (place__takes(p, n, joined, &last) < 0) continue;
-        score(p, n, &zones, now);
-        bool lacks = place__lacks_limits(n, p->def);
-        if (best && (lacks != best_lacks ? lacks : !is_better(now, lowest))) continue;
+        score(p, &l, n, &zones, now);
+        if (best && !is_better(now, lowest)) continue;
         best = n;
-        best_lacks = lacks;
         memcpy(lowest, now, sizeof lowest);
     }
     if (!best && why && asked > 2) place__sum_up(p, &last);

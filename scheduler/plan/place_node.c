@@ -3,93 +3,104 @@
 
 #include <errno.h>
 
+#include "proto/constraint.h"
 #include "proto/join.h"
 #include "proto/microvm.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "scheduler/state/rules_place.h"
+#include "scheduler/state/placing.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/stay.h"
 
-struct load {
-    uint64_t cpu_millis, memory_bytes,
-        told_bytes; /* they wrap below 0, and back when they are added */
-    size_t tasks;
-};
-
-enum { MATES_ZERO = 1 << 20 }; /* of what an index holds: fewer are negative */
-
-static uint64_t mates_key(const struct node *n, const struct service *svc) {
-    return index_pair(n->number, (uint32_t) svc->id);
-}
-
-/* No node has the number 0. */
-static uint64_t any_mates_key(const struct service *svc) {
-    return index_pair(0, (uint32_t) svc->id);
-}
-
-bool place__has_mates(const struct loads *l, const struct service *svc) {
-    return index_get(&l->mates, any_mates_key(svc));
-}
-
-uint32_t place__more_mates(const struct loads *l, const struct node *n, const struct service *svc) {
-    uintptr_t v = l ? (uintptr_t) index_get(&l->mates, mates_key(n, svc)) : 0;
-    return v ? (uint32_t) v - MATES_ZERO : 0;
-}
-
-static int count_mates(struct loads *l, const struct node *n, const struct service *svc, int by) {
-    uintptr_t mates = place__more_mates(l, n, svc) + MATES_ZERO + (uint32_t) by;
-    int r = index_set(&l->mates, mates_key(n, svc), (void *) (uintptr_t) (uint32_t) mates);
-    return r < 0 ? r : index_set(&l->mates, any_mates_key(svc), l);
-}
-
-int place__load(struct loads *l, const struct node *n, const struct service *svc,
-                const struct spec_service *def, int by) {
-    struct load *load = index_get(&l->nodes, n->number);
-    if (!load) {
-        load = mem_zalloc(sizeof *load);
-        if (!load || index_set(&l->nodes, n->number, load) < 0) {
-            mem_free(load);
-            return -ENOMEM;
-        }
-    }
-    const Orlop__Resources *wanted = def->def->resources;
-    uint64_t sign = (uint64_t) (int64_t) by;
-    load->cpu_millis += wanted ? sign * wanted->cpu_reservation_millis : 0;
-    load->memory_bytes += sign * rule_memory(def->def);
-    load->told_bytes += sign * def->task_bytes;
-    load->tasks += sign;
-    return svc ? count_mates(l, n, svc, by) : 0;
-}
-
-struct node place__loaded(const struct loads *l, const struct node *n) {
-    const struct load *load = l ? index_get(&l->nodes, n->number) : NULL;
-    return (struct node){
-        .name = n->name,
-        .state = n->state,
-        .inventory = n->inventory,
-        .cpu_reserved_millis = n->cpu_reserved_millis + (load ? load->cpu_millis : 0),
-        .memory_reserved_bytes = n->memory_reserved_bytes + (load ? load->memory_bytes : 0),
-        .told_bytes = n->told_bytes + (load ? load->told_bytes : 0)};
-}
+/* --- how full -------------------------------------------------------------------------------- */
 
 static uint64_t believed(uint64_t says, uint64_t most) {
     return most && most < says ? most : says;
 }
 
-static uint64_t permille(uint64_t part, uint64_t whole) {
-    if (!whole) return 0;
-    return part >= whole ? 1000 : (uint64_t) ((double) part / (double) whole * 1000);
+struct filling place__filling(const struct node *n) {
+    const Orlop__Inventory *inv = n->inventory;
+    const struct placing *how = &n->state->placing;
+    return (struct filling){
+        .has = place__has(n),
+        .cpu_millis =
+            placing_share(believed(inv->cpu_millis, inv->believed_cpu_millis), how->cpu_percent),
+        .memory_bytes = placing_share(believed(inv->memory_bytes, inv->believed_memory_bytes),
+                                      how->memory_percent)};
 }
 
-struct filling place__filling(const struct loads *l, const struct node *n) {
-    const struct load *load = l ? index_get(&l->nodes, n->number) : NULL;
-    const struct load none = {0}, *more = load ? load : &none;
-    uint64_t cpu = permille(n->cpu_reserved_millis + more->cpu_millis,
-                            believed(n->inventory->cpu_millis, n->inventory->believed_cpu_millis));
-    uint64_t memory =
-        permille(n->memory_reserved_bytes + more->memory_bytes,
-                 believed(n->inventory->memory_bytes, n->inventory->believed_memory_bytes));
-    return (struct filling){cpu > memory ? cpu : memory, n->n_tasks + more->tasks};
+enum {
+    TASKS_BITS = 18,
+    SIZE_BITS = 13, /* of quarters of a processor, and of 256 MiB */
+    RANK_EMPTY = 1 << 2 * SIZE_BITS,
+    RANK_CROWDED = 2 * RANK_EMPTY,
+    CROWD_LEAST = 64, /* tasks; and more than one for each sixteenth of a processor */
+};
+
+static uint32_t at_most(uint64_t n, unsigned bits) {
+    return n >> bits ? (1u << bits) - 1 : (uint32_t) n;
+}
+
+uint32_t place__rank(const struct filling *f, bool pack) {
+    uint32_t tasks = at_most(f->has.tasks, TASKS_BITS);
+    if (!pack) return place__permille(f) << TASKS_BITS | tasks;
+    if (tasks >= CROWD_LEAST && tasks * UINT64_C(1000) / 16 >= f->cpu_millis)
+        return RANK_CROWDED + tasks;
+    if (f->has.tasks != f->has.global) return 1000 - place__permille(f);
+    return RANK_CROWDED - 1 -
+           (at_most(f->cpu_millis / 250, SIZE_BITS) << SIZE_BITS |
+            at_most(f->memory_bytes >> 28, SIZE_BITS));
+}
+
+bool place__is_open(uint32_t packed_rank) {
+    return packed_rank < RANK_EMPTY;
+}
+
+/* --- prefer and avoid ------------------------------------------------------------------------ */
+
+/* A service that the app does not have is on no node. */
+static void add_leanings(const struct place *p, char *const *list, size_t n, bool avoid,
+                         struct leanings *l) {
+    for (size_t i = 0; i < n && i < LIMIT_LEANINGS; i++) {
+        struct constraint c;
+        if (constraint_parse_leaning(list[i], &c, NULL) < 0) continue;
+        if (!constraint_is_service(&c)) {
+            l->nodes[l->n_nodes].constraint = list[i];
+            l->nodes[l->n_nodes++].avoid = avoid;
+            continue;
+        }
+        struct service *svc = map_get(&p->svc->app->services, c.value);
+        if (svc == p->svc) l->apart |= avoid;
+        if (svc == p->svc || !svc) continue;
+        l->services[l->n_services].svc = svc;
+        l->services[l->n_services++].avoid = avoid;
+    }
+}
+
+void place__leanings(const struct place *p, struct leanings *ret) {
+    const Orlop__Choice *c = preemption_choice(p->svc);
+    ret->n_nodes = ret->n_services = 0;
+    ret->apart = !p->s->placing.pack;
+    add_leanings(p, c->prefer, c->n_prefer, false, ret);
+    add_leanings(p, c->avoid, c->n_avoid, true, ret);
+}
+
+uint32_t place__misses(const struct leanings *l, const struct node *n) {
+    uint32_t misses = 0;
+    for (size_t i = 0; i < l->n_nodes; i++)
+        misses += rule_meets(n, l->nodes[i].constraint) == l->nodes[i].avoid;
+    return misses;
+}
+
+/* --- rules ----------------------------------------------------------------------------------- */
+
+struct node place__loaded(const struct place *p, const struct node *n) {
+    const struct load more = loads_on(p->loads, n);
+    struct node seen = rule_node_for(n, p->claimant);
+    seen.cpu_reserved_millis += more.cpu_millis;
+    seen.memory_reserved_bytes += more.memory_bytes;
+    seen.told_bytes += more.told_bytes;
+    return seen;
 }
 
 const char *place__label(const struct node *n, const char *spread) {
@@ -101,8 +112,6 @@ bool place__is_mate(const struct task *t) {
     return t->holds && !rule_final(t) && t->node->up;
 }
 
-/* --- filter ---------------------------------------------------------------------------------- */
-
 static bool joins(const struct spec_service *mate, const struct service *svc) {
     const char *joined[JOIN_MAX];
     size_t n = join_services(mate->def, joined);
@@ -112,10 +121,8 @@ static bool joins(const struct spec_service *mate, const struct service *svc) {
 }
 
 bool place__is_joined(const struct place *p) {
-    const struct spec *spec = p->svc->app->spec;
-    for (size_t i = 0; i < spec->app->n_services; i++)
-        if (joins(&spec->services[i], p->svc)) return true;
-    return false;
+    const struct spec_service *now = spec_find(p->svc->app->spec, p->svc->name);
+    return now && now->shared;
 }
 
 /* Who shares its namespaces comes to the same node, and must be able to. */
@@ -149,10 +156,16 @@ const struct node *place__home(const struct place *p, bool joined) {
     return home;
 }
 
+int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
+                   struct err *why) {
+    int r = rule_belongs(n, p->svc, p->def, more, why);
+    return !r && joined ? mates_belong(p, n, why) : r;
+}
+
 int place__takes(const struct place *p, const struct node *n, bool joined, struct err *why) {
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", n->name);
-    const struct node shadow = place__loaded(p->loads, n);
-    int r = rule_belongs(n, p->svc, p->def, place__more_mates(p->loads, n, p->svc), why);
+    const struct node shadow = place__loaded(p, n);
+    int r = rule_belongs(n, p->svc, p->def, loads_mates(p->loads, n, p->svc), why);
     if (!r) r = rule_fits(&shadow, p->def, why);
     if (!r) r = rule_hears(&shadow, p->def, why);
     return !r && joined ? mates_belong(p, n, why) : r;

@@ -3,16 +3,7 @@
 #ifndef ORLOP_SCHEDULER_PLAN_PLACE_NODE_H
 #define ORLOP_SCHEDULER_PLAN_PLACE_NODE_H
 
-#include "scheduler/state/state.h"
-
-struct fit;
-
-/* What a plan has given to nodes beyond the state. */
-struct loads {
-    struct index nodes; /* number -> what it has got */
-    struct index mates; /* (node's number, service) -> how many */
-    struct fit *fit;    /* fit.h; NULL: not needed yet */
-};
+#include "loads.h"
 
 /* For a task of SVC as DEF of SPEC says. */
 struct place {
@@ -23,26 +14,68 @@ struct place {
     uint32_t slot;
     const struct node *only, *but; /* NULL: any, none */
     struct loads *loads;           /* NULL: none */
+    const struct task *claimant; /* what is kept for it is free; not for the index. NULL: nobody */
 };
 
 enum { SPREADS_MAX = 2 };
 
-/* BY more replicas of SVC (may be NULL) on N. -ENOMEM. */
-must_use int place__load(struct loads *l, const struct node *n, const struct service *svc,
-                         const struct spec_service *def, int by);
+/* --- how full -------------------------------------------------------------------------------- */
 
-/* What N has, and gets by the plan. */
 struct filling {
-    uint64_t permille; /* of the processors, or of the memory, if more is reserved of that */
-    size_t tasks;
+    struct load has;                   /* reserved and claimed */
+    uint64_t cpu_millis, memory_bytes; /* that count as all of it */
 };
-/* N for rule_fits(), with what it gets by the plan. */
-struct node place__loaded(const struct loads *l, const struct node *n);
-struct filling place__filling(const struct loads *l, const struct node *n);
-/* Replicas of SVC that N gets by the plan; below 0, it wraps. */
-uint32_t place__more_mates(const struct loads *l, const struct node *n, const struct service *svc);
-/* The plan has changed how many there are, somewhere. */
-bool place__has_mates(const struct loads *l, const struct service *svc);
+/* Of the state alone. */
+struct filling place__filling(const struct node *n);
+static inline struct load place__has(const struct node *n) {
+    return (struct load){n->cpu_reserved_millis + n->cpu_claimed_millis,
+                         n->memory_reserved_bytes + n->memory_claimed_bytes, n->told_bytes,
+                         (uint32_t) n->n_tasks, (uint32_t) n->n_global};
+}
+
+static inline uint32_t place__part(uint64_t part, uint64_t whole) {
+    if (!whole) return 0;
+    return part >= whole ? 1000 : (uint32_t) ((double) part / (double) whole * 1000);
+}
+
+/* Of the processors, or of the memory, if more is reserved of that. */
+static inline uint32_t place__permille(const struct filling *f) {
+    uint32_t cpu = place__part(f->has.cpu_millis, f->cpu_millis);
+    uint32_t memory = place__part(f->has.memory_bytes, f->memory_bytes);
+    return cpu > memory ? cpu : memory;
+}
+
+/* The last word between nodes, of PLACE_RANK_BITS; lower is better. Spread: the emptiest, then the one with the fewest tasks.
+ * Packed: the fullest of those in use, then the largest empty one, then those that are crowded with what reserves little. */
+enum { PLACE_RANK_BITS = 28 };
+uint32_t place__rank(const struct filling *f, bool pack);
+/* By its rank, it is in use and not crowded. */
+bool place__is_open(uint32_t packed_rank);
+
+/* --- prefer and avoid ------------------------------------------------------------------------ */
+
+struct leanings {
+    struct {
+        const char *constraint;
+        bool avoid;
+    } nodes[2 * LIMIT_LEANINGS];
+    struct {
+        struct service *svc;
+        bool avoid;
+    } services[2 * LIMIT_LEANINGS];
+    size_t n_nodes, n_services;
+    bool apart; /* its replicas go to nodes that have fewer of them */
+};
+void place__leanings(const struct place *p, struct leanings *ret);
+/* How many of those about nodes N goes against. */
+uint32_t place__misses(const struct leanings *l, const struct node *n);
+/* Those about services begin here: one less for each that is preferred and on the node, one more for each that is avoided. */
+enum { PLACE_NEUTRAL = LIMIT_LEANINGS };
+
+/* --- rules ----------------------------------------------------------------------------------- */
+
+/* N for rule_fits(), with what it gets by the plan. The loads are summed up, as for place__takes. */
+struct node place__loaded(const struct place *p, const struct node *n);
 /* Other replicas are to be apart from T. */
 bool place__is_mate(const struct task *t);
 /* The value of "node.labels.zone" for N; NULL: it has none. */
@@ -54,7 +87,10 @@ bool place__lacks_limits(const struct node *n, const struct spec_service *def);
 bool place__is_joined(const struct place *p);
 /* The one node that has what the task needs, or those that share with it. NULL: there is none. */
 const struct node *place__home(const struct place *p, bool joined);
-/* Every rule; WHY may be NULL. */
+/* Every rule but for room. MORE: replicas that N gets by the plan. WHY may be NULL. */
+must_use int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
+                            struct err *why);
+/* Every rule. */
 must_use int place__takes(const struct place *p, const struct node *n, bool joined,
                           struct err *why);
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "runtime/base/buf.h"
+#include "scheduler/state/placing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 
@@ -56,20 +57,20 @@ static uint64_t missing(uint64_t want, uint64_t reserved, uint64_t capacity) {
 }
 
 static struct gap gap_of(const struct place *p, const struct node *n) {
-    const struct node has = place__loaded(p->loads, n);
+    const struct node has = place__loaded(p, n);
     const Orlop__Resources *r = p->def->def->resources;
     return (struct gap){
-        missing(rule_memory(p->def->def), has.memory_reserved_bytes, has.inventory->memory_bytes),
-        missing(r ? r->cpu_reservation_millis : 0, has.cpu_reserved_millis,
-                has.inventory->cpu_millis)};
+        missing(rule_memory(p->def->def), has.memory_reserved_bytes + has.memory_claimed_bytes,
+                placing_memory_bytes(n)),
+        missing(r ? r->cpu_reservation_millis : 0, has.cpu_reserved_millis + has.cpu_claimed_millis,
+                placing_cpu_millis(n))};
 }
 
 static enum barrier barrier_of(const struct place *p, const struct node *n, const struct gap *gap) {
     if (!n->up) return DOWN;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) return MODE;
     if (rule_allows(n, p->def, NULL) < 0) return OTHER_KIND;
-    if (rule_belongs(n, p->svc, p->def, place__more_mates(p->loads, n, p->svc), NULL) < 0)
-        return TAKEN;
+    if (rule_belongs(n, p->svc, p->def, loads_mates(p->loads, n, p->svc), NULL) < 0) return TAKEN;
     return gap->memory_bytes ? MEMORY : gap->cpu_millis ? CPU : JOINED;
 }
 

@@ -17,6 +17,7 @@ void plan_init(struct plan *p, const struct state *s, int64_t now_ms, uint64_t a
 
 void plan_fini(struct plan *p) {
     loads_fini(&p->loads);
+    index_fini(&p->preempting.victims);
     index_fini(&p->cursors);
     index_fini(&p->picked);
     index_fini(&p->owned);

@@ -3,7 +3,7 @@
  *
  * Role     compares what is wanted (specs, replicas, generations) with the tasks there are. A plan
  *          is only a proposal: apply evaluates each condition again (state/rules.h). The planner
- *          keeps no memory: a new leader goes on from the state.
+ *          keeps nothing but an index of the state: a new leader goes on from the state.
  * Thread   [loop].
  * Limits   PLAN_ENTRIES_MAX entries a plan, and PLAN_MANY_MAX tasks in those for many; what is left over comes with the next one.
  * See      tests/unit/scheduler/scenarios: golden traces
@@ -26,6 +26,16 @@ enum {
     PLAN_DEPENDS_MS = 30000, /* what has run waits no longer for its dependencies, elsewhere */
 };
 
+/* preempt.h */
+struct preempting {
+    struct index victims; /* tasks that this plan makes leave */
+    uint32_t found;       /* searches of all nodes that have found one */
+    /* The last answer of preempt_would, and for what. */
+    const struct node *node;
+    const struct spec_service *def;
+    uint32_t steps;
+};
+
 struct plan {
     const struct state *s;
     int64_t now_ms; /* the time that the entries will carry */
@@ -38,6 +48,7 @@ struct plan {
     bool full;       /* plan again at once after these are applied */
     int64_t wake_ms; /* plan again then, though nothing has changed; INT64_MAX = never */
     struct loads loads;
+    struct preempting preempting;
     size_t moving; /* containers that change their node, SIZE_MAX: not counted yet */
     struct index cursors, picked, owned, given; /* address.h */
     int error;                                  /* -ENOMEM */

@@ -2,7 +2,7 @@
 /* Wanted replicas against the tasks there are, service by service.
  *
  *   slot empty ................. TaskCreate; many, gate open: TasksMake, which assigns them, too
- *   PENDING, gate open ......... TaskAssign (assign.c)
+ *   PENDING, gate open ......... TaskAssign (assign.c); without room, and with a priority: TaskClaim (preempt.c)
  *   its node is down ........... TaskCreate once another has room, unless what it needs is there alone
  *   outdated ................... replaced as its update says (roll.c)
  *   draining ................... TaskStop when all nodes have heard of it, at most 2 s
@@ -13,6 +13,7 @@
 #include <errno.h>
 
 #include "assign.h"
+#include "preempt.h"
 #include "roll.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -100,8 +101,10 @@ static void pending(struct work *w, const struct task *t) {
     if (!rule_current(t))
         plan__stop(w->p, t, false);
     else if ((w->gate == GATE_OPEN || waits_no_longer(w, t)) && !w->slots[t->slot].held &&
-             !w->stuck && rule_joined_node(t, &joined, NULL) == 0)
-        w->stuck = !plan__assign(w->p, t);
+             (!w->stuck || t->preemption) && rule_joined_node(t, &joined, NULL) == 0)
+        w->stuck |= !plan__assign(w->p, t);
+    else
+        preempt_give_up(w->p, t);
 }
 
 static void one_slot(struct work *w, uint32_t slot) {

@@ -76,7 +76,8 @@ bool preemption_may_take(const struct claimant *c, const struct task *victim) {
 bool preemption_is_leaving(const struct claimant *c, const struct task *t) {
     return t->holds && t->want != ORLOP__WANT__WANT_RUN &&
            preemption_rank(c, t->service) != UINT32_MAX &&
-           (preemption_left_for(t) || !rule_wants(t->service, t->slot));
+           (preemption_left_for(t) || (t->newer && t->newer->node) ||
+            !rule_wants(t->service, t->slot));
 }
 
 /* --- the rows -------------------------------------------------------------------------------- */
@@ -156,7 +157,7 @@ static int may_claim(const struct task *t, const struct node *n, const Orlop__En
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
     int r = rule_belongs(n, t->service, t->def, 0, why);
     if (!r) r = preemption_claimant(t->service, &c);
-    if (r < 0) return r;
+    if (r) return r;
     r = c.priority ? makes_room(&c, t, n, e, why)
                    : err_say(why, -ECANCELED, "task %s has no priority", t->id);
     preemption_claimant_fini(&c);

@@ -45,7 +45,7 @@ Orlop__RequestId *made_request(void) {
     return &id;
 }
 
-static void label(struct state *s, char *node, const char *const *labels, size_t n) {
+void made_labels(struct state *s, char *node, const char *const *labels, size_t n) {
     Orlop__NodeLabelRequest r = ORLOP__NODE_LABEL_REQUEST__INIT;
     Orlop__KeyValue kv[LABELS_MAX], *set[LABELS_MAX];
     char text[LABELS_MAX][64];
@@ -84,7 +84,17 @@ void made_node(struct state *s, const char *name, const Orlop__Inventory *inv,
     made_apply(s, ORLOP__ENTRY__WHAT_NODE_REGISTER, &r);
     made_apply(s, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync);
     made_apply(s, ORLOP__ENTRY__WHAT_NODE_UP, &up);
-    if (n) label(s, copy, labels, n);
+    if (n) made_labels(s, copy, labels, n);
+}
+
+void made_placing(struct state *s, bool pack, uint32_t percent) {
+    Orlop__NodePlacementRequest r = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
+    Orlop__Placing p = ORLOP__PLACING__INIT;
+    p.strategy = pack ? ORLOP__PLACING__STRATEGY__PACK : ORLOP__PLACING__STRATEGY__SPREAD;
+    p.cpu_percent = p.memory_percent = percent;
+    r.request = made_request();
+    r.placing = &p;
+    made_apply(s, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, &r);
 }
 
 static void add_line(struct manifest_text *m, const char *text) {

@@ -16,6 +16,9 @@ Orlop__RequestId *made_request(void); /* another one each time */
 /* Up. LABELS: "key=value", N of them. */
 void made_node(struct state *s, const char *name, const Orlop__Inventory *inv,
                const char *const *labels, size_t n);
+void made_labels(struct state *s, char *node, const char *const *labels, size_t n);
+/* PERCENT: of processors and memory that may be reserved; 0: as it is. */
+void made_placing(struct state *s, bool pack, uint32_t percent);
 /* LINES: manifest_text.h */
 void made_app(struct state *s, const char *name, const char *const *lines, size_t n);
 

@@ -125,6 +125,14 @@ static Orlop__Placement *placement(struct manifest_text *m, Orlop__Service *s) {
     return s->placement;
 }
 
+static void choice(struct manifest_text *m, Orlop__Service *s, const char *key, const char *value) {
+    if (!s->choice) s->choice = make(m, &orlop__choice__descriptor);
+    Orlop__Choice *c = s->choice;
+    if (str_eq(key, "priority")) c->priority = number(value);
+    if (str_eq(key, "prefer")) c->prefer = append(m, c->prefer, c->n_prefer++, keep(m, value));
+    if (str_eq(key, "avoid")) c->avoid = append(m, c->avoid, c->n_avoid++, keep(m, value));
+}
+
 static void option(struct manifest_text *m, Orlop__Service *s, const char *key, char *value) {
     if (str_eq(key, "replicas")) {
         s->replicas = number(value);
@@ -182,6 +190,8 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
         p->constraints = append(m, p->constraints, p->n_constraints++, keep(m, value));
     } else if (str_eq(key, "isolation")) {
         s->isolation = value;
+    } else if (str_eq(key, "priority") || str_eq(key, "prefer") || str_eq(key, "avoid")) {
+        choice(m, s, key, value);
     } else if (str_eq(key, "per_node")) {
         placement(m, s)->max_replicas_per_node = number(value);
     } else if (str_eq(key, "net")) {

@@ -184,6 +184,7 @@ static const struct test_case cases[] = {
     {.name = "devices", .manifest = true},
     {.name = "devices-refused", .manifest = true},
     {.name = "partition", .manifest = true},
+    {.name = "choice", .manifest = true},
     {"app-voting", .profile = "seed", .manifest = true},
     {"app-wordpress", .manifest = true},
     {"app-monitoring", .manifest = true},

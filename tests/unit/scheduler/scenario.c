@@ -502,6 +502,8 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
         scenario__label(sc, w);
     else if (str_eq(c, "mode"))
         scenario__mode(sc, w);
+    else if (str_eq(c, "placement"))
+        scenario__placement(sc, w, n);
     else if (str_eq(c, "away"))
         scenario__rm(sc, w, n);
     else if (str_eq(c, "rebalance"))

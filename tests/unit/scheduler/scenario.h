@@ -14,6 +14,7 @@
  *   mode NODE active|cordoned|draining
  *   away NODE [force]               it is removed
  *   rebalance [dry]
+ *   placement [spread|pack] [cpu=PERCENT] [memory=PERCENT]
  *   view NODE [since]               how it reaches the others, and whom requests go to; since: what is new after
  *                                   the last `view`
  *   sync NODE TASK-NAME...          a full report with these tasks only

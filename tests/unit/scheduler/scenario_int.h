@@ -32,6 +32,7 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store);
 void scenario__label(struct scenario *sc, char **w);
 void scenario__mode(struct scenario *sc, char **w);
 void scenario__rm(struct scenario *sc, char **w, size_t n);
+void scenario__placement(struct scenario *sc, char **w, size_t n);
 void scenario__rebalance(struct scenario *sc, bool dry_run);
 void scenario__view(struct scenario *sc, char **w, size_t n);
 void scenario__down(struct scenario *sc, char **w);

@@ -93,6 +93,23 @@ void scenario__mode(struct scenario *sc, char **w) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_MODE, &r);
 }
 
+void scenario__placement(struct scenario *sc, char **w, size_t n) {
+    Orlop__NodePlacementRequest r = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
+    Orlop__Placing p = ORLOP__PLACING__INIT;
+    Orlop__RequestId id;
+    scenario__request_id(sc, &id);
+    r.request = &id;
+    r.placing = &p;
+    for (size_t i = 1; i < n; i++) {
+        if (str_eq(w[i], "pack")) p.strategy = ORLOP__PLACING__STRATEGY__PACK;
+        if (str_eq(w[i], "spread")) p.strategy = ORLOP__PLACING__STRATEGY__SPREAD;
+        if (str_starts(w[i], "cpu=")) ensure(str_to_u32(w[i] + 4, UINT32_MAX, &p.cpu_percent) == 0);
+        if (str_starts(w[i], "memory="))
+            ensure(str_to_u32(w[i] + 7, UINT32_MAX, &p.memory_percent) == 0);
+    }
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, &r);
+}
+
 void scenario__rm(struct scenario *sc, char **w, size_t n) {
     Orlop__NodeRemoveRequest r = ORLOP__NODE_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;

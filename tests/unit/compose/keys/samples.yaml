@@ -70,7 +70,8 @@ services:
     gpus: [{capabilities: [nvidia], count: 2}, {driver: amd, device_ids: ["1"]}]
     x-orlop: {drain: 3s}
   b: {image: x, scale: 3, cpus: 1.5, mem_limit: 10m, mem_reservation: 5m, pids_limit: 9, restart: always, networks: [n], x-orlop: {on_partition: stop}}
-  f: {image: z, networks: [n], cpu_quota: 50000, cpu_period: 20000, volumes_from: ["a:ro"]}
+  f: {image: z, networks: [n], cpu_quota: 50000, cpu_period: 20000, volumes_from: ["a:ro"],
+      x-orlop: {priority: 5, prefer: [node.labels.disk == ssd], avoid: [service == b]}}
 networks:
   n:
     name: other

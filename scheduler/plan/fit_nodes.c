@@ -1,0 +1,314 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "fit_nodes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/placing.h"
+
+enum {
+    QUESTIONS_MAX = 1024,
+    QUESTIONS_BYTES = 1 << 20,
+    CLASSES_MAX = 1024, /* each costs every service something */
+    MARKED_MANY = 8,    /* one row of so many: all trees anew are cheaper than a path for each */
+};
+
+_Static_assert(STATE_NODES_MAX < UINT16_MAX, "rows and numbers have 16 bits");
+
+/* --- trees ----------------------------------------------------------------------------------- */
+
+static uint32_t narrow(uint64_t n) {
+    return n < UINT32_MAX ? (uint32_t) n : UINT32_MAX;
+}
+
+static struct fit_twig leaf_of(const struct fit_row *r, uint64_t key) {
+    const struct load *has = &r->filling.has;
+    if (key == FIT_OUT) return (struct fit_twig){FIT_OUT, 0, 0};
+    return (struct fit_twig){key, narrow(fit_left(has->cpu_millis, r->cpu_millis)),
+                             narrow((fit_left(has->memory_bytes, r->memory_bytes) >> 20) + 1)};
+}
+
+static struct fit_twig join(struct fit_twig a, struct fit_twig b) {
+    return (struct fit_twig){a.key < b.key ? a.key : b.key,
+                             a.cpu_millis > b.cpu_millis ? a.cpu_millis : b.cpu_millis,
+                             a.memory_mib > b.memory_mib ? a.memory_mib : b.memory_mib};
+}
+
+static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
+    struct fit_twig *tree = &x->twigs[r->tree], twig = leaf_of(r, key);
+    for (uint32_t i = r->leaf; i > 1; i /= 2) {
+        tree[i] = twig;
+        twig = join(twig, tree[i ^ 1]);
+    }
+    tree[1] = twig;
+}
+
+static void grow_trees(struct fit_nodes *x) {
+    for (uint32_t c = 0; c < x->n_classes; c++) {
+        struct fit_twig *tree = &x->twigs[x->classes[c].tree];
+        for (size_t i = x->classes[c].n - 1; i > 0; i--)
+            tree[i] = join(tree[2 * i], tree[2 * i + 1]);
+    }
+}
+
+static void note_marked(struct fit_nodes *x, uint32_t row) {
+    if (x->rows[row].marked) return;
+    x->rows[row].marked = true;
+    x->marked[x->n_marked++] = (uint16_t) row;
+}
+
+void fit_nodes_mark(struct fit_nodes *x, uint32_t row, uint64_t key) {
+    note_marked(x, row);
+    set_path(x, &x->rows[row], key);
+}
+
+static void unmark(struct fit_nodes *x, bool all_trees) {
+    for (uint32_t i = 0; i < x->n_marked; i++) {
+        struct fit_row *r = &x->rows[x->marked[i]];
+        uint64_t key = fit_key(x, x->marked[i], PLACE_NEUTRAL, 0);
+        r->marked = false;
+        if (all_trees)
+            x->twigs[r->tree + r->leaf] = leaf_of(r, key);
+        else
+            set_path(x, r, key);
+    }
+    x->n_marked = 0;
+    if (all_trees) grow_trees(x);
+}
+
+void fit_nodes_unmark(struct fit_nodes *x) {
+    unmark(x, x->n_marked > x->n_rows / MARKED_MANY);
+}
+
+/* The lower key first, and past what has too little, or nothing better than the best so far. */
+static uint64_t dig(const struct fit_nodes *x, const struct fit_class *c, const struct load *one) {
+    const struct fit_twig *tree = &x->twigs[c->tree];
+    const uint32_t cpu = narrow(one->cpu_millis), mib = narrow(one->memory_bytes >> 20);
+    uint32_t stack[2 * 16], n = 0;
+    uint64_t best = FIT_OUT;
+    for (stack[n++] = 1; n;) {
+        uint32_t i = stack[--n];
+        if (tree[i].key >= best || tree[i].cpu_millis < cpu || tree[i].memory_mib < mib) continue;
+        if (i >= c->n) {
+            if (fit_has_room(&x->rows[fit_row_in(tree[i].key)], one)) best = tree[i].key;
+            continue;
+        }
+        uint32_t first = 2 * i + (tree[2 * (size_t) i + 1].key < tree[2 * (size_t) i].key);
+        stack[n++] = first ^ 1;
+        stack[n++] = first;
+    }
+    return best;
+}
+
+uint64_t fit_nodes_lowest(const struct fit_nodes *x, uint32_t class, const struct load *one) {
+    const struct fit_class *c = &x->classes[class];
+    uint64_t key = x->twigs[c->tree + 1].key;
+    return key == FIT_OUT || fit_has_room(&x->rows[fit_row_in(key)], one) ? key : dig(x, c, one);
+}
+
+/* --- rows ------------------------------------------------------------------------------------ */
+
+static void note_class(struct fit_nodes *x, const struct fit_row *r) {
+    x->class_of[r->number] = r->up ? r->class : (uint16_t) x->n_classes;
+}
+
+static void read_row(struct fit_nodes *x, uint32_t row) {
+    struct fit_row *r = &x->rows[row];
+    const struct node *n = r->node;
+    r->filling.has = place__has(n);
+    r->rank = place__rank(&r->filling, x->pack);
+    x->n_up += (uint32_t) n->up - r->up;
+    r->up = n->up;
+    r->takes = n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
+    note_class(x, r);
+    note_marked(x, row);
+}
+
+void fit_nodes_follow(struct fit_nodes *x, struct state *s) {
+    for (uint32_t i = 0; i < x->n_loaded; i++) {
+        struct fit_row *r = &x->rows[x->loaded[i]];
+        r->loaded = false;
+        if (list_empty(&r->node->stirred)) read_row(x, x->loaded[i]);
+    }
+    x->n_loaded = 0;
+    list_each_safe (it, &s->derived.stirred) {
+        list_del(it);
+        read_row(x, x->row_of[list_entry(it, struct node, stirred)->number]);
+    }
+}
+
+void fit_nodes_load(struct fit_nodes *x, uint32_t row, const struct load *one, int32_t by) {
+    struct fit_row *r = &x->rows[row];
+    load_add(&r->filling.has, one, by);
+    r->rank = place__rank(&r->filling, x->pack);
+    if (!r->loaded) x->loaded[x->n_loaded++] = (uint16_t) row;
+    r->loaded = true;
+    note_marked(x, row);
+}
+
+/* --- classes --------------------------------------------------------------------------------- */
+
+/* By the class of each row. */
+static void plant(struct fit_nodes *x) {
+    uint32_t at = 0;
+    memset(x->classes, 0, x->n_classes * sizeof *x->classes);
+    for (uint32_t i = 0; i < x->n_rows; i++) {
+        struct fit_row *r = &x->rows[x->by_size[i]];
+        r->leaf = x->classes[r->class].n++;
+    }
+    for (uint32_t c = 0; c < x->n_classes; c++) {
+        x->classes[c].tree = at;
+        at += 2 * x->classes[c].n;
+    }
+    for (uint32_t i = 0; i <= x->last_number; i++) x->class_of[i] = (uint16_t) x->n_classes;
+    for (uint32_t i = 0; i < x->n_rows; i++) {
+        struct fit_row *r = &x->rows[i];
+        r->tree = x->classes[r->class].tree;
+        r->leaf += x->classes[r->class].n;
+        note_class(x, r);
+        note_marked(x, i);
+    }
+    unmark(x, true);
+}
+
+static void forget_questions(struct fit_nodes *x) {
+    void *value;
+    for (size_t i = 0; map_next(&x->questions, &i, NULL, &value);) {
+        mem_free(((struct fit_answers *) value)->of_class);
+        mem_free(value);
+    }
+    map_fini(&x->questions);
+    x->questions_bytes = 0;
+}
+
+void fit_nodes_make_room(struct fit_nodes *x) {
+    if (map_len(&x->questions) < QUESTIONS_MAX && x->questions_bytes < QUESTIONS_BYTES &&
+        x->n_classes < CLASSES_MAX)
+        return;
+    forget_questions(x);
+    for (uint32_t i = 0; i < x->n_rows; i++) x->rows[i].class = 0;
+    x->n_classes = 1;
+    plant(x);
+}
+
+const struct fit_answers *fit_nodes_answers(const struct fit_nodes *x, const char *question) {
+    return map_get(&x->questions, question);
+}
+
+/* Those of a class that answer as its first row does keep its number. OF_CLASS and PARENT have room for a class for each row. */
+static int split(struct fit_nodes *x, const uint16_t *values, uint16_t *of_class,
+                 uint16_t *parent) {
+    struct index known = {0};
+    int r = 0;
+    for (uint32_t i = x->n_rows; i--;) of_class[x->rows[i].class] = values[i];
+    for (uint32_t i = 0; i < x->n_rows && !r; i++) {
+        struct fit_row *row = &x->rows[i];
+        if (of_class[row->class] == values[i]) continue;
+        uint64_t key = index_pair(row->class, values[i]);
+        uintptr_t class = (uintptr_t) index_get(&known, key);
+        if (!class) {
+            class = x->n_classes++;
+            of_class[class] = values[i];
+            parent[class] = row->class;
+            r = index_set(&known, key, (void *) class);
+        }
+        row->class = (uint16_t) class;
+    }
+    index_fini(&known);
+    return r;
+}
+
+/* The classes from FIRST on are new, and answer what was asked before as their parents did. */
+static int inherit(struct fit_nodes *x, uint32_t first, const uint16_t *parent) {
+    void *value;
+    for (size_t i = 0; map_next(&x->questions, &i, NULL, &value);) {
+        struct fit_answers *a = value;
+        uint16_t *more = mem_resize(a->of_class, x->n_classes, sizeof *more);
+        if (!more) return -ENOMEM;
+        for (uint32_t c = first; c < x->n_classes; c++) more[c] = more[parent[c]];
+        a->of_class = more;
+    }
+    return 0;
+}
+
+int fit_nodes_ask(struct fit_nodes *x, const char *question, const uint16_t *values,
+                  uint32_t n_values) {
+    auto_free uint16_t *of_class = mem_array(2 * (size_t) x->n_rows, sizeof *of_class);
+    auto_free struct fit_answers *a = mem_alloc(sizeof *a);
+    uint32_t before = x->n_classes;
+    if (!a || !of_class || split(x, values, of_class, of_class + x->n_rows) < 0) return -ENOMEM;
+    if (x->n_classes > before && inherit(x, before, of_class + x->n_rows) < 0) return -ENOMEM;
+    auto_free uint16_t *kept = mem_dup(of_class, x->n_classes * sizeof *kept);
+    if (!kept || map_set(&x->questions, question, a) < 0) return -ENOMEM;
+    *steal_ptr(&a) = (struct fit_answers){n_values, steal_ptr(&kept)};
+    x->questions_bytes += strlen(question);
+    if (x->n_classes > before) plant(x);
+    return 0;
+}
+
+/* --- all of it ------------------------------------------------------------------------------- */
+
+static int by_number(const void *a, const void *b) {
+    uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
+    return x < y ? -1 : x > y;
+}
+
+/* Machines of one size side by side: a twig's most free processors and memory are then often of one node. */
+static int sort_by_size(struct fit_nodes *x) {
+    auto_free uint64_t *keys = mem_array(x->n_rows, sizeof *keys);
+    if (!keys) return -ENOMEM;
+    for (uint32_t i = 0; i < x->n_rows; i++)
+        keys[i] =
+            x->rows[i].cpu_millis << 40 | (x->rows[i].memory_bytes >> 30 & 0xffffff) << 16 | i;
+    qsort(keys, x->n_rows, sizeof *keys, by_number);
+    for (uint32_t i = 0; i < x->n_rows; i++) x->by_size[i] = (uint16_t) keys[i];
+    return 0;
+}
+
+int fit_nodes_init(struct fit_nodes *x, const struct state *s) {
+    size_t n = map_len(&s->nodes);
+    void *value;
+    ensure(n);
+    x->pack = s->placing.pack;
+    x->rows = mem_array(n, sizeof *x->rows);
+    for (size_t i = 0; x->rows && map_next(&s->nodes, &i, NULL, &value);) {
+        const struct node *node = value;
+        x->rows[x->n_rows++] = (struct fit_row){.filling = place__filling(node),
+                                                .cpu_millis = placing_cpu_millis(node),
+                                                .memory_bytes = placing_memory_bytes(node),
+                                                .node = node,
+                                                .number = (uint16_t) node->number};
+        if (node->number > x->last_number) x->last_number = node->number;
+    }
+    x->row_of = mem_array((size_t) x->last_number + 1, sizeof *x->row_of);
+    x->class_of = mem_array((size_t) x->last_number + 1, sizeof *x->class_of);
+    x->by_size = mem_array(n, sizeof *x->by_size);
+    x->loaded = mem_array(n, sizeof *x->loaded);
+    x->marked = mem_array(n, sizeof *x->marked);
+    x->classes = mem_array(n, sizeof *x->classes);
+    x->twigs = mem_array(2 * n, sizeof *x->twigs);
+    if (!x->rows || !x->row_of || !x->class_of || !x->by_size || !x->loaded || !x->marked ||
+        !x->classes || !x->twigs || sort_by_size(x) < 0)
+        return -ENOMEM;
+    x->n_classes = 1;
+    for (uint32_t i = 0; i < x->n_rows; i++) {
+        x->row_of[x->rows[i].number] = (uint16_t) i;
+        read_row(x, i);
+    }
+    plant(x);
+    return 0;
+}
+
+void fit_nodes_fini(struct fit_nodes *x) {
+    forget_questions(x);
+    mem_free(x->twigs);
+    mem_free(x->classes);
+    mem_free(x->marked);
+    mem_free(x->loaded);
+    mem_free(x->by_size);
+    mem_free(x->class_of);
+    mem_free(x->row_of);
+    mem_free(x->rows);
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "loads.h"
+
+#include <errno.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/rules_place.h"
+
+enum { MATES_ZERO = 1 << 20 }; /* of what an index holds: fewer are negative */
+
+void loads_fini(struct loads *l) {
+    void *load;
+    for (size_t i = 0; (load = index_next(&l->nodes, &i));) mem_free(load);
+    index_fini(&l->nodes);
+    index_fini(&l->mates);
+    index_fini(&l->last);
+    mem_free(l->steps);
+    *l = (struct loads){0};
+}
+
+uint32_t loads_last(const struct loads *l, const struct service *svc) {
+    if (l->n && l->steps[l->n - 1].svc == svc) return l->n;
+    return (uint32_t) (uintptr_t) index_get(&l->last, (uintptr_t) svc);
+}
+
+static int step(struct loads *l, const struct node *n, const struct service *svc,
+                const struct spec_service *def, int32_t by) {
+    if (l->n == l->cap) {
+        uint32_t cap = l->cap ? 2 * l->cap : 8;
+        struct load_step *more = cap > l->cap ? mem_resize(l->steps, cap, sizeof *more) : NULL;
+        if (!more) return -ENOMEM;
+        l->steps = more;
+        l->cap = cap;
+    }
+    const struct service *other = l->n ? l->steps[l->n - 1].svc : svc;
+    if (other != svc && index_set(&l->last, (uintptr_t) other, (void *) (uintptr_t) l->n) < 0)
+        return -ENOMEM;
+    l->steps[l->n] = (struct load_step){n, svc, def, by, loads_last(l, svc)};
+    l->n++;
+    return 0;
+}
+
+int loads_add(struct loads *l, const struct node *n, const struct service *svc,
+              const struct spec_service *def) {
+    return step(l, n, svc, def, 1);
+}
+
+int loads_take(struct loads *l, const struct node *n, const struct service *svc,
+               const struct spec_service *def) {
+    return step(l, n, svc, def, -1);
+}
+
+/* --- by node --------------------------------------------------------------------------------- */
+
+struct load load_of(const struct spec_service *def) {
+    const struct room_for room = rule_room(def);
+    return (struct load){room.cpu_millis, room.memory_bytes, def->task_bytes, 1,
+                         spec_is_global(def)};
+}
+
+static uint64_t mates_key(const struct node *n, const struct service *svc) {
+    return index_pair(n->number, (uint32_t) svc->id);
+}
+
+static uint32_t mates_of(const struct loads *l, const struct node *n, const struct service *svc) {
+    uintptr_t v = (uintptr_t) index_get(&l->mates, mates_key(n, svc));
+    return v ? (uint32_t) v - MATES_ZERO : 0;
+}
+
+static int sum(struct loads *l, const struct load_step *s) {
+    struct load *load = index_get(&l->nodes, s->node->number);
+    if (!load) {
+        load = mem_zalloc(sizeof *load);
+        if (!load || index_set(&l->nodes, s->node->number, load) < 0) {
+            mem_free(load);
+            return -ENOMEM;
+        }
+    }
+    if (s->svc) {
+        uint32_t mates = mates_of(l, s->node, s->svc) + MATES_ZERO + (uint32_t) s->by;
+        if (index_set(&l->mates, mates_key(s->node, s->svc), (void *) (uintptr_t) mates) < 0)
+            return -ENOMEM;
+    }
+    const struct load one = load_of(s->def);
+    load_add(load, &one, s->by);
+    return 0;
+}
+
+int loads_sum_up(struct loads *l) {
+    for (; l && l->summed < l->n; l->summed++)
+        if (sum(l, &l->steps[l->summed]) < 0) return -ENOMEM;
+    return 0;
+}
+
+struct load loads_on(const struct loads *l, const struct node *n) {
+    ensure(!l || l->summed == l->n);
+    const struct load *load = l ? index_get(&l->nodes, n->number) : NULL;
+    return load ? *load : (struct load){0};
+}
+
+uint32_t loads_mates(const struct loads *l, const struct node *n, const struct service *svc) {
+    ensure(!l || l->summed == l->n);
+    return l ? mates_of(l, n, svc) : 0;
+}

@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "preempt.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/preemption.h"
+#include "scheduler/state/stay.h"
+
+enum { PRIORITY, LASTING, SERVING, VICTIMS, MISSES, MATES, SIZE, COSTS };
+
+struct candidate {
+    const struct task *task;
+    struct room_for room;
+    uint64_t cost[COSTS];
+};
+
+/* Who would leave which node. */
+struct eviction {
+    const struct node *node; /* NULL: none has been found */
+    uint64_t cost[COSTS];
+    const struct task *victims[PREEMPTION_VICTIMS_MAX];
+};
+
+struct search {
+    struct plan *p;
+    struct place x;
+    struct claimant who;
+    struct leanings leanings;
+    bool joined;
+    struct eviction best;
+};
+
+/* --- one node -------------------------------------------------------------------------------- */
+
+static int compare_costs(const uint64_t *a, const uint64_t *b, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (a[i] != b[i]) return a[i] < b[i] ? -1 : 1;
+    return 0;
+}
+
+/* Who stays first: the dearest; of equals by SIZE (1: the small ones), then the oldest. */
+static int compare(const struct candidate *a, const struct candidate *b, int size) {
+    int c = compare_costs(b->cost, a->cost, VICTIMS);
+    if (!c) c = size * compare_costs(&a->cost[SIZE], &b->cost[SIZE], 1);
+    if (!c && a->task->created_ms != b->task->created_ms)
+        c = a->task->created_ms < b->task->created_ms ? -1 : 1;
+    if (!c && a->task->slot != b->task->slot) c = a->task->slot < b->task->slot ? -1 : 1;
+    return c ? c : strcmp(a->task->id, b->task->id);
+}
+
+static int small_first(const void *a, const void *b) {
+    return compare(a, b, 1);
+}
+
+static int large_first(const void *a, const void *b) {
+    return compare(a, b, -1);
+}
+
+static void reserve(struct node *n, struct room_for room, int by) {
+    n->cpu_reserved_millis += (uint64_t) (int64_t) by * room.cpu_millis;
+    n->memory_reserved_bytes += (uint64_t) (int64_t) by * room.memory_bytes;
+}
+
+static struct candidate candidate_of(const struct search *s, const struct task *t) {
+    struct candidate c = {.task = t, .room = rule_room(t->def)};
+    c.cost[PRIORITY] = preemption_rank(&s->who, t->service);
+    c.cost[LASTING] = rule_replicas(t->service) == 1 || stay_ties(t, NULL);
+    c.cost[SERVING] = rule_serving(t);
+    c.cost[SIZE] = c.room.cpu_millis + (c.room.memory_bytes >> 22); /* 4 GiB for a processor */
+    return c;
+}
+
+static bool is_leaving(const struct search *s, const struct task *t) {
+    if (!index_get(&s->p->preempting.victims, (uintptr_t) t))
+        return preemption_is_leaving(&s->who, t);
+    return preemption_rank(&s->who, t->service) != UINT32_MAX;
+}
+
+/* THEN: N without all who leave, or may be made to. Returns how many the latter are. */
+static size_t list_candidates(const struct search *s, const struct node *n, struct node *then,
+                              struct candidate *ret, uint64_t *mates) {
+    size_t count = 0;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        *mates += t->service == s->x.svc && place__is_mate(t);
+        if (is_leaving(s, t)) {
+            reserve(then, rule_room(t->def), -1);
+        } else if (preemption_may_take(&s->who, t)) {
+            ret[count] = candidate_of(s, t);
+            reserve(then, ret[count++].room, -1);
+        }
+    }
+    return count;
+}
+
+/* One after the other may stay, if the task fits beside it. E has the node, and what does not depend on the victims. */
+static void spare(struct search *s, struct node then, const struct candidate *v, size_t n,
+                  struct eviction e) {
+    for (size_t i = 0; i < n; i++) {
+        reserve(&then, v[i].room, 1);
+        if (rule_fits(&then, s->x.def, NULL) == 0) continue;
+        reserve(&then, v[i].room, -1);
+        if (e.cost[VICTIMS] == PREEMPTION_VICTIMS_MAX) return;
+        e.victims[e.cost[VICTIMS]++] = v[i].task;
+        if (v[i].cost[PRIORITY] > e.cost[PRIORITY]) e.cost[PRIORITY] = v[i].cost[PRIORITY];
+        e.cost[LASTING] += v[i].cost[LASTING];
+        e.cost[SERVING] += v[i].cost[SERVING];
+        e.cost[SIZE] += v[i].cost[SIZE];
+    }
+    if (!s->best.node || compare_costs(e.cost, s->best.cost, COSTS) < 0) s->best = e;
+}
+
+/* Replicas that are to come to N. */
+static uint32_t coming(const struct search *s, const struct node *n) {
+    uint32_t more = loads_mates(s->x.loads, n, s->x.svc);
+    list_each (it, &n->claims) {
+        const struct task *t = list_entry(it, struct preemption, link)->task;
+        more += t->service == s->x.svc && t != s->x.claimant;
+    }
+    return more;
+}
+
+/* 1: room can be made on N; -ENOMEM. */
+static int consider(struct search *s, const struct node *n) {
+    if (!n->up || n == s->x.but || (s->x.only && n != s->x.only)) return 0;
+    struct eviction e = {.node = n, .cost[MATES] = coming(s, n)};
+    struct node then = place__loaded(&s->x, n);
+    if (place__belongs(&s->x, n, (uint32_t) e.cost[MATES], s->joined, NULL) < 0 ||
+        rule_hears(&then, s->x.def, NULL) < 0)
+        return 0;
+    auto_free struct candidate *v = mem_array(n->n_tasks + 1, sizeof *v);
+    if (!v) return -ENOMEM;
+    size_t count = list_candidates(s, n, &then, v, &e.cost[MATES]);
+    if (rule_fits(&then, s->x.def, NULL) < 0) return 0;
+    e.cost[MISSES] = place__misses(&s->leanings, n);
+    /* One large victim may do for many small ones, or a small one for a large one. */
+    qsort(v, count, sizeof *v, small_first);
+    spare(s, then, v, count, e);
+    qsort(v, count, sizeof *v, large_first);
+    spare(s, then, v, count, e);
+    return 1;
+}
+
+/* --- all nodes ------------------------------------------------------------------------------- */
+
+static int look_at_nodes(struct search *s) {
+    const struct node *home = place__home(&s->x, s->joined), *sole = home ? home : s->x.only;
+    size_t found = 0;
+    void *n;
+    if (sole) return consider(s, sole);
+    for (size_t i = 0; found < PREEMPT_NODES_MAX && map_next(&s->x.s->nodes, &i, NULL, &n);) {
+        int r = consider(s, n);
+        if (r < 0) return r;
+        found += (size_t) r;
+    }
+    return 0;
+}
+
+/* T: NULL, or who wants the room; what it has claimed comes first, while nobody else would have to leave there. */
+static bool find(struct plan *p, const struct place *x, const struct task *t,
+                 struct eviction *ret) {
+    const struct preemption *claim = t ? preemption_claim(t) : NULL;
+    struct search s = {.p = p, .x = *x, .joined = place__is_joined(x)};
+    s.x.claimant = t;
+    place__leanings(x, &s.leanings);
+    int r = loads_sum_up(x->loads);
+    if (!r) r = preemption_claimant(x->svc, &s.who);
+    const struct node *home = claim ? place__home(x, s.joined) : NULL;
+    if (!r && claim && (!home || home == claim->node)) r = consider(&s, claim->node);
+    if (r >= 0 && (!s.best.node || s.best.cost[VICTIMS])) r = look_at_nodes(&s);
+    preemption_claimant_fini(&s.who);
+    if (r < 0) p->error = r;
+    *ret = s.best;
+    return r >= 0 && s.best.node;
+}
+
+static bool has_priority(const struct service *svc) {
+    return rules_are(svc, RULES_CHOICE) && preemption_choice(svc)->priority;
+}
+
+static bool may_search(struct plan *p) {
+    if (p->preempting.found < PREEMPT_PLAN_MAX) return true;
+    plan__wake(p, p->now_ms + PREEMPT_LOOK_MS);
+    return false;
+}
+
+/* It is asked for each replica on a node that is lost or drained, and the answer is the same. */
+int preempt_would(struct plan *p, const struct place *x, const struct node **ret) {
+    struct preempting *m = &p->preempting;
+    struct eviction e;
+    if (!has_priority(x->svc)) return -ENOSPC;
+    bool any = !x->only && !place__home(x, place__is_joined(x));
+    if (!any || m->def != x->def || (m->node && m->steps != x->loads->n)) {
+        if (any && !may_search(p)) return -ENOSPC;
+        m->node = find(p, x, NULL, &e) ? e.node : NULL;
+        m->def = any ? x->def : NULL;
+        m->steps = x->loads->n;
+        m->found += any && m->node;
+    }
+    *ret = m->node;
+    return m->node ? 0 : -ENOSPC;
+}
+
+/* --- entries --------------------------------------------------------------------------------- */
+
+void preempt_release(struct plan *p, const struct task *t) {
+    const struct preemption *claim = preemption_claim(t);
+    if (claim && loads_take(&p->loads, claim->node, NULL, t->def) < 0) p->error = -ENOMEM;
+}
+
+static Orlop__EntryTaskClaim *add_entry(struct plan *p, const struct task *t) {
+    Orlop__EntryTaskClaim *e =
+        plan__add(p, ORLOP__ENTRY__WHAT_TASK_CLAIM, &orlop__entry_task_claim__descriptor);
+    if (!e) return NULL;
+    e->task = (char *) (uintptr_t) t->id;
+    preempt_release(p, t);
+    return e;
+}
+
+void preempt_give_up(struct plan *p, const struct task *t) {
+    if (preemption_claim(t)) (void) add_entry(p, t); /* a full plan has it the next time */
+}
+
+static void claim_room(struct plan *p, const struct task *t, const struct eviction *from) {
+    char **ids = arena_alloc(&p->arena, (from->cost[VICTIMS] + 1) * sizeof *ids);
+    Orlop__EntryTaskClaim *e = ids ? add_entry(p, t) : NULL;
+    if (!ids) p->error = -ENOMEM;
+    if (!e) return;
+    e->node = from->node->name;
+    e->victims = ids;
+    for (; e->n_victims < from->cost[VICTIMS]; e->n_victims++) {
+        const struct task *victim = from->victims[e->n_victims];
+        ids[e->n_victims] = (char *) (uintptr_t) victim->id;
+        if (index_set(&p->preempting.victims, (uintptr_t) victim, p) < 0) p->error = -ENOMEM;
+    }
+    if (loads_add(&p->loads, from->node, t->service, t->def) < 0) p->error = -ENOMEM;
+    p->preempting.found++;
+}
+
+static bool stands(const struct task *t, const struct eviction *e) {
+    return preemption_claim(t) && preemption_claim(t)->node == e->node && !e->cost[VICTIMS];
+}
+
+bool preempt_for(struct plan *p, const struct place *x, const struct task *t) {
+    struct eviction e;
+    if (!has_priority(t->service) || !(preemption_claim(t) || may_search(p)) ||
+        !find(p, x, t, &e)) {
+        preempt_give_up(p, t);
+        return false;
+    }
+    if (!stands(t, &e)) claim_room(p, t, &e);
+    plan__wake(p, p->now_ms + PREEMPT_LOOK_MS);
+    return true;
+}
+
+/* --- why ------------------------------------------------------------------------------------- */
+
+int preempt_explain(struct plan *p, const struct place *x, const struct task *t, struct err *why) {
+    struct eviction e;
+    if (!why || !has_priority(t->service)) return -ENOSPC;
+    uint32_t priority = preemption_choice(t->service)->priority;
+    const struct err without = *why;
+    if (!find(p, x, t, &e))
+        return err_say(why, -ENOSPC, "%s; nothing below its priority %u can make room",
+                       without.text, priority);
+    if (stands(t, &e))
+        return err_say(why, -EBUSY,
+                       "has priority %u: room on node %s is kept for it, until others have left it",
+                       priority, e.node->name);
+    return err_say(why, -EAGAIN,
+                   "has priority %u: no node has room, and others are to leave node %s for it",
+                   priority, e.node->name);
+}

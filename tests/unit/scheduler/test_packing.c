@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Workloads at random, placed in the order in which they come. A cluster that packs needs at most 3 % more nodes than best fit
+ * decreasing, which knows all of them beforehand; one that spreads keeps equal nodes even. PACKING_SEEDS=A-B runs those. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/plan/place.h"
+#include "scheduler/state/rules.h"
+#include "tests/lib/made.h"
+
+enum { SEEDS = 4, NODES = 400, APPS = 4, SERVICES = 50, LINE = 80, MIB_A_CORE = 4096 };
+
+struct size {
+    uint32_t cpu, mib;
+};
+
+struct workload {
+    struct size nodes[NODES], services[APPS * SERVICES];
+    uint32_t replicas[APPS * SERVICES];
+};
+
+static uint64_t state_of_random;
+
+static uint32_t below(uint32_t n) {
+    state_of_random = state_of_random * 6364136223846793005u + 1442695040888963407u;
+    return (uint32_t) (state_of_random >> 33) % n;
+}
+
+/* Sizes as people write them, and anything between; 2 to 8 GiB for a processor. */
+static void invent(struct workload *w, unsigned long seed, bool equal) {
+    static const uint32_t cores[] = {8, 16, 16, 32},
+                          round[] = {100, 250, 250, 500, 1000, 2000, 4000};
+    state_of_random = seed;
+    for (size_t i = 0; i < NODES; i++) {
+        uint32_t n = equal ? 16 : cores[below(array_len(cores))];
+        w->nodes[i] = (struct size){1000 * n, MIB_A_CORE * n};
+    }
+    for (size_t i = 0; i < array_len(w->services); i++) {
+        uint32_t cpu = seed & 2 ? round[below(array_len(round))] : 100 + below(2400);
+        w->services[i] = (struct size){cpu, cpu * (2048u << below(3)) / 1000};
+        w->replicas[i] = 1 + below(below(10) ? 12 : 100);
+    }
+}
+
+static void make(struct state *s, const struct workload *w) {
+    char name[16], text[SERVICES][LINE];
+    const char *lines[SERVICES];
+    state_init(s);
+    s->rules = RULES_NEWEST;
+    for (size_t i = 0; i < NODES; i++) {
+        Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
+        inv.cpu_millis = w->nodes[i].cpu;
+        inv.memory_bytes = (uint64_t) w->nodes[i].mib << 20;
+        snprintf(name, sizeof name, "n%zu", i);
+        made_node(s, name, &inv, NULL, 0);
+    }
+    for (size_t i = 0; i < array_len(w->services); i++) {
+        lines[i % SERVICES] = text[i % SERVICES];
+        snprintf(text[i % SERVICES], LINE, "service s%zu cpu=%u memory=%u", i, w->services[i].cpu,
+                 w->services[i].mib);
+        snprintf(name, sizeof name, "a%zu", i / SERVICES);
+        if (i % SERVICES == SERVICES - 1) made_app(s, name, lines, SERVICES);
+    }
+}
+
+/* RET: by node, what it has got. */
+static void place_all(const struct workload *w, bool pack, struct size ret[static NODES]) {
+    struct state s;
+    struct loads loads = {0};
+    make(&s, w);
+    made_placing(&s, pack, 0);
+    for (size_t i = 0; i < array_len(w->services); i++) {
+        char app[16], name[16];
+        snprintf(app, sizeof app, "a%zu", i / SERVICES);
+        snprintf(name, sizeof name, "s%zu", i);
+        const struct service *svc = state_service(&s, app, name);
+        const struct place p = {.s = &s,
+                                .svc = svc,
+                                .spec = state_spec_of(svc),
+                                .def = rule_wanted(svc),
+                                .slot = 1,
+                                .loads = &loads};
+        bool has[NODES] = {0};
+        for (uint32_t k = 0; k < w->replicas[i]; k++) {
+            const struct node *n;
+            assert_int_equal(place_pick(&p, &n, NULL), 0);
+            assert_int_equal(loads_add(&loads, n, svc, p.def), 0);
+            assert_true(pack || !has[n->number - 1]);
+            has[n->number - 1] = true;
+            ret[n->number - 1].cpu += w->services[i].cpu;
+            ret[n->number - 1].mib += w->services[i].mib;
+        }
+    }
+    loads_fini(&loads);
+    state_fini(&s);
+}
+
+/* --- best fit decreasing --------------------------------------------------------------------- */
+
+/* Processors and memory in one unit. */
+static uint64_t bulk(struct size s) {
+    return (uint64_t) s.cpu * MIB_A_CORE + (uint64_t) s.mib * 1000;
+}
+
+/* The node in use that has least left then; else the largest empty one. */
+static size_t best_fit(const struct workload *w, const struct size *used, struct size s) {
+    size_t best = NODES, empty = NODES;
+    uint64_t least = UINT64_MAX;
+    for (size_t i = 0; i < NODES; i++) {
+        if (!used[i].cpu && (empty == NODES || w->nodes[i].cpu > w->nodes[empty].cpu)) empty = i;
+        if (!used[i].cpu || used[i].cpu + s.cpu > w->nodes[i].cpu ||
+            used[i].mib + s.mib > w->nodes[i].mib)
+            continue;
+        if (bulk(w->nodes[i]) - bulk(used[i]) >= least) continue;
+        least = bulk(w->nodes[i]) - bulk(used[i]);
+        best = i;
+    }
+    return best < NODES ? best : empty;
+}
+
+static void best_fit_decreasing(const struct workload *w, struct size ret[static NODES]) {
+    bool done[APPS * SERVICES] = {0};
+    for (size_t round = 0; round < array_len(done); round++) {
+        size_t next = SIZE_MAX;
+        for (size_t i = 0; i < array_len(done); i++)
+            if (!done[i] && (next == SIZE_MAX || bulk(w->services[i]) > bulk(w->services[next])))
+                next = i;
+        done[next] = true;
+        for (uint32_t k = 0; k < w->replicas[next]; k++) {
+            size_t n = best_fit(w, ret, w->services[next]);
+            assert_true(n < NODES);
+            ret[n].cpu += w->services[next].cpu;
+            ret[n].mib += w->services[next].mib;
+        }
+    }
+}
+
+static uint32_t in_use(const struct size used[static NODES]) {
+    uint32_t n = 0;
+    for (size_t i = 0; i < NODES; i++) n += used[i].cpu > 0;
+    return n;
+}
+
+static void test_packing_comes_close_to_best_fit_decreasing(void **state) {
+    (void) state;
+    unsigned long first = 1, last = SEEDS, all = 0, all_theirs = 0, above = 0;
+    const char *seeds = getenv("PACKING_SEEDS");
+    double worst = 0;
+    if (seeds) assert_int_equal(sscanf(seeds, "%lu-%lu", &first, &last), 2);
+    for (unsigned long seed = first; seed <= last; seed++) {
+        static struct workload w;
+        struct size ours[NODES] = {0}, theirs[NODES] = {0};
+        invent(&w, seed, seed & 1);
+        place_all(&w, true, ours);
+        best_fit_decreasing(&w, theirs);
+        double ratio = (double) in_use(ours) / in_use(theirs);
+        all += in_use(ours);
+        all_theirs += in_use(theirs);
+        above += ratio > 1.03;
+        if (ratio > worst) worst = ratio;
+    }
+    print_message("%lu nodes against %lu; at worst %.3f times as many; %lu workloads above 1.03\n",
+                  all, all_theirs, worst, above);
+    assert_true(all * 100 <= all_theirs * 103);
+}
+
+/* No two nodes differ by more than the largest replica, and no node has two of a service. */
+static void test_spreading_keeps_equal_nodes_even(void **state) {
+    (void) state;
+    static struct workload w;
+    struct size used[NODES] = {0};
+    uint32_t least = UINT32_MAX, most = 0, largest = 0;
+    invent(&w, 1, true);
+    place_all(&w, false, used);
+    for (size_t i = 0; i < array_len(w.services); i++)
+        if (w.services[i].mib > largest) largest = w.services[i].mib;
+    for (size_t i = 0; i < NODES; i++) {
+        uint32_t cpu = used[i].cpu * MIB_A_CORE / 1000, mib = cpu > used[i].mib ? cpu : used[i].mib;
+        if (mib < least) least = mib;
+        if (mib > most) most = mib;
+    }
+    assert_true(most - least <= largest);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_packing_comes_close_to_best_fit_decreasing),
+        cmocka_unit_test(test_spreading_keeps_equal_nodes_even),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
