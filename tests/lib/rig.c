@@ -187,13 +187,18 @@ void rig_spec_fini(struct rig_spec *s) {
 }
 
 void rig_hide_heap(bool hidden) {
+    extern char end[]; /* the linker's: without random addresses "[heap]" begins with static data */
+    uintptr_t page = (uintptr_t) sysconf(_SC_PAGESIZE);
+    uintptr_t lowest = ((uintptr_t) end + page - 1) / page * page;
     char line[512];
     FILE *f = fopen("/proc/self/maps", "re");
     while (f && fgets(line, sizeof line, f)) {
         uintptr_t from, to;
         if (!strstr(line, "[heap]") || sscanf(line, "%" SCNxPTR "-%" SCNxPTR, &from, &to) != 2)
             continue;
-        (void) madvise((void *) from, to - from, hidden ? MADV_DONTFORK : MADV_DOFORK);
+        if (from < lowest) from = lowest;
+        if (from < to)
+            (void) madvise((void *) from, to - from, hidden ? MADV_DONTFORK : MADV_DOFORK);
     }
     if (f) (void) fclose(f);
 }
