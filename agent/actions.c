@@ -331,7 +331,12 @@ static void describe_done(uv_work_t *w, int status) {
     mem_free(j);
 }
 
-static void describe(struct agent *a, const struct task *t) {
+static void describe(struct agent *a, struct task *t) {
+    struct err err = {0};
+    int r = docker_socket_open(&a->docker, t, &err);
+    if (r < 0 && r != -ENOENT) /* else an older release has started it */
+        log_warn("task.docker", "task=%s err=\"%s\" next=\"none until it starts again\"", t->id,
+                 err.text);
     struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
     prepare_fill(a, j, t); /* networks do not matter */
     j->in.task = core_must(arena_copy(&j->arena, &t->st->spec->base));
@@ -408,8 +413,9 @@ static void start_later(struct agent *a, const struct task *t, const char *why) 
                                              .text = why});
 }
 
-static void start(struct agent *a, const struct task *t) {
+static void start(struct agent *a, struct task *t) {
     struct prepared *p = t->parts.prepared;
+    struct err err = {0};
     if (!add_client(a, t, p)) {
         core_task_event(&a->core, REC_EV_NO_CLIENT, t->id);
         return;
@@ -417,6 +423,10 @@ static void start(struct agent *a, const struct task *t) {
     note_attempt(a, t);
     if (p->n_fds == 0) {
         start_later(a, t, "its descriptors went with a START whose answer got lost");
+        return;
+    }
+    if (docker_socket_open(&a->docker, t, &err) < 0) {
+        start_later(a, t, err.text);
         return;
     }
     int r = klink_start(a->klink, &p->spec, p->fds, p->n_fds);

@@ -21,6 +21,7 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "runtime/container/cgroup.h"
 
 enum { LINK_POLL_MS = 20, LINK_CUT_MS = 100, LINK_SAY_MS = 10000 };
 
@@ -29,6 +30,7 @@ enum { LINK_POLL_MS = 20, LINK_CUT_MS = 100, LINK_SAY_MS = 10000 };
 struct clean_job {
     uv_work_t work;
     uv_timer_t timer;
+    bool has_worker; /* that of its docker.sock may be in its cgroup */
     struct agent *agent;
     char id[TASK_ID_MAX], sandbox[TASK_SANDBOX_MAX];
     const Orlop__TaskSpec
@@ -57,6 +59,8 @@ static bool is_silent(const struct clean_job *j) {
 
 static void clean_run(uv_work_t *w) {
     struct clean_job *j = container_of(w, struct clean_job, work);
+    if (j->has_worker) /* no stray; whether all have ended is seen next */
+        (void) !cgroup_kill(j->agent->core.paths.cgroup, j->sandbox, NULL);
     j->status = cleanup_attempt(&j->agent->core.paths, j->sandbox, &j->err);
 }
 
@@ -151,6 +155,8 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
     snprintf(j->id, sizeof j->id, "%s", t->id);
     task_sandbox_name(t->id, t->boot, attempt, j->sandbox);
     j->spec = t->st ? t->st->spec : NULL;
+    j->has_worker = t->parts.docker != NULL;
+    docker_socket_close(t);
     j->since_ms = clock_mono_ms();
     j->sockets = steal_fd(&t->parts.sockets);
     uv_timer_init(a->core.loop, &j->timer);
@@ -224,6 +230,7 @@ void actions_release(struct task *t) {
     health_unwatch(t);
     silent_unwatch(t);
     hooks_end(t);
+    docker_socket_close(t);
     machines_let_go(t);
     list_del(&t->parts.untold);
     prepared_free(steal_ptr(&t->parts.prepared));

@@ -10,6 +10,7 @@
 #define ORLOP_AGENT_AGENT_H
 
 #include "agent/core/core.h"
+#include "agent/docker_sockets.h"
 #include "agent/prepare/microvm_node.h"
 #include "runtime/base/str.h"
 
@@ -35,6 +36,7 @@ struct agent {
     struct asession *session;
     struct schedulers *schedulers;
     struct alease *lease;
+    struct docker_sockets docker;
 
     bool swept, sweeping;      /* leftovers of nobody were, are looked for */
     struct strv volumes_going; /* removals under way */

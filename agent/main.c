@@ -395,6 +395,11 @@ static Orlop__ImageUse *images_taken(void *ctx, uint64_t *ret_serial) {
 static const struct asession_ops session_ops = {
     .members = heard_members, .answered = heartbeat_answered, .image_use = images_taken};
 
+static struct bus_conn *leader(void *ctx) {
+    const struct agent *a = ctx;
+    return a->session ? asession_conn(a->session) : NULL;
+}
+
 static int make_parts(struct agent *a, struct err *err) {
     struct core *c = &a->core;
     char path[PATHS_FULL_MAX];
@@ -412,6 +417,7 @@ static int make_parts(struct agent *a, struct err *err) {
     if (r == 0) r = aconns_new(c, a->kernel, &a->conns);
     if (r == 0) r = bus_new(c->loop, &a->bus);
     if (r == 0) r = requests_new(a);
+    a->docker = (struct docker_sockets){.core = c, .bus = a->bus, .leader = leader, .ctx = a};
     return r < 0 ? err_set(err, r, "start the agent's parts") : 0;
 }
 

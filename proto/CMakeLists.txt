@@ -24,4 +24,4 @@ add_subdirectory(guest)
 add_subdirectory(identity)
 add_subdirectory(bus)
 
-target_sources(orlop_proto PRIVATE microvm.c)
+target_sources(orlop_proto PRIVATE docker_socket.c microvm.c)

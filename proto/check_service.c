@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "check.h"
 #include "check_bounds.h"
 #include "constraint.h"
+#include "docker_socket.h"
 #include "logging.h"
 #include "microvm.h"
 #include "runtime/base/image_name.h"
@@ -261,6 +263,8 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
                        s->pid_mode, s->ipc_mode);
     if (*s->ipc_mode && s->shm_size_bytes)
         return err_say(err, -EINVAL, "shm_size has no place beside the host's /dev/shm");
+    if ((unsigned) s->docker_api > ORLOP__SERVICE__DOCKER_API__NODE)
+        return err_say(err, -EINVAL, "docker_api %d is not known", (int) s->docker_api);
     Orlop__SandboxSpec passed_on = ORLOP__SANDBOX_SPEC__INIT;
     settings_copy(s, &passed_on);
     int r = settings_check(&passed_on, err);
@@ -448,10 +452,10 @@ static const char *confines_less(const Orlop__Service *s) {
     return NULL;
 }
 
-/* What would lead a tenant's task to what is not the tenant's. */
-static const char *opens_node(const Orlop__Service *s) {
+const char *check_opens_node(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++)
-        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND) return "a bind mount";
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND && !docker_socket_is(s, s->mounts[i]))
+            return "a bind mount";
     for (size_t i = 0; i < s->n_post_start; i++)
         if (s->post_start[i]->privileged) return "a privileged hook";
     for (size_t i = 0; i < s->n_pre_stop; i++)
@@ -492,7 +496,7 @@ static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err
                        "tenant %s must not have a port below 1024: who asks there takes it for the "
                        "machine itself; publish a higher one, as in \"8080:80\"",
                        a->tenant);
-    const char *what = *a->tenant ? opens_node(s) : NULL;
+    const char *what = *a->tenant ? check_opens_node(s) : NULL;
     for (size_t i = 0; *a->tenant && !what && i < a->n_volumes; i++)
         if (a->volumes[i]->n_options) what = "driver_opts of a volume";
     if (what)

@@ -2,6 +2,7 @@
 #include "proto/microvm.h"
 
 #include "proto/defaults.h"
+#include "proto/docker_socket.h"
 #include "proto/limits.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -25,7 +26,8 @@ uint64_t microvm_bytes(const Orlop__Service *s) {
 
 static bool mounts_host(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++)
-        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND) return true;
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND && !docker_socket_is(s, s->mounts[i]))
+            return true;
     return false;
 }
 
@@ -57,6 +59,7 @@ bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal
         {mounts_host(s),
          {"volumes", "no folder of the node is shared with a guest: use configs, secrets or a "
                      "named volume"}},
+        {docker_socket_wanted(s), {"volumes", "docker.sock: no socket leads out of a guest"}},
         {borrows_volumes(s), {"volumes_from", "a disk is in one machine at a time"}},
         {*s->apparmor, {"security_opt", "the guest's kernel has no AppArmor profile"}},
         {r->memory_swap_bytes, {"memswap_limit", SWAP}},

@@ -15,6 +15,10 @@ enum { PREPARE_PATH_MAX = PATHS_FULL_MAX + 128 };
 /* Parts of a task's files that the next one of its slot may go on with. */
 #define PREPARE_ANONYMOUS "anon"
 #define PREPARE_ROOT "upper"
+/* Of an attempt's private files: the folder with its docker.sock, and where the container has that. */
+#define PREPARE_SOCKET_DIR "docker"
+#define PREPARE_SOCKET "docker.sock"
+#define PREPARE_SOCKET_TARGET "/.orlop-docker"
 /* TASK has anonymous volumes. */
 bool prepare_has_anonymous(const struct paths *p, const char *task);
 /* Task TO takes PART of FROM, which is gone, unless it has one: in one step, whoever is killed. 1: it has

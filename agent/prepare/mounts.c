@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,12 +16,14 @@
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
 #include "proto/check.h"
+#include "proto/docker_socket.h"
 #include "proto/tenant.h"
 #include "proto/value.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "runtime/base/sys.h"
 #include "runtime/container/prepare.h"
 #include "runtime/container/user.h"
 
@@ -272,8 +275,47 @@ static bool is_missing(const Orlop__Mount *mount) {
     return mount->is_socket && (stat(mount->source, &st) < 0 || !S_ISSOCK(st.st_mode));
 }
 
+/* Where /var/run leads to /run, a second link would be mounted on what the first leads to. */
+static bool has_twin(const struct mounts *m, const char *target) {
+    const Orlop__SandboxSpec *s = &m->out->spec;
+    auto_fd int run = sys_open_in_root(m->out->fds[s->fd_root], "/var/run", O_PATH | O_NOFOLLOW, 0);
+    struct stat st;
+    bool same = run >= 0 && fstat(run, &st) == 0 && S_ISLNK(st.st_mode);
+    for (size_t i = 0; same && i < s->n_mounts; i++)
+        if (str_eq(docker_socket_in_run(s->mounts[i]->target), docker_socket_in_run(target)))
+            return true;
+    return false;
+}
+
+static int add_socket_folder(struct mounts *m, const char *link, struct err *err) {
+    char dir[PREPARE_PATH_MAX + 16];
+    snprintf(dir, sizeof dir, "%s/" PREPARE_SOCKET_DIR, m->private_dir);
+    if (mkdir(dir, 0755) < 0 || symlink(PREPARE_SOCKET_TARGET "/" PREPARE_SOCKET, link) < 0)
+        return err_set(err, -errno, "make %s", dir);
+    return add_bind(m, &(struct prepare_bind){.source = dir, .read_only = true},
+                    PREPARE_SOCKET_TARGET, err);
+}
+
+/* A socket that is mounted is dead for good with who listens. So its folder is, in which each agent makes it anew
+ * (agent/docker_sockets.h), and where the service wants the socket, a symbolic link. */
+static int add_docker_socket(struct mounts *m, const char *target, struct err *err) {
+    char link[PREPARE_PATH_MAX + 16];
+    snprintf(link, sizeof link, "%s/link", m->private_dir);
+    int r = has_target(m, PREPARE_SOCKET_TARGET) ? 0 : add_socket_folder(m, link, err);
+    if (r < 0 || has_twin(m, target)) return r;
+    int fd =
+        sys_open_tree(AT_FDCWD, link, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_SYMLINK_NOFOLLOW);
+    if (fd < 0) return err_set(err, fd, "mount %s", target);
+    r = add_detached(m, fd, true, target, err);
+    if (r < 0) return r;
+    struct mount_attr how = {.attr_set = MOUNT_ATTR_RDONLY, .propagation = MS_PRIVATE};
+    r = sys_mount_setattr(fd, "", AT_EMPTY_PATH, &how);
+    return r < 0 ? err_set(err, r, "mount %s", target) : 0;
+}
+
 static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
     if (m->vm) return err_say(err, -EOPNOTSUPP, "a micro-VM shares no folder with its node");
+    if (docker_socket_is(m->in->task->spec, mount)) return add_docker_socket(m, mount->target, err);
     if (*mount->source != '/')
         return err_say(err, -EINVAL, "bind mount: '%s' is not an absolute path", mount->source);
     if (is_missing(mount)) return 0;

@@ -156,7 +156,7 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
 bool task_has_parts(const struct task *t) {
     const struct task_parts *p = &t->parts;
     return p->prepared || p->sockets >= 0 || p->health || p->silent || p->hooks || p->booting ||
-           p->forward || !list_empty(&p->untold);
+           p->forward || p->docker || !list_empty(&p->untold);
 }
 
 bool task_holds(const struct task *t) {

@@ -122,12 +122,13 @@ struct task_parts {
     uint64_t left_idx; /* actions.c: the newest set when its connections were first looked for */
     int sockets;       /* actions_remove.c: /proc's count of those in its network; -1: not open */
     bool relinking;    /* network/relink.c: a job makes its links again */
-    struct health_watch *health; /* health.c: while it runs and is not paused */
-    struct silent_watch *silent; /* network/silent.c: until its published ports are listened on */
-    struct hook_run *hooks;      /* hooks.c: its post_start or pre_stop */
-    struct machine *booting;     /* machines.c: a micro-VM whose workload does not run yet */
-    struct log_forward *forward; /* logs/forward.c: while lines may have to be sent on */
-    struct list untold;          /* session/: among those whose status has changed, in that order */
+    struct health_watch *health;  /* health.c: while it runs and is not paused */
+    struct silent_watch *silent;  /* network/silent.c: until its published ports are listened on */
+    struct hook_run *hooks;       /* hooks.c: its post_start or pre_stop */
+    struct machine *booting;      /* machines.c: a micro-VM whose workload does not run yet */
+    struct log_forward *forward;  /* logs/forward.c: while lines may have to be sent on */
+    struct docker_socket *docker; /* docker_sockets.c: from its start until it is cleaned */
+    struct list untold; /* session/: among those whose status has changed, in that order */
 };
 
 struct task {

@@ -4,6 +4,7 @@
 
 #include "manifest.h"
 #include "proto/check.h"
+#include "proto/docker_socket.h"
 #include "proto/value.h"
 
 static Orlop__Mount *new_mount(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *at,
@@ -37,7 +38,7 @@ static void bind(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_nod
     mount->create_host_path = !create || cf_get_bool(options, "create_host_path");
     bool engine = full && is_engine_socket(full);
     mount->is_socket = engine && mount->create_host_path; /* else its absence is an error */
-    if (engine)
+    if (engine && !docker_socket_is_path(full))
         cf_warn(
             m->c, v, "ignored",
             "Orlop has no such socket: %.200s is mounted only where another engine has made it, "
@@ -208,6 +209,51 @@ static Orlop__ContentUse *use(struct cf_manifest *m, const struct cf_node *n,
     return u;
 }
 
+/* --- docker.sock --- */
+
+/* Where the file has M; what comes by `volumes_from` has the service. */
+static const struct cf_node *place_of(const struct cf_node *service, const Orlop__Mount *mount) {
+    const struct cf_node *list = cf_get(service, "volumes");
+    for (uint32_t i = 0; list && i < list->n; i++) {
+        const char *target = cf_get_str(list->items[i], "target");
+        if (target && str_eq(target, mount->target)) return list->items[i];
+    }
+    return service;
+}
+
+static Orlop__Service__DockerApi right_of(const char *word) {
+    return str_eq(word, "all")    ? ORLOP__SERVICE__DOCKER_API__ALL
+           : str_eq(word, "app")  ? ORLOP__SERVICE__DOCKER_API__APP
+           : str_eq(word, "node") ? ORLOP__SERVICE__DOCKER_API__NODE
+                                  : ORLOP__SERVICE__DOCKER_API__READ;
+}
+
+/* `:ro` holds nobody back with Docker, but who writes it means that. */
+static void docker_api(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    const struct cf_node *said = cf_get(cf_get(service, "x-orlop"), "docker_api"), *writes = NULL;
+    bool mounted = false;
+    if (said) s->docker_api = right_of(said->s);
+    for (size_t i = 0; i < s->n_mounts; i++) {
+        const Orlop__Mount *v = s->mounts[i];
+        if (v->kind != ORLOP__MOUNT__KIND__BIND || !docker_socket_is_path(v->source)) continue;
+        mounted = true;
+        if (docker_socket_is(s, v) && !v->read_only) writes = place_of(service, v);
+        if (!docker_socket_is(s, v) && s->docker_api != ORLOP__SERVICE__DOCKER_API__NODE)
+            cf_warn(m->c, place_of(service, v), "ignored",
+                    "%.200s lies in a folder of the node: it gets no socket of its own there, but "
+                    "what the node has at %.200s",
+                    v->target, v->source);
+    }
+    if (said && !mounted)
+        cf_issue(m->c, said, "conflict",
+                 "it mounts no /var/run/docker.sock: add that to `volumes`");
+    if (!said && writes) s->docker_api = ORLOP__SERVICE__DOCKER_API__ALL;
+    if (s->docker_api == ORLOP__SERVICE__DOCKER_API__ALL && docker_socket_wanted(s))
+        cf_warn(m->c, said ? said : writes, "docker-api",
+                "by docker.sock it may do everything, as root on every node (a tenant's: all that "
+                "the tenant may); `:ro`, or `x-orlop: {docker_api: app}`, gives less");
+}
+
 void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
     const struct {
         const char *key;
@@ -220,6 +266,7 @@ void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
             lists[k].add(m, s, list->items[i]);
         }
     }
+    docker_api(m, s, service);
     const struct cf_node *secrets = cf_get(service, "secrets"),
                          *configs = cf_get(service, "configs");
     for (uint32_t i = 0; secrets && i < secrets->n; i++)

@@ -473,6 +473,8 @@ static const struct cf_table provider_table = {KEYS(provider_keys)};
 /* ---- a service ---- */
 
 static const struct cf_key orlop_keys[] = {
+    {"docker_api", TEXT, .words = WORDS("all", "app", "read", "node"), DOES,
+     .why = "what it may do by the docker.sock that it mounts"},
     {"drain", DURATION, DOES},
     {"priority", INT, .max = LIMIT_PRIORITY, DOES,
      .why = "where no node has room, containers of a lower one leave"},

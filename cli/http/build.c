@@ -182,6 +182,11 @@ static void on_ready(uv_poll_t *p, int status, int events) {
 
 /* WISH is taken. NULL: it is answered. */
 static struct building *begin(struct call *c, json_t *wish) {
+    if (c->orlop->of_service) {
+        json_decref(wish);
+        call_refuse(c, 403, "images are built by the machine's own docker.sock alone");
+        return NULL;
+    }
     int fd = c->orlop->builds < BUILDS_MAX ? builder_call(c->orlop->door) : -EAGAIN;
     if (fd < 0) {
         json_decref(wish);

@@ -35,6 +35,7 @@ struct orlop {
     uint64_t writes;
     bool writers[HTTP_CONNECTIONS_MAX]; /* call_request_id: which numbers calls have */
     int door;                           /* builder.h */
+    bool of_service;                    /* clients are in a container, and there is no door */
     unsigned builds;                    /* that run */
     struct list execs, consoles;        /* exec.c */
 };

@@ -9,6 +9,7 @@
 #include "cli/docker/listed.h"
 #include "cli/screen/render.h"
 #include "docker.h"
+#include "draining.h"
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 
@@ -219,7 +220,9 @@ void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret)
 static void answer_one(struct call *c) {
     const struct look *l = c->data;
     struct docker_around x = around(l, l->one->info->app);
-    call_answer(c, 200, docker_container(l->one, &x));
+    json_t *j = docker_container(l->one, &x);
+    if (c->orlop->of_service) draining_show(l->one->info, j);
+    call_answer(c, 200, j);
 }
 
 static void ask_its_spec(struct call *c) {

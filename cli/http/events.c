@@ -4,6 +4,7 @@
 #include "cli/docker/event.h"
 #include "cli/duration.h"
 #include "docker.h"
+#include "draining.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
@@ -67,6 +68,7 @@ static void write_event(struct call *c, const Orlop__Event *e) {
     }
     json_decref(all);
     write_message(c, docker_network_message(e));
+    if (c->orlop->of_service) write_message(c, draining_message(e));
 }
 
 static void on_message(struct call *c, const uint8_t *body, size_t len) {

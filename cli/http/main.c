@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "builder.h"
+#include "guest.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
@@ -204,6 +205,7 @@ int main(int argc, char *argv[]) {
     struct holder h = {.listener = -1};
     struct err err = {0};
     fd_fill_standard();
+    if (argc > 1 && str_eq(argv[1], "--for")) return guest_main(argc - 2, argv + 2);
     if (argc != 2) {
         (void) fputs("orlop-http is started by Orlop, when ORLOP_DOCKER_API=1 is set\n", stderr);
         return 2;

@@ -116,6 +116,7 @@ int worker_run(int listener, int door, const char *url, struct err *err) {
     if (r < 0) return err_set(err, r, "make an event loop");
     w.timer.data = &w;
     w.orlop.door = door;
+    w.orlop.of_service = door < 0;
     r = connect_to_orlop(&w, url, err);
     if (r < 0) return r;
     const struct http_ops ops = {docker_serve, docker_streams, docker_headers};

@@ -14,7 +14,7 @@ enum { WORKER_IDLE_S = 60 };
 
 /* Give up all rights but to connect to the socket API. To be called before there is a second thread; goes on in a child. */
 must_use int worker_confine(const char *api, struct err *err);
-/* To its end. DOOR: builder.h. URL: of Orlop's API. */
+/* To its end. DOOR: builder.h; -1 for that of a service (guest.h). URL: of Orlop's API. */
 must_use int worker_run(int listener, int door, const char *url, struct err *err);
 
 #endif

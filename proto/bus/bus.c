@@ -31,13 +31,15 @@ static void close_handle(uv_handle_t *h) {
     uv_close(h, on_handle_closed);
 }
 
+static void free_listener(struct bus_listener *l) {
+    ensure(l->conns == 0);
+    list_del(&l->link);
+    map_fini(&l->members);
+    mem_free(l);
+}
+
 static void free_listeners(struct bus *b) {
-    list_each_safe (at, &b->listeners) {
-        struct bus_listener *l = list_entry(at, struct bus_listener, link);
-        ensure(l->conns == 0);
-        map_fini(&l->members);
-        mem_free(l);
-    }
+    list_each_safe (at, &b->listeners) free_listener(list_entry(at, struct bus_listener, link));
 }
 
 static void finish_if_idle(struct bus *b) {
@@ -94,7 +96,13 @@ static void on_beat(uv_timer_t *t) {
     struct bus *b = t->data;
     list_each (at, &b->conns) conn__beat(list_entry(at, struct bus_conn, link));
     if (b->closing) return;
-    list_each (at, &b->listeners) wire_accept(list_entry(at, struct bus_listener, link)->wire);
+    list_each_safe (at, &b->listeners) {
+        struct bus_listener *l = list_entry(at, struct bus_listener, link);
+        if (l->wire)
+            wire_accept(l->wire);
+        else if (l->conns == 0)
+            free_listener(l);
+    }
 }
 
 static void on_redial(uv_timer_t *t) {
@@ -159,6 +167,14 @@ int bus_listen(struct bus *b, const char *url, const struct bus_conn_ops *ops, v
     wire_accept(l->wire);
     if (ret) *ret = l;
     return 0;
+}
+
+void bus_listener_close(struct bus_listener *l) {
+    wire_listener_close(steal_ptr(&l->wire));
+    list_each (at, &l->bus->conns) {
+        struct bus_conn *c = list_entry(at, struct bus_conn, link);
+        if (c->listener == l) bus_conn_close(c);
+    }
 }
 
 int bus_listener_port(const struct bus_listener *l) {

@@ -103,6 +103,8 @@ must_use int bus_set_identity(struct bus *b, const struct identity *id, struct e
  * -EADDRINUSE), "tls://HOST:PORT" (-ENOKEY without an identity) or "tcp://127.0.0.1:0" for tests. OPS and CTX serve every accepted connection. */
 must_use int bus_listen(struct bus *b, const char *url, const struct bus_conn_ops *ops, void *ctx,
                         struct bus_listener **ret, struct err *err);
+/* Its connections end, too. None of them asks any more; `down` is the last that they say. */
+void bus_listener_close(struct bus_listener *l);
 int bus_listener_port(const struct bus_listener *l); /* of tcp and tls; 0 otherwise */
 
 /* A standing connection that dials again for ever; up() tells each success. "node://HOST:PORT" is tls:// to a machine
@@ -138,6 +140,8 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
 /* What S sends does not wait until the connection's queue has room, only for credit: for the stream
  * by which one end knows that the other one lives, whatever else the two have to say. */
 void bus_stream_urgent(struct bus_stream *s);
+/* FREED is called after closed(), whoever has the stream by then. One for each stream. */
+void bus_stream_on_free(struct bus_stream *s, void (*freed)(void *ctx), void *ctx);
 struct bus_conn *bus_stream_conn(struct bus_stream *s);
 
 /* Queue one DATA message. 0; -EAGAIN: no credit or connection queue full, nothing was taken, wait

@@ -61,7 +61,7 @@ struct bus_group {
 struct bus_listener {
     struct list link;
     struct bus *bus;
-    struct wire_listener *wire;
+    struct wire_listener *wire; /* NULL: it is closed, and freed once its connections are */
     const struct bus_conn_ops *ops;
     void *ctx;
     size_t conns;
@@ -120,6 +120,8 @@ struct bus_stream {
     uint64_t id;
     const struct bus_stream_ops *ops;
     void *ctx;
+    void (*freed)(void *ctx);
+    void *freed_ctx;
     bool ours;                  /* we sent OPEN */
     bool local_end, remote_end; /* END sent, received */
     bool over;                  /* on conn->over, out of the table */

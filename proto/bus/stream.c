@@ -90,8 +90,15 @@ static struct bus_stream *stream_new(struct bus_conn *c, uint64_t id, bool ours)
 }
 
 static void stream_free(struct bus_stream *s) {
+    if (s->freed) s->freed(s->freed_ctx);
     relay__fini(s);
     mem_free(s);
+}
+
+void bus_stream_on_free(struct bus_stream *s, void (*freed)(void *ctx), void *ctx) {
+    ensure(!s->freed);
+    s->freed = freed;
+    s->freed_ctx = ctx;
 }
 
 void stream__finish(struct bus_stream *s, int code, const char *text) {

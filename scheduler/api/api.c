@@ -15,6 +15,7 @@
 #include "scheduler/cluster/renew.h"
 #include "scheduler/session/heard.h"
 #include "scope.h"
+#include "socket.h"
 
 /* Each name that a request has may be looked for among all that there is. */
 static int count_names(const ProtobufCMessage *m, bool of_tenant, struct err *why) {
@@ -57,6 +58,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     int r = req ? count_names(req, q->own, &why) : -EBADMSG;
     if (arena.over && q->own) r = arena_error(&arena, "a tenant's request", &why);
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
+    if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
     if (r == 0)
         m->handler(s, stream, req);
     else
@@ -173,11 +175,14 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     struct err why = {0};
     const struct method *m = NULL;
     struct bus_peer asker = peer;
+    bool for_task = q->method == ORLOP__METHOD__FOR_TASK;
+    enum agents_share share = for_task ? AGENTS_SHARE_CONTAINERS : AGENTS_SHARE_REQUESTS;
     int r = q->method == ORLOP__METHOD__FOR_MEMBER ? asker_unwrap(s, a, &asker, q, &why) : 0;
     struct scope asked = *q;
-    if (r == 0) r = let_in(s, &asker, q, a, &m, &why);
-    if (!r && peer.role == ROLE_NODE &&
-        !agents_afford(s->agents, &peer, AGENTS_SHARE_REQUESTS, q->len))
+    if (r == 0)
+        r = for_task ? socket_let_in(s, stream, &peer, q, a, &m, &why)
+                     : let_in(s, &asker, q, a, &m, &why);
+    if (!r && peer.role == ROLE_NODE && !agents_afford(s->agents, &peer, share, q->len))
         r = err_say(&why, -EAGAIN, "node %s has asked more than its share: ask again", peer.name);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "blank.h"
 #include "describe.h"
 #include "handlers.h"
 #include "image_given.h"
@@ -213,8 +214,8 @@ static bool without_stored(const Orlop__App *app, struct arena *a, Orlop__App *r
     return ret->secrets != NULL;
 }
 
-void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__AppSpecRequest *r = (const void *) req;
+static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop__AppSpecRequest *r,
+                        bool (*shown)(const Orlop__App *app, struct arena *a, Orlop__App *ret)) {
     const struct app *a = state_app(&s->state, r->app);
     if (!a) {
         bus_fail(stream, -ENOENT, "there is no app %s", tenant_bare(r->app));
@@ -245,11 +246,19 @@ void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     m.revision = p->revision;
     m.kept = kept;
     m.n_kept = a->n_history + 1;
-    if (without_stored(p->app, &arena, &app))
+    if (shown(p->app, &arena, &app))
         bus_answer_pb(stream, &m.base);
     else
         no_memory(stream);
     arena_fini(&arena);
+}
+
+void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    answer_spec(s, stream, (const void *) req, without_stored);
+}
+
+void api__app_outline(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    answer_spec(s, stream, (const void *) req, blank_app);
 }
 
 /* --- tasks ----------------------------------------------------------------------------------- */

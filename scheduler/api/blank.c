@@ -49,6 +49,41 @@ Orlop__Service *blank_service(struct arena *a, const Orlop__Service *def) {
     return s;
 }
 
+/* A short password is found by its digest. */
+static Orlop__Content *blank_content(struct arena *a, const Orlop__Content *c) {
+    Orlop__Content *ret = arena_alloc(a, sizeof *ret);
+    if (!ret) return NULL;
+    orlop__content__init(ret);
+    ret->name = c->name;
+    ret->external = c->external;
+    return ret;
+}
+
+static Orlop__Volume *blank_volume(struct arena *a, const Orlop__Volume *v) {
+    Orlop__Volume *ret = arena_copy(a, &v->base);
+    if (ret) blank_options(ret->options, ret->n_options);
+    return ret;
+}
+
+bool blank_app(const Orlop__App *app, struct arena *a, Orlop__App *ret) {
+    *ret = *app;
+    ret->n_logins = 0;
+    ret->services = arena_alloc(a, (app->n_services + 1) * sizeof(void *));
+    ret->volumes = arena_alloc(a, (app->n_volumes + 1) * sizeof(void *));
+    ret->secrets = arena_alloc(a, (app->n_secrets + 1) * sizeof(void *));
+    ret->configs = arena_alloc(a, (app->n_configs + 1) * sizeof(void *));
+    bool ok = ret->services && ret->volumes && ret->secrets && ret->configs;
+    for (size_t i = 0; ok && i < app->n_services; i++)
+        ok = (ret->services[i] = blank_service(a, app->services[i])) != NULL;
+    for (size_t i = 0; ok && i < app->n_volumes; i++)
+        ok = (ret->volumes[i] = blank_volume(a, app->volumes[i])) != NULL;
+    for (size_t i = 0; ok && i < app->n_secrets; i++)
+        ok = (ret->secrets[i] = blank_content(a, app->secrets[i])) != NULL;
+    for (size_t i = 0; ok && i < app->n_configs; i++)
+        ok = (ret->configs[i] = blank_content(a, app->configs[i])) != NULL;
+    return ok;
+}
+
 char *blank_command(struct arena *a, const char *command) {
     size_t n = strcspn(command, " ");
     if (*command == '-' || memchr(command, '=', n)) n = 0; /* the image has the program */

@@ -17,6 +17,8 @@ must_use int blank_mark(struct arena *a, const ProtobufCMessageDescriptor *desc,
 
 /* A copy of DEF in A; NULL: no memory. */
 Orlop__Service *blank_service(struct arena *a, const Orlop__Service *def);
+/* *RET is APP so, without logins and with no more of secrets and configs than their names. False: no memory. */
+must_use bool blank_app(const Orlop__App *app, struct arena *a, Orlop__App *ret);
 /* The program alone, without its arguments. NULL: no memory. */
 char *blank_command(struct arena *a, const char *command);
 void blank_options(Orlop__KeyValue **list, size_t n);

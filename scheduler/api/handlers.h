@@ -17,6 +17,7 @@ void api__app_life(struct sched *s, struct bus_stream *stream, const ProtobufCMe
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__app_outline(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -52,6 +52,8 @@ static const struct method rows[] = {
      &orlop__app_status_request__descriptor, api__app_status},
     {ORLOP__METHOD__APP_SPEC, NEED_WRITE, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
      &orlop__app_spec_request__descriptor, api__app_spec},
+    {ORLOP__METHOD__APP_OUTLINE, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__app_spec_request__descriptor, api__app_outline},
     {ORLOP__METHOD__APP_SCALE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
      &orlop__app_scale_request__descriptor, api__app_scale},
     {ORLOP__METHOD__APP_RESTART, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
@@ -210,6 +212,8 @@ static const struct method rows[] = {
      &orlop__for_tenant__descriptor, not_here},
     {ORLOP__METHOD__FOR_MEMBER, NEED_PEER, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
      &orlop__for_member__descriptor, not_here},
+    {ORLOP__METHOD__FOR_TASK, NEED_NODE, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__for_task__descriptor, not_here},
 };
 
 const struct methods api_methods = {rows, array_len(rows)};

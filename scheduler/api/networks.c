@@ -41,12 +41,13 @@ static Orlop__NetworkContainer *container(struct arena *a, const struct task *t,
 }
 
 static int add_containers(const struct state *s, struct arena *a, const struct network *n,
-                          Orlop__NetworkInfo *m) {
+                          const struct app *only, Orlop__NetworkInfo *m) {
     m->containers = arena_alloc(a, (n->n_users + 1) * sizeof *m->containers);
     if (!m->containers) return -ENOMEM;
     void *value;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
+        if (only && t->service->app != only) continue;
         for (size_t k = 0; t->holds && k < t->n_addresses; k++) {
             if (t->addresses[k].network != n->id) continue;
             Orlop__NetworkContainer *c = container(a, t, t->addresses[k].address);
@@ -58,19 +59,19 @@ static int add_containers(const struct state *s, struct arena *a, const struct n
 }
 
 static int add_apps(const struct state *s, struct arena *a, const struct network *n,
-                    Orlop__NetworkInfo *m) {
+                    const struct app *only, Orlop__NetworkInfo *m) {
     m->apps = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
     if (!m->apps) return -ENOMEM;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
-        if (net_is_used(n, value))
+        if ((!only || value == only) && net_is_used(n, value))
             m->apps[m->n_apps++] =
                 (char *) (uintptr_t) tenant_bare(((const struct app *) value)->name);
     return 0;
 }
 
 static Orlop__NetworkInfo *describe(const struct state *s, struct arena *a, const struct network *n,
-                                    bool whole) {
+                                    const struct app *only, bool whole) {
     char address[STR_IPV4_MAX], subnet[STR_IPV4_MAX + 4];
     Orlop__NetworkInfo *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
@@ -90,8 +91,8 @@ static Orlop__NetworkInfo *describe(const struct state *s, struct arena *a, cons
         m->labels = def->labels;
         m->n_labels = def->n_labels;
     }
-    if (!m->subnet || !m->gateway || add_apps(s, a, n, m) < 0) return NULL;
-    return whole && add_containers(s, a, n, m) < 0 ? NULL : m;
+    if (!m->subnet || !m->gateway || add_apps(s, a, n, only, m) < 0) return NULL;
+    return whole && add_containers(s, a, n, only, m) < 0 ? NULL : m;
 }
 
 static int by_name(const void *a, const void *b) {
@@ -107,11 +108,13 @@ void api__network_list(struct sched *s, struct bus_stream *stream, const Protobu
     Orlop__NetworkListAnswer m = ORLOP__NETWORK_LIST_ANSWER__INIT;
     m.networks = arena_alloc(&a, (s->state.networks.n + 1) * sizeof(void *));
     bool ok = m.networks != NULL;
+    const struct app *only = state_app(&s->state, r->of_app);
     list_each (it, &s->state.networks_changed) {
         const struct network *n = list_entry(it, struct network, changed);
         if (!ok || n->retired || !str_eq(r->tenant, n->tenant)) continue;
         if (*r->name && !str_eq(r->name, n->name)) continue;
-        m.networks[m.n_networks] = describe(&s->state, &a, n, *r->name);
+        if (*r->of_app && !(only && net_is_used(n, only))) continue;
+        m.networks[m.n_networks] = describe(&s->state, &a, n, only, *r->name);
         ok = m.networks[m.n_networks++] != NULL;
     }
     if (ok) qsort(m.networks, m.n_networks, sizeof *m.networks, by_name);

@@ -17,6 +17,8 @@
 struct scope {
     char tenant[TENANT_NAME_MAX]; /* "": of none */
     bool own;                     /* one of its people asks; else an administrator does, for it */
+    char
+        task[STATE_TASK_ID_MAX]; /* who asks by its docker.sock (socket.h); "": no container does */
     uint32_t method;
     const uint8_t *body; /* borrowed from the request, or from the arena */
     size_t len;

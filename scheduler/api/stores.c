@@ -313,12 +313,20 @@ void api__volume_create(struct sched *s, struct bus_stream *stream, const Protob
                &kind);
 }
 
+static void keep_volumes_of(const char *app, Orlop__VolumeListAnswer *m) {
+    size_t n = 0;
+    for (size_t i = 0; i < m->n_volumes; i++)
+        if (str_eq(m->volumes[i]->app, app)) m->volumes[n++] = m->volumes[i];
+    m->n_volumes = n;
+}
+
 /* Those of the tenant, by the names that it knows; and what who asks may see of them. */
 static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
     const Orlop__VolumeListRequest *r = (const void *) req;
     Orlop__VolumeListAnswer *m = (void *) one;
     for (size_t i = 0; r->without_values && i < m->n_volumes; i++)
         blank_options(m->volumes[i]->options, m->volumes[i]->n_options);
+    if (*r->of_app) keep_volumes_of(r->of_app, m);
     if (!*r->tenant) return;
     char own[TENANT_FULL_MAX];
     size_t n = 0;
@@ -342,7 +350,7 @@ void api__volume_list(struct sched *s, struct bus_stream *stream, const Protobuf
                                            .merge = merge_volumes,
                                            .narrow = narrow_volumes};
     const Orlop__VolumeListRequest *r = (const void *) req;
-    bool narrow = *r->tenant || r->without_values;
+    bool narrow = *r->tenant || r->without_values || *r->of_app;
     route_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);
 }
 

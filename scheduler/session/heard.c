@@ -31,6 +31,7 @@ bool agents_afford(struct agents *a, const struct bus_peer *p, enum agents_share
         [AGENTS_SHARE_MESSAGES] = {16384, 64},
         [AGENTS_SHARE_VIEWS] = {2, BUS_FRAME_MAX},
         [AGENTS_SHARE_REQUESTS] = {256, 4096},
+        [AGENTS_SHARE_CONTAINERS] = {1024, 4096},
     };
     ensure(rates[what].bytes);
     if (!agents__is_plain(a, p)) return true;

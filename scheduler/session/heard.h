@@ -27,6 +27,7 @@ enum agents_share {
     AGENTS_SHARE_MESSAGES = 1, /* of its sessions */
     AGENTS_SHARE_VIEWS,        /* Hello and Resync: all of its view is made anew */
     AGENTS_SHARE_REQUESTS,
+    AGENTS_SHARE_CONTAINERS, /* what they ask by docker.sock */
     AGENTS_SHARE__COUNT,
 };
 

@@ -8,6 +8,7 @@
 #include "identities.h"
 #include "proto/check.h"
 #include "proto/defaults.h"
+#include "proto/docker_socket.h"
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -45,8 +46,19 @@ int tenants_name_volumes(const struct state *s, struct spec *p) {
     return 0;
 }
 
+static void hide_nodes_socket(const Orlop__Service *d) {
+    static char nowhere[] = DOCKER_SOCKET_NOWHERE;
+    for (size_t i = 0; i < d->n_mounts; i++) {
+        if (!docker_socket_is(d, d->mounts[i])) continue;
+        d->mounts[i]->source = nowhere;
+        d->mounts[i]->is_socket = true;
+    }
+}
+
 int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? tenants_find(s, app->tenant) : NULL;
+    for (size_t i = 0; *app->tenant && i < app->n_services; i++)
+        hide_nodes_socket(app->services[i]);
     for (size_t i = 0; t && *t->isolation && i < app->n_services; i++) {
         Orlop__Service *d = app->services[i];
         if (*d->isolation && !str_eq(d->isolation, t->isolation))

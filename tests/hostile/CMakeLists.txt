@@ -4,7 +4,7 @@
 if(NOT ORLOP_SANITIZE STREQUAL "")
   return()
 endif()
-add_executable(hostile_attack attack/main.c attack/cgroup.c attack/devices.c attack/executables.c
+add_executable(hostile_attack attack/main.c attack/cgroup.c attack/devices.c attack/docker.c attack/executables.c
   attack/files.c attack/knock.c attack/memory.c attack/net.c attack/pipes.c attack/scan.c attack/syscalls.c attack/terminal.c
   attack/trace.c)
 target_link_libraries(hostile_attack PRIVATE orlop_options orlop_test_options)

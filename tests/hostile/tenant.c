@@ -211,6 +211,8 @@ static const struct row {
     ROW(RESTORE, restore_request),
     ROW(FOR_TENANT, for_tenant),
     ROW(FOR_MEMBER, for_member),
+    ROW(FOR_TASK, for_task),
+    ROW(APP_OUTLINE, app_spec_request),
     ROW(TENANT_SET, tenant_set_request),
     ROW(TENANT_REMOVE, tenant_remove_request),
     ROW(TENANT_LIST, tenant_list_request),

@@ -52,6 +52,7 @@ cat >"$test_dir/probe/compose.yaml" <<'YAML'
 x-on-two: &on-two {placement: {constraints: [node.hostname == m2]}}
 services:
   box: {image: base, command: [sleep, inf], stop_signal: SIGKILL, deploy: *on-two}
+  socket: {image: base, command: [sleep, inf], stop_signal: SIGKILL, deploy: *on-two, volumes: ["/var/run/docker.sock:/run/docker.sock"]}
   machine: {image: disks, command: [sleep, inf], stop_signal: SIGKILL, isolation: microvm, mem_limit: 128m, storage_opt: {size: 32m}, deploy: *on-two}
 YAML
 cd "$test_dir/vault" && alice up --wait >"$test_dir/up" 2>&1 || fail "up of alice: $(cat "$test_dir/up")"
@@ -165,6 +166,32 @@ for content in '"Env":["PASSWORD=canary"]' ''; do # the name goes on to another 
 done
 printf 'name: x\nservices: {a: {image: "192.0.2.254:80/old@%s", command: [sleep, inf]}}\n' "$hidden" >x.yaml
 row "up: an image of others, by its digest" "api/image_given.c" refused eval 'mallory -f x.yaml up -d >refused 2>&1 || echo refused'
+
+# --- by a docker.sock, with all that he can ask for
+docker() { mallory exec -T socket attack docker "$@"; }
+status() { docker "$@" | head -n 1; }
+row "(docker.sock shows his own)" "" probe-box-1 eval 'docker GET /containers/json | grep -o probe-box-1'
+for target in '/containers/json?all=1' /networks /volumes /secrets /services /tasks /nodes /images/json /info '/events?since=1&until=0s'; do
+    row "docker.sock: $target" "api/socket.c: as one of his tenant" 200 eval 'docker GET "$target" | grep -Eo "^[0-9]{3}$|canary|vault|jewel|alice"'
+done
+for name in vault-near-1 alice@vault-near-1 "$(alice ps -q near)"; do
+    row "docker.sock: container ${name:0:20}" "state/names.c" "404 404 404 404" \
+        eval '{ status GET /containers/$name/json; status GET /containers/$name/export; status POST /containers/$name/kill; status DELETE "/containers/$name?force=1"; } | xargs'
+done
+for wish in '"Privileged":true' '"Binds":["/:/host"]' '"Binds":["/var/run/docker.sock/..:/host"]' '"PidMode":"host"'; do
+    row "docker.sock: $wish" "proto/check_service.c" "must not have" \
+        eval 'docker POST /containers/create "{\"Image\":\"base\",\"HostConfig\":{$wish}}" | grep -o "must not have"'
+done
+row "docker.sock: images, builds, volumes of the node" "api/socket.c; no builder" "403 403 403" \
+    eval '{ status DELETE /images/base; status POST "/build/prune?all=1"; status POST /volumes/create "{}"; } | xargs'
+row "docker.sock: its folder on the node" "read-only" "" mallory exec -T socket sh -c '! touch /.orlop-docker/x 2>/dev/null'
+worker=$(pgrep -nf "^orlop-http --for $test_dir/2/")
+row "docker.sock: the node's memory, by its worker" "it is in his container's cgroup" yes \
+    eval 'grep -q "/$(as 2 node_cgroup)/" /proc/$worker/cgroup && echo yes'
+row "up: the node's own docker.sock" "proto/check_service.c" "must not have a bind mount" \
+    wants 'volumes: ["/run/docker.sock:/s"], x-orlop: {docker_api: node}'
+row "up: docker.sock in a micro-VM" "proto/microvm.c" "no socket leads out of a guest" \
+    eval 'wants "volumes: [/run/docker.sock:/s], isolation: microvm" | grep -o "no socket leads out of a guest"'
 
 # --- by his token: every method of the API, for all that has a name
 for role in admin viewer; do

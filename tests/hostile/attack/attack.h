@@ -9,6 +9,7 @@
 int attack_cgroup(int argc, char **argv);
 int attack_descriptors(int argc, char **argv);
 int attack_devices(int argc, char **argv);
+int attack_docker(int argc, char **argv);
 int attack_executables(int argc, char **argv);
 int attack_forge(int argc, char **argv);
 int attack_frame(int argc, char **argv);

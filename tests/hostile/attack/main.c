@@ -17,7 +17,7 @@ static const struct {
     {"read", attack_read},         {"say", attack_say},
     {"scan", attack_scan},         {"syscalls", attack_syscalls},
     {"terminal", attack_terminal}, {"trace", attack_trace},
-    {"write", attack_write},
+    {"write", attack_write},       {"docker", attack_docker},
 };
 
 int main(int argc, char **argv) {

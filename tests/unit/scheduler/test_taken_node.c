@@ -462,6 +462,114 @@ static void test_taken_node_proves_no_address_by_saying_so(void **state) {
     assert_int_equal(doubted(w, "192.0.2.9"), 0);
 }
 
+/* --- docker.sock --- */
+
+/* Its one task, once it is on NODE. Without a MOUNT it has no socket. */
+static char *run_on(struct members *w, char *name, const char *node, Orlop__Mount *mount) {
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__App app = ORLOP__APP__INIT;
+    Orlop__Service service = ORLOP__SERVICE__INIT, *services[] = {&service};
+    Orlop__Placement where = ORLOP__PLACEMENT__INIT;
+    Orlop__RequestId id;
+    char text[128], *constraints[] = {text};
+    const Orlop__TaskListAnswer *m;
+    snprintf(text, sizeof text, "node.id == %s", node);
+    where.constraints = constraints;
+    where.n_constraints = app.n_services = service.replicas = 1;
+    service.name = app.name = name;
+    service.image = image;
+    service.image_digest = good;
+    service.placement = &where;
+    service.mounts = &mount;
+    service.n_mounts = mount != NULL;
+    app.services = services;
+    client_request_id(w->root, &id);
+    q.request = &id;
+    q.app = &app;
+    members_must(w, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__empty__descriptor, &m);
+    Orlop__TaskListRequest list = ORLOP__TASK_LIST_REQUEST__INIT;
+    list.app = name;
+    for (int64_t left = MEMBERS_PATIENCE_MS; left > 0; left -= 10) {
+        members_must(w, ORLOP__METHOD__TASK_LIST, &list.base, &orlop__task_list_answer__descriptor,
+                     &m);
+        if (m->n_tasks && *m->tasks[0]->node) return m->tasks[0]->task;
+        (void) client_wait(w->root, 10);
+    }
+    fail_msg("%s gets no node", name);
+    return NULL;
+}
+
+static int ask_for(struct members *w, struct client *c, char *task, uint32_t method) {
+    Orlop__ForTask q = ORLOP__FOR_TASK__INIT;
+    const void *answer;
+    struct err err;
+    q.task = task;
+    q.method = method;
+    return members_ask(w, c, ORLOP__METHOD__FOR_TASK, &q.base, &orlop__empty__descriptor, &answer,
+                       &err);
+}
+
+static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) s, (void) body, (void) len;
+    *(int *) ctx = 1;
+}
+
+static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) s;
+    *(int *) ctx = err->code;
+}
+
+/* What TASK follows is ended by the scheduler when it has: here, with its node. */
+static int follow_to_its_end(struct members *w, char *task) {
+    static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_followed_closed};
+    static uint8_t follow[] = {2 << 3, 1}; /* EventsRequest */
+    static int heard;
+    Orlop__ForTask q = ORLOP__FOR_TASK__INIT;
+    Orlop__NodeRemoveRequest rm = ORLOP__NODE_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    struct bus_stream *s;
+    const void *answer;
+    q.task = task;
+    q.method = ORLOP__METHOD__EVENTS;
+    q.body = (ProtobufCBinaryData){sizeof follow, follow};
+    assert_int_equal(
+        bus_request_pb(client_conn(w->root), ORLOP__METHOD__FOR_TASK, &q.base, &ops, &heard, &s),
+        0);
+    while (!heard) client_turn(w->root);
+    assert_int_equal(heard, 1);
+    client_request_id(w->root, &id);
+    rm.request = &id;
+    rm.node = two.taken.name;
+    rm.force = true;
+    members_must(w, ORLOP__METHOD__NODE_REMOVE, &rm.base, &orlop__empty__descriptor, &answer);
+    for (int64_t left = MEMBERS_PATIENCE_MS; heard == 1 && left > 0; left -= 10)
+        (void) client_wait(w->root, 10);
+    return heard;
+}
+
+static void test_taken_node_has_the_sockets_of_its_own_containers(void **state) {
+    static const uint32_t never[] = {ORLOP__METHOD__APP_APPLY, ORLOP__METHOD__BACKUP,
+                                     ORLOP__METHOD__EXEC,      ORLOP__METHOD__FOR_MEMBER,
+                                     ORLOP__METHOD__FOR_TASK,  ORLOP__METHOD__RENEW};
+    struct members *w = *state;
+    Orlop__Mount mount = ORLOP__MOUNT__INIT;
+    mount.kind = ORLOP__MOUNT__KIND__BIND;
+    mount.source = mount.target = "/var/run/docker.sock";
+    char *looks = run_on(w, "looks", two.taken.name, &mount),
+         *without = run_on(w, "without", two.taken.name, NULL),
+         *elsewhere = run_on(w, "elsewhere", two.own.name, &mount);
+    struct client *c = members_dial(&two.who);
+    assert_int_equal(ask_for(w, c, looks, ORLOP__METHOD__TASK_LIST), 0);
+    for (size_t i = 0; i < array_len(never); i++)
+        assert_int_equal(ask_for(w, c, looks, never[i]), -EPERM);
+    assert_int_equal(ask_for(w, c, without, ORLOP__METHOD__TASK_LIST), -EPERM);
+    assert_int_equal(ask_for(w, c, elsewhere, ORLOP__METHOD__TASK_LIST), -EPERM);
+    assert_int_equal(ask_for(w, c, "1.2.3", ORLOP__METHOD__TASK_LIST), -EPERM);
+    client_close(c);
+    assert_int_equal(follow_to_its_end(w, looks), -EPERM);
+    assert_int_equal(ask_for(w, w->root, looks, ORLOP__METHOD__TASK_LIST), -EPERM);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
 #define TWO(f) cmocka_unit_test_setup_teardown(f, two_setup, two_teardown)
 
@@ -475,6 +583,7 @@ int main(void) {
         TWO(test_taken_node_has_no_volume_of_another_pruned),
         TWO(test_taken_node_has_no_key_or_hostname_of_another),
         TWO(test_taken_node_proves_no_address_by_saying_so),
+        TWO(test_taken_node_has_the_sockets_of_its_own_containers),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "draining.h"
+
+#include "cli/cli.h"
+#include "cli/docker/event.h"
+#include "cli/link/container.h"
+#include "runtime/base/mem.h"
+
+void draining_show(const Orlop__TaskInfo *t, json_t *inspected) {
+    json_t *state = json_object_get(inspected, "State");
+    bool leaves = t->want == ORLOP__WANT__WANT_DRAIN || t->want == ORLOP__WANT__WANT_STOP;
+    if (!leaves || !json_is_true(json_object_get(state, "Running"))) return;
+    json_t *health = json_pack("{s:s, s:i, s:[]}", "Status", "draining", "FailingStreak", 0, "Log");
+    ensure(json_object_set_new(state, "Health", health) == 0);
+}
+
+json_t *draining_message(const Orlop__Event *e) {
+    if (!str_eq(e->kind, "task.draining")) return NULL;
+    json_t *event = need(json_pack("{s:s, s:s, s:{s:s, s:s}}", "action", "health_status: draining",
+                                   "id", container_id(e->container, e->task), "attributes", "image",
+                                   e->image, "name", e->name));
+    json_t *message = docker_event_message(event, e);
+    json_decref(event);
+    return message;
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "socket.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "blank.h"
+#include "bus.pb-c.h"
+#include "handlers.h"
+#include "proto/defaults.h"
+#include "proto/docker_socket.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scheduler/state/rules.h"
+
+static const char ended[] = "the container that asks has ended, or has no docker.sock";
+
+/* --- who has the right ----------------------------------------------------------------------- */
+
+/* A node that never tells of the end does not keep the right by that. */
+static bool is_overdue(const struct task *t, int64_t now_ms) {
+    const Orlop__Service *d = t->def->def;
+    uint64_t grace_ms = t->orders.has_timeout ? t->orders.timeout_ms
+                        : d->has_stop_grace   ? d->stop_grace_ms
+                                              : DEFAULT_STOP_GRACE_MS;
+    uint64_t ms = (d->drain_ms ? d->drain_ms : DEFAULT_DRAIN_MS) + grace_ms + SOCKET_LATE_MS;
+    return t->want == ORLOP__WANT__WANT_STOP && now_ms > t->drain_ms + (int64_t) ms;
+}
+
+static const struct task *holder(const struct state *s, const char *id) {
+    const struct task *t = state_task(s, id);
+    if (!t || !t->node || rule_final(t) || is_overdue(t, s->now_ms)) return NULL;
+    return docker_socket_wanted(t->def->def) ? t : NULL;
+}
+
+/* What is followed, or run by exec, is over with the right. */
+struct grant {
+    struct sched_waiter waiter;
+    const struct state *state;
+    struct bus_stream *stream;
+    char task[STATE_TASK_ID_MAX];
+};
+
+static void grant_turn(struct sched_waiter *w) {
+    const struct grant *g = container_of(w, struct grant, waiter);
+    if (!holder(g->state, g->task)) bus_fail(g->stream, -EPERM, "%s", ended);
+}
+
+static void grant_free(void *ctx) {
+    struct grant *g = ctx;
+    sched_drop_waiter(&g->waiter);
+    mem_free(g);
+}
+
+static int grant(struct sched *s, struct bus_stream *stream, const char *task, struct err *why) {
+    struct grant *g = mem_zalloc(sizeof *g);
+    if (!g) return err_say(why, -ENOMEM, "no memory");
+    *g = (struct grant){.waiter.turn = grant_turn, .state = &s->state, .stream = stream};
+    snprintf(g->task, sizeof g->task, "%s", task);
+    sched_add_waiter(s, &g->waiter);
+    bus_stream_on_free(stream, grant_free, g);
+    return 0;
+}
+
+/* --- which methods --------------------------------------------------------------------------- */
+
+static int check_method(const struct task *t, const struct method *m, struct err *why) {
+    Orlop__Service__DockerApi has = t->def->def->docker_api;
+    const char *app = t->service->app->name;
+    if (m->need != NEED_READ && m->need != NEED_WRITE)
+        return err_say(why, -EPERM, "this is not for containers");
+    if (has == ORLOP__SERVICE__DOCKER_API__APP && !socket__app_may(m->number))
+        return err_say(why, -EPERM,
+                       "service %s has `docker_api: app`: it may look at the containers of app %s, "
+                       "start, stop, scale and enter them, and nothing else",
+                       t->service->name, tenant_bare(app));
+    if (has != ORLOP__SERVICE__DOCKER_API__APP && has != ORLOP__SERVICE__DOCKER_API__ALL &&
+        m->need != NEED_READ)
+        return err_say(why, -EPERM, "service %s has `docker_api: read`: it may only look",
+                       t->service->name);
+    if (tenant_len(app) && m->tenants != TENANTS_MAY)
+        return err_say(why, -EPERM, "this is of the whole cluster, not of tenant %.*s",
+                       (int) tenant_len(app) - 1, app);
+    return 0;
+}
+
+static void answer_none(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__Empty none = ORLOP__EMPTY__INIT; /* which reads as any list */
+    (void) s;
+    (void) req;
+    bus_answer_pb(stream, &none.base);
+}
+
+static void answer_absent(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    (void) s;
+    (void) req;
+    bus_fail(stream, -ENOENT, "there is none of this name");
+}
+
+/* Clients ask for nodes and images before all else. Who is to see none is told of none, and goes on. */
+static const struct method *unseen(uint32_t method) {
+    static const struct method none = {.effect = METHOD_LOOKS,
+                                       .by = BY_THIS,
+                                       .request = &orlop__empty__descriptor,
+                                       .handler = answer_none},
+                               absent = {.effect = METHOD_LOOKS,
+                                         .by = BY_THIS,
+                                         .request = &orlop__empty__descriptor,
+                                         .handler = answer_absent};
+    switch (method) {
+    case ORLOP__METHOD__NODE_LIST:
+    case ORLOP__METHOD__IMAGE_LIST:
+    case ORLOP__METHOD__IMAGE_USAGE:
+    case ORLOP__METHOD__CONTENT_LIST:
+        return &none;
+    case ORLOP__METHOD__NODE_INSPECT:
+    case ORLOP__METHOD__IMAGE_INSPECT:
+        return &absent;
+    default:
+        return NULL;
+    }
+}
+
+static int find_method(const struct sched *s, const struct task *t, struct scope *q,
+                       struct arena *a, const struct method **ret, struct err *why) {
+    bool sees_values = t->def->def->docker_api == ORLOP__SERVICE__DOCKER_API__ALL;
+    if (!sees_values && q->method == ORLOP__METHOD__APP_SPEC)
+        q->method = ORLOP__METHOD__APP_OUTLINE;
+    const struct method *m = method_find(s->methods, q->method);
+    if (!m) return err_say(why, -ENOSYS, "the scheduler does not know method %u", q->method);
+    int r = check_method(t, m, why);
+    if (r < 0 && (*ret = unseen(q->method))) {
+        *why = (struct err){0};
+        return 0;
+    }
+    if (r == 0 && !sees_values && (r = blank_mark(a, m->request, q)) < 0)
+        return err_say(why, r, "the request does not decode");
+    *ret = m;
+    return r;
+}
+
+int socket_let_in(struct sched *s, struct bus_stream *stream, const struct bus_peer *peer,
+                  struct scope *q, struct arena *a, const struct method **ret, struct err *why) {
+    int r = roles_check(s, peer, NEED_NODE, why);
+    if (r < 0) return r;
+    if (!s->ready) return err_say(why, -EAGAIN, "another scheduler leads now: ask again");
+    const Orlop__ForTask *m = arena_unpack(a, &orlop__for_task__descriptor, q->body, q->len);
+    if (!m) return err_say(why, -EBADMSG, "the request does not decode");
+    const struct task *t = holder(&s->state, m->task);
+    if (!t || !roles_speaks_for(peer, t->node->name)) return err_say(why, -EPERM, "%s", ended);
+    const char *app = t->service->app->name;
+    *q = (struct scope){
+        .own = tenant_len(app) > 0, .method = m->method, .body = m->body.data, .len = m->body.len};
+    if (q->own) snprintf(q->tenant, sizeof q->tenant, "%.*s", (int) tenant_len(app) - 1, app);
+    snprintf(q->task, sizeof q->task, "%s", t->id);
+    r = find_method(s, t, q, a, ret, why);
+    return r < 0 ? r : grant(s, stream, t->id, why);
+}
+
+/* --- which things ---------------------------------------------------------------------------- */
+
+/* It knows its own values. A name that is waited for may come to mean another. */
+static void show_own(const struct state *s, const struct task *own, Orlop__TaskInspectRequest *r) {
+    const struct task *t = r->hold_ms ? NULL : api__spoken_of(s, r->app, r->task);
+    if (!t || t->def != own->def) return;
+    r->task = t->id;
+    r->without_values = false;
+}
+
+int socket_narrow(const struct sched *s, const struct scope *q, ProtobufCMessage *req,
+                  struct arena *a, struct err *why) {
+    const struct task *own = holder(&s->state, q->task);
+    if (!own) return err_say(why, -EPERM, "%s", ended);
+    if (req->descriptor == &orlop__empty__descriptor) return 0; /* it names nothing */
+    if (own->def->def->docker_api == ORLOP__SERVICE__DOCKER_API__APP)
+        return socket__app_narrow(&s->state, own, q->method, req, a, why);
+    if (q->method == ORLOP__METHOD__TASK_INSPECT) show_own(&s->state, own, (void *) req);
+    return 0;
+}
