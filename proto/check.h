@@ -36,9 +36,6 @@ must_use int check_app_targets(const Orlop__App *a, struct err *err);
  * are filled in. They lie in the node's memory. */
 must_use int check_task_contents(const char *tenant, size_t bytes, struct err *err);
 
-/* What S has that leads to the node, and so to what is not its tenant's; NULL: nothing. */
-const char *check_opens_node(const Orlop__Service *s);
-
 must_use int check_node_label(const char *name, const char *value, struct err *err);
 
 must_use int check_volume(const Orlop__Volume *v, struct err *err); /* one of no app */

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "check.h"
 #include "check_bounds.h"
 #include "constraint.h"
 #include "docker_socket.h"

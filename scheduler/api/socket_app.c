@@ -5,7 +5,7 @@
 
 #include "bus.pb-c.h"
 #include "handlers.h"
-#include "proto/check.h"
+#include "proto/check_service.h"
 #include "proto/docker_socket.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
