@@ -74,6 +74,7 @@ static int own_app(const struct asker *k, char **app) {
 }
 
 static int own_names(const struct asker *k, char **app, char **names, size_t n) {
+    char id[STATE_CONTAINER_MAX];
     int r = own_app(k, app);
     for (size_t i = 0; i < n && !r; i++) {
         if (state_service(k->state, k->app, names[i])) continue;
@@ -81,7 +82,7 @@ static int own_names(const struct asker *k, char **app, char **names, size_t n) 
         if (!is_own(k, t))
             r = absent(k, names[i]);
         else if (!str_eq(names[i], t->id))
-            r = set_text(k, &names[i], t->container);
+            r = set_text(k, &names[i], task_container(t, id));
     }
     return r;
 }
@@ -138,12 +139,14 @@ static int list_volumes(const struct asker *k, void *req) {
 /* It sees the values of those that it may enter. */
 static int inspect(const struct asker *k, void *req) {
     Orlop__TaskInspectRequest *r = req;
+    char id[STATE_CONTAINER_MAX];
     const struct task *t = api__spoken_of(k->state, k->app, r->task);
     if (!is_own(k, t)) return absent(k, r->task);
     r->app = k->app;
     r->without_values = r->hold_ms || check_inside(k, t->spec->app, t->def->def, NULL) < 0;
     r->any_beginning = false;
-    return set_text(k, &r->task, r->hold_ms && !str_eq(r->task, t->id) ? t->container : t->id);
+    bool by_container = r->hold_ms && !str_eq(r->task, t->id); /* its next task, too */
+    return set_text(k, &r->task, by_container ? task_container(t, id) : t->id);
 }
 
 static int show_usage(const struct asker *k, void *req) {
