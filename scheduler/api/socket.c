@@ -20,9 +20,9 @@ static const char ended[] = "the container that asks has ended, or has no docker
 /* A node that never tells of the end does not keep the right by that. */
 static bool is_overdue(const struct task *t, int64_t now_ms) {
     const Orlop__Service *d = t->def->def;
-    uint64_t grace_ms = t->orders.has_timeout ? t->orders.timeout_ms
-                        : d->has_stop_grace   ? d->stop_grace_ms
-                                              : DEFAULT_STOP_GRACE_MS;
+    uint64_t grace_ms = t->more->orders.has_timeout ? t->more->orders.timeout_ms
+                        : d->has_stop_grace         ? d->stop_grace_ms
+                                                    : DEFAULT_STOP_GRACE_MS;
     uint64_t ms = (d->drain_ms ? d->drain_ms : DEFAULT_DRAIN_MS) + grace_ms + SOCKET_LATE_MS;
     return t->want == ORLOP__WANT__WANT_STOP && now_ms > t->drain_ms + (int64_t) ms;
 }
