@@ -2,26 +2,19 @@
 add_subdirectory(compose)
 
 # Everything but main: unit tests link it. Verbs see base, proto and cli/compose only.
-file(GLOB sources CONFIGURE_DEPENDS *.c build/*.c containers/*.c dev/*.c docker/*.c images/*.c link/*.c screen/*.c up/*.c
+file(GLOB sources CONFIGURE_DEPENDS *.c build/*.c containers/*.c dev/*.c docker/*.c images/*.c link/*.c screen/*.c sim/*.c up/*.c
   verbs/*.c watch/*.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
 add_library(orlop_cli STATIC ${sources})
 set_property(SOURCE verbs/cmd_version.c verbs/manual.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(orlop_cli PUBLIC orlop_options orlop_base orlop_tree orlop_proto orlop_bus orlop_compose
+target_link_libraries(orlop_cli PUBLIC orlop_options orlop_base orlop_tree orlop_proto orlop_pb_sim orlop_bus orlop_compose
   PkgConfig::libuv PkgConfig::jansson)
 
 add_subdirectory(http)
 
-# The daemons' mains: the one thing of scheduler/ and agent/ that cli/ knows (main.c).
+# The daemons' mains and the planner for `orlop sim`: all of scheduler/ and agent/ that cli/ knows (main.c).
 add_executable(orlop main.c)
-target_link_libraries(orlop PRIVATE orlop_cli)
-foreach(role IN ITEMS scheduler agent)
-  if(TARGET orlop_${role} AND EXISTS ${PROJECT_SOURCE_DIR}/${role}/main.h)
-    string(TOUPPER ${role} upper)
-    target_link_libraries(orlop PRIVATE orlop_${role})
-    target_compile_definitions(orlop PRIVATE ORLOP_WITH_${upper})
-  endif()
-endforeach()
+target_link_libraries(orlop PRIVATE orlop_cli orlop_scheduler orlop_agent)
 install(TARGETS orlop RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 # What completes commands in shells, and the manual pages: the executable writes them from its tables.

@@ -27,6 +27,7 @@ enum called { CALLED_ORLOP, CALLED_COMPOSE }; /* mode.h */
 struct verb;
 struct usage;
 struct opt;
+struct simulator;
 
 /* Who wants to know what there is, and runs nothing: completions, manual pages. */
 struct cli_reader {
@@ -36,7 +37,8 @@ struct cli_reader {
 };
 
 struct cli {
-    const struct cli_reader *reader; /* NULL: verbs do what they are for */
+    const struct cli_reader *reader;   /* NULL: verbs do what they are for */
+    const struct simulator *simulator; /* the planner, for `sim` */
     enum called called;
     bool code_is_the_commands; /* of `exec` and its like: passed on as it is */
     bool unknown_option;       /* what EXIT_USAGE is for */
@@ -100,6 +102,7 @@ int cmd_wait(struct cli *cli, int argc, char **argv);
 int cmd_run(struct cli *cli, int argc, char **argv);
 int cmd_scale(struct cli *cli, int argc, char **argv);
 int cmd_secret(struct cli *cli, int argc, char **argv);
+int cmd_sim(struct cli *cli, int argc, char **argv);
 int cmd_start(struct cli *cli, int argc, char **argv);
 int cmd_stats(struct cli *cli, int argc, char **argv);
 int cmd_stop(struct cli *cli, int argc, char **argv);

@@ -1,25 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The executable `orlop`: the command line, and the two daemons that are started by the anchor. The
- * daemons' mains are the one thing of scheduler/ and agent/ that cli/ knows. */
+/* The executable `orlop`: the command line, and the two daemons that are started by the anchor. Their
+ * mains and the planner for `orlop sim` are all of scheduler/ and agent/ that cli/ knows. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/main.h"
 #include "args.h"
 #include "mode.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/nearest.h"
 #include "runtime/base/program.h"
-
-#ifdef ORLOP_WITH_SCHEDULER
 #include "scheduler/main.h"
-#endif
-#ifdef ORLOP_WITH_AGENT
-#include "agent/main.h"
-#endif
+#include "scheduler/sim/simulator.h"
 
 static const char intro[] =
     "usage: orlop [OPTIONS] VERB ...\n"
@@ -116,7 +112,7 @@ static int run_http(void) {
 }
 
 static int run_cli(int argc, char **argv) {
-    struct cli cli = {0};
+    struct cli cli = {.simulator = &scheduler_simulator};
     struct args args = {0};
     (void) signal(SIGPIPE, SIG_IGN); /* a closed pipe is an error of the write */
     /* Who started us may ignore it: then no end of a child would be known. */
@@ -137,12 +133,8 @@ static int run_cli(int argc, char **argv) {
 
 int main(int argc, char **argv) {
     fd_fill_standard();
-#ifdef ORLOP_WITH_SCHEDULER
     if (argc > 1 && str_eq(argv[1], "scheduler")) return scheduler_main(argc - 1, argv + 1);
-#endif
-#ifdef ORLOP_WITH_AGENT
     if (argc > 1 && str_eq(argv[1], "agent")) return agent_main(argc - 1, argv + 1);
-#endif
     if (argc == 2 && str_eq(argv[1], "http")) return run_http();
     return run_cli(argc, argv);
 }

@@ -4,6 +4,8 @@ orlop_protobuf(orlop_pb_guest guest.proto)
 target_link_libraries(orlop_pb_guest PUBLIC orlop_pb_keeper)
 orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto images.proto rpc.proto store.proto)
 target_link_libraries(orlop_pb PUBLIC PkgConfig::libprotobuf_c)
+orlop_protobuf(orlop_pb_sim sim.proto)
+target_link_libraries(orlop_pb_sim PUBLIC orlop_pb)
 
 # By itself for programs that are static.
 add_library(orlop_arena STATIC arena.c)

@@ -18,6 +18,7 @@ target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop
 # The process around it: loop, sessions of agents, API.
 add_library(orlop_scheduler STATIC
   loop.c main.c
+  sim/outcome.c sim/simulation.c sim/simulator.c sim/steps.c
   core/events.c core/group.c core/roles.c core/sched.c core/times.c core/turns.c
   session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/serving.c session/session.c session/status.c session/up.c session/view.c session/view_shared.c
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c
@@ -27,6 +28,6 @@ add_library(orlop_scheduler STATIC
   cluster/cluster.c cluster/copies.c cluster/fetch.c cluster/find.c cluster/forward.c cluster/holders.c cluster/list.c cluster/words.c cluster/members.c cluster/needs.c cluster/peers.c cluster/spread.c
   cluster/backup.c cluster/book.c cluster/load.c cluster/sign.c cluster/recover.c
   cluster/bystander.c cluster/ca.c cluster/join.c cluster/pace.c cluster/rekey.c cluster/renew.c)
-target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core
+target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core orlop_pb_sim
   PRIVATE orlop_store orlop_bus PkgConfig::libuv)
 set_property(SOURCE api/methods.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

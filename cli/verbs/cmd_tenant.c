@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/amount.h"
 #include "cli/args.h"
-#include "cli/compose/schema.h"
 #include "cli/link/client.h"
 #include "cli/link/open.h"
 #include "cli/screen/render.h"
@@ -56,21 +56,6 @@ struct wish {
         *bandwidth, *disk_rate; /* NULL: as it is */
 };
 
-static int parse_cpus(const char *s, uint64_t *ret) {
-    char *end;
-    double v = strtod(s, &end);
-    if (end == s || *end || !(v >= 0 && v <= 1e6)) return -EINVAL;
-    *ret = (uint64_t) (v * 1000 + 0.5);
-    return 0;
-}
-
-static int parse_bytes(const char *s, uint64_t *ret) {
-    int64_t bytes;
-    if (cf_parse_size(s, &bytes) || bytes < 0) return -EINVAL;
-    *ret = (uint64_t) bytes;
-    return 0;
-}
-
 static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
     const struct {
         const char *option, *text;
@@ -82,15 +67,15 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
                   {"connections", w->connections, &t->connections}};
     if (w->isolation)
         t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
-    if (w->cpus && parse_cpus(w->cpus, &t->cpu_millis) < 0)
+    if (w->cpus && amount_cpus(w->cpus, &t->cpu_millis) < 0)
         return args_wrong(u, "--cpus: '%s' is no number of CPUs: 2, 0.5", w->cpus);
-    if (w->memory && parse_bytes(w->memory, &t->memory_bytes) < 0)
+    if (w->memory && amount_bytes(w->memory, &t->memory_bytes) < 0)
         return args_wrong(u, "--memory: '%s' is no size: 512m, 4g", w->memory);
-    if (w->disk && parse_bytes(w->disk, &t->disk_bytes) < 0)
+    if (w->disk && amount_bytes(w->disk, &t->disk_bytes) < 0)
         return args_wrong(u, "--disk: '%s' is no size: 500m, 20g", w->disk);
-    if (w->bandwidth && parse_bytes(w->bandwidth, &t->link_bytes) < 0)
+    if (w->bandwidth && amount_bytes(w->bandwidth, &t->link_bytes) < 0)
         return args_wrong(u, "--bandwidth: '%s' is no size: 10m, 1g", w->bandwidth);
-    if (w->disk_rate && parse_bytes(w->disk_rate, &t->device_bytes) < 0)
+    if (w->disk_rate && amount_bytes(w->disk_rate, &t->device_bytes) < 0)
         return args_wrong(u, "--disk-rate: '%s' is no size: 50m, 1g", w->disk_rate);
     for (size_t i = 0; i < array_len(counts); i++)
         if (counts[i].text && str_to_u32(counts[i].text, UINT32_MAX, counts[i].to) < 0)

@@ -34,6 +34,7 @@ const struct verb cli_verbs[] = {
     {"watch", "bring changes of files into the containers, at once", cmd_watch},
     {"inspect", "show containers, volumes, ... as 'docker inspect' does", cmd_inspect},
     {"why", "explain why something does not run", cmd_why},
+    {"sim", "ask what would happen: does it fit, what if a rack dies", cmd_sim},
     {"events", "show what happens", cmd_events},
     {"app", "list apps, show and take back their revisions", cmd_app},
     {"task", "list and inspect tasks", cmd_task},

@@ -125,15 +125,13 @@ static void restore_applied(void *ctx, int status, uint64_t idx) {
     restore_free(r);
 }
 
-/* The bytes inside, or why they are no backup. */
-static int look(const struct restore *r, ProtobufCBinaryData *ret, struct err *why) {
-    const uint8_t *p = (const uint8_t *) r->data.data;
+int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret, struct err *why) {
     struct snapshot_frame frame;
-    if (r->data.len < sizeof head || memcmp(p, head, sizeof head - 3) != 0)
+    if (len < sizeof head || memcmp(p, head, sizeof head - 3) != 0)
         return err_say(why, -EINVAL, "this is no backup of orlop");
     if (memcmp(p, head, sizeof head) != 0)
         return err_say(why, -EINVAL, "this backup is of a newer version of orlop");
-    if (snapshot_frame_check(p + sizeof head, r->data.len - sizeof head, &frame) < 0)
+    if (snapshot_frame_check(p + sizeof head, len - sizeof head, &frame) < 0)
         return err_say(why, -EBADMSG, "the backup is damaged: its checksum or length is wrong");
     ret->data = (uint8_t *) (uintptr_t) p + sizeof head + sizeof frame;
     ret->len = (size_t) frame.len;
@@ -144,7 +142,7 @@ static void restore_end(void *ctx, struct bus_stream *stream) {
     struct restore *r = ctx;
     struct err why = {0};
     Orlop__EntryRestore e = ORLOP__ENTRY_RESTORE__INIT;
-    int c = look(r, &e.snapshot, &why);
+    int c = cluster_backup_open((const uint8_t *) r->data.data, r->data.len, &e.snapshot, &why);
     if (c < 0) {
         bus_fail(stream, c, "%s", why.text);
         return;

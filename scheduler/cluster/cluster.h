@@ -59,4 +59,8 @@ bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static 
 /* Let another one lead before we end; DONE at once when there is none. */
 void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx);
 
+/* The snapshot inside the LEN bytes of a backup at P, or why they are none. */
+must_use int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret,
+                                 struct err *why);
+
 #endif

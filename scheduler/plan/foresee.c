@@ -22,6 +22,7 @@ static int copy_state(const struct state *s, struct state *copy, struct err *why
     return r;
 }
 
+/* > 0: one of them was taken. */
 static int apply(struct state *s, int64_t now_ms, Orlop__Entry **entries, size_t n,
                  struct err *first) {
     Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
@@ -32,29 +33,29 @@ static int apply(struct state *s, int64_t now_ms, Orlop__Entry **entries, size_t
     b.n_entries = n;
     int r = apply_batch(s, s->applied_idx + 1, &b, results);
     if (first) *first = results[0];
+    for (size_t i = 0; r == 0 && i < n; i++) r = !results[i].code;
     mem_free(results);
     return r;
 }
 
 /* Others wait for its end. */
-static bool is_job(const struct app *a, const char *service) {
+static bool is_job(const struct service *svc) {
+    const struct app *a = svc->app;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const Orlop__Service *s = a->spec->app->services[i];
         for (size_t k = 0; k < s->n_depends_on; k++)
             if (s->depends_on[k]->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED &&
-                str_eq(s->depends_on[k]->service, service))
+                str_eq(s->depends_on[k]->service, svc->name))
                 return true;
     }
     return false;
 }
 
 /* What the node of T says next, when all goes well. False: nothing. */
-static bool obey(const struct app *a, const struct task *t, int64_t now_ms,
-                 Orlop__TaskStatus *ret) {
+static bool obey(const struct task *t, bool job, int64_t now_ms, Orlop__TaskStatus *ret) {
     const struct task_status *st = &t->status;
     if (!t->node || !t->holds || !t->node->up) return false;
     bool stops = t->want == ORLOP__WANT__WANT_STOP || st->state == ORLOP__TASK_STATE__STOPPING;
-    bool job = is_job(a, t->service->name);
     bool well =
         st->state == ORLOP__TASK_STATE__RUNNING && !job &&
         (st->health == ORLOP__HEALTH__HEALTH_NONE || st->health == ORLOP__HEALTH__HEALTH_HEALTHY);
@@ -83,34 +84,44 @@ struct report {
     Orlop__Entry entry;
 };
 
+static Orlop__Entry *as_entry(struct report *r, const struct node *n) {
+    r->one[0] = &r->said;
+    orlop__entry_task_status__init(&r->status);
+    r->status.node = n->name;
+    r->status.tasks = r->one;
+    r->status.n_tasks = 1;
+    orlop__entry__init(&r->entry);
+    r->entry.what_case = ORLOP__ENTRY__WHAT_TASK_STATUS;
+    r->entry.task_status = &r->status;
+    return &r->entry;
+}
+
 /* An entry a task, many at a time. > 0: something was said. */
 static int report_with(struct state *s, const struct app *a, int64_t now_ms, struct report *r,
                        Orlop__Entry **list) {
     size_t n = 0;
     void *value;
-    for (size_t i = 0; n < REPORTS_MAX && map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (t->service->app != a || !obey(a, t, now_ms, &r[n].said)) continue;
-        r[n].one[0] = &r[n].said;
-        orlop__entry_task_status__init(&r[n].status);
-        r[n].status.node = t->node->name;
-        r[n].status.tasks = r[n].one;
-        r[n].status.n_tasks = 1;
-        orlop__entry__init(&r[n].entry);
-        r[n].entry.what_case = ORLOP__ENTRY__WHAT_TASK_STATUS;
-        r[n].entry.task_status = &r[n].status;
-        list[n] = &r[n].entry;
-        n++;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        bool job = is_job(svc);
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (n == REPORTS_MAX) break;
+            if (!obey(t, job, now_ms, &r[n].said)) continue;
+            list[n] = as_entry(&r[n], t->node);
+            n++;
+        }
     }
-    int e = n ? apply(s, now_ms, list, n, NULL) : 0;
-    return e < 0 ? e : n > 0;
+    return n ? apply(s, now_ms, list, n, NULL) : 0;
 }
 
-static int report(struct state *s, const char *app, int64_t now_ms) {
+int foresee_report(struct state *s, const char *app, int64_t now_ms) {
     const struct app *a = state_app(s, app);
-    struct report *r = mem_array(REPORTS_MAX, sizeof *r);
-    Orlop__Entry **list = mem_array(REPORTS_MAX, sizeof *list);
-    int e = !r || !list ? -ENOMEM : a ? report_with(s, a, now_ms, r, list) : 0;
+    if (!a || !a->n_tasks) return 0;
+    size_t most = a->n_tasks < REPORTS_MAX ? a->n_tasks : REPORTS_MAX;
+    struct report *r = mem_array(most, sizeof *r);
+    Orlop__Entry **list = mem_array(most, sizeof *list);
+    int e = r && list ? report_with(s, a, now_ms, r, list) : -ENOMEM;
     mem_free(list);
     mem_free(r);
     return e;
@@ -128,18 +139,27 @@ static int note_victims(const struct plan *p, struct map *apps) {
     return 0;
 }
 
-static int plan(struct state *s, const char *app, int64_t now_ms, struct map *apps) {
+int foresee_plan(struct state *s, const char *app, int64_t now_ms, struct map *apps,
+                 int64_t *ret_wake_ms) {
     struct plan *p = mem_alloc(sizeof *p);
     const struct app *a = state_app(s, app);
     if (!p) return -ENOMEM;
     plan_init(p, s, now_ms, UINT64_MAX);
     int r = a ? plan_app(p, a) : 0;
-    size_t n = p->n;
     if (r == 0) r = note_victims(p, apps);
-    if (r == 0 && n) r = apply(s, now_ms, p->entries, n, NULL);
+    if (ret_wake_ms) *ret_wake_ms = p->wake_ms;
+    if (r == 0 && p->n) r = apply(s, now_ms, p->entries, p->n, NULL);
     plan_fini(p);
     mem_free(p);
-    return r < 0 ? r : n > 0;
+    return r;
+}
+
+int foresee_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct err *why) {
+    struct err refused = {0};
+    int r = apply(s, now_ms, &write, 1, &refused);
+    if (r < 0) return r;
+    if (refused.code) *why = refused;
+    return refused.code;
 }
 
 /* One plan for each of APPS, and what their nodes say. > 0: something has happened. */
@@ -149,7 +169,8 @@ static int round_of(struct state *s, struct map *apps, int64_t now_ms, size_t *s
     for (size_t i = 0; map_next(apps, &i, &app, NULL);) {
         const struct app *a = state_app(s, app);
         if (a) *steps += a->n_tasks + map_len(&a->services);
-        int planned = plan(s, app, now_ms, apps), said = planned < 0 ? 0 : report(s, app, now_ms);
+        int planned = foresee_plan(s, app, now_ms, apps, NULL);
+        int said = planned < 0 ? 0 : foresee_report(s, app, now_ms);
         if (planned < 0 || said < 0) return planned < 0 ? planned : said;
         any |= planned | said;
     }
@@ -158,14 +179,9 @@ static int round_of(struct state *s, struct map *apps, int64_t now_ms, size_t *s
 
 int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const char *app,
             struct state *copy, struct err *why) {
-    struct err refused = {0};
     int r = copy_state(s, copy, why);
-    if (r == 0) r = apply(copy, now_ms, &write, 1, &refused);
+    if (r == 0) r = foresee_write(copy, now_ms, write, why);
     if (r < 0) return r;
-    if (refused.code) {
-        *why = refused;
-        return refused.code;
-    }
     struct map apps = {0};
     size_t steps = 0;
     r = map_set(&apps, app, &apps);

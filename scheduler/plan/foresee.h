@@ -22,4 +22,14 @@ enum {
 must_use int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const char *app,
                      struct state *copy, struct err *why);
 
+/* Its parts, on a state that is the caller's to change. */
+
+must_use int foresee_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct err *why);
+/* One plan of APP. > 0: something of it was taken. APPS gets the names of those that it makes leave.
+ * *RET_WAKE_MS (may be NULL): as in struct plan. */
+must_use int foresee_plan(struct state *s, const char *app, int64_t now_ms, struct map *apps,
+                          int64_t *ret_wake_ms);
+/* What its nodes say next, when all goes well. > 0: they said something. */
+must_use int foresee_report(struct state *s, const char *app, int64_t now_ms);
+
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What people type: options, durations, points in time. The first byte chooses. */
+/* What people type: options, durations, points in time, steps of `orlop sim`. The first byte chooses. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -7,6 +7,7 @@
 
 #include "cli/args.h"
 #include "cli/duration.h"
+#include "cli/sim/step.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -52,12 +53,22 @@ static void options(char *text) {
     strv_fini(&cli.project.env_files);
 }
 
+static void step(const char *text) {
+    struct arena a;
+    struct step s;
+    struct err why = {0};
+    arena_init(&a, 1 << 20);
+    ensure(step_parse(text, &a, &s, &why) == 0 ? s.what.what_case != 0 : *why.text != 0);
+    arena_fini(&a);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 1 || size > 4096) return 0;
     auto_free char *text = mem_strndup((const char *) data + 1, size - 1);
     int64_t v = -1;
     char stamp[DURATION_STAMP_MAX];
     if (!text) return 0;
+    if (data[0] == 's') step(text);
     switch (data[0] % 3) {
     case 0:
         if (duration_parse(text, &v) == 0) ensure(v >= 0);

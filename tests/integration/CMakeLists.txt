@@ -28,6 +28,7 @@ orlop_integration_test(pull_node)
 orlop_integration_test(registry_trust)
 orlop_integration_test(tenants)
 orlop_integration_test(tenants_vm)
+orlop_integration_test(what_if)
 # One of these at a time: they have several machines.
 foreach(name IN ITEMS shop cluster_machines cluster_network cluster_ipv6 cluster_sealed cluster_dev cluster_nodes cluster_images cluster_spread cluster_schedulers
     cluster_app cluster_heal cluster_leader cluster_drain cluster_upgrade cluster_storm cluster_join cluster_address cluster_ca cluster_lease cluster_copy cluster_follow cluster_verbs)

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/sim/simulator.h - the planner for `orlop sim`. */
+#ifndef ORLOP_SCHEDULER_SIM_SIMULATOR_H
+#define ORLOP_SCHEDULER_SIM_SIMULATOR_H
+
+#include "proto/simulator.h"
+
+extern const struct simulator scheduler_simulator;
+
+#endif

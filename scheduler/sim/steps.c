@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A step as the entries that a scheduler would write for it. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/constraint.h"
+#include "runtime/base/str.h"
+#include "scheduler/state/rules.h"
+#include "simulation.h"
+
+enum { NAME_MAX_BYTES = 24, LABEL_BYTES = 512 };
+
+/* --- nodes ----------------------------------------------------------------------------------- */
+
+/* Of the node that is the Ith of N. */
+static int label(struct simulation *m, char *node, const Orlop__SimNodes *n, uint32_t i,
+                 struct err *why) {
+    int r = 0;
+    for (size_t k = 0; !r && k < n->n_labels; k++) {
+        const Orlop__SimLabel *l = n->labels[k];
+        Orlop__NodeLabelRequest q = ORLOP__NODE_LABEL_REQUEST__INIT;
+        Orlop__KeyValue kv = ORLOP__KEY_VALUE__INIT, *set = &kv;
+        char value[LABEL_BYTES];
+        if (l->cycle) snprintf(value, sizeof value, "%s%u", l->value, i % l->cycle + 1);
+        kv.key = l->key;
+        kv.value = l->cycle ? value : l->value;
+        q.node = node;
+        q.set = &set;
+        q.n_set = 1;
+        r = sim__write(m, ORLOP__ENTRY__WHAT_NODE_LABEL, &q.base, &q.request, why);
+    }
+    return r;
+}
+
+static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, struct err *why) {
+    Orlop__Inventory has = ORLOP__INVENTORY__INIT;
+    Orlop__EntryNodeRegister known = ORLOP__ENTRY_NODE_REGISTER__INIT;
+    Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;
+    Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
+    uint8_t store[16] = {1};
+    char name[NAME_MAX_BYTES], kvm[] = "kvm", arch[] = "x86_64";
+    do snprintf(name, sizeof name, "node%u", m->next_node++);
+    while (state_node(&m->state, name));
+    has.hostname = known.node = sync.node = up.node = name;
+    has.cpu_millis = n->cpu_millis;
+    has.memory_bytes = n->memory_bytes;
+    has.arch = arch;
+    has.microvms = kvm;
+    has.limits_disk = true;
+    has.rules = RULES_NEWEST;
+    known.boot = 1;
+    known.store = (ProtobufCBinaryData){sizeof store, store};
+    known.inventory = &has;
+    up.acked_idx = UINT64_MAX;
+    int r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_REGISTER, &known, why);
+    if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync, why);
+    if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
+    up.leased = true;
+    if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
+    return r ? r : label(m, name, n, i, why);
+}
+
+static int add_nodes(struct simulation *m, const Orlop__SimNodes *n, struct err *why) {
+    if (map_len(&m->state.nodes) + n->count > STATE_NODES_MAX)
+        return err_say(why, -EINVAL, "a cluster has at most %d nodes", STATE_NODES_MAX);
+    int r = 0;
+    for (uint32_t i = 0; !r && i < n->count; i++) r = add_node(m, n, i, why);
+    return r;
+}
+
+static int lose(struct simulation *m, const struct node *n, struct err *why) {
+    Orlop__EntryNodeDown down = ORLOP__ENTRY_NODE_DOWN__INIT;
+    if (!n->up) return 0;
+    list_each (it, &n->tasks) m->out->lost += rule_lives(list_entry(it, struct task, node_link));
+    down.node = n->name;
+    return sim__apply(m, ORLOP__ENTRY__WHAT_NODE_DOWN, &down, why);
+}
+
+static int drain(struct simulation *m, const struct node *n, struct err *why) {
+    Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
+    q.node = n->name;
+    q.mode = ORLOP__NODE_MODE__NODE_DRAINING;
+    return sim__write(m, ORLOP__ENTRY__WHAT_NODE_MODE, &q.base, &q.request, why);
+}
+
+static int each_node(struct simulation *m, const Orlop__SimWhich *w,
+                     int (*act)(struct simulation *, const struct node *, struct err *),
+                     struct err *why) {
+    struct constraint parsed;
+    size_t found = 0;
+    void *value;
+    int r = *w->node ? 0 : constraint_parse(w->constraint, &parsed, why);
+    for (size_t i = 0; !r && map_next(&m->state.nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        if (*w->node ? !str_eq(n->name, w->node) : !rule_meets(n, w->constraint)) continue;
+        found++;
+        r = act(m, n, why);
+    }
+    if (r || found) return r;
+    return *w->node ? err_say(why, -ENOENT, "there is no node %s", w->node)
+                    : err_say(why, -ENOENT, "no node has %s", w->constraint);
+}
+
+/* --- apps ------------------------------------------------------------------------------------ */
+
+/* No registry is asked: an image's name means what it has meant to the service. */
+static void keep_digests(const struct app *was, Orlop__App *app) {
+    for (size_t i = 0; was && i < app->n_services; i++) {
+        Orlop__Service *d = app->services[i];
+        const struct spec_service *before = spec_find(was->spec, d->name);
+        if (before && str_eq(before->def->image, d->image))
+            d->image_digest = before->def->image_digest;
+    }
+}
+
+static int up(struct simulation *m, Orlop__App *app, struct arena *a, struct err *why) {
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    const struct app *was = state_app(&m->state, app->name);
+    const char *origin = was ? was->origin : NULL; /* whose folders its bind mounts mean */
+    size_t first = 0;
+    if (!origin && !map_next(&m->state.nodes, &first, &origin, NULL)) origin = "";
+    keep_digests(was, app);
+    q.app = app;
+    q.origin = arena_strdup(a, origin);
+    q.remove_orphans = q.start = true;
+    return q.origin ? sim__write(m, ORLOP__ENTRY__WHAT_APP_APPLY, &q.base, &q.request, why)
+                    : -ENOMEM;
+}
+
+static int down(struct simulation *m, char *app, struct err *why) {
+    Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
+    if (!state_app(&m->state, app)) return err_say(why, -ENOENT, "there is no app %s", app);
+    q.app = app;
+    return sim__write(m, ORLOP__ENTRY__WHAT_APP_REMOVE, &q.base, &q.request, why);
+}
+
+static int scale(struct simulation *m, Orlop__AppScaleRequest *q, struct err *why) {
+    return sim__write(m, ORLOP__ENTRY__WHAT_APP_SCALE, &q->base, &q->request, why);
+}
+
+static int times(struct simulation *m, const Orlop__SimTimes *t, struct arena *a, struct err *why) {
+    Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
+    const struct app *app = state_app(&m->state, t->app);
+    if (!app) return err_say(why, -ENOENT, "there is no app %s", t->app);
+    size_t n = app->spec->app->n_services;
+    Orlop__ScaleTo *to = arena_alloc(a, n * sizeof *to);
+    q.app = t->app;
+    q.services = arena_alloc(a, n * sizeof *q.services);
+    if (!to || !q.services) return -ENOMEM;
+    for (size_t i = 0; i < n; i++) {
+        const struct spec_service *def = &app->spec->services[i];
+        if (spec_is_global(def) || def->once) continue;
+        uint64_t replicas = (def->def->replicas * t->thousandths + 999) / 1000;
+        orlop__scale_to__init(&to[i]);
+        to[i].service = arena_strdup(a, def->def->name);
+        to[i].replicas = replicas < UINT32_MAX ? (uint32_t) replicas : UINT32_MAX;
+        if (!to[i].service) return -ENOMEM;
+        q.services[q.n_services++] = &to[i];
+    }
+    return scale(m, &q, why);
+}
+
+static int place(struct simulation *m, Orlop__Placing *how, struct err *why) {
+    Orlop__NodePlacementRequest q = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
+    q.placing = how;
+    return sim__write(m, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, &q.base, &q.request, why);
+}
+
+int sim__step(struct simulation *m, Orlop__SimStep *step, struct arena *a, struct err *why) {
+    switch (step->what_case) {
+    case ORLOP__SIM_STEP__WHAT_UP:
+        return up(m, step->up, a, why);
+    case ORLOP__SIM_STEP__WHAT_DOWN:
+        return down(m, step->down, why);
+    case ORLOP__SIM_STEP__WHAT_SCALE:
+        return scale(m, step->scale, why);
+    case ORLOP__SIM_STEP__WHAT_TIMES:
+        return times(m, step->times, a, why);
+    case ORLOP__SIM_STEP__WHAT_NODES:
+        sim__open_all(m);
+        return add_nodes(m, step->nodes, why);
+    case ORLOP__SIM_STEP__WHAT_LOSE:
+        sim__open_all(m);
+        return each_node(m, step->lose, lose, why);
+    case ORLOP__SIM_STEP__WHAT_DRAIN:
+        sim__open_all(m);
+        return each_node(m, step->drain, drain, why);
+    case ORLOP__SIM_STEP__WHAT_PLACING:
+        sim__open_all(m);
+        return place(m, step->placing, why);
+    case ORLOP__SIM_STEP__WHAT__NOT_SET:
+    case _ORLOP__SIM_STEP__WHAT__CASE_IS_INT_SIZE:
+        break;
+    }
+    return 0;
+}
