@@ -27,3 +27,4 @@ add_subdirectory(identity)
 add_subdirectory(bus)
 
 target_sources(orlop_proto PRIVATE docker_socket.c microvm.c)
+target_sources(orlop_proto PRIVATE check_periodic.c schedule.c zone.c)

@@ -44,4 +44,7 @@ must_use int check_network(const Orlop__Network *n, struct err *err);
 must_use int check_hello(const Orlop__Hello *h, struct err *err);
 must_use int check_statuses(Orlop__TaskStatus *const *v, size_t n, struct err *err);
 
+/* -EINVAL: S has a schedule, or scales by itself: nobody says how many replicas it has. */
+must_use int check_may_scale(const Orlop__Service *s, struct err *err);
+
 #endif

@@ -2,6 +2,7 @@
 /* Is who shares namespaces with whom possible? */
 #include <errno.h>
 
+#include "autoscale.h"
 #include "check_service.h"
 #include "microvm.h"
 #include "runtime/base/str.h"
@@ -25,10 +26,11 @@ static int check_one(const struct check_refs *refs, const Orlop__Service *s, con
                        other);
     if (microvm_wanted(o) && !refs->kept)
         return err_say(err, -EINVAL, "it shares the %s of %s, which is in a micro-VM", what, other);
-    if (s->replicas > o->replicas)
+    uint32_t least = o->autoscale ? autoscale_within(o, 0) : o->replicas;
+    if (s->replicas > least)
         return err_say(err, -EINVAL,
                        "it shares the %s of %s, replica by replica: it has %u of them, %s has %u",
-                       what, other, s->replicas, other, o->replicas);
+                       what, other, s->replicas, other, least);
     return 0;
 }
 

@@ -29,6 +29,7 @@
  *          a member keeps one key; `node.role == manager` means the schedulers' machines
  *          services have priorities and preferences, and the cluster may pack and overcommit
  *          one entry makes and assigns many tasks; a network is as large as its app needs it
+ *          services have schedules, or scale by themselves
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -51,6 +52,7 @@ enum {
     RULES_PORTS_AT_RUN = 7,
     RULES_IN_PLACE = 7,
     RULES_JOINS_ANY = 7,
+    RULES_PERIODIC = 7,
     RULES_RENAME = 7,
     RULES_TOKENS_END = 7,
     RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */

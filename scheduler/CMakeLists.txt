@@ -7,6 +7,7 @@ add_library(orlop_scheduler_core STATIC
   plan/fit_ask.c plan/fit_nodes.c plan/loads.c plan/preempt.c
   state/derived.c state/placing.c state/preemption.c
   state/apply_identity.c
+  plan/due.c plan/figures.c plan/scaling.c state/apply_job.c state/apply_scale.c state/job_app.c state/jobs.c state/scale.c
   state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
   state/apply_restore.c state/apply_room.c state/apply_run.c state/restore_running.c
   state/blocks.c state/changes.c state/logins_apart.c state/rules_may.c state/tables.c state/task.c
@@ -19,6 +20,7 @@ target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop
 add_library(orlop_scheduler STATIC
   loop.c main.c
   sim/outcome.c sim/simulation.c sim/simulator.c sim/steps.c
+  periodic.c api/job_words.c api/jobs.c session/measure.c
   core/events.c core/group.c core/roles.c core/sched.c core/times.c core/turns.c
   session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/serving.c session/session.c session/status.c session/up.c session/view.c session/view_shared.c
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c

@@ -20,9 +20,11 @@
 #include "scheduler/cluster/bystander.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/group.h"
+#include "scheduler/periodic.h"
 
 struct program {
     struct sched sched;
+    struct periodic periodic;
     uv_loop_t loop;
     uv_signal_t term, interrupt;
     int lock, state_lock;
@@ -111,6 +113,7 @@ static void handed_over(void *ctx) {
     uv_close((uv_handle_t *) &p->term, NULL);
     uv_close((uv_handle_t *) &p->interrupt, NULL);
     cluster_close(p->sched.cluster);
+    periodic_close(&p->periodic);
     sched_close(&p->sched);
     if (p->sched.bus)
         bus_close(p->sched.bus, bus_closed, p);
@@ -150,6 +153,7 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
     if (!r) r = fresh_begin(paths, "scheduler", err);
     if (!r && bystander_is(paths)) return bystander_run(&p->loop, paths, err);
     if (!r) r = sched_init(&p->sched, &p->loop, paths, err);
+    if (!r) periodic_start(&p->periodic, &p->sched);
     if (!r) r = open_seal(p, err);
     if (!r) r = watch_signals(p);
     if (!r) r = open_or_join(p, err);
@@ -159,6 +163,7 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
              (unsigned long) p->sched.state.applied_idx);
     uv_run(&p->loop, UV_RUN_DEFAULT);
     cluster_free(p->sched.cluster);
+    periodic_fini(&p->periodic);
     sched_fini(&p->sched);
     seal_free(p->sched.seal);
     uv_loop_close(&p->loop);

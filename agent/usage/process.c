@@ -64,6 +64,18 @@ void process_parse_net(const char *text, const char *device, uint64_t *ret_recei
     }
 }
 
+/* A line of names, and below it one of numbers. */
+bool process_parse_accepted(const char *text, uint64_t *ret) {
+    const char *name = strstr(text, "\nTcp: "), *value = name ? strstr(name + 1, "\nTcp: ") : NULL;
+    if (!value) return false;
+    for (name++, value++; !str_starts(name, " PassiveOpens ");) {
+        name += 1 + strcspn(name + 1, " \n");
+        value += 1 + strcspn(value + 1, " \n");
+        if (*name != ' ' || *value != ' ') return false;
+    }
+    return sscanf(value, " %" SCNu64, ret) == 1;
+}
+
 /* --- /proc ------------------------------------------------------------------------------------ */
 
 /* The directory stays that of the one process. */
@@ -83,6 +95,15 @@ void process_net(int pid, uint64_t start_ticks, uint64_t *ret_received, uint64_t
     if (dir < 0 || stat.start_ticks != start_ticks) return;
     if (fd_read_file(dir, "net/dev", NET_MAX, &text, NULL) == 0)
         process_parse_net(text, NULL, ret_received, ret_sent);
+}
+
+bool process_accepted(int pid, uint64_t start_ticks, uint64_t *ret) {
+    struct process_stat stat;
+    auto_fd int dir = pid > 0 ? open_process(pid, &stat) : -1;
+    auto_free char *text = NULL;
+    return dir >= 0 && stat.start_ticks == start_ticks &&
+           fd_read_file(dir, "net/snmp", NET_MAX, &text, NULL) == 0 &&
+           process_parse_accepted(text, ret);
 }
 
 void process_guest_net(const char *device, uint64_t *ret_received, uint64_t *ret_sent) {

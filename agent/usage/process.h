@@ -27,12 +27,15 @@ void process_user(const char *passwd, long uid, char *ret, size_t size);
 /* /proc/PID/net/dev: what came and went over DEVICE; NULL: over all but the loopback. */
 void process_parse_net(const char *text, const char *device, uint64_t *ret_received,
                        uint64_t *ret_sent);
+/* /proc/PID/net/snmp: TCP connections that were accepted, of IPv4 and IPv6. False: it does not say. */
+bool process_parse_accepted(const char *text, uint64_t *ret);
 
 /* PID in A. NULL: it has ended, or A is full. */
 Orlop__Process *process_describe(struct arena *a, int pid, const char *passwd,
                                  int64_t boot_unix_ms);
 /* Nothing is told of a process that did not start at START_TICKS: it is another one. */
 void process_net(int pid, uint64_t start_ticks, uint64_t *ret_received, uint64_t *ret_sent);
+bool process_accepted(int pid, uint64_t start_ticks, uint64_t *ret);
 /* Of a guest, by our end DEVICE of its link. */
 void process_guest_net(const char *device, uint64_t *ret_received, uint64_t *ret_sent);
 

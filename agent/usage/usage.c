@@ -30,7 +30,7 @@ struct job {
     struct core *core;         /* NULL: it is done */
     struct bus_stream *stream; /* NULL: closed meanwhile */
     struct arena arena;
-    bool processes, without_values;
+    bool processes, accepted, without_values;
     char *passwd;
     uint64_t memory_bytes; /* of the machine */
     int64_t boot_unix_ms;
@@ -83,6 +83,8 @@ static void read_one(struct job *j, const char *parent, const struct sandbox *s,
     u->written_bytes = stats.written_bytes;
     u->pids = usage.pids;
     if (s->own_network) process_net(s->pid, s->start_ticks, &u->received_bytes, &u->sent_bytes);
+    if (j->accepted && s->own_network && !u->own_kernel)
+        u->has_accepted = process_accepted(s->pid, s->start_ticks, &u->accepted);
     for (size_t i = 0; i < s->n_links; i++)
         process_guest_net(s->links[i], &u->received_bytes, &u->sent_bytes);
     struct listing l = {.job = j, .of = u};
@@ -168,6 +170,7 @@ static int choose(struct job *j, const uint8_t *body, size_t len) {
     size_t most = map_len(&j->core->rec.tasks) + 1, i = 0;
     void *value;
     j->processes = q->processes;
+    j->accepted = q->accepted;
     j->without_values = q->without_values;
     j->answer.tasks = arena_alloc(&j->arena, most * sizeof *j->answer.tasks);
     j->sandboxes = arena_alloc(&j->arena, most * sizeof *j->sandboxes);

@@ -57,6 +57,8 @@ void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
 void cf_m_policies(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* After the policies. */
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+/* After `deploy`: it changes the number of replicas. */
+void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Last: it looks at what the service has. */
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_joins(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);

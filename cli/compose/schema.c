@@ -472,9 +472,33 @@ static const struct cf_table provider_table = {KEYS(provider_keys)};
 
 /* ---- a service ---- */
 
+static const struct cf_key scale_keys[] = {
+    {"min", INT, .flags = CF_KEEP, DOES, .why = "1 unless said"},
+    {"max", INT, .flags = CF_NEED | CF_KEEP, DOES, .why = "quotas and limits count so many"},
+    {"cpu", .type = &t_text_number, .flags = CF_KEEP, DOES,
+     .why = "`70%` of a replica's reservation, else of its limit, else of a processor"},
+    {"memory", .type = &t_text_number, .flags = CF_KEEP, DOES,
+     .why = "`70%` of a replica's reservation, else of its limit; or a size"},
+    {"requests", INT, .flags = CF_KEEP, DOES,
+     .why = "new TCP connections a second, for each replica"},
+    {"up_after", DURATION, DOES, .why = "30 s unless said"},
+    {"down_after", DURATION, DOES, .why = "5 min unless said"},
+};
+static const struct cf_table scale_table = {KEYS(scale_keys), .closed = true};
+
 static const struct cf_key orlop_keys[] = {
     {"docker_api", TEXT, .words = WORDS("all", "app", "read", "node"), DOES,
      .why = "what it may do by the docker.sock that it mounts"},
+    {"schedule", TEXT, .flags = CF_KEEP, DOES,
+     .why = "cron's five fields, `@daily`, `@every 10m`: it is a job"},
+    {"timezone", TEXT, DOES, .why = "of `schedule`; UTC unless said"},
+    {"overlap", TEXT, .words = WORDS("forbid", "allow", "replace"), DOES,
+     .why = "when a run is due and the one before has not ended; `forbid` unless said"},
+    {"deadline", DURATION, DOES, .why = "how late a run may begin"},
+    {"timeout", DURATION, DOES, .why = "how long a run may take"},
+    {"keep", INT, .flags = CF_KEEP, DOES,
+     .why = "runs that have completed, and as many others; 3 unless said"},
+    {"scale", OBJECT(scale_table), DOES, .why = "as many replicas as its load needs"},
     {"drain", DURATION, DOES},
     {"priority", INT, .max = LIMIT_PRIORITY, DOES,
      .why = "where no node has room, containers of a lower one leave"},

@@ -130,6 +130,10 @@ static void show_service(struct progress *p, const struct deploy *d,
                                                : PROGRESS_BUSY;
     const char *detail = str_empty(s->detail) || s->settled ? "" : s->detail;
     char older[48] = "";
+    if (!str_empty(s->schedule) && !s->running) {
+        progress_line(p, mark, s->service, "scheduled, %s", s->schedule);
+        return;
+    }
     if (s->failed) detail = without_word(detail);
     if (s->older_ready)
         snprintf(older, sizeof older, ", %u of an older revision serve%s", s->older_ready,

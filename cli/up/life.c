@@ -44,6 +44,7 @@ struct run {
     char *app;          /* at hand; NULL: none */
     const struct args *names;
     bool by_file;
+    struct strv jobs; /* services of APP with a schedule */
     struct strv file; /* its services: all others are left alone */
     struct part *parts;
     size_t n_parts;
@@ -85,19 +86,42 @@ static struct part *part_of(struct run *x, const char *app) {
     return &x->parts[x->n_parts++];
 }
 
+static bool starts(Orlop__LifeVerb verb) {
+    return verb == ORLOP__LIFE_VERB__LIFE_START || verb == ORLOP__LIFE_VERB__LIFE_RESTART;
+}
+
 static bool is_here(const struct run *x, const Orlop__TaskInfo *t) {
     return x->app && str_eq(t->app, x->app);
 }
 
+/* A job is stopped and started though it has no container. A scheduler of an older release has none. */
+static void find_jobs(struct run *x) {
+    Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
+    void *answer;
+    if (!x->app || x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE) return;
+    q.app = x->app;
+    if (client_try(x->client, ORLOP__METHOD__JOB_LIST, &q.base, &orlop__job_list_answer__descriptor,
+                   &x->arena, &answer, NULL) < 0)
+        return;
+    const Orlop__JobListAnswer *a = answer;
+    for (size_t i = 0; i < a->n_jobs; i++) ensure(strv_add(&x->jobs, a->jobs[i]->service) == 0);
+}
+
+static bool has_chosen_job(const struct run *x) {
+    for (size_t i = 0; i < x->n_parts; i++)
+        for (size_t k = 0; k < x->jobs.n; k++)
+            if (x->parts[i].whole || strv_has(&x->parts[i].services, x->jobs.v[k])) return true;
+    return false;
+}
+
 /* OPERAND as the scheduler reads it; services of other apps are not meant. */
 static bool choose_service(struct run *x, const Orlop__TaskListAnswer *a, const char *operand) {
-    for (size_t i = 0; i < a->n_tasks; i++) {
-        const Orlop__TaskInfo *t = a->tasks[i];
-        if (!is_here(x, t) || t->oneoff || !str_eq(t->service, operand)) continue;
-        ensure(strv_add(&part_of(x, x->app)->services, operand) == 0);
-        return true;
-    }
-    return false;
+    bool is = strv_has(&x->jobs, operand);
+    for (size_t i = 0; i < a->n_tasks && !is; i++)
+        is = is_here(x, a->tasks[i]) && !a->tasks[i]->oneoff &&
+             str_eq(a->tasks[i]->service, operand);
+    if (is) ensure(strv_add(&part_of(x, x->app)->services, operand) == 0);
+    return is;
 }
 
 /* T is meant by its id, and another container has its name now: a kill is for T alone. */
@@ -135,6 +159,10 @@ static void choose_app(struct run *x, const Orlop__TaskListAnswer *a) {
     p->whole = true;
     for (size_t i = 0; x->by_file && i < a->n_tasks; i++)
         if (!a->tasks[i]->oneoff && !strv_has(&x->file, a->tasks[i]->service)) p->whole = false;
+    for (size_t i = 0; x->by_file && i < x->jobs.n; i++)
+        if (!strv_has(&x->file, x->jobs.v[i])) p->whole = false;
+    for (size_t i = 0; !p->whole && i < x->jobs.n; i++)
+        if (strv_has(&x->file, x->jobs.v[i])) ensure(strv_add(&p->services, x->jobs.v[i]) == 0);
     for (size_t i = 0; !p->whole && i < a->n_tasks; i++) {
         const char *service = a->tasks[i]->service;
         if (strv_has(&x->file, service) && !strv_has(&p->services, service))
@@ -158,12 +186,13 @@ static int choose_parts(struct run *x, const Orlop__TaskListAnswer *a) {
 }
 
 /* True: T is of the chosen ones. BY_NAME: as a container, not as one of its service, which a one-off never
- * is. */
+ * is, but for the run of a job that is to end or freeze. */
 static bool is_chosen(struct run *x, const Orlop__TaskInfo *t, bool *ret_by_name) {
     for (size_t i = 0; i < x->n_parts; i++) {
         const struct part *p = &x->parts[i];
         if (!str_eq(p->app, t->app)) continue;
-        *ret_by_name = t->oneoff || (!p->whole && !strv_has(&p->services, t->service));
+        bool of_job = t->run && x->jobs.n && !starts(x->life->verb);
+        *ret_by_name = (t->oneoff && !of_job) || (!p->whole && !strv_has(&p->services, t->service));
         return !*ret_by_name || strv_has(&p->containers, t->name);
     }
     return false;
@@ -179,6 +208,7 @@ static int choose(struct run *x) {
     void *answer;
     int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q.base,
                         &orlop__task_list_answer__descriptor, &x->arena, &answer);
+    if (!r) find_jobs(x);
     if (!r) r = choose_parts(x, answer);
     const Orlop__TaskListAnswer *a = answer;
     for (size_t i = 0; !r && i < a->n_tasks; i++) {
@@ -292,10 +322,6 @@ static void see_by_id(struct run *x, struct container *c, struct arena *arena) {
     if (client_try(x->client, ORLOP__METHOD__TASK_INSPECT, &q.base,
                    &orlop__task_inspect_answer__descriptor, arena, &answer, NULL) == 0)
         c->now = ((const Orlop__TaskInspectAnswer *) answer)->info;
-}
-
-static bool starts(Orlop__LifeVerb verb) {
-    return verb == ORLOP__LIFE_VERB__LIFE_START || verb == ORLOP__LIFE_VERB__LIFE_RESTART;
 }
 
 /* It waits for what cannot come any more. */
@@ -506,7 +532,8 @@ static int run_parts(struct run *x) {
     const struct life *l = x->life;
     int r = l->verb == ORLOP__LIFE_VERB__LIFE_START ? check_start(x) : 0;
     if (!r) r = choose(x);
-    if (!r && !x->n && !starts(l->verb)) return say_nothing(x);
+    bool stops_job = !r && l->verb == ORLOP__LIFE_VERB__LIFE_STOP && has_chosen_job(x);
+    if (!r && !x->n && !starts(l->verb) && !stops_job) return say_nothing(x);
     if (!r && l->confirm && x->by_service && !x->dry_run) {
         struct strv names = {0};
         for (size_t i = 0; i < x->n; i++) ensure(strv_add(&names, x->list[i].name) == 0);
@@ -536,6 +563,7 @@ int life_run(struct cli *cli, const struct usage *u, const struct life *l,
         strv_fini(&x.parts[i].containers);
     }
     strv_fini(&x.file);
+    strv_fini(&x.jobs);
     map_fini(&x.by_key);
     mem_free(x.list);
     mem_free(x.app);

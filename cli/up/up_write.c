@@ -97,6 +97,8 @@ static int keep_definitions(struct client *c, const struct up *up, Orlop__App *a
         Orlop__Service *s = app->services[i], *was = up_find_service(old, s->name, strlen(s->name));
         if (!was) continue;
         was->replicas = s->replicas;
+        was->schedule = s->schedule;
+        was->autoscale = s->autoscale;
         app->services[i] = was;
     }
     return 0;

@@ -161,7 +161,10 @@ static int start_others(struct run *x) {
     }
     size_t others = only.n;
     if (!r && !known) {
-        need(service_of(x->app, x->what.service))->replicas = 0;
+        Orlop__Service *s = need(service_of(x->app, x->what.service));
+        s->replicas = 0;
+        s->schedule = NULL;
+        s->autoscale = NULL;
         ensure(strv_add(&only, x->what.service) == 0);
     }
     if (!r && (only.n || x->remove_orphans)) {

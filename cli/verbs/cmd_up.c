@@ -12,6 +12,7 @@
 #include "cli/up/life.h"
 #include "cli/up/shared_volumes.h"
 #include "cli/up/up.h"
+#include "proto/check.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
@@ -44,6 +45,8 @@ static int apply_scale(const struct strv *scale, Orlop__App *app) {
         if (!s)
             return cli_fail(EXIT_NOT_FOUND, "there is no service '%.*s' to start",
                             (int) (eq - text), text);
+        struct err err;
+        if (check_may_scale(s, &err) < 0) return cli_fail(EXIT_USAGE, "--scale: %s", err.text);
         s->replicas = n;
     }
     return 0;

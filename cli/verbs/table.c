@@ -38,6 +38,7 @@ const struct verb cli_verbs[] = {
     {"events", "show what happens", cmd_events},
     {"app", "list apps, show and take back their revisions", cmd_app},
     {"task", "list and inspect tasks", cmd_task},
+    {"job", "list services with a schedule and their runs, or run one now", cmd_job},
     {"node", "list, inspect, drain and label nodes", cmd_node},
     {"init", "let other machines join this one", cmd_init},
     {"join", "make this machine a part of a cluster", cmd_join},

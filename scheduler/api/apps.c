@@ -270,7 +270,7 @@ static bool listed(const struct state *s, const Orlop__TaskListRequest *r,
     if (rule_final(t) && !r->all) return false;
     if (names_mean(s, r->app, names, t)) return true;
     if (!names_app(r->app, t->service->app->name)) return false;
-    if (!r->n_services) return !of || r->all;
+    if (!r->n_services) return !of || of->run || r->all;
     return (of && r->all && names_has(names, of->service)) ||
            (!*tenant_bare(r->app) && names_has(names, t->service->name));
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "blank.h"
+#include "job_words.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -179,6 +180,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->service = t->service->name;
     out->oneoff = t->def->def->oneoff != NULL;
     if (out->oneoff) out->service = t->def->def->oneoff->service;
+    if (out->oneoff) out->run = t->def->def->oneoff->run;
     if (t->node) out->node = t->node->name;
     out->status = status_of(d, t);
     if (!out->status) return NULL;
@@ -402,6 +404,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
         out->ports = wanted->def->ports;
         out->n_ports = wanted->def->n_ports;
     }
+    if (!job_words_status(&d->arena, svc, out)) return NULL;
     if (!fill_notes(d, svc, out)) return NULL;
     if (!out->detail || !out->update_text || (tasks && !fill_tasks(d, svc, out))) return NULL;
     return out;

@@ -13,6 +13,8 @@ void api__app_remove(struct sched *s, struct bus_stream *stream, const ProtobufC
 void api__app_scale(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_restart(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__job_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__job_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_life(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -20,6 +20,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/jobs.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
@@ -318,7 +319,8 @@ static bool wanted(const struct logs *l, const struct task *t) {
     const Orlop__LogsRequest *r = l->req;
     if (!t->node) return false;
     if (r->n_services) return names_mean(&l->sched->state, r->app, &l->names, t);
-    return !t->service->oneoff && str_eq(t->service->app->name, r->app);
+    return (!t->service->oneoff || jobs_run_of(t->service)) &&
+           str_eq(t->service->app->name, r->app);
 }
 
 /* The containers on N whose lines are asked for: "a-web-1, a-web-2". False: there are none. */

@@ -7,17 +7,21 @@
 
 #include "describe.h"
 #include "handlers.h"
+#include "jobs.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/plan/scaling.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/jobs.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
+#include "scheduler/state/scale.h"
 #include "scheduler/state/update.h"
 #include "told.h"
 
@@ -25,6 +29,7 @@ enum { LINES_MAX = 200, DEPTH_MAX = 32, LOGS_MAX = 8, LIMIT_MS = 600000 };
 
 struct why {
     struct describe d;
+    const struct figures *figures; /* NULL: there are none */
     char *lines[LINES_MAX];
     size_t n;
     bool healthy;
@@ -101,9 +106,24 @@ static void explain_preempted(struct why *w, const struct task *t, const char *n
                                preemption_left_for(victim)));
 }
 
+/* M is of the run whose container is T (NULL: it has none yet). */
+static void explain_run(struct why *w, const Orlop__JobRun *m, const struct task *t) {
+    say(w, describe_printf(&w->d, "%s, %s%s: %s%s%s", m->name, m->for_unix_ms ? "for " : "", m->due,
+                           m->state, *m->detail ? ": " : "", m->detail));
+    if (t && t->status.state == ORLOP__TASK_STATE__FAILED && t->status.started_unix_ms)
+        add_log(w, t, t->status.ended_unix_ms);
+    if (t) explain_restarts(w, t, m->name);
+    if (*m->detail) w->healthy = false;
+}
+
 static void explain_task(struct why *w, const struct task *t) {
     char name[STATE_NAME_MAX];
     struct err why;
+    const Orlop__JobRun *run = jobs_run_of(t->service) ? describe_run(&w->d, t->service) : NULL;
+    if (run) {
+        explain_run(w, run, t);
+        return;
+    }
     if (rule_final(t) && rule_newest(w->d.s, t->service, t->slot) == t &&
         explain_stopped(w, t->service, t->slot))
         return;
@@ -223,6 +243,40 @@ static void explain_own(struct why *w, const struct service *svc) {
         say(w, describe_printf(&w->d, "%s: %s", svc->name, st->notes[i]));
 }
 
+/* The runs that have not ended, and the last one that has. */
+static void explain_job(struct why *w, const struct service *job) {
+    const Orlop__JobInfo *m = describe_job(&w->d, job);
+    char full[TENANT_FULL_MAX];
+    bool has_ended = false;
+    for (size_t i = 0; m && i < m->n_runs; i++) {
+        const struct task *t =
+            state_task_named(w->d.s, tenant_beside(job->app->name, m->runs[i]->name, full));
+        bool ended = t && rule_final(t);
+        if (!ended || !has_ended) explain_run(w, m->runs[i], t);
+        has_ended |= ended;
+    }
+    if (m && m->skipped)
+        say(w, describe_printf(&w->d, "%s: %s (%llu skipped in all)", job->name, m->skipped_why,
+                               (unsigned long long) m->skipped));
+    if (m && m->stopped)
+        say(w, describe_printf(&w->d, "%s: its schedule is stopped; `orlop start %s` lets it go on",
+                               job->name, job->name));
+    else if (m)
+        say(w, describe_printf(&w->d, "%s: runs by \"%s\" (%s)%s%s", job->name, m->schedule,
+                               m->timezone, *m->next ? ", next at " : "", m->next));
+}
+
+static void explain_scale(struct why *w, const struct service *svc) {
+    char text[SCALING_TEXT_MAX];
+    if (svc->scale.text)
+        say(w, describe_printf(&w->d, "%s: scaled %lld s ago %s", svc->name,
+                               (long long) (w->d.now_ms - svc->scale.step_ms) / 1000,
+                               svc->scale.text));
+    if (!w->figures) return;
+    scaling_tell(w->figures, svc, w->d.now_ms, text);
+    say(w, describe_printf(&w->d, "%s: %s", svc->name, text));
+}
+
 static void explain_service(struct why *w, const struct service *svc, unsigned depth) {
     if (map_get(&w->seen, svc->name)) return;
     if (map_set(&w->seen, svc->name, w) < 0) return;
@@ -240,7 +294,11 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
         explain_dependencies(w, svc, wanted, depth);
         explain_lost(w, svc, depth);
     }
-    explain_own(w, svc);
+    if (jobs_schedule(svc, NULL))
+        explain_job(w, svc);
+    else
+        explain_own(w, svc);
+    if (scale_def(svc)) explain_scale(w, svc);
 }
 
 static void explain_app(struct why *w, const struct app *a) {
@@ -301,7 +359,7 @@ static void explain_limit(struct why *w, const struct events *e, const char *app
 
 void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__WhyRequest *r = (const void *) req;
-    struct why w = {.healthy = true};
+    struct why w = {.healthy = true, .figures = s->figures};
     describe_init(&w.d, s);
     if (explain(&w, r)) {
         explain_limit(&w, s->events, r->app);

@@ -11,6 +11,7 @@
 #include "runtime/base/str.h"
 #include "runtime/base/words.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/state/jobs.h"
 #include "scheduler/state/shares.h"
 
 struct event {
@@ -96,6 +97,10 @@ const char *events_kind(const struct change *c) {
         [CHANGE_TASK_PREEMPTED] = "task.preempted",
         [CHANGE_PLACING] = "node.placement",
         [CHANGE_UPDATE] = "service.update",
+        [CHANGE_AUTOSCALED] = "service.scaled",
+        [CHANGE_JOB_RUN] = "job.run",
+        [CHANGE_JOB_SKIPPED] = "job.skipped",
+        [CHANGE_JOB_TOLD] = "job.told",
         [CHANGE_NETWORK_CREATED] = "network.created",
         [CHANGE_NETWORK_REMOVED] = "network.removed",
         [CHANGE_PRINCIPAL_JOINED] = "cluster.joined",
@@ -179,7 +184,7 @@ void events_note(struct events *e, const struct change *c) {
         .number = e->next++, .kind = events_kind(c), .time_ms = c->time_ms, .idx = c->idx};
     const struct service *svc = c->service ? c->service : c->task ? c->task->service : NULL;
     KEEP(ev->app, app);
-    if (svc) KEEP(ev->service, svc->name);
+    if (svc) KEEP(ev->service, jobs_service_name(svc));
     if (c->task) {
         KEEP(ev->task, c->task->id);
         KEEP(ev->root, task_root(c->task));

@@ -20,6 +20,7 @@
 struct agents;
 struct cluster;
 struct events;
+struct figures;
 struct methods;
 struct seal;
 
@@ -34,7 +35,8 @@ struct sched {
     struct agents *agents;
     struct cluster *cluster;
     struct events *events;
-    struct seal *seal; /* NULL: what goes into the log stays plain */
+    const struct figures *figures; /* periodic.c has them; NULL: nothing is measured */
+    struct seal *seal;             /* NULL: what goes into the log stays plain */
 
     uint64_t term;
     uint64_t started_idx; /* of our LeaderStart: no other process ever had it */

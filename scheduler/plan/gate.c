@@ -6,6 +6,7 @@
 
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/jobs.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/tables.h"
@@ -101,7 +102,7 @@ static bool restarts(const struct service *svc, const struct spec_service *def) 
 
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why) {
-    enum gate worst = GATE_OPEN;
+    enum gate worst = svc->oneoff && jobs_waits(svc, why) ? GATE_WAITS : GATE_OPEN;
     for (size_t i = 0; i < def->def->n_depends_on; i++) {
         const Orlop__Dependency *dep = def->def->depends_on[i];
         const struct service *d = map_get(&svc->app->services, dep->service);

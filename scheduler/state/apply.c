@@ -46,6 +46,8 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_LIFE)
         return apply__app_life(s, e->app_life, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RUN) return apply__app_run(s, e->app_run, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_JOB_RUN)
+        return apply__job_run(s, e->job_run, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE)
         return apply__network_create(s, e->network_create, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_REMOVE)
@@ -82,6 +84,7 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return apply_admits_app(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_SCALE) return apply_admits_scale(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RUN) return apply_admits_run(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_JOB_RUN) return apply__admits_job_run(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_REMOVE) return apply__may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RESTART) return apply__may_restart(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
@@ -118,6 +121,7 @@ static const char *tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RESTART) app = e->app_restart->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_LIFE) app = e->app_life->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RUN) app = e->app_run->service;
+    if (e->what_case == ORLOP__ENTRY__WHAT_JOB_RUN) app = e->job_run->app;
     snprintf(buf, TENANT_NAME_MAX, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
     return buf;
 }
@@ -251,6 +255,14 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return client_write(s, e, e->app_run->request, why);
     case ORLOP__ENTRY__WHAT_RUN_REMOVE:
         return apply__run_remove(s, e->run_remove, why);
+    case ORLOP__ENTRY__WHAT_JOB_RUN:
+        return client_write(s, e, e->job_run->request, why);
+    case ORLOP__ENTRY__WHAT_JOB_DUE:
+        return apply__job_due(s, e->job_due, why);
+    case ORLOP__ENTRY__WHAT_JOB_STOP:
+        return apply__job_stop(s, e->job_stop, why);
+    case ORLOP__ENTRY__WHAT_AUTOSCALE:
+        return apply__autoscale(s, e->autoscale, why);
     case ORLOP__ENTRY__WHAT_NODE_LABEL:
         return client_write(s, e, e->node_label->request, why);
     case ORLOP__ENTRY__WHAT_NODE_MODE:

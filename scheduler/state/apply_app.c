@@ -352,6 +352,8 @@ static int set_replicas(const struct spec *old, Orlop__App *app, const Orlop__Ap
         if (!svc)
             return err_say(why, -ENOENT, "app %s has no service %s", app->name,
                            r->services[i]->service);
+        int e = check_may_scale(svc->def, why);
+        if (e < 0) return e;
         app->services[svc - old->services]->replicas = r->services[i]->replicas;
     }
     return 0;

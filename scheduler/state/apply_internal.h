@@ -33,6 +33,21 @@ int apply__rename(struct state *s, struct app *a, const Orlop__AppLifeRequest *r
 int apply__run_remove(struct state *s, const Orlop__EntryRunRemove *e, struct err *why);
 /* SVC, a one-off, ends and is forgotten: at once when nothing of it is left. */
 int apply__drop_oneoff(struct state *s, struct service *svc);
+/* apply_job.c */
+int apply__job_run(struct state *s, const Orlop__JobRunRequest *r, struct buf *answer,
+                   struct err *why);
+int apply__admits_job_run(const struct state *s, const Orlop__JobRunRequest *r, struct err *why);
+int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why);
+int apply__job_stop(struct state *s, const Orlop__EntryJobStop *e, struct err *why);
+/* People stop the schedule of SVC, or let it go on; nothing, where it has none. */
+void apply__job_hold(struct state *s, struct service *svc, bool stopped);
+/* A has its new spec, and had OLD; its services are as they were. Likewise apply__take_scales. */
+must_use int apply__take_jobs(struct state *s, struct app *a, const struct spec *old);
+/* After a restore: what was due since the backup has probably run. */
+void apply__jobs_begin_anew(struct state *s);
+/* apply_scale.c */
+int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why);
+void apply__take_scales(struct state *s, struct app *a, const struct spec *old);
 /* What `up` starts again of the services that R includes: stopped and ended containers. */
 uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
 /* `up --no-start`, of the services that R includes: containers are there, and at rest until `start`. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "jobs.h"
 #include "proto/check.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
@@ -239,6 +240,7 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
                 (void) start(&l);
             n += l.touched;
         }
+        if (l.svc->job.stopped && includes(r, l.svc->name)) apply__job_hold(s, l.svc, false);
         if (n) changed(s, l.svc);
         all += n;
     }
@@ -276,9 +278,17 @@ static int choose(const struct app *a, const Orlop__AppLifeRequest *r, struct ma
     return 0;
 }
 
+/* What ends or freezes a job's containers does so to its runs. None of them is started again, and `rm` leaves its history. */
+static bool reaches_runs(const Orlop__AppLifeRequest *r) {
+    return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_KILL ||
+           r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || r->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE;
+}
+
 static bool is_named(const struct life *l) {
     char name[STATE_NAME_MAX];
-    if (!l->svc->oneoff && (!l->r->n_names || map_get(l->chosen, l->svc->name))) return true;
+    bool of_service = !l->svc->oneoff || (jobs_run_of(l->svc) && reaches_runs(l->r));
+    if (of_service && (!l->r->n_names || map_get(l->chosen, jobs_service_name(l->svc))))
+        return true;
     state_task_name(l->newest, name);
     for (size_t i = 0; i < l->r->n_names; i++)
         if (str_eq(l->r->names[i], name)) return true;
@@ -322,7 +332,8 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
         char full[TENANT_FULL_MAX];
         const struct task *t = state_task_named(s, tenant_beside(r->app, r->names[i], full));
         if (t && t->service->oneoff && starts(r))
-            return err_say(why, -EINVAL, "%s is of `orlop run`: it runs once", r->names[i]);
+            return err_say(why, -EINVAL, "%s is %s: it runs once", r->names[i],
+                           jobs_run_of(t->service) ? "a run of a job" : "of `orlop run`");
         if (spec_find(a->spec, r->names[i]) || (t && t->service->app == a)) continue;
         if (older(s, a, r->names[i])) {
             int e = check_older(r, r->names[i], why);
@@ -382,12 +393,13 @@ static int one_service(struct life *l, struct answer *out) {
     return 0;
 }
 
-/* One-offs are meant by their own names alone. */
+/* One-offs are meant by their own names alone, the runs of a job also by that. */
 static int oneoffs(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
                    const struct map *chosen, struct answer *out) {
     void *value;
     int e = 0;
-    for (size_t i = 0; !e && r->n_names && map_next(&a->services, &i, NULL, &value);) {
+    for (size_t i = 0;
+         !e && (r->n_names || a->spec->has_jobs) && map_next(&a->services, &i, NULL, &value);) {
         struct life l = {.s = s, .r = r, .chosen = chosen, .svc = value};
         if (l.svc->oneoff && !l.svc->removed) e = one_service(&l, out);
     }
@@ -447,6 +459,9 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
     for (size_t i = 0; i < a->spec->app->n_services && !e && !a->removing; i++) {
         struct life l = {.s = s, .r = r, .chosen = &chosen};
         l.svc = map_get(&a->services, a->spec->app->services[i]->name);
+        if ((starts(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP) &&
+            (!r->n_names || map_get(&chosen, l.svc->name)))
+            apply__job_hold(s, l.svc, !starts(r));
         e = one_service(&l, &out);
     }
     if (!e && !a->removing) e = oneoffs(s, a, r, &chosen, &out);
@@ -508,6 +523,7 @@ int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequ
             if (e < 0) return e;
             any |= l.touched;
         }
+        if (!l.svc->job.last_s && includes(r, l.svc->name)) apply__job_hold(s, l.svc, true);
         if (any) changed(s, l.svc);
     }
     return 0;

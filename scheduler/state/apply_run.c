@@ -91,6 +91,8 @@ static int prepare(const struct state *s, const Orlop__AppRunRequest *r, const O
 int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r, struct err *why) {
     const Orlop__Service *def = oneoff_of(r);
     if (!def) return err_say(why, -EINVAL, "the request has no container to run");
+    if (def->oneoff->run)
+        return err_say(why, -EINVAL, "the runs of jobs are made by the scheduler");
     struct arena arena;
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App app = *r->app;
@@ -131,7 +133,8 @@ int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *w
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);
     a->mod = s->applied_idx;
-    state__emit(s, CHANGE_APP_RUN, a, svc, NULL, def->container_name);
+    state__emit(s, def->oneoff->run ? CHANGE_JOB_RUN : CHANGE_APP_RUN, a, svc, NULL,
+                def->container_name);
     e = net_reserve(s, svc);
     return e < 0 ? e : net_settle_vips(s, svc);
 }

@@ -148,6 +148,10 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
     bool later = rests && p->app->ports_at_run && s->rules >= RULES_PORTS_AT_RUN;
     if (a && !str_eq(a->spec->app->tenant, p->app->tenant))
         return err_say(why, -EEXIST, "app %s belongs to another tenant", a->name);
+    if ((p->has_jobs || p->scales) && s->rules < RULES_PERIODIC)
+        return err_say(
+            why, -ENOTSUP,
+            "`schedule` and `scale` of x-orlop need all schedulers to be of this release");
     int r = later ? 0 : apply__check_ports(s, p, why);
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);
@@ -269,7 +273,9 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
         a->spec = spec_ref(p);
+        apply__take_scales(s, a, old);
         int r = state__push_history(a, old);
+        if (!r) r = apply__take_jobs(s, a, old);
         if (r < 0) return r;
     }
     int r = take_networks(s, a, why);

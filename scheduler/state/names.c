@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "jobs.h"
 #include "proto/tenant.h"
 #include "rules.h"
 #include "runtime/base/str.h"
@@ -77,7 +78,9 @@ bool names_mean(const struct state *s, const char *app, const struct names *name
     char own[STATE_NAME_MAX], id[STATE_CONTAINER_MAX];
     const struct service *svc = t->service;
     if (!map_len(&names->said) || !tenant_same(app, svc->app->name)) return false;
-    if (names_has(names, svc->name) && str_eq(app, svc->app->name)) return true;
+    if ((names_has(names, svc->name) || names_has(names, jobs_service_name(svc))) &&
+        str_eq(app, svc->app->name))
+        return true;
     if (names->id_lengths) task_container(t, id);
     for (int len = ID_MIN; names->id_lengths && len < STATE_CONTAINER_MAX; len++) {
         if (!(names->id_lengths >> (len - 1) & 1)) continue;

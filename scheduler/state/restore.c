@@ -7,6 +7,7 @@
 #include "blocks.h"
 #include "contents.h"
 #include "images.h"
+#include "jobs.h"
 #include "members.h"
 #include "net.h"
 #include "placing.h"
@@ -15,6 +16,7 @@
 #include "rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scale.h"
 #include "snapshot.h"
 #include "stay.h"
 #include "tables.h"
@@ -146,6 +148,8 @@ static int get_service(struct state *s, const Orlop__SnapshotService *m, struct 
         svc->n_resting += slots_add(&svc->resting, m->resting[i]);
     }
     if (m->update) r = get_update(svc, m->update, err);
+    if (!r) r = jobs_get(svc, m->job, err);
+    if (!r) r = scale_get(svc, m->scale);
     if (!r) r = get_vips(s, svc, m, err);
     return r < 0 || svc->removed ? r : net_reserve(s, svc);
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "identities.h"
+#include "proto/autoscale.h"
 #include "proto/constraint.h"
 #include "proto/join.h"
 #include "proto/microvm.h"
@@ -26,6 +27,7 @@ bool rule_oneoff_over(const struct service *svc) {
 uint32_t rule_replicas(const struct service *svc) {
     const struct spec_service *w =
         rule_wanted(svc) ? spec_find(state_newest_spec(svc), svc->name) : NULL;
+    if (w && w->def->autoscale) return autoscale_within(w->def, svc->scale.replicas);
     if (!w || !w->def->replicas || !spec_is_global(w)) return w ? w->def->replicas : 0;
     uint32_t last = 0;
     list_each (it, &svc->app->state->nodes_changed) {

@@ -8,11 +8,13 @@
 
 #include "contents.h"
 #include "images.h"
+#include "jobs.h"
 #include "members.h"
 #include "placing.h"
 #include "preemption.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scale.h"
 #include "tenants.h"
 
 /* A list of N new messages of TYPE in OUT->FIELD. */
@@ -87,6 +89,7 @@ static int put_service(struct arena *a, const struct service *svc, Orlop__Snapsh
     out->restarted_idx = svc->restarted_idx;
     out->fresh_from = svc->fresh_from;
     if (svc->oneoff) out->oneoff = svc->oneoff->app;
+    if (jobs_put(a, svc, out) < 0 || scale_put(a, svc, out) < 0) return -ENOMEM;
     if (svc->n_resting && put_resting_slots(a, svc, out) < 0) return -ENOMEM;
     if (svc->update.phase && !(out->update = update(a, &svc->update))) return -ENOMEM;
     if (!NEW_LIST(a, out, vips, svc->n_vips, Orlop__TaskAddress)) return -ENOMEM;

@@ -135,6 +135,8 @@ static int hash_service(const struct spec *p, struct spec_service *out) {
     bare.n_service_labels = 0; /* nothing of a task, as is the next */
     bare.update = bare.rollback = NULL;
     bare.choice = NULL;
+    bare.schedule = NULL;
+    bare.autoscale = NULL;
     auto_free Orlop__Port *ports = mem_array(bare.n_ports + 1, sizeof *ports);
     auto_free Orlop__Port **list = mem_array(bare.n_ports + 1, sizeof *list);
     if (!ports || !list) return -ENOMEM;
@@ -242,6 +244,8 @@ int spec_seal(struct spec *p) {
         *s = (struct spec_service){.def = p->app->services[i]};
         s->once = s->def->oneoff || s->def->mode >= ORLOP__SERVICE__MODE__REPLICATED_JOB;
         s->task_bytes = size_of(&s->def->base) + size_of_uses(p, s->def);
+        p->has_jobs |= s->def->schedule != NULL;
+        p->scales |= s->def->autoscale != NULL;
         s->view_bytes = size_of_view(p, s->def);
         int r = hash_service(p, s);
         if (r < 0) return r;

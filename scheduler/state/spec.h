@@ -45,6 +45,7 @@ struct spec {
     struct map by_name;            /* -> struct spec_service */
     struct spec_template *templates;
     size_t n_templates;
+    bool has_jobs, scales; /* some of its services: Service.schedule, Service.autoscale */
 };
 
 /* A deep copy of APP (borrowed) that may still be changed; spec_seal computes hashes and index and

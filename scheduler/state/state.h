@@ -93,11 +93,28 @@ struct update {
     int64_t since_ms;
 };
 
+/* Of a service with a schedule, and of each of its runs: jobs.h. */
+struct job {
+    int64_t last_s; /* all moments up to this one are dealt with; 0: the schedule has not begun */
+    uint64_t runs, skipped;
+    bool stopped; /* by people */
+    char *text; /* why the last moment was skipped; of a run: why it was stopped; NULL: none was */
+};
+
+/* Of a service that scales by itself: scale.h. */
+struct scale {
+    uint32_t replicas; /* counts between the least and the most of its newest revision */
+    int64_t step_ms;
+    char *text; /* the last step, and its figure; NULL: there was none */
+};
+
 struct service {
     char *name;
     struct app *app;
     struct spec *oneoff; /* a reference: a revision of its own, of `orlop run`; NULL: the app's */
     struct update update;
+    struct job job;
+    struct scale scale;
     uint64_t id;
     uint64_t mod;           /* idx of the last entry that changed what is wanted of it */
     uint64_t mod_before;    /* the same before the entry that is being applied */
@@ -238,7 +255,11 @@ enum change_kind {
     CHANGE_APP_RUN,        /* a one-off beside its services; TEXT is its name */
     CHANGE_TASK_PREEMPTED, /* TEXT says for whom */
     CHANGE_PLACING,        /* TEXT says how it is now */
-    CHANGE_TENANT_LIMIT,   /* not of the log: it has reached a share; TEXT says which */
+    CHANGE_JOB_RUN,        /* the same of a job */
+    CHANGE_JOB_SKIPPED,
+    CHANGE_JOB_TOLD, /* its schedule has begun or is stopped, or a run is to end */
+    CHANGE_AUTOSCALED,
+    CHANGE_TENANT_LIMIT, /* not of the log: it has reached a share; TEXT says which */
 };
 
 /* Told while an entry is applied; all pointers are borrowed for the call. */

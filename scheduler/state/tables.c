@@ -24,6 +24,8 @@ static void free_service(struct service *svc) {
     spec_unref(svc->oneoff);
     derived_forget_mates(svc);
     mem_free(svc->newest);
+    mem_free(svc->job.text);
+    mem_free(svc->scale.text);
     mem_free(svc->vips);
     mem_free(svc->name);
     mem_free(svc);

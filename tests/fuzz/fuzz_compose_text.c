@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The first byte chooses one of the small parsers; the rest is its text, up to a NUL:
- * interpolation, env files, durations, sizes, ports, volumes, commands, paths. */
+ * interpolation, env files, durations, sizes, ports, volumes, commands, paths; schedules and time zones. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
 #include "cli/compose/schema.h"
+#include "cli/compose/zone_file.h"
+#include "proto/schedule.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -27,6 +29,32 @@ static void path(struct compose_project *c, const char *s) {
     ensure(!strstr(clean, "//") && !(*clean == '/' && strstr(clean, "/../")));
 }
 
+static void moments(const char *text, const Orlop__Zone *zone, int64_t t) {
+    struct schedule s;
+    char buf[ZONE_TEXT_MAX];
+    if (schedule_parse(text, zone, &s, NULL) < 0) return;
+    int64_t next = schedule_next(&s, t);
+    ensure(next > t);
+    if (next == INT64_MAX) return;
+    ensure(schedule_last(&s, t, next) == next && !schedule_last(&s, t, next - 1));
+    ensure(*zone_format(&s.zone, next, buf));
+}
+
+/* A schedule, and in a second line the rule of its zone; or the file of a zone. */
+static void schedule(struct compose_project *c, const struct input *in, const char *s) {
+    Orlop__Zone zone = ORLOP__ZONE__INIT;
+    struct arena a;
+    size_t len = strcspn(s, "\n");
+    int64_t t = ZONE_FILE_FROM_S + (int64_t) (str_hash(in->data, in->size) % 100000000);
+    if (s[len]) zone.rule = (char *) (uintptr_t) (s + len + 1);
+    moments(cf_strndup(c, s, len), s[len] ? &zone : NULL, t);
+    zone = (Orlop__Zone) ORLOP__ZONE__INIT;
+    arena_init(&a, 1 << 20);
+    if (zone_file_parse(in->data + 1, in->size - 1, &a, &zone, NULL) == 0)
+        moments("30 2 * * *", &zone, t);
+    arena_fini(&a);
+}
+
 static void run(struct compose_project *c, void *arg) {
     const struct input *in = arg;
     const char *s = cf_strndup(c, (const char *) in->data + 1, in->size - 1);
@@ -36,6 +64,10 @@ static void run(struct compose_project *c, void *arg) {
     struct cf_env env = {.vars = vars};
     const char *ignored;
     int64_t v;
+    if (in->data[0] == '#') {
+        schedule(c, in, s);
+        return;
+    }
     switch (in->data[0] % 8) {
     case 0:
         if (!cf_interpolate(c, s, &env, NULL)) ensure(c->n_errors == 1);

@@ -133,9 +133,51 @@ static void choice(struct manifest_text *m, Orlop__Service *s, const char *key, 
     if (str_eq(key, "avoid")) c->avoid = append(m, c->avoid, c->n_avoid++, keep(m, value));
 }
 
+/* What stands behind `schedule=`, whose blanks are written as _. */
+static bool option_of_job(struct manifest_text *m, Orlop__Service *s, const char *key,
+                          char *value) {
+    Orlop__Schedule *d = s->schedule;
+    if (str_eq(key, "schedule")) {
+        d = s->schedule = make(m, &orlop__schedule__descriptor);
+        d->text = keep(m, value);
+        for (char *at; (at = strchr(d->text, '_'));) *at = ' ';
+        d->keep = 3;
+        s->replicas = 0;
+    } else if (d && str_eq(key, "zone")) {
+        d->zone = make(m, &orlop__zone__descriptor);
+        d->zone->name = d->zone->rule = keep(m, value);
+    } else if (d && str_eq(key, "overlap")) {
+        d->overlap = str_eq(value, "allow") ? ORLOP__SCHEDULE__OVERLAP__ALLOW
+                                            : ORLOP__SCHEDULE__OVERLAP__REPLACE;
+    } else if (d && str_eq(key, "deadline")) {
+        d->deadline_ms = number(value);
+    } else if (d && str_eq(key, "timeout")) {
+        d->timeout_ms = number(value);
+    } else if (d && str_eq(key, "keep")) {
+        d->keep = number(value);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* MIN:MAX, by 50% of its processor time; up after 3 s, down after 10 s. */
+static void add_autoscale(struct manifest_text *m, Orlop__Service *s, char *text) {
+    Orlop__Autoscale *a = s->autoscale = make(m, &orlop__autoscale__descriptor);
+    a->min = number(strsep(&text, ":"));
+    ensure(text);
+    s->replicas = a->max = number(text);
+    a->cpu_percent = 50;
+    a->up_after_ms = 3000;
+    a->down_after_ms = 10000;
+}
+
 static void option(struct manifest_text *m, Orlop__Service *s, const char *key, char *value) {
+    if (option_of_job(m, s, key, value)) return;
     if (str_eq(key, "replicas")) {
         s->replicas = number(value);
+    } else if (str_eq(key, "scale")) {
+        add_autoscale(m, s, value);
     } else if (str_eq(key, "mode")) {
         ensure(str_eq(value, "global"));
         s->mode = ORLOP__SERVICE__MODE__GLOBAL;

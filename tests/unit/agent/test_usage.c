@@ -42,6 +42,18 @@ static void test_user(void **state) {
     assert_string_equal(name, "1000");
 }
 
+static void test_accepted(void **state) {
+    uint64_t n = 0;
+    (void) state;
+    assert_true(process_parse_accepted(
+        "Ip: A\nIp: 1\nTcp: MaxConn ActiveOpens PassiveOpens Fails\nTcp: -1 7 42 3\n", &n));
+    assert_int_equal(n, 42);
+    assert_false(
+        process_parse_accepted("\nTcp: MaxConn ActiveOpens PassiveOpens Fails\nTcp: -1 7\n", &n));
+    assert_false(process_parse_accepted("\nTcp: MaxConn\nTcp: -1 7 42\n", &n));
+    assert_false(process_parse_accepted("", &n));
+}
+
 static void test_net(void **state) {
     uint64_t received = 0, sent = 0;
     (void) state;
@@ -75,10 +87,8 @@ static void test_io(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_stat),
-        cmocka_unit_test(test_user),
-        cmocka_unit_test(test_net),
-        cmocka_unit_test(test_io),
+        cmocka_unit_test(test_stat), cmocka_unit_test(test_user), cmocka_unit_test(test_accepted),
+        cmocka_unit_test(test_net),  cmocka_unit_test(test_io),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

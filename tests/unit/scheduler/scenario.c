@@ -58,6 +58,10 @@ static const char *kind_name(enum change_kind k) {
         "app.run",
         [CHANGE_TASK_PREEMPTED] = "task.preempted",
         [CHANGE_PLACING] = "node.placement",
+        [CHANGE_JOB_RUN] = "job.run",
+        [CHANGE_JOB_SKIPPED] = "job.skipped",
+        [CHANGE_JOB_TOLD] = "job.told",
+        [CHANGE_AUTOSCALED] = "service.scaled",
     };
     return names[k];
 }
@@ -524,6 +528,7 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
 static void command(struct scenario *sc, char **w, size_t n) {
     const char *c = w[0];
     if (command_of_nodes(sc, w, n)) return;
+    if (scenario__periodic(sc, w, n)) return;
     if (str_eq(c, "service") || str_eq(c, "network") || str_eq(c, "volume"))
         manifest_text_add(&sc->manifest, w, n);
     else if (str_eq(c, "apply"))
@@ -608,6 +613,7 @@ void scenario_run(const char *input, struct buf *out) {
         if (n) command(sc, words, n);
     }
     mem_free(sc->backup);
+    figures_fini(&sc->figures);
     manifest_text_fini(&sc->manifest);
     state_fini(&sc->s);
 }

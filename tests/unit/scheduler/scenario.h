@@ -24,6 +24,11 @@
  *                                   [reason=WORD]
  *   time +MS    acks on|off    why TASK-NAME    ps [APP]
  *   mean APP|- NAME                 which tasks the command line means by it, at APP or at none
+ *   clock DATE TIME                 the leader's wall clock jumps there, in UTC
+ *   tick [twice|lost]               what it does once a second; by two leaders; by one that dies before the log has it
+ *   job APP SVC    history APP SVC  a run by hand; those that are kept
+ *   load APP SVC SECONDS [cpu=MILLIS] [silent=SLOT] [from=NODE]    each second its replicas are measured, and a tick
+ *   figures APP SVC    leader       what `why` says of them; another one leads, and knows none
  *   backup    restore               the state as it was at the last backup
  *   rules N                         by which entries are applied from here on: proto/rules.h
  *   volumes                         those that nodes are told to delete

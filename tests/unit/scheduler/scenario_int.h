@@ -5,6 +5,7 @@
 #define ORLOP_TEST_SCENARIO_INT_H
 
 #include "scenario.h"
+#include "scheduler/plan/figures.h"
 #include "scheduler/state/state.h"
 #include "tests/lib/manifest_text.h"
 
@@ -16,6 +17,9 @@ struct scenario {
     struct manifest_text manifest;
     uint64_t idx, requests, frozen_ack, viewed_idx;
     int64_t now_ms;
+    int64_t wall_ahead_ms; /* the leader's wall clock, of now_ms */
+    struct figures figures;
+    uint64_t cpu_usec; /* that each replica has taken */
     uint8_t *backup;
     size_t backup_len;
     bool acks;
@@ -25,6 +29,9 @@ struct scenario {
 void scenario__apply(struct scenario *sc, Orlop__Entry **entries, size_t n);
 void scenario__apply_one(struct scenario *sc, Orlop__Entry__WhatCase what, void *body);
 void scenario__request_id(struct scenario *sc, Orlop__RequestId *id);
+
+/* scenario_periodic.c; false: it is none of its commands. */
+bool scenario__periodic(struct scenario *sc, char **w, size_t n);
 
 /* scenario_nodes.c: W are the words of a command. */
 void scenario__sync(struct scenario *sc, char **w, size_t n);

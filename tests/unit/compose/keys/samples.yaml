@@ -72,6 +72,8 @@ services:
   b: {image: x, scale: 3, cpus: 1.5, mem_limit: 10m, mem_reservation: 5m, pids_limit: 9, restart: always, networks: [n], x-orlop: {on_partition: stop}}
   f: {image: z, networks: [n], cpu_quota: 50000, cpu_period: 20000, volumes_from: ["a:ro"],
       x-orlop: {priority: 5, prefer: [node.labels.disk == ssd], avoid: [service == b]}}
+  job: {image: x, networks: [n], x-orlop: {schedule: "@daily", timezone: Asia/Tokyo, overlap: allow, deadline: 1m, timeout: 1h, keep: 7}}
+  grows: {image: x, networks: [n], x-orlop: {scale: {min: 2, max: 4, cpu: 70%, memory: 50m, requests: 9, up_after: 1s, down_after: 2s}}}
 networks:
   n:
     name: other

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+/* x-orlop.schedule with the keys beside it, and x-orlop.scale. */
+#include <errno.h>
+#include <string.h>
+
+#include "manifest.h"
+#include "proto/autoscale.h"
+#include "proto/limits.h"
+#include "proto/schedule.h"
+#include "zone_file.h"
+
+static const struct cf_node *replicas_of(const struct cf_node *service) {
+    const struct cf_node *n = cf_get(cf_get(service, "deploy"), "replicas");
+    return n ? n : cf_get(service, "scale");
+}
+
+/* 1 to MAX; OTHERWISE where it is not said. */
+static uint32_t count(struct cf_manifest *m, const struct cf_node *map, const char *key,
+                      uint32_t max, uint32_t otherwise) {
+    const struct cf_node *n = cf_get(map, key);
+    if (n && !n->negative && n->u >= 1 && n->u <= max) return (uint32_t) n->u;
+    if (n)
+        cf_issue(m->c, n, "range", "%s must be a number from 1 to %u, not %lld", key, max,
+                 (long long) cf_int(n));
+    return otherwise;
+}
+
+/* --- schedule -------------------------------------------------------------------------------- */
+
+static Orlop__Zone *zone(struct cf_manifest *m, const struct cf_node *name) {
+    Orlop__Zone *z = NULL;
+    struct err err;
+    int r = name && !str_eq(name->s, "UTC") ? zone_file_load(name->s, m->a, &z, &err) : 0;
+    if (r == -ENOMEM) cf_no_memory(m->c);
+    if (r < 0) cf_issue(m->c, name, "value", "%s", err.text);
+    return z;
+}
+
+/* 0 would mean none. */
+static uint64_t seconds_at_least(struct cf_manifest *m, const struct cf_node *x, const char *key) {
+    const struct cf_node *n = cf_get(x, key);
+    uint64_t ms = cf_m_ms(m, x, key);
+    if (n && cf_int(n) >= 0 && ms < 1000) cf_issue(m->c, n, "range", "%s is at least 1s", key);
+    return ms;
+}
+
+static void schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    static const char *const beside[] = {"timezone", "overlap", "deadline", "timeout", "keep"};
+    const struct cf_node *x = cf_get(service, "x-orlop"), *text = cf_get(x, "schedule");
+    const char *overlap = cf_get_str(x, "overlap");
+    struct schedule when;
+    struct err err;
+    for (size_t i = 0; !text && i < array_len(beside); i++)
+        if (cf_get(x, beside[i]))
+            cf_issue(m->c, cf_get(x, beside[i]), "required",
+                     "it is for a service with a `schedule`");
+    if (!text) return;
+    if (schedule_parse(text->s, NULL, &when, &err) < 0)
+        cf_issue(m->c, text, "value", "%s", err.text);
+    if (s->replicas != 1)
+        cf_issue(m->c, replicas_of(service), "conflict",
+                 "each run of a job is one container: it takes no number of replicas");
+    Orlop__Schedule *d = s->schedule = cf_m_alloc(m, sizeof *d);
+    orlop__schedule__init(d);
+    d->text = cf_m_text(m, text->s);
+    d->zone = zone(m, cf_get(x, "timezone"));
+    if (overlap && str_eq(overlap, "allow")) d->overlap = ORLOP__SCHEDULE__OVERLAP__ALLOW;
+    if (overlap && str_eq(overlap, "replace")) d->overlap = ORLOP__SCHEDULE__OVERLAP__REPLACE;
+    d->deadline_ms = seconds_at_least(m, x, "deadline");
+    d->timeout_ms = seconds_at_least(m, x, "timeout");
+    d->keep = count(m, x, "keep", SCHEDULE_KEEP_MAX, SCHEDULE_KEEP);
+    s->replicas = 0;
+}
+
+/* --- scale ----------------------------------------------------------------------------------- */
+
+/* "70%"; 0: it is none. */
+static uint32_t percent(struct cf_manifest *m, const struct cf_node *n) {
+    uint32_t v;
+    if (!str_ends(n->s, "%")) return 0;
+    const char *digits = cf_strndup(m->c, n->s, strlen(n->s) - 1);
+    return str_to_u32(digits, AUTOSCALE_PERCENT_MAX, &v) < 0 ? 0 : v;
+}
+
+static void aims(struct cf_manifest *m, Orlop__Autoscale *a, const struct cf_node *n) {
+    const struct cf_node *cpu = cf_get(n, "cpu"), *memory = cf_get(n, "memory");
+    int64_t bytes = 0;
+    if (cpu && !(a->cpu_percent = percent(m, cpu)))
+        cf_issue(m->c, cpu, "value", "\"%.40s\" is no part of a replica's processor time, as 70%%",
+                 cpu->s);
+    if (memory && !(a->memory_percent = percent(m, memory)) &&
+        (cf_parse_size(memory->s, &bytes) || bytes < 1 << 20))
+        cf_issue(m->c, memory, "value",
+                 "\"%.40s\" is neither a part, as 70%%, nor a size of 1m or more", memory->s);
+    a->memory_bytes = (uint64_t) bytes;
+    a->requests = count(m, n, "requests", INT32_MAX, 0);
+}
+
+static void scale(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    const struct cf_node *n = cf_get(cf_get(service, "x-orlop"), "scale");
+    if (!n) return;
+    if (s->schedule) cf_issue(m->c, n, "conflict", "a job has runs, and no replicas to scale");
+    if (replicas_of(service))
+        cf_issue(m->c, replicas_of(service), "conflict",
+                 "x-orlop.scale says how many replicas there are: it begins with its `min`");
+    Orlop__Autoscale *a = s->autoscale = cf_m_alloc(m, sizeof *a);
+    orlop__autoscale__init(a);
+    s->replicas = a->max = count(m, n, "max", LIMIT_REPLICAS, LIMIT_REPLICAS);
+    a->min = count(m, n, "min", a->max, 1);
+    a->up_after_ms = cf_get(n, "up_after") ? cf_m_ms(m, n, "up_after") : AUTOSCALE_UP_AFTER_MS;
+    a->down_after_ms =
+        cf_get(n, "down_after") ? cf_m_ms(m, n, "down_after") : AUTOSCALE_DOWN_AFTER_MS;
+    aims(m, a, n);
+}
+
+void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    schedule(m, s, service);
+    scale(m, s, service);
+}

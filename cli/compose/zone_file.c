@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "zone_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+enum { HEAD_BYTES = 44, TYPE_BYTES = 6, FILE_MAX = 1 << 20 };
+
+/* A file has all of it twice: with times of 4 bytes, and of 8. */
+struct block {
+    const uint8_t *times, *indices, *types;
+    size_t n_times, n_types, n_leaps, bytes;
+};
+
+static uint64_t big_endian(const uint8_t *p, size_t n) {
+    uint64_t v = 0;
+    while (n--) v = v << 8 | *p++;
+    return v;
+}
+
+static bool read_block(const uint8_t *p, size_t len, size_t time_bytes, struct block *ret) {
+    enum { UT, STD, LEAPS, TIMES, TYPES, CHARS, COUNTS };
+    uint64_t n[COUNTS];
+    if (len < HEAD_BYTES || memcmp(p, "TZif", 4) != 0 || p[4] < '2') return false;
+    for (size_t i = 0; i < COUNTS; i++) n[i] = big_endian(p + 20 + 4 * i, 4);
+    uint64_t bytes = HEAD_BYTES + n[TIMES] * (time_bytes + 1) + n[TYPES] * TYPE_BYTES + n[CHARS] +
+                     n[LEAPS] * (time_bytes + 4) + n[STD] + n[UT];
+    if (bytes > len || !n[TYPES]) return false;
+    *ret = (struct block){.times = p + HEAD_BYTES,
+                          .n_times = n[TIMES],
+                          .n_types = n[TYPES],
+                          .n_leaps = n[LEAPS],
+                          .bytes = bytes};
+    ret->indices = ret->times + n[TIMES] * time_bytes;
+    ret->types = ret->indices + n[TIMES];
+    for (size_t i = 0; i < ret->n_times; i++)
+        if (ret->indices[i] >= ret->n_types) return false;
+    return true;
+}
+
+static int64_t time_of(const struct block *b, size_t i) {
+    return (int64_t) big_endian(b->times + 8 * i, 8);
+}
+
+static int32_t offset_before(const struct block *b, size_t i) {
+    return (int32_t) big_endian(b->types + (size_t) TYPE_BYTES * (i ? b->indices[i - 1] : 0), 4);
+}
+
+/* From the change before the Ith up to that one. */
+static bool rule_says_it(const struct zone *rule, const struct block *b, size_t i) {
+    int64_t from = i ? time_of(b, i - 1) : 0, until;
+    if (from < ZONE_FILE_FROM_S) from = ZONE_FILE_FROM_S;
+    return from <= ZONE_LAST_S && zone_offset(rule, from, &until) == offset_before(b, i) &&
+           until >= time_of(b, i);
+}
+
+static int take_changes(const struct block *b, struct arena *a, Orlop__Zone *ret, struct err *err) {
+    struct zone rule;
+    size_t first = 0, end = b->n_times;
+    int r = zone_parse(ret, &rule, err);
+    if (r < 0) return r;
+    while (first < end && time_of(b, first) <= ZONE_FILE_FROM_S) first++;
+    while (end > first && rule_says_it(&rule, b, end - 1)) end--;
+    ret->until_unix_s = arena_alloc(a, (end - first + 1) * sizeof *ret->until_unix_s);
+    ret->offset_s = arena_alloc(a, (end - first + 1) * sizeof *ret->offset_s);
+    if (!ret->until_unix_s || !ret->offset_s) return -ENOMEM;
+    for (size_t i = first; i < end; i++) {
+        ret->until_unix_s[ret->n_until_unix_s++] = time_of(b, i);
+        ret->offset_s[ret->n_offset_s++] = offset_before(b, i);
+    }
+    return zone_parse(ret, &rule, err);
+}
+
+int zone_file_parse(const uint8_t *data, size_t len, struct arena *a, Orlop__Zone *ret,
+                    struct err *err) {
+    struct block old, b;
+    bool ok =
+        read_block(data, len, 4, &old) && read_block(data + old.bytes, len - old.bytes, 8, &b);
+    size_t at = ok ? old.bytes + b.bytes : 0;
+    if (!ok || b.n_leaps || len - at < 2 || data[at] != '\n' || data[len - 1] != '\n')
+        return err_say(err, -EINVAL, "%.64s is no time zone that a schedule can have", ret->name);
+    ret->rule = arena_alloc(a, len - at - 1);
+    if (!ret->rule) return -ENOMEM;
+    memcpy(ret->rule, data + at + 1, len - at - 2);
+    ret->rule[len - at - 2] = '\0';
+    return take_changes(&b, a, ret, err);
+}
+
+static bool is_name(const char *s) {
+    static const char letters[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+-";
+    return *s >= 'A' && *s <= 'Z' && !s[strspn(s, letters)] && strlen(s) <= ZONE_NAME_MAX;
+}
+
+int zone_file_load(const char *name, struct arena *a, Orlop__Zone **ret, struct err *err) {
+    const char *dir = str_empty(getenv("TZDIR")) ? "/usr/share/zoneinfo" : getenv("TZDIR");
+    auto_free char *path = mem_printf("%s/%s", dir, name);
+    auto_free char *data = NULL;
+    size_t len;
+    Orlop__Zone *z = arena_alloc(a, sizeof *z);
+    if (!path || !z) return -ENOMEM;
+    if (!is_name(name) || fd_read_file(AT_FDCWD, path, FILE_MAX, &data, &len) < 0)
+        return err_say(
+            err, -EINVAL,
+            "there is no time zone \"%.64s\" in %.80s (of the package tzdata): names are "
+            "as Europe/Berlin",
+            name, dir);
+    orlop__zone__init(z);
+    int r = (z->name = arena_strdup(a, name)) ? zone_file_parse((uint8_t *) data, len, a, z, err)
+                                              : -ENOMEM;
+    if (!r) *ret = z;
+    return r;
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+/* proto/autoscale.h - what Service.autoscale comes to; pure.
+ *
+ * Role     `replicas` of such a service is its most: so every limit and quota is asked of that, once, and no step can
+ *          break one. How many there are now is the scheduler's (scheduler/state/scale.h).
+ */
+#ifndef ORLOP_PROTO_AUTOSCALE_H
+#define ORLOP_PROTO_AUTOSCALE_H
+
+#include "manifest.pb-c.h"
+
+enum {
+    AUTOSCALE_UP_AFTER_MS = 30000,
+    AUTOSCALE_DOWN_AFTER_MS = 300000,
+    AUTOSCALE_PERCENT_MAX = 10000, /* a replica may take many times its reservation */
+};
+
+/* N, or the nearest number of replicas that S may have. */
+static inline uint32_t autoscale_within(const Orlop__Service *s, uint32_t n) {
+    if (n < s->autoscale->min) n = s->autoscale->min;
+    return n < s->autoscale->max ? n : s->autoscale->max;
+}
+
+/* What 100% are; of memory 0: nothing says it. */
+static inline uint64_t autoscale_whole_cpu_millis(const Orlop__Resources *r) {
+    if (r && r->cpu_reservation_millis) return r->cpu_reservation_millis;
+    return r && r->cpu_limit_millis ? r->cpu_limit_millis : 1000;
+}
+
+static inline uint64_t autoscale_whole_memory_bytes(const Orlop__Resources *r) {
+    if (!r) return 0;
+    return r->memory_reservation_bytes ? r->memory_reservation_bytes : r->memory_limit_bytes;
+}
+
+/* What each replica is to take; 0: that does not count. */
+static inline double autoscale_cpu_millis(const Orlop__Service *s) {
+    return (double) autoscale_whole_cpu_millis(s->resources) * s->autoscale->cpu_percent / 100;
+}
+
+static inline double autoscale_memory_bytes(const Orlop__Service *s) {
+    if (s->autoscale->memory_bytes) return (double) s->autoscale->memory_bytes;
+    return (double) autoscale_whole_memory_bytes(s->resources) * s->autoscale->memory_percent / 100;
+}
+
+/* A figure within a tenth of its aim asks for nothing. */
+#define AUTOSCALE_TOLERANCE 0.1
+
+#endif

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "periodic.h"
+
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+#include "scheduler/core/times.h"
+#include "scheduler/plan/due.h"
+#include "scheduler/plan/scaling.h"
+
+enum { SECOND_MS = 1000, BEHIND_MS = 5 }; /* the loop's timers may be a little early */
+
+static void plan_one(struct periodic *x, struct plan *p, const struct app *a, int64_t wall_ms) {
+    struct sched *s = x->measure.sched;
+    struct times_work work;
+    if ((!a->spec->has_jobs && !a->spec->scales) || times_wait_ms(s, a->name, TIMES_PLANS)) return;
+    times_begin(&work, a->name);
+    if (due_plan(p, a, wall_ms) < 0 || scaling_plan(p, a, &x->measure.figures) < 0)
+        sched_die("no memory for a plan");
+    times_end(s, &work, TIMES_PLANS);
+}
+
+/* The apps at the places behind FROM, up to TO. */
+static void plan_between(struct periodic *x, struct plan *p, size_t from, size_t to) {
+    int64_t wall_ms = clock_unix_ms();
+    void *a;
+    for (size_t i = from; !p->full && map_next(&p->s->apps, &i, NULL, &a) && i <= to;) {
+        plan_one(x, p, a, wall_ms);
+        if (p->full) x->from = i;
+    }
+}
+
+static void proposed(void *ctx, int status, uint64_t idx) {
+    struct periodic *x = ctx;
+    (void) status; /* what is still due is found again */
+    (void) idx;
+    x->proposing = false;
+}
+
+static void plan(struct periodic *x) {
+    struct sched *s = x->measure.sched;
+    struct plan *p = mem_alloc(sizeof *p);
+    if (!p) sched_die("no memory for a plan");
+    size_t from = x->from;
+    x->from = 0;
+    plan_init(p, &s->state, sched_now_ms(s), s->acked_idx);
+    plan_between(x, p, from, SIZE_MAX);
+    plan_between(x, p, 0, from);
+    if (p->n) x->proposing = sched_propose(s, p->entries, p->n, proposed, x) == 0;
+    plan_fini(p);
+    mem_free(p);
+}
+
+static void on_second(uv_timer_t *t) {
+    struct periodic *x = t->data;
+    if (x->measure.sched->ready) {
+        if (!x->proposing) plan(x);
+        measure_tick(&x->measure);
+    } else {
+        figures_fini(&x->measure.figures);
+    }
+    uv_update_time(t->loop);
+    uint64_t in_ms = SECOND_MS - (uint64_t) clock_unix_ms() % SECOND_MS + BEHIND_MS;
+    ensure(uv_timer_start(t, on_second, in_ms, 0) == 0);
+}
+
+void periodic_start(struct periodic *x, struct sched *s) {
+    *x = (struct periodic){.measure.sched = s};
+    s->figures = &x->measure.figures;
+    ensure(uv_timer_init(s->loop, &x->timer) == 0);
+    x->timer.data = x;
+    ensure(uv_timer_start(&x->timer, on_second, 0, 0) == 0);
+}
+
+void periodic_close(struct periodic *x) {
+    uv_close((uv_handle_t *) &x->timer, NULL);
+}
+
+void periodic_fini(struct periodic *x) {
+    measure_fini(&x->measure);
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/periodic.h - what the leader does because time has passed: jobs that are due, steps of services that scale.
+ *
+ * Role     just after each full second of the wall clock it asks plan/due.h and plan/scaling.h, and proposes what they say.
+ *          No timer is set for a far moment: so a clock that jumps, or a machine that has slept, is noticed within a second.
+ * Thread   [loop].
+ * Limits   one proposal in the log at a time; a tenant's part counts as time for its plans (core/times.h).
+ */
+#ifndef ORLOP_SCHEDULER_PERIODIC_H
+#define ORLOP_SCHEDULER_PERIODIC_H
+
+#include "scheduler/session/measure.h"
+
+struct periodic {
+    struct measure measure;
+    uv_timer_t timer;
+    size_t from; /* the place among the apps where the last plan was full; 0: it was not */
+    bool proposing;
+};
+
+void periodic_start(struct periodic *x, struct sched *s);
+void periodic_close(struct periodic *x);
+void periodic_fini(struct periodic *x); /* after the loop has run out */
+
+#endif

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "due.h"
+
+#include <errno.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/jobs.h"
+#include "scheduler/state/rules.h"
+
+struct look {
+    struct plan *p;
+    int64_t wall_s;
+    const struct service *job;
+    const Orlop__Schedule *def;
+    struct schedule when;
+    struct runs runs;
+};
+
+static void add_due(const struct look *l, Orlop__EntryJobDue__What what, int64_t at_s) {
+    Orlop__EntryJobDue *e =
+        plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_DUE, &orlop__entry_job_due__descriptor);
+    if (!e) return;
+    e->app = l->job->app->name;
+    e->service = l->job->name;
+    e->after_unix_s = l->job->job.last_s;
+    e->at_unix_s = at_s;
+    e->what = what;
+    if (what != ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN)
+        e->missed = schedule_count(&l->when, e->after_unix_s, at_s, JOBS_MISSED_MAX);
+}
+
+/* By whole seconds, as it is looked at. */
+static bool is_late(const struct look *l, int64_t at_s) {
+    return l->def->deadline_ms && (l->wall_s - at_s) * 1000 > (int64_t) l->def->deadline_ms;
+}
+
+static void next_moment(const struct look *l) {
+    int64_t last_s = l->job->job.last_s;
+    if (!last_s || last_s > l->wall_s + DUE_CORRECTION_S) {
+        add_due(l, ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN, l->wall_s);
+        return;
+    }
+    int64_t at_s = schedule_last(&l->when, last_s, l->wall_s);
+    if (!at_s) return;
+    bool late = is_late(l, at_s), blocked = jobs_may_run(l->def, &l->runs, l->p->now_ms, NULL) < 0;
+    if (blocked && l->def->deadline_ms && !late) return; /* it may still come to its run */
+    add_due(l,
+            late && !blocked ? ORLOP__ENTRY_JOB_DUE__WHAT__LATE : ORLOP__ENTRY_JOB_DUE__WHAT__RUN,
+            at_s);
+}
+
+/* NULL: it may go on. */
+static const char *why_to_stop(const struct look *l, const struct service *run) {
+    const struct task *t = jobs_task(run);
+    int64_t for_s = jobs_run_of(run)->for_unix_s;
+    if (!t || run->n_resting) return NULL;
+    if (!t->node && for_s && is_late(l, for_s)) return "it could not begin before its deadline";
+    bool too_long =
+        l->def->timeout_ms && l->p->now_ms - t->created_ms >= (int64_t) l->def->timeout_ms;
+    return too_long ? "it took longer than its timeout" : NULL;
+}
+
+static void add_stop(const struct look *l, const struct service *run, const char *reason) {
+    Orlop__EntryJobStop *e =
+        plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_STOP, &orlop__entry_job_stop__descriptor);
+    if (!e) return;
+    e->app = run->app->name;
+    e->service = run->name;
+    e->reason = (char *) (uintptr_t) reason;
+}
+
+/* A failure is not pushed out by what goes well after it, nor the last success by failures. */
+static void look_at_runs(const struct look *l) {
+    uint32_t completed = 0, others = 0;
+    for (size_t i = 0; i < l->runs.n; i++) {
+        const struct service *run = l->runs.v[i];
+        bool over = rule_oneoff_over(run);
+        const char *reason = over ? NULL : why_to_stop(l, run);
+        if (reason) add_stop(l, run, reason);
+        if (over && (jobs_completed(run) ? ++completed : ++others) > l->def->keep)
+            plan__remove_oneoff(l->p, run);
+    }
+}
+
+int due_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
+    struct look l = {.p = p, .wall_s = wall_ms / 1000};
+    struct runs all;
+    if (!a->spec->has_jobs || l.wall_s <= 0 || l.wall_s > ZONE_LAST_S) return 0;
+    if (jobs_runs(a, &all) < 0) return -ENOMEM;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        l.job = map_get(&a->services, a->spec->app->services[i]->name);
+        l.def = l.job ? jobs_schedule(l.job, &l.when) : NULL;
+        if (!l.def) continue;
+        l.runs = jobs_runs_of(&all, l.job->name);
+        look_at_runs(&l);
+        if (!l.job->job.stopped) next_moment(&l);
+    }
+    mem_free(all.v);
+    return p->error;
+}

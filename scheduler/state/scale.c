@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "scale.h"
+
+#include <errno.h>
+
+#include "proto/autoscale.h"
+#include "quota.h"
+#include "rules.h"
+#include "runtime/base/mem.h"
+#include "update.h"
+
+const Orlop__Service *scale_def(const struct service *svc) {
+    if (!svc->app->spec->scales || svc->oneoff || svc->removed || svc->app->removing) return NULL;
+    const struct spec_service *now = spec_find(svc->app->spec, svc->name);
+    return now && now->def->autoscale ? now->def : NULL;
+}
+
+int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
+    const struct app *a = svc->app;
+    if (autoscale_within(scale_def(svc), to) != to)
+        return err_say(why, -ERANGE, "%u is not between its min and max", to);
+    if (update_is_under_way(svc)) return err_say(why, -EBUSY, "it is being updated");
+    if (svc->n_resting) return err_say(why, -EBUSY, "replicas of it have been stopped");
+    /* Its most was within the quota when it was written; that may have been lowered. */
+    return to > rule_replicas(svc) ? quota_check(a->state, a, a->spec->app, why) : 0;
+}
+
+int scale_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {
+    if (!svc->scale.replicas) return 0;
+    Orlop__SnapshotScale *m = out->scale = arena_alloc(a, sizeof *m);
+    if (!m) return -ENOMEM;
+    orlop__snapshot_scale__init(m);
+    m->replicas = svc->scale.replicas;
+    m->step_unix_ms = svc->scale.step_ms;
+    if (svc->scale.text) m->text = svc->scale.text;
+    return 0;
+}
+
+int scale_get(struct service *svc, const Orlop__SnapshotScale *m) {
+    if (!m) return 0;
+    svc->scale = (struct scale){.replicas = m->replicas,
+                                .step_ms = m->step_unix_ms > 0 ? m->step_unix_ms : 0};
+    return *m->text && !(svc->scale.text = mem_strdup(m->text)) ? -ENOMEM : 0;
+}
