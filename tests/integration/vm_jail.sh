@@ -38,9 +38,11 @@ vm() {
 image=$(sha256sum <"$dir/image")
 # shellcheck disable=SC2016 # the guest's shell
 vm --copies "$dir/boot/$initrd" /bin/busybox sh -c 'busybox cp /bin/busybox /etc/written && busybox echo $(busybox head -c 12 /dev/urandom | busybox base64) \
-    $(busybox cat /etc/machine-id /proc/sys/kernel/random/boot_id /sys/class/net/eth0/address)' >"$dir/out" || fail "copies: $(cat "$dir/out")"
+    $(busybox cat /etc/machine-id /proc/sys/kernel/random/boot_id /sys/class/net/eth0/address /sys/bus/virtio/devices/*/device)' >"$dir/out" || fail "copies: $(cat "$dir/out")"
 expect "what the guests left of the template" "template unchanged" "$(tail -n 1 "$dir/out")"
 expect "the image that they wrote over" "$image" "$(sha256sum <"$dir/image")"
+if grep -q "the image decides" "$dir/out"; then fail "a program of the image has run that nobody has asked for"; fi
+expect "kinds of devices: a link, a disk, the port" "0x0001 0x0002 0x0003" "$(head -n 3 "$dir/out" | cut -d ' ' -f 5- | xargs -n 1 | sort -u | xargs)"
 for field in 1 2 3 4; do
     values=$(head -n 3 "$dir/out" | cut -d ' ' -f "$field")
     expect "column $field of three machines: $values" 3 "$(sort -u <<<"$values" | grep -c .)"
