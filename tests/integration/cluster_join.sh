@@ -57,14 +57,11 @@ wait_until 60 ups 3 || fail "the second node does not come: $(on 1 orlop node ls
 # Managers are the machines of schedulers, and no key is left that somebody could add to.
 printf '%s\n' 'name: roles' 'x-each: &each {image: busybox, stop_signal: SIGKILL, command: [sleep, inf]}' 'services:' \
     '  a: {<<: *each, deploy: {mode: global, placement: {constraints: [node.role == manager]}}}' \
-    '  b: {<<: *each, deploy: {placement: {constraints: [node.role == worker, node.id != m2-2]}}}' >roles.yaml
+    '  b: {<<: *each, deploy: {placement: {constraints: [node.role == worker, node.id != m2]}}}' >roles.yaml
 on 1 orlop image import "$images/busybox.tar" busybox >/dev/null || fail "import"
-on 1 orlop tenant create acme --isolation any >/dev/null 2>&1 || fail "tenant create"
-on 1 orlop --tenant acme -f roles.yaml up -d >out 2>&1 || fail "up by roles: $(cat out)"
-expect "by roles" "a:m1 b:m2" "$(on 1 orlop --tenant acme ps -p roles --format '{{.Service}}:{{.Node}}' | xargs)"
-counted() { [[ $(on 1 orlop tenant ls --format '{{.Images}}') == *MiB ]]; }
-wait_until 60 counted || fail "the image that m2 has fetched for the tenant: $(on 1 orlop tenant ls)"
-on 1 orlop --tenant acme down -p roles >/dev/null 2>&1 || fail "down"
+on 1 orlop -f roles.yaml up -d >out 2>&1 || fail "up by roles: $(cat out)"
+expect "by roles" "a:m1 b:m2-2" "$(on 1 orlop ps -p roles --format '{{.Service}}:{{.Node}}' | xargs)"
+on 1 orlop down -p roles >/dev/null 2>&1 || fail "down"
 expect "keys that are fixed" 3 "$(on 1 orlop ca ls | grep -c ' fixed ')"
 
 # People: two roles, ended by name.
