@@ -21,12 +21,18 @@ nsenter --target $router --net sh -c "ip link set lo up; ip address add 10.84.1.
     for a in $neighbours; do ip address replace \$a/32 dev lo; done"
 
 # A refusal is an answer: there is no such port, and the machine is there.
-answers() { (: >"/dev/tcp/$1/9") 2>&1 | grep -q refused; }
+ask() {
+    local said
+    { true >"/dev/tcp/$1/9"; } 2>asked
+    read -r said <asked
+    [[ $said == *refused* ]] || echo "$1: $said" >>lost
+}
 ask_all() {
     local a
     while [ -e asking ]; do
-        for a in $neighbours; do answers "$a" || echo "$a: $( (: >"/dev/tcp/$a/9") 2>&1)" >>lost; done
+        for a in $neighbours; do ask "$a"; done
         echo >>rounds
+        read -rt 0.02 <> <(:)
     done
 }
 : >asking
