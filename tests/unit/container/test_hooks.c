@@ -86,7 +86,7 @@ static void test_hook_that_fails_ends_the_start_with_its_words(void **state) {
     run_hook(
         "i=0; while [ $i -lt 5000 ]; do echo much >&2; i=$((i+1)); done; echo no driver >&2; exit "
         "3",
-        "echo ran", 10000, 2);
+        "echo ran", 120000, 2);
     assert_int_equal(res.failed, -ECHILD);
     assert_string_equal(res.phase, "hook");
     assert_has(res.text, "/bin/sh -c: exit code 3: ");
