@@ -12,12 +12,19 @@ wait_until() {
     shift
     until "$@" >/dev/null 2>&1; do
         [ $SECONDS -lt $deadline ] || return 1
-        [ $((++looks)) -lt 10 ] || pause=0.2 # a look costs 10 ms of a processor and more, which others want
+        case $((++looks)) in # a look costs 10 ms of a processor and more, which others want
+        3) pause=0.1 ;;
+        8) pause=0.2 ;;
+        25) pause=0.5 ;;
+        esac
         read -rt $pause <> <(:) || true
     done
 }
-# patient COMPOSE-FILE: probes of an emulated machine take their time.
-patient() { [ -z "${ORLOP_TEST_PATIENCE-}" ] || sed -i 's/timeout: 3s/timeout: 60s/; s/start_period: 10s/start_period: 600s/' "$1"; }
+# patient COMPOSE-FILE: probes of an emulated machine take their time, and at their usual pace they would leave it little.
+patient() {
+    [ -z "${ORLOP_TEST_PATIENCE-}" ] || sed -i 's/timeout: 3s/timeout: 60s/; s/start_period: 10s/start_period: 600s/
+        s/ interval: 5s/ interval: 25s/; s/start_interval: 500ms/start_interval: 2500ms/' "$1"
+}
 # expect NAME EXPECTED ACTUAL
 expect() { [ "$2" = "$3" ] || fail "$1: expected '$2', got '$3'"; }
 # expect_match NAME PATTERN ACTUAL (extended regular expression)

@@ -24,12 +24,16 @@ role_pids() {
 }
 roles() { role_pids | cut -d ' ' -f 1 | sort | paste -sd ' '; }
 role_pid() { role_pids | sed -n "s/^$1 //p"; }
-started() { echo "$1 $(awk '{print $22}' "/proc/$1/stat" 2>/dev/null)"; } # a process, not only its number
+started() { # a process, not only its number
+    local stat words
+    read -r stat 2>/dev/null <"/proc/$1/stat" && words=(${stat##*) })
+    echo "$1 ${words[19]-}"
+}
 containers() { # "NAME PID START" a line
     local app name pid
     for app in shop count; do
         { orlop ps --format json -p $app | tr -d ' \n'; echo; } | sed 's/},{/}\n{/g' | sed -n 's/.*"name":"\([^"]*\)".*"pid":\([0-9]*\).*/\1 \2/p'
-    done | sort | while read -r name pid; do echo "$name $(started "$pid")"; done
+    done | sort | while read -r name pid; do printf '%s ' "$name" && started "$pid"; done
 }
 n_containers=7
 running() { [ "$(containers | grep -Ec ' [0-9]+ [0-9]+$')" = $n_containers ]; }
@@ -66,14 +70,14 @@ start() {
     cat >$count/compose.yaml <<'YAML'
 name: count
 services:
-  count:
+  count: # it pauses without a fork: ten of these in a second would take much of an emulated processor
     image: busybox
-    command: ["sh", "-c", "i=0; while :; do echo line $$i; i=$$((i+1)); usleep 100000; done"]
+    command: ["sh", "-c", "[ -p /idle ] || mkfifo /idle; i=0; while :; do echo line $$i; i=$$((i+1)); read -t 0.1 <>/idle; done"]
     restart: unless-stopped
   polite: # told to end by its own signal only, and it takes its time
     image: busybox
     stop_signal: SIGUSR1
-    command: ["sh", "-c", "trap 'usleep 500000; echo bye >> /log/said; exit 0' USR1; trap '' TERM; echo hello >> /log/said; while :; do usleep 50000; done"]
+    command: ["sh", "-c", "trap 'usleep 500000; echo bye >> /log/said; exit 0' USR1; trap '' TERM; echo hello >> /log/said; sleep inf & wait"]
     volumes: ["log:/log"]
     restart: unless-stopped
 volumes:
