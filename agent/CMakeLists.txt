@@ -43,7 +43,7 @@ add_library(orlop_agent STATIC
   session/inventory.c session/links.c session/say.c session/session.c session/sets.c session/survey.c
   prepare/cdi_apply.c prepare/cleanup.c prepare/confine.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
   prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/microvm_task.c
-  usage/process.c usage/usage.c
+  amend.c usage/process.c usage/usage.c usage/written.c
   prepare/quota.c prepare/resources.c prepare/room.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)
 set_property(SOURCE session/inventory.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_agent_dns orlop_agent_env orlop_agent_forward

@@ -2,10 +2,12 @@
 /* What the reconciler asks for. Each job in the pool owns its input and result, and ends in exactly
  * one event; without memory for it the process ends (core_fatal). */
 #include <errno.h>
+#include <openssl/evp.h>
 #include <signal.h>
 #include <stdio.h>
 
 #include "agent/actions.h"
+#include "agent/amend.h"
 #include "agent/exec/exec.h"
 #include "agent/health.h"
 #include "agent/hooks.h"
@@ -20,6 +22,9 @@
 #include "agent/places.h"
 #include "agent/prepare/mounts.h"
 #include "agent/session/session.h"
+#include "proto/join.h"
+#include "proto/microvm.h"
+#include "proto/tenant.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -53,11 +58,43 @@ static int fill_join(struct agent *a, struct prepare_job *j, const struct task *
                    service);
 }
 
+/* As the scheduler makes it. */
+static bool is_container(const Orlop__TaskSpec *t, const char *id) {
+    const char *root = *t->root ? t->root : t->task;
+    unsigned char digest[32];
+    char text[2 * sizeof digest + 1];
+    ensure(EVP_Digest(root, strlen(root), digest, NULL, EVP_sha256(), NULL) == 1);
+    for (size_t i = 0; i < sizeof digest; i++) snprintf(text + 2 * i, 3, "%02x", digest[i]);
+    return str_eq(text, id);
+}
+
+/* The same for a container of another app, if MODE names one. */
+static int fill_container(struct agent *a, struct prepare_job *j, const struct task *t,
+                          const char *mode, char id[static TASK_ID_MAX]) {
+    const char *wanted = join_container(mode);
+    void *value;
+    if (!wanted) return 0;
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
+        const struct task *o = value;
+        if (!o->st || o->state != TASK_RUNNING || !is_container(o->st->spec, wanted)) continue;
+        if (!tenant_same(t->st->spec->app, o->st->spec->app) || microvm_wanted(o->st->spec->spec))
+            return err_say(&j->err, -EPERM, "container %.12s shares no namespace", wanted);
+        snprintf(id, TASK_ID_MAX, "%s", o->id);
+        return 0;
+    }
+    j->retry = true;
+    return err_say(&j->err, -EAGAIN,
+                   "container %.12s, whose namespace it shares, does not run on this node", wanted);
+}
+
 static int fill_joins(struct agent *a, struct prepare_job *j, const struct task *t) {
     const Orlop__Service *s = t->st->spec->spec;
     int r = fill_join(a, j, t, s->network_of, j->in.join_network);
     if (r == 0) r = fill_join(a, j, t, s->pid_of, j->in.join_pid);
     if (r == 0) r = fill_join(a, j, t, s->ipc_of, j->in.join_ipc);
+    if (r == 0) r = fill_container(a, j, t, s->network_mode, j->in.join_network);
+    if (r == 0) r = fill_container(a, j, t, s->pid_mode, j->in.join_pid);
+    if (r == 0) r = fill_container(a, j, t, s->ipc_mode, j->in.join_ipc);
     if (r < 0 || !*j->in.join_network) return r;
     Orlop__TaskSpec bare = *rec_task(&a->core.rec, j->in.join_network)->st->spec;
     bare.n_contents = 0; /* its secrets are its own */
@@ -548,6 +585,7 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         return;
     case REC_WATCH:
         watch(a, t);
+        amend_task(a, t);
         return;
     case REC_PROBE:
         if (t->state == TASK_RUNNING) health_watch(a->health, t);

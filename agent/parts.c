@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/actions.h"
+#include "agent/amend.h"
 #include "agent/keeper_link.h"
 #include "agent/machines.h"
 #include "agent/network/firewall.h"
@@ -155,6 +156,7 @@ static const struct klink_ops klink_ops = {
 static void view_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
     afirewall_view(a->firewall);
+    amend_all(a);
     if (aview_has_looked(a->view)) core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
     if (a->session) asession_applied(a->session, idx);
 }

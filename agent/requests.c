@@ -16,6 +16,7 @@
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
 #include "agent/usage/usage.h"
+#include "agent/usage/written.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "proto/arena.h"
@@ -36,6 +37,7 @@ struct volumes_request {
     struct arena arena; /* of the request */
     const Orlop__VolumeRef *remove;
     const Orlop__VolumeCreateRequest *create; /* both NULL: list */
+    bool sizes;
     struct volumes_info *list;
     size_t n;
     int status;
@@ -70,6 +72,13 @@ static void run(uv_work_t *w) {
     q->status = q->remove   ? volumes_remove(q->dir, q->remove->name, &q->err)
                 : q->create ? volumes_create(q->dir, q->create, &q->err)
                             : volumes_list(q->dir, &q->list, &q->n, &q->err);
+    for (size_t i = 0; q->sizes && i < q->n; i++) {
+        char path[PATHS_FULL_MAX + VOLUMES_PATH_MAX];
+        struct written found = {0};
+        snprintf(path, sizeof path, "%s/%s/_data", q->dir, q->list[i].name);
+        written_look(path, &found);
+        q->list[i].bytes = found.bytes;
+    }
 }
 
 static Orlop__VolumeInfo *describe(const struct volumes_request *q, const struct volumes_info *i,
@@ -81,6 +90,7 @@ static Orlop__VolumeInfo *describe(const struct volumes_request *q, const struct
     v->name = i->name;
     v->app = i->app;
     v->created_unix_ms = i->created_unix_ms;
+    v->size_bytes = i->bytes;
     v->in_use = actions_volume_in_use(q->agent, v->name);
     const Orlop__VolumeCreateRequest *made = i->made;
     if (made) {
@@ -177,7 +187,12 @@ static int read_request(struct volumes_request *q, struct agent *a, uint32_t met
         q->remove = arena_unpack(&q->arena, &orlop__volume_ref__descriptor, body, len);
         return claim_to_remove(a, q->remove, err);
     }
-    if (method != ORLOP__METHOD__VOLUME_CREATE) return 0;
+    if (method == ORLOP__METHOD__VOLUME_LIST) {
+        const Orlop__VolumeListRequest *m =
+            arena_unpack(&q->arena, &orlop__volume_list_request__descriptor, body, len);
+        q->sizes = m && m->sizes && !*m->tenant; /* it would have all others' walked, too */
+        return 0;
+    }
     q->create = arena_unpack(&q->arena, &orlop__volume_create_request__descriptor, body, len);
     return check_create(a, q->create, err);
 }
@@ -292,13 +307,38 @@ static void send_signal(void *ctx, const char *id, int signal) {
     (void) r; /* a keeper that is gone: its client hears so */
 }
 
-/* Of one that has ended a volume is not where it was. */
-static int check_volumes(const Orlop__Service *s, const char *path, struct err *err) {
+/* The deepest that PATH lies in; NULL: none. */
+static const Orlop__Mount *mount_of(const Orlop__Service *s, const char *path) {
+    const Orlop__Mount *found = NULL;
     for (size_t i = 0; i < s->n_mounts; i++) {
         size_t n = strlen(s->mounts[i]->target);
-        if (strncmp(path, s->mounts[i]->target, n) == 0 && (!path[n] || path[n] == '/'))
-            return err_say(err, -EBUSY, "%s is in a volume: start the container first", path);
+        if (strncmp(path, s->mounts[i]->target, n) == 0 && (!path[n] || path[n] == '/') &&
+            (!found || n > strlen(found->target)))
+            found = s->mounts[i];
     }
+    return found;
+}
+
+static int refuse_volume(const char *path, struct err *err) {
+    return err_say(err, -EBUSY, "%s is in a volume: start the container first", path);
+}
+
+/* Of one that has ended a volume is not where it was. A plain one with a name is found all the same. */
+static int find_volume(const Orlop__TaskSpec *t, const char *path, struct copy_files *ret,
+                       struct err *err) {
+    const Orlop__Mount *m = mount_of(t->spec, path);
+    const Orlop__Volume *v = NULL;
+    if (!m) return 0;
+    for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < t->n_volumes; i++)
+        if (str_eq(t->volumes[i]->key, m->source)) v = t->volumes[i];
+    if (!v || v->n_options || v->size_bytes || *m->subpath || tenant_len(t->app) ||
+        !volumes_name_ok(v->name) || strlen(m->target) >= sizeof ret->target)
+        return refuse_volume(path, err);
+    snprintf(ret->volume, sizeof ret->volume, "%s", v->name);
+    snprintf(ret->app, sizeof ret->app, "%s", t->app);
+    snprintf(ret->target, sizeof ret->target, "%s", m->target);
+    ret->read_only = m->read_only;
+    ret->fills = !m->nocopy;
     return 0;
 }
 
@@ -340,12 +380,32 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
     ret->root_files = tenant_len(t->st->spec->app) ? quota_files(ret->root_bytes) : 0;
     snprintf(ret->task, sizeof ret->task, "%s", id);
     snprintf(ret->digest, sizeof ret->digest, "%s", t->st->spec->spec->image_digest);
-    return check_volumes(t->st->spec->spec, path, err);
+    return find_volume(t->st->spec, path, ret, err);
+}
+
+/* It gets what the image has there, as it would at the start. */
+static int open_volume(const struct copy_files *f, int root, struct err *err) {
+    char all[PATHS_FULL_MAX], dir[PATHS_FULL_MAX + VOLUMES_PATH_MAX], data[sizeof dir + 8];
+    const Orlop__VolumeCreateRequest *made = NULL;
+    struct arena a;
+    snprintf(dir, sizeof dir, "%s/%s", paths_state(f->paths, "volumes", all), f->volume);
+    snprintf(data, sizeof data, "%s/_data", dir);
+    arena_init(&a, VOLUMES_MADE_BUDGET);
+    bool elsewhere = volumes_made(AT_FDCWD, dir, &a, &made) < 0 || (made && made->n_options);
+    arena_fini(&a);
+    if (elsewhere) return refuse_volume(f->target, err);
+    int r = fd_mkdirs(AT_FDCWD, all, 0711);
+    if (r < 0) return err_set(err, r, "make %s", all);
+    r = volumes_make(dir, f->app, f->fills ? root : -1, f->target, err);
+    if (r < 0) return r;
+    r = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return r < 0 ? err_set(err, -errno, "open volume %s", f->volume) : r;
 }
 
 static int open_root(const struct copy_files *f, struct err *err) {
     const struct prepare_root root = {f->task, f->digest, f->is_new, f->root_bytes, f->root_files};
-    return prepare_open_root(f->paths, f->images, &root, err);
+    auto_fd int fd = prepare_open_root(f->paths, f->images, &root, err);
+    return fd < 0 || !*f->volume ? steal_fd(&fd) : open_volume(f, fd, err);
 }
 
 static const struct execs_ops execs_ops = {.app = app_of,
@@ -420,7 +480,7 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         logs_open(a->logs, s, body, len);
         return;
     case ORLOP__METHOD__TASK_USAGE:
-        usage_answer(&a->core, s, body, len);
+        usage_answer(&a->core, a->images, s, body, len);
         return;
     case ORLOP__METHOD__EXEC:
         execs_open(a->execs, s, body, len);

@@ -7,6 +7,7 @@
 #include "check_bounds.h"
 #include "constraint.h"
 #include "docker_socket.h"
+#include "join.h"
 #include "logging.h"
 #include "microvm.h"
 #include "runtime/base/image_name.h"
@@ -249,15 +250,20 @@ static int check_choice(const Orlop__Choice *c, struct err *err) {
     return r < 0 ? r : check_leanings(c->avoid, c->n_avoid, "avoid", err);
 }
 
+static bool is_shared_mode(const char *mode) {
+    const char *id = join_container(mode);
+    if (!id) return !*mode || str_eq(mode, "host");
+    return strlen(id) == 64 && !id[strspn(id, "0123456789abcdef")];
+}
+
 static int check_machine(const Orlop__Service *s, struct err *err) {
     bool host = str_eq(s->network_mode, "host");
-    if (*s->network_mode && !host && !str_eq(s->network_mode, "none"))
+    if (!is_shared_mode(s->network_mode) && !str_eq(s->network_mode, "none"))
         return err_say(err, -EINVAL, "network mode \"%.80s\" is not known", s->network_mode);
     if (*s->network_mode && (s->n_networks || s->n_ports))
         return err_say(err, -EINVAL, "networks and ports exclude the network mode %s",
                        s->network_mode);
-    if ((*s->pid_mode && !str_eq(s->pid_mode, "host")) ||
-        (*s->ipc_mode && !str_eq(s->ipc_mode, "host")))
+    if (!is_shared_mode(s->pid_mode) || !is_shared_mode(s->ipc_mode))
         return err_say(err, -EINVAL, "pid mode \"%.80s\" or ipc mode \"%.80s\" is not known",
                        s->pid_mode, s->ipc_mode);
     if (*s->ipc_mode && s->shm_size_bytes)
@@ -268,7 +274,8 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
     settings_copy(s, &passed_on);
     int r = settings_check(&passed_on, err);
     if (r < 0) return r;
-    bool network = host || *s->network_of, ipc = *s->ipc_mode || *s->ipc_of;
+    bool network = host || *s->network_of || join_container(s->network_mode),
+         ipc = *s->ipc_mode || *s->ipc_of;
     for (size_t i = 0; i < s->n_sysctls; i++)
         if (!sysctl_is_namespaced(s->sysctls[i]->key, network, ipc))
             return err_say(err, -EINVAL, "sysctl \"%.80s\" is not the task's own",
@@ -433,6 +440,7 @@ static const char *confines_less(const Orlop__Service *s) {
         bool has;
         const char *what;
     } t[] = {
+        {join_any_container(s) != NULL, "namespaces of another app's container"},
         {*s->pid_mode, "the host's PID namespace"},
         {*s->ipc_mode, "the host's IPC namespace"},
         {s->host_cgroup, "the host's cgroup namespace"},

@@ -42,7 +42,12 @@ struct copy {
 
 static int copy_files(struct copy *c) {
     const Orlop__CopyRequest *r = c->request;
-    const struct tree_copy how = {.path = r->path,
+    char name[TREE_NAME_MAX];
+    const char *within = r->path + strlen(c->files.target);
+    if (r->write && c->files.read_only)
+        return err_say(&c->err, -EROFS, "%s is mounted read-only", c->files.target);
+    const struct tree_copy how = {.path = *within ? within : "/",
+                                  .name = tree_name_of(r->path, name),
                                   .write = r->write,
                                   .follow = r->follow,
                                   .one_mount = r->one_mount,

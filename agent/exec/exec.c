@@ -32,7 +32,7 @@ enum {
 
 static void on_started(void *ctx, int32_t pid, int master) {
     struct session *x = ctx;
-    (void) pid;
+    x->pid = pid;
     if (x->tty) {
         x->channels[OUT].fd = master;
         x->master = master;
@@ -54,6 +54,7 @@ void session__started(struct session *x) {
     Orlop__ExecOutput m = ORLOP__EXEC_OUTPUT__INIT;
     m.what_case = ORLOP__EXEC_OUTPUT__WHAT_STARTED;
     m.started = true;
+    m.pid = x->pid;
     int r = session__send(x, &m);
     if (r < 0) {
         session__fail(x, r, "send the start");
@@ -176,7 +177,8 @@ static int start(struct session *x, const Orlop__ExecRequest *req, struct arena 
     if (*req->user) e.user = req->user;
     if (*req->cwd) e.cwd = req->cwd;
     e.tty = req->tty && !req->detach;
-    e.detached = x->detached = req->detach;
+    e.detached = req->detach;
+    x->detached = req->detach && !req->follow;
     e.rows = req->rows <= WINDOW_SIDE_MAX ? req->rows : 0;
     e.cols = req->cols <= WINDOW_SIDE_MAX ? req->cols : 0;
     struct pipes p = {{-1, -1, -1}};

@@ -36,6 +36,9 @@ struct copy_files {
     const struct paths *paths;
     struct image_store *images;
     char task[64], digest[80];
+    /* The path lies in a volume of one that does not run: that is the root then. */
+    char volume[256], app[160], target[512]; /* VOLUME "": it does not */
+    bool read_only, fills;
 };
 
 struct execs_ops {

@@ -32,7 +32,8 @@ struct session {
     struct bus_stream *stream; /* NULL: closed */
     int state;
     bool tty;
-    bool detached;    /* the process outlives the session */
+    bool detached; /* the session ends when the process has started */
+    int32_t pid;
     char *attached;   /* attach.c: to this task's own process; NULL: to one of its own */
     bool takes_input; /* attached: the client sends some */
     uint64_t id;      /* at the klink; 0: it has none (any more) */

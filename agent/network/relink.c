@@ -27,8 +27,7 @@ struct relink_job {
     int32_t pid;
     struct prepare_network networks[LIMIT_NETWORKS];
     size_t n_networks;
-    size_t n_made;
-    int status;
+    int status; /* as of relink_make */
     struct err err;
 };
 
@@ -41,40 +40,39 @@ static size_t keep_missing(Orlop__SandboxLink **links, size_t n) {
     return missing;
 }
 
-static int attach_inside(struct relink_job *j, int netns, const struct attach_host *host,
-                         Orlop__SandboxLink **links) {
+static int attach_inside(int netns, Orlop__SandboxLink **links, size_t n, struct err *err) {
+    struct attach_host host;
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    if (own < 0) return err_set(&j->err, -errno, "open the network namespace of this thread");
-    if (setns(netns, CLONE_NEWNET) < 0)
-        return err_set(&j->err, -errno, "enter the network namespace of task %s", j->id);
-    int r = attach_links(host, links, j->n_made, &j->err);
+    if (own < 0) return err_set(err, -errno, "open the network namespace of this thread");
+    int r = attach_host_open(&host, err);
+    if (r < 0) return r;
+    r = setns(netns, CLONE_NEWNET) < 0 ? err_set(err, -errno, "enter its network namespace")
+                                       : attach_links(&host, links, n, err);
     /* A thread of the pool in a task's network would do anything there: better no agent. */
     ensure(setns(own, CLONE_NEWNET) == 0);
-    return r;
+    attach_host_close(&host);
+    return r < 0 ? r : (int) n;
 }
 
-static int relink(struct relink_job *j, struct arena *a) {
-    auto_fd int proc = process_open(j->pid, j->sandbox);
+int relink_make(int32_t pid, const char *sandbox, const struct prepare_network *networks, size_t n,
+                struct err *err) {
+    auto_fd int proc = process_open(pid, sandbox);
     auto_fd int netns = proc < 0 ? proc : openat(proc, "ns/net", O_RDONLY | O_CLOEXEC);
-    if (netns < 0) return -ESRCH; /* it has ended */
-    Orlop__SandboxLink **links = prepare_task_links(a, j->sandbox, j->networks, j->n_networks);
-    if (!links) return err_set(&j->err, -ENOMEM, "links");
-    j->n_made = keep_missing(links, j->n_networks);
-    if (j->n_made == 0) return 0;
-    struct attach_host host;
-    int r = attach_host_open(&host, &j->err);
-    if (r < 0) return r;
-    r = attach_inside(j, netns, &host, links);
-    attach_host_close(&host);
+    if (netns < 0) return -ESRCH;
+    struct arena a;
+    arena_init(&a, ARENA_MAX);
+    Orlop__SandboxLink **links = prepare_task_links(&a, sandbox, networks, n);
+    size_t missing = links ? keep_missing(links, n) : 0;
+    int r = !links    ? err_set(err, -ENOMEM, "links")
+            : missing ? attach_inside(netns, links, missing, err)
+                      : 0;
+    arena_fini(&a);
     return r;
 }
 
 static void run(uv_work_t *w) {
     struct relink_job *j = container_of(w, struct relink_job, work);
-    struct arena a;
-    arena_init(&a, ARENA_MAX);
-    j->status = relink(j, &a);
-    arena_fini(&a);
+    j->status = relink_make(j->pid, j->sandbox, j->networks, j->n_networks, &j->err);
 }
 
 /* ---- [loop] ---- */
@@ -90,9 +88,9 @@ static void done(uv_work_t *w, int status) {
         log_error("link.lost",
                   "task=%s err=\"%s\" next=\"it has no network until it is restarted\"", j->id,
                   j->err.text);
-    if (j->status == 0 && j->n_made > 0)
-        log_warn("link.restored", "task=%s links=%zu why=\"somebody deleted them\"", j->id,
-                 j->n_made);
+    if (j->status > 0)
+        log_warn("link.restored", "task=%s links=%d why=\"somebody deleted them\"", j->id,
+                 j->status);
     mem_free(j);
 }
 
@@ -102,6 +100,7 @@ static void look(struct core *core, const struct aview *view, struct task *t) {
     if (microvm_wanted(t->st->spec->spec)) return; /* its link is a descriptor that only it has */
     char sandbox[TASK_SANDBOX_MAX];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    if (t->st->amended && t->parts.amended != t->st->spec->revision) return; /* amend.c does */
     if (t->parts.relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
     struct relink_job *j = core_must(mem_zalloc(sizeof *j));
     j->core = core;

@@ -17,4 +17,9 @@ struct aview;
 /* Look at all running tasks: some links have gone. Those of a task that ends go with it. */
 void relink_look(struct core *core, const struct aview *view);
 
+/* [pool] Those of the N NETWORKS that SANDBOX, whose process is PID, has no link to get one. How many; -ESRCH: it has ended. */
+struct prepare_network;
+must_use int relink_make(int32_t pid, const char *sandbox, const struct prepare_network *networks,
+                         size_t n, struct err *err);
+
 #endif

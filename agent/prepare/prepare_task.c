@@ -166,12 +166,8 @@ static int add_mounts(struct prepare *p, struct err *err) {
 
 static int make_cgroup(struct prepare *p, struct err *err) {
     struct cgroup_limits limits;
-    int r = resources_limits(p->in->task, &p->out->arena, &limits, err);
-    if (r == 0)
-        r = resources_share(p->in->task->device_bytes, p->in->paths->state, &p->out->arena, &limits,
-                            err);
+    int r = resources_of(p->in->task, p->in->paths->state, &p->out->arena, &limits, err);
     if (r < 0) return r;
-    if (tenant_len(p->in->task->app)) resources_weigh(&limits);
     limits.devices = p->devices;
     limits.n_devices = p->n_devices;
     if (p->vm && (r = microvm_limit(p->vm, &limits, err)) < 0) return r;

@@ -122,3 +122,11 @@ int resources_share(uint64_t bytes, const char *path, struct arena *a, struct cg
     l->n_rates += array_len(both);
     return 0;
 }
+
+int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a,
+                 struct cgroup_limits *ret, struct err *err) {
+    int r = resources_limits(task, a, ret, err);
+    if (r == 0) r = resources_share(task->device_bytes, state, a, ret, err);
+    if (r == 0 && tenant_len(task->app)) resources_weigh(ret);
+    return r;
+}

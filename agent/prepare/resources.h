@@ -22,4 +22,8 @@ void resources_weigh(struct cgroup_limits *l);
 must_use int resources_share(uint64_t bytes, const char *path, struct arena *a,
                              struct cgroup_limits *l, struct err *err);
 
+/* All three, as TASK has them. STATE: the node's folder. */
+must_use int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a,
+                          struct cgroup_limits *ret, struct err *err);
+
 #endif

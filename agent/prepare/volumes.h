@@ -56,6 +56,7 @@ bool volumes_is_made(const char *volumes_dir, const char *name); /* by hand */
 struct volumes_info {
     char *name, *app;
     int64_t created_unix_ms;
+    uint64_t bytes; /* for who measures it */
     struct arena arena;
     const Orlop__VolumeCreateRequest *made; /* in `arena`; NULL = not by hand */
 };

@@ -30,7 +30,9 @@ struct astore_attempt {
 /* A task of the wanted set, or one that left it and is not deleted yet (a tombstone). */
 struct astore_task {
     const char *id;
-    const Orlop__TaskSpec *spec;
+    const Orlop__TaskSpec
+        *spec;        /* when another takes its place, this one stays as long as the task */
+    bool amended;     /* so it was: in limits, restart policy or networks */
     Orlop__Want want; /* spec->want is that of the acceptance, and so are its orders */
     Orlop__TaskOrders orders;
     uint64_t accept_boot; /* older than the present boot: what ran was ended by a reboot */
@@ -53,6 +55,7 @@ void astore_hold(struct astore_object *o);
 void astore_release(struct astore_object *o);
 
 struct astore_info {
+    bool amended; /* some task has been: astore_task.amended */
     uint8_t id[ASTORE_ID_BYTES];
     char node[ASTORE_NODE_MAX];
     bool is_new; /* made by this astore_open: nothing was known */

@@ -77,14 +77,48 @@ static void take_orders(struct astore_task *k, const Orlop__TaskSpec *spec) {
     k->orders.base = none.base;
 }
 
+static void *copy_all(struct arena *a, void *list, size_t n) {
+    ProtobufCMessage **from = list, **to = arena_alloc(a, (n + 1) * sizeof *to);
+    for (size_t i = 0; to && i < n; i++)
+        if (!(to[i] = arena_copy(a, from[i]))) return NULL;
+    return to;
+}
+
+/* AppApplyRequest.in_place. Jobs may have the spec of before, so what is new is put beside it. */
+static int amend(struct store_tables *t, struct astore_task *k, const Orlop__TaskSpec *to) {
+    struct arena *a = &k->arena;
+    Orlop__TaskSpec *spec = arena_alloc(a, sizeof *spec);
+    Orlop__Service *s = arena_alloc(a, sizeof *s);
+    if (!spec || !s) return -ENOMEM;
+    *spec = *k->spec;
+    *s = *spec->spec;
+    spec->spec = s;
+    spec->revision = to->revision;
+    spec->n_addresses = to->n_addresses;
+    spec->addresses = copy_all(a, to->addresses, to->n_addresses);
+    s->n_networks = to->spec->n_networks;
+    s->networks = copy_all(a, to->spec->networks, s->n_networks);
+    s->network_mode = arena_strdup(a, to->spec->network_mode);
+    s->resources = to->spec->resources ? arena_copy(a, &to->spec->resources->base) : NULL;
+    s->restart = to->spec->restart ? arena_copy(a, &to->spec->restart->base) : NULL;
+    if (!spec->addresses || !s->networks || !s->network_mode ||
+        !s->resources != !to->spec->resources || !s->restart != !to->spec->restart)
+        return -ENOMEM;
+    store_changes_whole(&t->changes);
+    k->spec = spec;
+    k->amended = t->info.amended = true;
+    return 0;
+}
+
 static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_t boot,
                     bool in_set) {
     struct astore_task *known = map_get(&t->tasks, spec->task);
-    if (known) { /* a spec never changes, only what is wanted of it */
+    if (known) {
         known->want = spec->want;
         take_orders(known, spec);
         known->in_set = in_set;
-        return 0;
+        bool newer = spec->revision > known->spec->revision && spec->spec && known->spec->spec;
+        return newer && !known->end ? amend(t, known, spec) : 0;
     }
     struct astore_task *new = mem_zalloc(sizeof *new);
     if (!new) return -ENOMEM;

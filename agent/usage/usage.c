@@ -3,15 +3,19 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/sysinfo.h>
 
+#include "agent/prepare/dirs.h"
 #include "agent/usage/process.h"
+#include "agent/usage/written.h"
 #include "api.pb-c.h"
 #include "proto/microvm.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/container/cgroup.h"
+#include "runtime/image/image.h"
 #include "runtime/net/net.h"
 
 enum { PASSWD_MAX = 1 << 20 };
@@ -23,6 +27,7 @@ struct sandbox {
     bool own_network;
     char (*links)[NET_IFNAME_MAX]; /* of a micro-VM: its network is not that of its process */
     size_t n_links;
+    const Orlop__Service *mounted; /* where its changes are asked for */
 };
 
 struct job {
@@ -30,7 +35,8 @@ struct job {
     struct core *core;         /* NULL: it is done */
     struct bus_stream *stream; /* NULL: closed meanwhile */
     struct arena arena;
-    bool processes, accepted, without_values;
+    bool processes, accepted, without_values, sizes, changes;
+    struct image_store *images;
     char *passwd;
     uint64_t memory_bytes; /* of the machine */
     int64_t boot_unix_ms;
@@ -67,10 +73,66 @@ static void add_process(pid_t pid, void *arg) {
     if (!fits) u->unlisted++;
 }
 
+struct changes {
+    const Orlop__Service *spec;
+    struct strv all;
+    size_t bytes;
+    uint32_t unlisted;
+};
+
+/* Places for mounts are made in its layer, too, and are none of its doing. */
+static bool is_place(const Orlop__Service *s, const char *path) {
+    static const char *const own[] = {"/dev",       "/proc",         "/sys",
+                                      "/etc/hosts", "/etc/hostname", "/etc/resolv.conf"};
+    for (size_t i = 0; i < array_len(own); i++)
+        if (str_eq(path, own[i])) return true;
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (str_eq(path, s->mounts[i]->target)) return true;
+    return false;
+}
+
+/* The last one is "/etc", with nothing but such places in it. */
+static void drop_bare_etc(struct strv *all) {
+    if (!all->n || !str_eq(all->v[all->n - 1] + 1, "/etc")) return;
+    mem_free(all->v[--all->n]);
+    all->v[all->n] = NULL;
+}
+
+static void add_change(void *ctx, char kind, const char *path) {
+    struct changes *c = ctx;
+    if (!str_starts(path, "/etc/")) drop_bare_etc(&c->all);
+    if (is_place(c->spec, path)) return;
+    c->bytes += strlen(path) + 4 * sizeof(char *);
+    auto_free char *text = c->bytes < USAGE_BYTES / 2 ? mem_printf("%c%s", kind, path) : NULL;
+    if (!text || strv_add(&c->all, text) < 0) c->unlisted++;
+}
+
+static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsage *u) {
+    char dir[PREPARE_PATH_MAX], upper[PREPARE_PATH_MAX + 16];
+    struct strv layers = {0};
+    struct changes c = {.spec = s->mounted};
+    struct written w = {.layers = &layers, .each = j->changes ? add_change : NULL, .ctx = &c};
+    snprintf(upper, sizeof upper, "%s/" PREPARE_ROOT,
+             prepare_task_dir(&j->core->paths, u->task, dir));
+    if (j->changes && image_layers(j->images, s->mounted->image_digest, &layers, NULL) < 0)
+        c.unlisted++;
+    written_look(upper, &w);
+    drop_bare_etc(&c.all);
+    u->root_bytes = w.bytes;
+    u->changes = arena_alloc(&j->arena, (c.all.n + 1) * sizeof *u->changes);
+    while (u->changes && u->n_changes < c.all.n &&
+           (u->changes[u->n_changes] = arena_strdup(&j->arena, c.all.v[u->n_changes])))
+        u->n_changes++;
+    if (j->changes) u->unlisted += c.unlisted + w.unseen + (uint32_t) (c.all.n - u->n_changes);
+    strv_fini(&c.all);
+    strv_fini(&layers);
+}
+
 static void read_one(struct job *j, const char *parent, const struct sandbox *s,
                      Orlop__TaskUsage *u) {
     struct cgroup_usage usage = {0};
     struct cgroup_stats stats;
+    if ((j->sizes || j->changes) && !u->own_kernel) read_written(j, s, u);
     if (cgroup_read_usage(parent, s->name, &usage) < 0 ||
         cgroup_read_stats(parent, s->name, &stats) < 0)
         return; /* it is just ending */
@@ -135,7 +197,8 @@ static void done(uv_work_t *w, int status) {
 
 static bool is_meant(const Orlop__TaskUsageRequest *q, const struct task *t) {
     bool lives = t->st && t->state >= TASK_RUNNING && t->state <= TASK_STOPPING;
-    for (size_t i = 0; lives && i < q->n_tasks; i++)
+    bool files = t->st && (q->sizes || q->changes);
+    for (size_t i = 0; (lives || files) && i < q->n_tasks; i++)
         if (str_eq(q->tasks[i], t->id)) return true;
     return lives && !q->n_tasks;
 }
@@ -159,8 +222,11 @@ static bool add_task(struct job *j, const struct task *t) {
                           .own_network = !str_eq(t->st->spec->spec->network_mode, "host")};
     task_sandbox_name(t->id, t->boot, t->attempt, s->name);
     u->own_kernel = microvm_wanted(t->st->spec->spec);
+    u->revision = t->st->amended ? t->parts.amended : t->st->spec->revision;
+    u->trouble = arena_strdup(&j->arena, t->parts.amend_failed);
+    if (j->changes) s->mounted = arena_copy(&j->arena, &t->st->spec->spec->base);
     j->answer.tasks[j->answer.n_tasks++] = u;
-    return u->task && add_links(j, t->st->spec, s);
+    return u->task && u->trouble && (s->mounted || !j->changes) && add_links(j, t->st->spec, s);
 }
 
 static int choose(struct job *j, const uint8_t *body, size_t len) {
@@ -172,6 +238,9 @@ static int choose(struct job *j, const uint8_t *body, size_t len) {
     j->processes = q->processes;
     j->accepted = q->accepted;
     j->without_values = q->without_values;
+    j->sizes = q->sizes;
+    j->changes = q->changes;
+    if (q->changes && q->without_values) return -EACCES;
     j->answer.tasks = arena_alloc(&j->arena, most * sizeof *j->answer.tasks);
     j->sandboxes = arena_alloc(&j->arena, most * sizeof *j->sandboxes);
     if (!j->answer.tasks || !j->sandboxes) return -ENOMEM;
@@ -180,18 +249,23 @@ static int choose(struct job *j, const uint8_t *body, size_t len) {
     return 0;
 }
 
-void usage_answer(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len) {
+void usage_answer(struct core *c, struct image_store *images, struct bus_stream *s,
+                  const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_closed};
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) {
         bus_fail(s, ENOMEM, "no memory");
         return;
     }
-    *j = (struct job){.core = c, .stream = s, .answer = ORLOP__TASK_USAGE_ANSWER__INIT};
+    *j = (struct job){
+        .core = c, .images = images, .stream = s, .answer = ORLOP__TASK_USAGE_ANSWER__INIT};
     arena_init(&j->arena, USAGE_BYTES);
     int r = choose(j, body, len);
     if (r < 0) {
-        bus_fail(s, -r, "%s", r == -ENOMEM ? "no memory" : "the request does not decode");
+        bus_fail(s, -r, "%s",
+                 r == -ENOMEM   ? "no memory"
+                 : r == -EACCES ? "files are not for who may only look"
+                                : "the request does not decode");
         free_job(j);
         return;
     }

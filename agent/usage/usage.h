@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/usage/usage.h - TASK_USAGE: what the containers of this node take, and their processes.
+/* agent/usage/usage.h - TASK_USAGE: what the containers of this node take, their processes, and what they have written.
  *
  * Role     the loop says which there are, a job of the pool reads cgroups and /proc.
  * Thread   [loop]
@@ -13,6 +13,8 @@
 
 enum { USAGE_BYTES = BUS_FRAME_MAX, USAGE_PROCESSES_MAX = 10000 };
 
-void usage_answer(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len);
+struct image_store;
+void usage_answer(struct core *c, struct image_store *images, struct bus_stream *s,
+                  const uint8_t *body, size_t len);
 
 #endif

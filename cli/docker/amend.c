@@ -2,6 +2,7 @@
 #include "amend.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/cli.h"
@@ -33,13 +34,28 @@ static int make_like(const Orlop__App *app, json_t *body, struct arena *a, Orlop
     return r;
 }
 
+/* The share of the processors is said in one way or the other: in that of FROM, if it says any. */
+static void take_cpus(json_t *to, const json_t *from) {
+    static const char *const keys[] = {"NanoCpus", "CpuQuota", "CpuPeriod"};
+    if (shape_integer(from, "CpuQuota")) (void) json_object_del(to, "NanoCpus");
+    if (shape_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuQuota");
+    if (shape_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuPeriod");
+    for (size_t i = 0; i < array_len(keys); i++)
+        if (shape_integer(from, keys[i]))
+            create_set(to, keys[i], json_integer(shape_integer(from, keys[i])));
+}
+
 int docker_amend_limits(Orlop__App *app, json_t *body, struct arena *a, struct err *err) {
     Orlop__Service *s = app->services[0];
     Orlop__App *made = NULL;
-    json_t *host = need(json_object()), *v;
+    json_t *host = need(json_object()), *sent = docker_sent(s), *v;
     const char *key;
     docker_add_limits(host, s->resources);
-    if (shape_integer(body, "CpuQuota")) (void) json_object_del(host, "NanoCpus");
+    take_cpus(host, sent);
+    take_cpus(host, body);
+    if (sent) take_cpus(sent, body);
+    if (sent) docker_keep_sent(s, sent, a);
+    json_decref(sent);
     json_object_foreach(body, key, v) {
         if (!create_is_default(v)) create_set(host, key, json_incref(v));
     }
@@ -48,14 +64,17 @@ int docker_amend_limits(Orlop__App *app, json_t *body, struct arena *a, struct e
     s->resources = made->services[0]->resources;
     if (*shape_text(json_object_get(body, "RestartPolicy"), "Name"))
         s->restart = made->services[0]->restart;
+    if (app->remove_ended && s->restart &&
+        s->restart->condition > ORLOP__RESTART_POLICY__CONDITION__NO)
+        return err_say(err, -EEXIST,
+                       "Restart policy cannot be updated because AutoRemove is enabled");
     return 0;
 }
 
-/* Its own network has two names. NULL: APP is not in that one. */
+/* NULL: APP is not in that one. */
 static Orlop__Network **find(Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_networks; i++)
-        if (str_eq(app->networks[i]->key, name) || str_eq(app->networks[i]->name, name))
-            return &app->networks[i];
+        if (str_eq(app->networks[i]->name, name)) return &app->networks[i];
     return NULL;
 }
 
@@ -64,13 +83,29 @@ static void *longer(struct arena *a, const void *list, size_t n) {
     return n ? memcpy(more, list, n * sizeof(void *)) : more;
 }
 
+static bool has_link(const Orlop__Service *s, const char *name) {
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (str_eq(s->networks[i]->interface_name, name)) return true;
+    return false;
+}
+
+/* A link that is there keeps its name, whichever others come and go. */
+static void name_links(Orlop__Service *s, struct arena *a) {
+    char name[16];
+    for (size_t i = 0; i < s->n_networks; i++)
+        for (unsigned k = 0; !*s->networks[i]->interface_name; k++) {
+            snprintf(name, sizeof name, "eth%u", k);
+            if (!has_link(s, name)) s->networks[i]->interface_name = need(arena_strdup(a, name));
+        }
+}
+
 int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint, struct arena *a,
                          struct err *err) {
     Orlop__Service *s = app->services[0];
     Orlop__App *made = NULL;
-    if (str_eq(s->network_mode, "host"))
-        return err_say(err, -EINVAL, "container %s has the host's network, and no other",
-                       s->container_name);
+    if (*s->network_mode && !str_eq(s->network_mode, "none"))
+        return err_say(err, -EINVAL, "container %s has the network of %s, and no other",
+                       s->container_name, s->network_mode);
     if (find(app, network))
         return err_say(err, -EEXIST, "endpoint with name %s already exists in network %s",
                        s->container_name, network);
@@ -87,6 +122,16 @@ int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint,
     s->networks = longer(a, s->networks, s->n_networks);
     s->networks[s->n_networks++] = made->services[0]->networks[0];
     s->network_mode = made->services[0]->network_mode;
+    for (size_t i = 0; i < made->services[0]->n_external_links; i++) {
+        const Orlop__KeyValue *link = made->services[0]->external_links[i];
+        size_t k = 0;
+        while (k < s->n_external_links && !str_eq(s->external_links[k]->key, link->key)) k++;
+        if (k < s->n_external_links)
+            s->external_links[k]->value = link->value;
+        else
+            create_add_pair(&s->external_links, &s->n_external_links, link->key, link->value, a);
+    }
+    name_links(s, a);
     return 0;
 }
 
@@ -98,6 +143,7 @@ int docker_amend_disconnect(Orlop__App *app, const char *network, struct arena *
     if (!at)
         return err_say(err, -EINVAL, "container %s is not connected to network %s",
                        s->container_name, network);
+    name_links(s, a);
     for (size_t i = 0; i < s->n_networks; i++)
         if (!str_eq(s->networks[i]->network, (*at)->key)) s->networks[n++] = s->networks[i];
     s->n_networks = n;

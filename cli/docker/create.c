@@ -2,6 +2,7 @@
 #include "create.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/cli.h"
@@ -92,6 +93,7 @@ static const char *const parts[][2] = {{"ports", "HostConfig.PortBindings"},
                                        {"expose", "Config.ExposedPorts"},
                                        {"volumes", "HostConfig.Binds and Mounts"},
                                        {"tmpfs", "HostConfig.Tmpfs"},
+                                       {"external_links", "HostConfig.Links"},
                                        {"networks", "NetworkingConfig.EndpointsConfig"},
                                        {"network_mode", "HostConfig.NetworkMode"},
                                        {"blkio_config", "HostConfig.Blkio..."},
@@ -156,20 +158,43 @@ static void read_words(const json_t *config, struct buf *ret) {
             (void) buf_printf(ret, "%s%s", ret->len ? "," : "", w->word);
 }
 
-static void mark(Orlop__App *app, const char *words, struct arena *a) {
+static void mark(Orlop__App *app, const char *words, int64_t now_ms, struct arena *a) {
     Orlop__Service *s = app->services[0];
+    char now[24];
+    snprintf(now, sizeof now, "%lld", (long long) now_ms);
     create_add_label(s, DOCKER_MADE, words, a);
+    if (now_ms) create_add_label(s, DOCKER_CREATED, now, a);
     app->ports_at_run = true;
     app->remove_ended = docker_made(s->service_labels, 1, "remove");
+}
+
+/* To a Compose file it is the app's own, as none may join that of all. */
+static void share_bridge(Orlop__App *app) {
+    for (size_t i = 0; i < app->n_networks; i++) {
+        if (!str_eq(app->networks[i]->key, CREATE_BRIDGE)) continue;
+        app->networks[i]->name = app->networks[i]->key;
+        app->networks[i]->external = true;
+    }
 }
 
 /* As with Docker, its names lead to its own address, and its host has a name that people know. */
 static void name_it(Orlop__App *app) {
     Orlop__Service *s = app->services[0];
     s->no_vip = true;
-    if (!*s->hostname && !s->host_uts && !*s->network_mode &&
+    if (!*s->hostname && !s->host_uts && !str_eq(s->network_mode, "host") &&
         value_hostname(s->container_name, NULL) == 0)
         s->hostname = s->container_name;
+}
+
+/* Lists have them, and filters look for them. */
+static void add_labels(json_t *config, json_t *image) {
+    json_t *labels = create_take(config, "Labels"), *each;
+    const char *key;
+    json_object_foreach(json_object_get(image, "Labels"), key, each) {
+        if (*key && json_is_string(each) && !json_object_get(labels, key))
+            create_set(labels, key, json_incref(each));
+    }
+    create_set(config, "Labels", labels);
 }
 
 /* FILE's one service. */
@@ -177,8 +202,12 @@ static int fill(json_t *file, json_t *config, const struct docker_wish *w, struc
     json_t *service = json_object_get(json_object_get(file, "services"), w->container);
     json_t *host = create_take(config, "HostConfig"),
            *networking = create_take(config, "NetworkingConfig");
+    create_hide_joined(host);
+    add_labels(config, w->image);
+    if (shape_flag(config, "NetworkDisabled")) create_set(host, "NetworkMode", json_string("none"));
     int r = create_ports(config, host, w->image, service, err);
-    if (!r) r = create_mounts(config, host, file, service, err);
+    if (!r) r = create_mounts(config, host, w, file, service, err);
+    if (!r) r = create_links(host, networking, w->others, service, err);
     if (!r) create_networks(host, networking, file, service);
     if (!r) create_block_devices(host, service);
     if (!r) r = take_fields("Config", config, service, err);
@@ -197,14 +226,22 @@ int docker_create(const json_t *body, const struct docker_wish *w, struct arena 
     struct buf words;
     buf_init(&words, 256);
     read_words(config, &words);
-    int r = fill(file, config, w, err);
+    int r = create_find_joined(json_object_get(config, "HostConfig"), w->others, err);
+    json_t *sent = json_deep_copy(json_object_get(config, "HostConfig"));
+    if (!r) r = fill(file, config, w, err);
     const struct create_file what = {
         .file = file, .app = w->app, .service = w->container, .field_of = field_of};
     if (!r) r = create_load(&what, a, ret, warnings, err);
-    if (!r) mark(*ret, buf_str(&words), a);
-    if (!r) name_it(*ret);
-    if (!r) r = check_app(*ret, err);
+    if (!r) {
+        mark(*ret, buf_str(&words), w->now_ms, a);
+        create_join((*ret)->services[0], sent, a);
+        docker_keep_sent((*ret)->services[0], sent, a);
+        share_bridge(*ret);
+        name_it(*ret);
+        r = check_app(*ret, err);
+    }
     buf_fini(&words);
+    json_decref(sent);
     json_decref(file);
     json_decref(config);
     return r;

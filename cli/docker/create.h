@@ -16,16 +16,23 @@
 
 struct docker_wish {
     const char *container, *app; /* names; CONTAINER is the service's, too */
-    const json_t *image;         /* its `Config`, for ports that it exposes; NULL: not known */
+    json_t *image;               /* its `Config`, for labels, ports and volumes; NULL: not known */
+    /* Containers that the body names (docker_others), by those words: their `Id`, `Name`, `Mounts` and `HostConfig`. */
+    const json_t *others;
+    int64_t now_ms;
 };
 
 /* *RET is in A. WARNINGS, a list: texts about what has no effect are added. -EINVAL with a sentence that names the field. */
 must_use int docker_create(const json_t *body, const struct docker_wish *wish, struct arena *a,
                            Orlop__App **ret, json_t *warnings, struct err *err);
 
+/* The words by which BODY, as its shape has read it, names other containers: an object of nulls. */
+json_t *docker_others(const json_t *body);
+
 /* What the container's own fields have no place for: a label of the service, DOCKER_MADE = words with commas between them.
  * Without it the container is of a Compose file. */
 #define DOCKER_MADE "orlop.docker-api"
+#define DOCKER_CREATED DOCKER_MADE ".created" /* another one: milliseconds since 1970 */
 /* Is WORD among them? NULL: is the label there? */
 bool docker_made(Orlop__KeyValue *const *labels, size_t n, const char *word);
 /* Each is a flag of the body; ends with NULL. */
@@ -33,5 +40,14 @@ extern const struct docker_word {
     const char *field, *word;
     bool of_host; /* of HostConfig */
 } docker_words[];
+
+/* Members of HostConfig that a manifest says in other words. An annotation DOCKER_MADE has them as they were sent. */
+extern const char *const docker_sent_members[]; /* ends with NULL */
+json_t *docker_sent(const Orlop__Service *s);   /* a new reference; NULL: S has none */
+void docker_keep_sent(Orlop__Service *s, const json_t *host, struct arena *a);
+
+/* A volume that the body gives no name has one of 64 digits, and this label. */
+#define DOCKER_ANONYMOUS "com.docker.volume.anonymous"
+bool docker_is_anonymous(const Orlop__Volume *v);
 
 #endif

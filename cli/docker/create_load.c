@@ -56,13 +56,18 @@ int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, 
     return wrong ? wrong : r < 0 ? err_set(err, r, "read what is to be made") : 0;
 }
 
+void create_add_pair(Orlop__KeyValue ***list, size_t *n, const char *key, const char *value,
+                     struct arena *a) {
+    Orlop__KeyValue *pair = need(arena_alloc(a, sizeof *pair)),
+                    **all = need(arena_alloc(a, (*n + 1) * sizeof *all));
+    orlop__key_value__init(pair);
+    pair->key = need(arena_strdup(a, key));
+    pair->value = need(arena_strdup(a, value));
+    for (size_t i = 0; i < *n; i++) all[i] = (*list)[i];
+    all[(*n)++] = pair;
+    *list = all;
+}
+
 void create_add_label(Orlop__Service *s, const char *key, const char *value, struct arena *a) {
-    Orlop__KeyValue *label = need(arena_alloc(a, sizeof *label)),
-                    **all = need(arena_alloc(a, (s->n_service_labels + 1) * sizeof *all));
-    orlop__key_value__init(label);
-    label->key = need(arena_strdup(a, key));
-    label->value = need(arena_strdup(a, value));
-    for (size_t i = 0; i < s->n_service_labels; i++) all[i] = s->service_labels[i];
-    all[s->n_service_labels++] = label;
-    s->service_labels = all;
+    create_add_pair(&s->service_labels, &s->n_service_labels, key, value, a);
 }

@@ -37,12 +37,25 @@ json_t *create_logging(const json_t *v);
 json_t *create_nothing(const json_t *v);
 
 /* What several fields say together is taken out of them, and put into SERVICE, or beside it in FILE. */
+struct docker_wish;
 must_use int create_ports(json_t *config, json_t *host, const json_t *image, json_t *service,
                           struct err *err);
-must_use int create_mounts(json_t *config, json_t *host, json_t *file, json_t *service,
-                           struct err *err);
+/* WISH NULL: of a service, whose volumes without a name stay without one. */
+must_use int create_mounts(json_t *config, json_t *host, const struct docker_wish *wish,
+                           json_t *file, json_t *service, struct err *err);
 void create_networks(json_t *host, json_t *networking, json_t *file, json_t *service);
 void create_block_devices(json_t *host, json_t *service);
+
+/* create_others.c; OTHERS as in docker_wish. `container:NAME` in HOST gets the id in place of the name; is hidden from the
+ * Compose file; and comes into what that has become. */
+must_use int create_find_joined(json_t *host, const json_t *others, struct err *err);
+void create_hide_joined(json_t *host);
+void create_join(Orlop__Service *s, const json_t *host, struct arena *a);
+/* RET, an object: target -> what `Binds` would say of it. */
+must_use int create_borrowed(const json_t *host, const json_t *others, json_t *ret,
+                             struct err *err);
+must_use int create_links(const json_t *host, json_t *networking, const json_t *others,
+                          json_t *service, struct err *err);
 
 /* create_load.c: a Compose file with one service. */
 struct create_file {
@@ -56,6 +69,8 @@ void create_write(const json_t *file, struct buf *ret);
 /* As docker_create. */
 must_use int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret,
                          json_t *warnings, struct err *err);
+void create_add_pair(Orlop__KeyValue ***list, size_t *n, const char *key, const char *value,
+                     struct arena *a);
 void create_add_label(Orlop__Service *s, const char *key, const char *value,
                       struct arena *a); /* to deploy.labels */
 

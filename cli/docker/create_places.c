@@ -4,7 +4,9 @@
 #include <stdio.h>
 
 #include "cli/cli.h"
+#include "create.h"
 #include "create_parts.h"
+#include "network.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -58,7 +60,7 @@ int create_ports(json_t *config, json_t *host, const json_t *image, json_t *serv
     json_t *bindings = create_take(host, "PortBindings"), *ports = need(json_array()),
            *expose = need(json_array()), *exposed = create_take(config, "ExposedPorts");
     bool publish = shape_flag(host, "PublishAllPorts");
-    if (publish && json_is_object(json_object_get(image, "ExposedPorts")))
+    if (json_is_object(json_object_get(image, "ExposedPorts")))
         ensure(json_object_update_missing(exposed, json_object_get(image, "ExposedPorts")) == 0);
     int r = add_bindings(ports, bindings, err);
     if (!r) r = add_exposed(exposed, bindings, publish, ports, expose, err);
@@ -94,6 +96,10 @@ static void name_volume(json_t *file, const char *name, json_t *options) {
 /* "data:/data:ro", "/srv:/srv" */
 static int add_bind(json_t *file, json_t *volumes, const char *text, struct err *err) {
     size_t n = text ? strcspn(text, ":") : 0;
+    if (n && !text[n] && *text == '/') { /* a target alone: a volume without a name */
+        create_push(volumes, json_pack("{s:s, s:s}", "type", "volume", "target", text));
+        return 0;
+    }
     if (!n || !text[n] || text[n + 1] != '/')
         return err_say(err, -EINVAL, "HostConfig.Binds: \"%.200s\" is no SOURCE:/TARGET[:OPTIONS]",
                        text ? text : "");
@@ -149,22 +155,62 @@ static void add_mount(json_t *file, json_t *volumes, json_t *m) {
     create_push(volumes, out);
 }
 
+static size_t without_slashes(const char *path, size_t n) {
+    while (n > 1 && path[n - 1] == '/') n--;
+    return n;
+}
+
 static bool is_target(const json_t *volumes, const char *path) {
+    size_t len = without_slashes(path, strlen(path)), i;
     json_t *each;
-    size_t i;
     json_array_foreach(volumes, i, each) {
-        const char *text = json_string_value(each), *at = text ? strchr(text, ':') : NULL;
-        size_t n = at ? strcspn(at + 1, ":") : 0;
-        if (at ? strlen(path) == n && strncmp(at + 1, path, n) == 0
-               : str_eq(text ? text : shape_text(each, "target"), path))
+        const char *text = json_string_value(each),
+                   *at = text ? text + strcspn(text, ":") + 1 : shape_text(each, "target");
+        if (without_slashes(at, strcspn(at, text ? ":" : "")) == len && !strncmp(at, path, len))
             return true;
     }
     return false;
 }
 
-int create_mounts(json_t *config, json_t *host, json_t *file, json_t *service, struct err *err) {
+bool docker_is_anonymous(const Orlop__Volume *v) {
+    for (size_t i = 0; i < v->n_labels; i++)
+        if (str_eq(v->labels[i]->key, DOCKER_ANONYMOUS)) return true;
+    return false;
+}
+
+/* By their names others get at them, and they outlast the container. */
+static void name_anonymous(json_t *file, json_t *volumes, const char *app) {
+    char name[DOCKER_ID_MAX];
+    json_t *each;
+    size_t i;
+    json_array_foreach(volumes, i, each) {
+        if (!str_eq(shape_text(each, "type"), "volume") || json_object_get(each, "source"))
+            continue;
+        auto_free char *text = need(mem_printf("%s %zu", app, i));
+        create_set(each, "source", json_string(docker_id_of(text, name)));
+        create_set(json_object_get(file, "volumes"), name,
+                   json_pack("{s:s, s:[s]}", "name", name, "labels", DOCKER_ANONYMOUS "="));
+    }
+}
+
+static int add_borrowed(const json_t *host, const json_t *others, json_t *file, json_t *volumes,
+                        struct err *err) {
+    json_t *all = need(json_object()), *each;
+    const char *path;
+    int r = create_borrowed(host, others, all, err);
+    json_object_foreach(all, path, each) {
+        if (!r && !is_target(volumes, path))
+            r = add_bind(file, volumes, json_string_value(each), err);
+    }
+    json_decref(all);
+    return r;
+}
+
+int create_mounts(json_t *config, json_t *host, const struct docker_wish *w, json_t *file,
+                  json_t *service, struct err *err) {
     json_t *volumes = need(json_array()), *unnamed = create_take(config, "Volumes"),
-           *tmpfs = create_take(host, "Tmpfs"), *each;
+           *tmpfs = create_take(host, "Tmpfs"), *each,
+           *of_image = json_object_get(w ? w->image : NULL, "Volumes");
     const char *path;
     size_t i;
     int r = 0;
@@ -174,9 +220,13 @@ int create_mounts(json_t *config, json_t *host, json_t *file, json_t *service, s
     json_array_foreach(json_object_get(host, "Mounts"), i, each) {
         add_mount(file, volumes, each);
     }
+    if (!r && w) r = add_borrowed(host, w->others, file, volumes, err);
+    if (json_is_object(of_image)) ensure(json_object_update_missing(unnamed, of_image) == 0);
     json_object_foreach(unnamed, path, each) { /* some clients name each target there */
-        if (!is_target(volumes, path)) create_push(volumes, json_string(path));
+        if (!is_target(volumes, path) && !json_object_get(tmpfs, path))
+            create_push(volumes, json_pack("{s:s, s:s}", "type", "volume", "target", path));
     }
+    if (w) name_anonymous(file, volumes, w->app);
     json_t *list = need(json_array());
     json_object_foreach(tmpfs, path, each) {
         const char *options = json_string_value(each);
@@ -220,7 +270,7 @@ void create_networks(json_t *host, json_t *networking, json_t *file, json_t *ser
         json_object_foreach(json_object_get(networking, "EndpointsConfig"), key, endpoint) {
             add_network(file, networks, key, endpoint);
         }
-        if (!json_object_get(networks, is_bridge(name) ? CREATE_BRIDGE : name))
+        if (is_bridge(name) ? !json_object_size(networks) : !json_object_get(networks, name))
             add_network(file, networks, name, NULL);
         create_set(service, "networks", networks);
     }

@@ -38,7 +38,7 @@ static const struct shape addresses[] = {{"IPv4Address", SHAPE_TEXT, NULL}, {0}}
 /* Its last row is what Docker itself says of an endpoint: clients that make a container anew send it back. */
 const struct shape create_endpoint_shape[] = {
     {"IPAMConfig", SHAPE_OBJECT, addresses},
-    {"Aliases", SHAPE_TEXTS, NULL},
+    {"Aliases Links", SHAPE_TEXTS, NULL},
     {"MacAddress", SHAPE_TEXT, NULL},
     {"NetworkID EndpointID Gateway IPAddress IPPrefixLen IPv6Gateway GlobalIPv6Address "
      "GlobalIPv6PrefixLen DNSNames GwPriority",
@@ -73,7 +73,8 @@ static const struct shape host[] = {
      "CpuPeriod PidsLimit ShmSize BlkioWeight",
      SHAPE_INTEGER, NULL},
     {"OomKillDisable ReadonlyRootfs Privileged Init AutoRemove PublishAllPorts", SHAPE_FLAG, NULL},
-    {"Binds DeviceCgroupRules SecurityOpt GroupAdd Dns DnsOptions DnsSearch ExtraHosts",
+    {"Binds DeviceCgroupRules SecurityOpt GroupAdd Dns DnsOptions DnsSearch ExtraHosts Links "
+     "VolumesFrom",
      SHAPE_TEXTS, NULL},
     {"CapAdd CapDrop", SHAPE_WORDS, NULL},
     {"StorageOpt Sysctls Annotations Tmpfs", SHAPE_PAIRS, NULL},
@@ -94,7 +95,9 @@ const struct shape create_shape[] = {
     {"Image Hostname Domainname User WorkingDir StopSignal MacAddress", SHAPE_TEXT, NULL},
     {"name platform", SHAPE_TEXT, NULL}, /* dockerode sends its query in the body, too */
     {"StopTimeout", SHAPE_INTEGER, NULL},
-    {"Tty OpenStdin StdinOnce AttachStdin AttachStdout AttachStderr", SHAPE_FLAG, NULL},
+    {"Tty OpenStdin StdinOnce AttachStdin AttachStdout AttachStderr NetworkDisabled", SHAPE_FLAG,
+     NULL},
+    {"ArgsEscaped OnBuild Shell", SHAPE_ANY, NULL}, /* of an image's Config, for builds alone */
     {"Env", SHAPE_TEXTS, NULL},
     {"Cmd Entrypoint", SHAPE_WORDS, NULL},
     {"Labels", SHAPE_PAIRS, NULL},

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "event.h"
 
+#include <string.h>
+
 #include "cli/cli.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
+#include "create_parts.h"
+#include "network.h"
 #include "runtime/base/mem.h"
 
 enum { KILLED = 9 };
@@ -73,24 +77,106 @@ void docker_event_line(const json_t *event, struct buf *out) {
     buf_putc(out, ')');
 }
 
-json_t *docker_event_message(json_t *event, const Orlop__Event *e) {
-    const char *action = member(event, "action"), *id = member(event, "id");
-    json_t *more = need(json_copy(json_object_get(event, "attributes")));
-    ensure(json_object_set_new(more, "com.docker.compose.project", json_string(e->app)) == 0);
-    ensure(json_object_set_new(more, "com.docker.compose.service", json_string(e->service)) == 0);
-    return need(json_pack("{s:s, s:s, s:s, s:s, s:s, s:{s:s, s:o}, s:s, s:I, s:I}", "status",
-                          action, "id", id, "from", e->image, "Type", "container", "Action", action,
-                          "Actor", "ID", id, "Attributes", more, "scope", "local", "time",
-                          (json_int_t) (e->time_unix_ms / 1000), "timeNano",
-                          (json_int_t) e->time_unix_ms * 1000000));
+/* --- Docker's API ------------------------------------------------------------------------------ */
+
+/* MORE is taken. */
+static json_t *message(const Orlop__Event *e, const char *type, const char *action, const char *id,
+                       json_t *more) {
+    json_t *m = need(json_pack("{s:s, s:s, s:{s:s, s:o}, s:s, s:I, s:I}", "Type", type, "Action",
+                               action, "Actor", "ID", id, "Attributes", more, "scope", "local",
+                               "time", (json_int_t) (e->time_unix_ms / 1000), "timeNano",
+                               (json_int_t) e->time_unix_ms * 1000000));
+    if (!str_eq(type, "container") && !str_eq(type, "image")) return m;
+    create_set(m, "status", json_string(action)); /* as before 1.22 */
+    create_set(m, "id", json_string(id));
+    if (*e->image) create_set(m, "from", json_string(e->image));
+    return m;
 }
 
-json_t *docker_network_message(const Orlop__Event *e) {
-    bool made = str_eq(e->kind, "network.created");
-    if (!made && !str_eq(e->kind, "network.removed")) return NULL;
-    return need(json_pack("{s:s, s:s, s:{s:s, s:{s:s, s:s}}, s:s, s:I, s:I}", "Type", "network",
-                          "Action", made ? "create" : "destroy", "Actor", "ID", e->name,
-                          "Attributes", "name", e->name, "type", "overlay", "scope", "local",
-                          "time", (json_int_t) (e->time_unix_ms / 1000), "timeNano",
-                          (json_int_t) e->time_unix_ms * 1000000));
+static json_t *labels_of(const Orlop__Event *e) {
+    json_t *labels = need(json_object());
+    const char *at = (const char *) e->labels.data, *end;
+    for (size_t left = e->labels.len; left && (end = memchr(at, 0, left)); at = end + 1) {
+        size_t n = strcspn(at, "=");
+        left -= (size_t) (end + 1 - at);
+        if (at[n]) (void) json_object_setn_new(labels, at, n, json_string(at + n + 1));
+    }
+    if (e->by_itself) return labels;
+    create_set(labels, "com.docker.compose.project", json_string(e->app));
+    create_set(labels, "com.docker.compose.service", json_string(e->service));
+    create_set(labels, "com.docker.compose.oneoff", json_string("False"));
+    return labels;
+}
+
+json_t *docker_container_message(const Orlop__Event *e, const char *action) {
+    json_t *one = event(e, action), *more = labels_of(e);
+    ensure(json_object_update(more, json_object_get(one, "attributes")) == 0);
+    json_decref(one);
+    return message(e, "container", action, container_id(e->container, e->task), more);
+}
+
+static json_t *of_network(const Orlop__Event *e, const char *action, const char *name) {
+    char id[DOCKER_ID_MAX];
+    json_t *more = need(json_pack("{s:s, s:s}", "name", name, "type", "bridge"));
+    if (*e->container) create_set(more, "container", json_string(e->container));
+    return message(e, "network", action, docker_id_of(name, id), more);
+}
+
+static void add_networks(json_t *list, const Orlop__Event *e, const char *action) {
+    auto_free char *all = need(mem_strdup(e->networks));
+    for (char *rest = all, *name; (name = strsep(&rest, ","));)
+        if (*name && str_is_utf8(name, strlen(name)))
+            create_push(list, of_network(e, action, name));
+}
+
+static void add_container(json_t *list, const Orlop__Event *e) {
+    json_t *all = docker_events(e), *each;
+    size_t i;
+    json_array_foreach(all, i, each) {
+        const char *action = member(each, "action");
+        if (str_eq(action, "restart")) action = "die"; /* by its policy; its start follows */
+        if (str_eq(action, "start")) add_networks(list, e, "connect");
+        if (str_eq(action, "die")) add_networks(list, e, "disconnect");
+        create_push(list, docker_container_message(e, action));
+    }
+    json_decref(all);
+}
+
+/* What `task.told` says. */
+static void add_told(json_t *list, const Orlop__Event *e) {
+    static const char joins[] = "connected to ", leaves[] = "disconnected from ";
+    if (str_eq(e->text, "renamed")) create_push(list, docker_container_message(e, "rename"));
+    if (str_eq(e->text, "updated")) create_push(list, docker_container_message(e, "update"));
+    if (str_starts(e->text, joins))
+        create_push(list, of_network(e, "connect", e->text + strlen(joins)));
+    if (str_starts(e->text, leaves))
+        create_push(list, of_network(e, "disconnect", e->text + strlen(leaves)));
+}
+
+json_t *docker_event_messages(const Orlop__Event *e) {
+    static const char *const others[][3] = {
+        {"network.created", "network", "create"}, {"network.removed", "network", "destroy"},
+        {"volume.created", "volume", "create"},   {"volume.removed", "volume", "destroy"},
+        {"image.pulled", "image", "pull"},        {"image.imported", "image", "load"},
+        {"image.tagged", "image", "tag"},         {"image.untagged", "image", "untag"},
+        {"image.deleted", "image", "delete"}};
+    json_t *list = need(json_array());
+    if (!e->inner) add_container(list, e);
+    if (str_eq(e->kind, "task.told")) add_told(list, e);
+    for (size_t i = 0; i < array_len(others); i++) {
+        const char *type = others[i][1], *action = others[i][2];
+        if (!str_eq(e->kind, others[i][0]) || !str_is_utf8(e->name, strlen(e->name))) continue;
+        if (str_eq(type, "network"))
+            create_push(list, of_network(e, action, e->name));
+        else if (str_eq(type, "volume"))
+            create_push(list,
+                        message(e, type, action, e->name, json_pack("{s:s}", "driver", "local")));
+        else /* the text is its digest */
+            create_push(list,
+                        message(e, type, action,
+                                str_starts(e->text, "sha256:") && !str_eq(action, "pull") ? e->text
+                                                                                          : e->name,
+                                json_pack("{s:s}", "name", e->name)));
+    }
+    return list;
 }

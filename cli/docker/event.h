@@ -13,12 +13,10 @@
 
 /* A list of objects, in order: Docker has two for a container that was stopped, and none for much that we tell. */
 json_t *docker_events(const Orlop__Event *e);
-/* One of them, made of E, as Docker's API sends it. A new reference. */
-json_t *docker_event_message(json_t *event, const Orlop__Event *e);
-/* One of them as text, without a newline. */
+/* All that Docker's API sends for E, in order: a list. */
+json_t *docker_event_messages(const Orlop__Event *e);
+json_t *docker_container_message(const Orlop__Event *e, const char *action); /* one such */
+/* One of docker_events as text, without a newline. */
 void docker_event_line(const json_t *event, struct buf *out);
-
-/* The same of a network that was made by hand, or removed. NULL: E is about something else. */
-json_t *docker_network_message(const Orlop__Event *e);
 
 #endif

@@ -78,6 +78,20 @@ json_t *docker_image(const Orlop__ImageInfo *m) {
     return image;
 }
 
+json_t *docker_whole_image(const Orlop__ImageInfo *m) {
+    json_t *image = docker_image(m), *doc = json_loads(m->config_json, 0, NULL),
+           *steps = json_object_get(doc, "history");
+    take(image, "Comment", json_array_get(steps, json_array_size(steps) - 1), "comment",
+         json_string(""));
+    set(image, "Parent", json_string(""));
+    set(image, "DockerVersion", json_string(""));
+    set(image, "VirtualSize", json_integer((json_int_t) m->size_bytes));
+    set(image, "GraphDriver", json_pack("{s:s, s:n}", "Name", "overlay2", "Data"));
+    set(image, "Metadata", json_pack("{s:s}", "LastTagTime", "0001-01-01T00:00:00Z"));
+    json_decref(doc);
+    return image;
+}
+
 json_t *docker_image_labels(const Orlop__ImageInfo *m) {
     json_t *labels = need(json_object());
     for (size_t i = 0; i < m->n_labels; i++) {

@@ -10,6 +10,7 @@
 /* An object, which is the caller's: {{.Id}}, {{.RepoTags}}, {{.Config.Labels}}, ... M is of IMAGE_INSPECT. */
 json_t *docker_image(const Orlop__ImageInfo *m);
 /* The same in a list. */
+json_t *docker_whole_image(const Orlop__ImageInfo *m); /* with what Docker's API says beside it */
 json_t *docker_listed_image(const Orlop__ImageInfo *m);
 
 json_t *docker_image_labels(const Orlop__ImageInfo *m);

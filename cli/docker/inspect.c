@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
+#include "cli/docker/network.h"
 #include "cli/docker/service.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
@@ -176,16 +177,19 @@ json_t *docker_labels(const Orlop__TaskInfo *t) {
     return labels;
 }
 
-/* A container by itself has a network of its own, which Docker's clients call "bridge". */
-static const char *known_as(const Orlop__App *app, const char *name) {
-    for (size_t i = 0; app && i < app->n_networks; i++) {
-        const Orlop__Network *n = app->networks[i];
-        const Orlop__Service *s = app->n_services ? app->services[0] : NULL;
-        if (str_eq(n->name, name) && str_eq(n->key, CREATE_BRIDGE) && !n->external && s &&
-            docker_made(s->service_labels, s->n_service_labels, NULL))
-            return CREATE_BRIDGE;
-    }
-    return name;
+int64_t docker_created_ms(const Orlop__TaskInfo *t) {
+    uint64_t ms;
+    for (size_t i = 0; i < t->n_service_labels; i++)
+        if (str_eq(t->service_labels[i]->key, DOCKER_CREATED) &&
+            str_to_u64(t->service_labels[i]->value, INT64_MAX / 1000000, &ms) == 0)
+            return (int64_t) ms;
+    return t->created_unix_ms;
+}
+
+const char *docker_network_of_key(const Orlop__App *app, const char *key) {
+    for (size_t i = 0; app && i < app->n_networks; i++)
+        if (str_eq(app->networks[i]->key, key)) return app->networks[i]->name;
+    return key;
 }
 
 json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
@@ -193,27 +197,26 @@ json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
     if (!str_empty(s->network_mode)) return need(json_string(s->network_mode));
     if (!str_empty(s->network_of))
         return need(json_sprintf("container:%s-%s-%u", t->app, s->network_of, t->slot));
-    for (size_t i = 0; s->n_networks && x->app && i < x->app->n_networks; i++)
-        if (str_eq(x->app->networks[i]->key, s->networks[0]->network))
-            return need(json_string(known_as(x->app, x->app->networks[i]->name)));
-    return need(json_string("default"));
+    return need(json_string(s->n_networks && x->app
+                                ? docker_network_of_key(x->app, s->networks[0]->network)
+                                : "default"));
 }
 
-static void add_network(json_t *to, const char *key, const char *name, const char *address,
-                        const char *gateway, uint32_t bits) {
-    set(to, key,
-        json_pack("{s:s, s:s, s:s, s:s, s:i, s:s}", "NetworkID", name, "EndpointID", "",
-                  "IPAddress", address, "Gateway", gateway, "IPPrefixLen", (int) bits, "MacAddress",
-                  ""));
+static void add_network(json_t *to, const char *name, const char *address, const char *gateway,
+                        uint32_t bits, const struct docker_around *x) {
+    char id[DOCKER_ID_MAX];
+    set(to, name,
+        json_pack("{s:s, s:s, s:s, s:s, s:i, s:s}", "NetworkID",
+                  x->api ? docker_id_of(name, id) : name, "EndpointID", "", "IPAddress", address,
+                  "Gateway", gateway, "IPPrefixLen", (int) bits, "MacAddress", ""));
 }
 
 static void add_subnet(json_t *to, const struct docker_subnet *s, uint32_t address,
-                       const Orlop__App *app) {
+                       const struct docker_around *x) {
     const Orlop__NetworkInfo *n = s->network;
     char quad[STR_IPV4_MAX];
     if (docker_subnet_has(s, address))
-        add_network(to, known_as(app, n->name), n->name, str_from_ipv4(address, quad), n->gateway,
-                    s->bits);
+        add_network(to, n->name, str_from_ipv4(address, quad), n->gateway, s->bits, x);
 }
 
 json_t *docker_networks_of(const Orlop__TaskInfo *t, const Orlop__Service *s,
@@ -223,12 +226,13 @@ json_t *docker_networks_of(const Orlop__TaskInfo *t, const Orlop__Service *s,
         uint32_t address = t->addresses[i]->address;
         const struct docker_subnet *in = x->index ? docker_index_subnet(x->index, address) : NULL;
         struct docker_subnet one;
-        if (in) add_subnet(object, in, address, x->app);
+        if (in) add_subnet(object, in, address, x);
         for (size_t k = 0; !x->index && k < x->n_networks; k++)
-            if (docker_subnet_of(x->networks[k], &one)) add_subnet(object, &one, address, x->app);
+            if (docker_subnet_of(x->networks[k], &one)) add_subnet(object, &one, address, x);
     }
-    if (!str_empty(s->network_mode))
-        add_network(object, s->network_mode, s->network_mode, "", "", 0);
+    for (size_t i = 0; x->api && !t->n_addresses && i < s->n_networks; i++)
+        add_network(object, docker_network_of_key(x->app, s->networks[i]->network), "", "", 0, x);
+    if (docker_is_predefined(s->network_mode)) add_network(object, s->network_mode, "", "", 0, x);
     return object;
 }
 
@@ -244,7 +248,7 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
         "IPAddress", t->n_addresses ? str_from_ipv4(t->addresses[0]->address, quad) : ""));
     return need(json_pack(
         "{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id",
-        container_id(t->container, t->task), "Created", docker_stamp(t->created_unix_ms), "State",
+        container_id(t->container, t->task), "Created", docker_stamp(docker_created_ms(t)), "State",
         state(t), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
         t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
         docker_host_config(t, s, around), "Mounts", docker_mounts(s, around), "Config",

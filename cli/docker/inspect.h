@@ -19,6 +19,7 @@ struct docker_around {
     Orlop__NetworkInfo *const *networks;
     size_t n_networks;
     const struct docker_index *index; /* of both, where many containers are looked at */
+    bool api; /* for Docker's API: networks have ids, and are there while it does not run, too */
 };
 /* Parts of a container that lists have, too. */
 json_t *docker_labels(const Orlop__TaskInfo *t);
@@ -31,6 +32,9 @@ json_t *docker_ports(const Orlop__TaskInfo *t); /* that are published */
 json_t *docker_exposed(const Orlop__Service *s);
 json_t *docker_texts(char *const *v, size_t n);
 json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n);
+/* Of the container, where that is known; else of its task, which each start makes anew. */
+int64_t docker_created_ms(const Orlop__TaskInfo *t);
+const char *docker_network_of_key(const Orlop__App *app, const char *key); /* its name */
 json_t *docker_stamp(int64_t unix_ms); /* Go's zero for what has not happened */
 /* config.c */
 json_t *docker_mount(const Orlop__Mount *m, const char *source);
@@ -42,6 +46,9 @@ json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,
 void docker_add_labels(json_t *to, const char *app, const char *service, unsigned slot);
 
 json_t *docker_container(const Orlop__TaskInspectAnswer *t, const struct docker_around *around);
+/* whole.c: the same with all that Docker's API says beside it. IMAGE: its `Config`; NULL: not known. */
+json_t *docker_whole_container(const Orlop__TaskInspectAnswer *t,
+                               const struct docker_around *around, json_t *image);
 json_t *docker_service(const Orlop__App *app, const Orlop__Service *s);
 json_t *docker_volume(const Orlop__VolumeInfo *v);
 json_t *docker_network(const Orlop__NetworkInfo *n);

@@ -49,10 +49,10 @@ json_t *docker_listed_container(const Orlop__TaskInfo *t, const struct docker_ar
         "{s:s, s:[o], s:s, s:s, s:s, s:I, s:o, s:o, s:s, s:s, s:{s:o}, s:{s:o}, s:o}", "Id",
         container_id(t->container, t->task), "Names", json_sprintf("/%s", t->name), "Image",
         t->image, "ImageID", t->image_digest, "Command", t->command, "Created",
-        (json_int_t) (t->created_unix_ms / 1000), "Ports", ports_of(t, s, str_eq(state, "running")),
-        "Labels", docker_labels(t), "State", state, "Status", buf_str(&status), "HostConfig",
-        "NetworkMode", docker_network_mode(t, s, x), "NetworkSettings", "Networks",
-        docker_networks_of(t, s, x), "Mounts", docker_mounts(s, x)));
+        (json_int_t) (docker_created_ms(t) / 1000), "Ports",
+        ports_of(t, s, str_eq(state, "running")), "Labels", docker_labels(t), "State", state,
+        "Status", buf_str(&status), "HostConfig", "NetworkMode", docker_network_mode(t, s, x),
+        "NetworkSettings", "Networks", docker_networks_of(t, s, x), "Mounts", docker_mounts(s, x)));
     buf_fini(&status);
     return j;
 }

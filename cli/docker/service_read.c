@@ -285,7 +285,7 @@ static int take_contents(const json_t *list, const char *key, const char *word, 
     return 0;
 }
 
-/* As those of a container by itself: without any it has a network of its own. */
+/* Without any it has a network of its own. */
 static void take_networks(const json_t *spec, json_t *file, json_t *service) {
     const json_t *own = get(spec, TASK "Networks"),
                  *list = json_array_size(own) ? own : get(spec, "Networks");
@@ -303,7 +303,7 @@ static void take_networks(const json_t *spec, json_t *file, json_t *service) {
 
 static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct err *err) {
     json_t *host = need(json_pack("{s:O?}", "Mounts", get(spec, CONTAINER "Mounts")));
-    int r = create_mounts(NULL, host, file, service, err);
+    int r = create_mounts(NULL, host, NULL, file, service, err);
     json_decref(host);
     return r;
 }

@@ -4,6 +4,7 @@
 #include "cli/link/container.h"
 #include "create_parts.h"
 #include "inspect.h"
+#include "network.h"
 #include "runtime/base/mem.h"
 #include "service.h"
 
@@ -103,15 +104,15 @@ static json_t *status(const Orlop__TaskInfo *t) {
 
 static json_t *attachments(const Orlop__TaskInfo *t, const struct docker_index *networks) {
     json_t *list = need(json_array());
-    char quad[STR_IPV4_MAX];
+    char quad[STR_IPV4_MAX], id[DOCKER_ID_MAX];
     for (size_t i = 0; i < t->n_addresses; i++) {
         const struct docker_subnet *in = docker_index_subnet(networks, t->addresses[i]->address);
         if (!in) continue;
         const Orlop__NetworkInfo *n = in->network;
         create_push(list,
-                    json_pack("{s:{s:s, s:{s:s, s:o}}, s:[o]}", "Network", "ID", n->name, "Spec",
-                              "Name", n->name, "Labels", docker_pairs(n->labels, n->n_labels),
-                              "Addresses",
+                    json_pack("{s:{s:s, s:{s:s, s:o}}, s:[o]}", "Network", "ID",
+                              docker_id_of(n->name, id), "Spec", "Name", n->name, "Labels",
+                              docker_pairs(n->labels, n->n_labels), "Addresses",
                               json_sprintf("%s/%u", str_from_ipv4(t->addresses[i]->address, quad),
                                            in->bits)));
     }
@@ -134,6 +135,8 @@ json_t *swarm_task(const Orlop__TaskInfo *t, const json_t *service,
                        docker_stamp(t->created_unix_ms), "Labels", "Spec", template, "ServiceID",
                        shape_text(service, "ID"), "NodeID", t->node, "Status", status(t),
                        "DesiredState", desired, "NetworksAttachments", attachments(t, networks)));
+    /* By this clients put the newest of a slot first. */
+    create_set(j, "Version", json_pack("{s:I}", "Index", (json_int_t) t->created_unix_ms));
     if (json_object_get(mode, "Replicated")) create_set(j, "Slot", json_integer(t->slot));
     if (json_object_get(mode, "ReplicatedJob"))
         create_set(j, "Slot", json_integer(t->slot - 1)); /* as Swarm counts these */

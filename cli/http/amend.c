@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Other limits, another restart policy or other networks for a container by itself: its app is read, changed and written
- * again "in place", so that it keeps its id and its files. Orlop does that while it does not run. */
+ * again "in place", so that it keeps its id and its files. Of one that runs the client is answered when its node has
+ * done so. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -8,16 +9,23 @@
 #include "cli/cli.h"
 #include "cli/docker/amend.h"
 #include "cli/docker/create.h"
+#include "cli/docker/network.h"
 #include "cli/link/container.h"
 #include "docker.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
-enum { HOLD_MS = 30000 };
+enum { HOLD_MS = 30000, AGAIN_MS = 10 };
 
 struct amending {
     const Orlop__TaskInspectAnswer *found;
     const Orlop__AppSpecAnswer *spec;
     const Orlop__AppApplyAnswer *applied;
+    const Orlop__NetworkListAnswer *networks;
+    const Orlop__TaskUsageAnswer *usage;
+    const void *bridge;
+    struct err no_bridge;
+    int64_t deadline_ms;
     char *network; /* NULL: an update */
     bool connects;
 };
@@ -29,58 +37,99 @@ static void answer(struct call *c) {
         call_answer(c, 200, json_pack("{s:[]}", "Warnings"));
 }
 
+static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct call *c)) {
+    struct amending *x = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = x->found->info->name;
+    q.hold_ms = hold_ms;
+    q.seen_mark = x->found->mark;
+    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+             &x->found);
+    call_then(c, next);
+}
+
+static void ask_node(struct call *c);
+
+static void hear_node(struct call *c) {
+    const struct amending *x = c->data;
+    const Orlop__TaskUsage *u = x->usage->n_tasks ? x->usage->tasks[0] : NULL;
+    bool done = u && u->revision >= x->applied->revision;
+    if (done && *u->trouble)
+        call_refuse(c, 500, "%s; its next start tries again", u->trouble);
+    else if (done)
+        answer(c);
+    else if (clock_mono_ms() >= x->deadline_ms)
+        call_refuse(c, 503, "it is written down, but the node of %s has not done it yet", c->name);
+    else
+        look_again(c, AGAIN_MS, ask_node);
+}
+
+static void ask_node(struct call *c) {
+    struct amending *x = c->data;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    const Orlop__TaskInfo *t = x->found->info;
+    if (!x->applied->changed || t->status->state != ORLOP__TASK_STATE__RUNNING) {
+        answer(c);
+        return;
+    }
+    q.tasks = &x->found->info->task;
+    q.n_tasks = 1;
+    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+             &x->usage);
+    call_then(c, hear_node);
+}
+
 static void write_app(struct call *c) {
     struct amending *x = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = x->spec->app;
+    q.create = q.in_place = q.has_revision = true;
+    q.revision = x->spec->revision;
+    x->deadline_ms = clock_mono_ms() + HOLD_MS;
+    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+             &x->applied);
+    call_then(c, ask_node);
+}
+
+static void change_app(struct call *c) {
+    struct amending *x = c->data;
     struct err err = {0};
     Orlop__App *app = x->spec->app;
-    int r = !x->network ? docker_amend_limits(app, c->body, &c->arena, &err)
+    const char *network = x->network ? docker_network_named(x->networks, x->network) : NULL;
+    int r = !network ? docker_amend_limits(app, c->body, &c->arena, &err)
             : x->connects
-                ? docker_amend_connect(app, x->network, json_object_get(c->body, "EndpointConfig"),
+                ? docker_amend_connect(app, network, json_object_get(c->body, "EndpointConfig"),
                                        &c->arena, &err)
-                : docker_amend_disconnect(app, x->network, &c->arena, &err);
+                : docker_amend_disconnect(app, network, &c->arena, &err);
     if (r < 0) {
         call_fail(c, &err);
         return;
     }
-    call_request_id(c, &id);
-    q.request = &id;
-    q.app = app;
-    q.create = q.in_place = q.has_revision = true;
-    q.revision = x->spec->revision;
-    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-             &x->applied);
-    call_then(c, answer);
+    if (x->connects)
+        docker_make_bridge(c, app, &x->bridge, &x->no_bridge); /* or the write says so */
+    call_then(c, write_app);
 }
 
 /* One that has just ended still holds its addresses for a moment. */
 static void look(struct call *c) {
     struct amending *x = c->data;
     const Orlop__TaskInfo *t = x->found->info;
-    Orlop__TaskInspectRequest again = ORLOP__TASK_INSPECT_REQUEST__INIT;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     if (!docker_made(t->service_labels, t->n_service_labels, NULL)) {
         call_refuse(c, 409,
                     "%s is of a service, whose Compose file or specification says what it has",
                     t->name);
-    } else if (!container_has_ended(t)) {
-        call_refuse(c, 409,
-                    "container %s is running: Orlop changes its %s only while it is stopped",
-                    t->name, x->network ? "networks" : "limits and restart policy");
-    } else if (t->n_addresses && !*t->unknown) {
-        again.task = t->name;
-        again.hold_ms = HOLD_MS;
-        again.seen_mark = x->found->mark;
-        call_ask(c, ORLOP__METHOD__TASK_INSPECT, &again.base,
-                 &orlop__task_inspect_answer__descriptor, &x->found);
-        call_then(c, look);
+    } else if (container_has_ended(t) && t->n_addresses && !*t->unknown) {
+        look_again(c, HOLD_MS, look);
     } else {
         c->kind = NULL;
         q.app = t->app;
         call_ask(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
                  &x->spec);
-        call_then(c, write_app);
+        call_then(c, change_app);
     }
 }
 
@@ -96,6 +145,7 @@ static void change_network(struct call *c, bool connects) {
     if (!call_body(c, connects ? docker_connect_shape : docker_disconnect_shape)) return;
     x->network = call_text(c, c->name);
     x->connects = connects;
+    docker_ask_networks(c, &x->networks);
     snprintf(c->name, sizeof c->name, "%s", shape_text(c->body, "Container"));
     docker_find_container(c, &x->found);
     call_then(c, look);

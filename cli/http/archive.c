@@ -14,6 +14,8 @@
 enum { HEAD_MAX = 1 << 20, NOTES_MAX = 4096 };
 
 struct archive {
+    const Orlop__TaskInspectAnswer *found;
+    Orlop__CopyRequest request;
     struct buf head;  /* until it says what the path is */
     struct buf notes; /* what went wrong, in words */
     const char *name; /* the last part of the path */
@@ -27,23 +29,32 @@ static void fini(struct call *c) {
     buf_fini(&x->notes);
 }
 
-/* False: it is answered. */
-static bool begin(struct call *c, const char *path, Orlop__CopyRequest *q) {
+/* NEXT goes on when the container is found. NULL: it is answered. */
+static struct archive *begin(struct call *c, const char *path, void (*next)(struct call *c)) {
     struct archive *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
-    const char *slash = path ? strrchr(path, '/') : NULL;
     c->fini = fini;
     buf_init(&x->head, HEAD_MAX);
     buf_init(&x->notes, NOTES_MAX);
     if (str_empty(path)) {
         call_refuse(c, 400, "path: which one?");
-        return false;
+        return NULL;
     }
-    x->name = need(arena_strdup(&c->arena, slash && slash[1] ? slash + 1 : path));
-    orlop__copy_request__init(q);
-    q->task = c->name;
     auto_free char *whole = need(mem_printf("%s%s", *path == '/' ? "" : "/", path));
-    q->path = need(arena_strdup(&c->arena, whole));
-    return true;
+    orlop__copy_request__init(&x->request);
+    x->request.path = call_text(c, whole);
+    for (size_t n = strlen(whole); n > 1 && whole[n - 1] == '/';) whole[--n] = '\0';
+    str_make_printable(whole, ""); /* JSON has UTF-8 alone */
+    x->name = call_text(c, whole[1] ? strrchr(whole, '/') + 1 : whole);
+    docker_find_container(c, &x->found);
+    call_then(c, next);
+    return x;
+}
+
+static const ProtobufCMessage *request_of(struct call *c) {
+    struct archive *x = c->data;
+    c->kind = NULL;
+    x->request.task = x->found->info->name;
+    return &x->request.base;
 }
 
 /* --- reading ----------------------------------------------------------------------------------- */
@@ -109,37 +120,43 @@ static struct err verdict(const struct archive *x, const struct err *err) {
     return why;
 }
 
+static void fail(struct call *c, const struct err *why) {
+    const struct archive *x = c->data;
+    if (why->code == -ENOENT && !http_is_answered(c->http))
+        call_refuse(c, 404, "Could not find the file %s in container %s: %s", x->request.path,
+                    c->name, why->text);
+    else if (why->code == -ENOTDIR && !http_is_answered(c->http))
+        call_refuse(c, 400, "%s", why->text);
+    else
+        call_fail(c, why);
+}
+
 static void on_read_over(struct call *c, const struct err *err) {
     const struct err why = verdict(c->data, err);
     if (why.code)
-        call_fail(c, &why);
+        fail(c, &why);
     else if (http_is_answered(c->http))
         http_end(c->http);
     else
         call_refuse(c, 500, "the container has sent no tar");
 }
 
-static void read_path(struct call *c, bool only_look) {
-    Orlop__CopyRequest q;
-    if (!begin(c, http_query(c->http, "path"), &q)) return;
-    ((struct archive *) c->data)->only_look = only_look;
-    call_feed(c, ORLOP__METHOD__COPY, &q.base, on_message, on_read_over);
+static void read_path(struct call *c) {
+    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_over);
 }
 
 void docker_stat_path(struct call *c) {
-    read_path(c, true);
+    struct archive *x = begin(c, http_query(c->http, "path"), read_path);
+    if (x) x->only_look = true;
 }
 
 void docker_read_archive(struct call *c) {
-    read_path(c, false);
+    (void) begin(c, http_query(c->http, "path"), read_path);
 }
 
 void docker_export(struct call *c) {
-    Orlop__CopyRequest q;
-    if (!begin(c, "/", &q)) return;
-    c->kind = "container";
-    q.one_mount = true;
-    call_feed(c, ORLOP__METHOD__COPY, &q.base, on_message, on_read_over);
+    struct archive *x = begin(c, "/", read_path);
+    if (x) x->request.one_mount = true;
 }
 
 /* --- writing ----------------------------------------------------------------------------------- */
@@ -147,15 +164,19 @@ void docker_export(struct call *c) {
 static void on_write_over(struct call *c, const struct err *err) {
     const struct err why = verdict(c->data, err);
     if (why.code)
-        call_fail(c, &why);
+        fail(c, &why);
     else
         call_answer_text(c, 200, "text/plain", "");
 }
 
+static void write_path(struct call *c) {
+    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_write_over);
+    c->writable(c);
+}
+
 void docker_write_archive(struct call *c) {
-    Orlop__CopyRequest q;
-    if (!begin(c, http_query(c->http, "path"), &q)) return;
-    q.write = q.into = q.owners = true;
+    struct archive *x = begin(c, http_query(c->http, "path"), write_path);
+    if (!x) return;
+    x->request.write = x->request.into = x->request.owners = true;
     call_upload(c, false);
-    call_feed(c, ORLOP__METHOD__COPY, &q.base, on_message, on_write_over);
 }

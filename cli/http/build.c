@@ -3,7 +3,6 @@
  * client, neither faster than the other end takes it. */
 #include <errno.h>
 #include <stdio.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -11,6 +10,7 @@
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/build.h"
+#include "cli/docker/member.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 
@@ -26,7 +26,8 @@ struct building {
     struct buf line,
         last;           /* the one that is coming; the one before, which may be why it has failed */
     bool sent, verdict; /* all of the context has come; LINE is the builder's number */
-    bool over;
+    bool over, packed;
+    size_t bytes; /* of the context, so far */
     const Orlop__ImageInfo *image;
 };
 
@@ -164,9 +165,18 @@ static bool pass_on(struct building *b) {
     return true;
 }
 
+/* With a Dockerfile from elsewhere, `docker` ends its tar at the last byte of the last file. */
+static void end_tar(struct building *b) {
+    size_t zeros = -b->bytes % DOCKER_TAR_BLOCK + 2 * DOCKER_TAR_BLOCK;
+    while (b->bytes && !b->packed && zeros--) (void) buf_putc(&b->up, 0);
+}
+
 static bool on_piece(void *ctx, const char *data, size_t n) {
     struct building *b = ((struct call *) ctx)->data;
-    if (n) (void) buf_add(&b->up, data, n); /* a block at a time: it has room */
+    if (n) (void) buf_add(&b->up, data, n);        /* a block at a time: it has room */
+    if (n && !b->bytes) b->packed = *data == 0x1f; /* gzip */
+    if (!n) end_tar(b);
+    b->bytes += n;
     b->sent = !n;
     bool more = pass_on(b);
     watch(b);
@@ -213,14 +223,10 @@ static struct building *begin(struct call *c, json_t *wish) {
 void docker_build(struct call *c) {
     struct strv query = {0};
     struct err err = {0};
-    char name[32];
-    uint32_t random = 0;
     json_t *logins = docker_read_header(c, "X-Registry-Config");
     if (http_is_answered(c->http)) return;
-    (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
-    snprintf(name, sizeof name, "unnamed-%08x", random);
     http_query_all(c->http, &query);
-    json_t *wish = docker_build_wish(&query, logins, name, &err);
+    json_t *wish = docker_build_wish(&query, logins, docker_unnamed(c), &err);
     strv_fini(&query);
     json_decref(logins);
     if (!wish)

@@ -189,6 +189,11 @@ void call_await_removal(struct call *c, char *app, int64_t patience_ms,
     call_then(c, look_at_removal);
 }
 
+bool call_removal_is_whole(const struct call *c) {
+    const Orlop__AppStatusAnswer *status = c->removal->status;
+    return !status->removing && !*status->volumes_kept;
+}
+
 /* --- streams ----------------------------------------------------------------------------------- */
 
 struct feed {
@@ -325,7 +330,7 @@ static int send_eof(struct call *c) {
 
 /* False: Orlop takes no more now. */
 static bool upload(struct call *c) {
-    if (!c->feed) return true; /* it is over: the rest is for nobody */
+    if (!c->feed) return http_is_answered(c->http); /* it is over, or has not begun */
     if (c->up.waiting.len) {
         if (send_piece(c) == -EAGAIN) return false;
         buf_reset(&c->up.waiting);
@@ -462,6 +467,8 @@ static unsigned status_of(int code) {
 void call_fail(struct call *c, const struct err *err) {
     if (http_is_answered(c->http))
         http_break(c->http);
+    else if (err->code == -ENOENT && c->kind && str_eq(c->kind, "volume"))
+        call_refuse(c, 404, "get %s: no such volume", c->name);
     else if (err->code == -ENOENT && c->kind)
         call_refuse(c, 404, "No such %s: %s", c->kind, c->name);
     else

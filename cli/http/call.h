@@ -38,6 +38,8 @@ struct orlop {
     bool of_service;                    /* clients are in a container, and there is no door */
     unsigned builds;                    /* that run */
     struct list execs, consoles;        /* exec.c */
+    unsigned followed;                  /* there: detached ones whose end is waited for */
+    json_t *images;                     /* containers.c: a digest -> its `Config`; NULL: none yet */
 };
 
 struct call {
@@ -83,6 +85,8 @@ void call_then(struct call *c, void (*next)(struct call *c));
  * node that is silent would keep it for ever. */
 void call_await_removal(struct call *c, char *app, int64_t patience_ms,
                         void (*next)(struct call *c));
+bool call_removal_is_whole(
+    const struct call *c); /* then: it is over, and has left nothing to others */
 
 /* All that was answered so far is freed: for calls that ask again and again. */
 void call_forget(struct call *c);
@@ -99,7 +103,8 @@ void call_feed_stop(struct call *c);
 must_use int call_send(struct call *c, const ProtobufCMessage *m);
 must_use int call_send_bytes(struct call *c, const void *data, size_t n);
 void call_send_end(struct call *c);
-/* The request's body goes upwards on the feed: as it is (RAW), or as the input of a program. */
+/* The request's body goes upwards on the feed: as it is (RAW), or as the input of a program. It is called before
+ * the handler returns; where the feed begins later, `writable` is called then. */
 void call_upload(struct call *c, bool raw);
 /* The client's connection becomes a plain stream, or only an answer where it has not asked for that. */
 void call_upgrade(struct call *c, const char *type,

@@ -326,6 +326,31 @@ static void read_changes(struct call *c, struct strv *ret) {
     strv_fini(&all);
 }
 
+/* The last row is the query, which dockerode sends in the body, too. */
+static const struct shape nothing = {"", SHAPE_OBJECT, NULL};
+static const struct shape body_shape[] = {
+    {"User WorkingDir StopSignal", SHAPE_TEXT, NULL},
+    {"Cmd Entrypoint Env", SHAPE_TEXTS, NULL},
+    {"Labels", SHAPE_PAIRS, NULL},
+    {"ExposedPorts Volumes", SHAPE_MAP, &nothing},
+    {"container repo tag comment author pause changes", SHAPE_ANY, NULL},
+    {0}};
+
+static void add_body(json_t *config, json_t *body) {
+    const char *key;
+    json_t *v;
+    json_object_foreach(body, key, v) {
+        json_t *has = json_object_get(config, key);
+        if (*key > 'Z' || create_is_default(v)) continue;
+        if (json_is_object(has))
+            (void) json_object_update(has, v);
+        else if (json_is_array(has) && str_eq(key, "Env"))
+            (void) json_array_extend(has, v); /* the last of a name counts */
+        else
+            create_set(config, key, json_incref(v));
+    }
+}
+
 static void make_config(struct call *c) {
     struct commit *x = c->data;
     struct strv changes = {0};
@@ -336,6 +361,7 @@ static void make_config(struct call *c) {
     if (!x->config) call_refuse(c, 400, "changes: '%s' is nothing that an image can say", wrong);
     strv_fini(&changes);
     if (!x->config) return;
+    add_body(json_object_get(x->config, "config"), c->body);
     x->paused = route_flag(http_query(c->http, "pause"), true) && runs(x->found->info);
     if (x->paused)
         tell(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
@@ -353,13 +379,12 @@ static void ask_image(struct call *c) {
 }
 
 void docker_commit(struct call *c) {
-    static const struct shape nothing[] = {{0}}; /* `changes` says the same as a Config would */
     struct commit *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     const char *container = http_query(c->http, "container"), *name = http_query(c->http, "repo");
     c->fini = fini;
     buf_init(&x->out, AHEAD_MAX);
     buf_init(&x->made, CALL_BYTES);
-    if (!call_body(c, nothing)) return;
+    if (!call_body(c, body_shape)) return;
     snprintf(c->name, sizeof c->name, "%s", container ? container : "");
     x->name =
         str_empty(name) ? call_text(c, "") : docker_image_name(c, name, http_query(c->http, "tag"));

@@ -6,12 +6,16 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/create_parts.h"
 #include "cli/docker/listed.h"
 #include "cli/screen/render.h"
 #include "docker.h"
 #include "draining.h"
+#include "proto/value.h"
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
+
+enum { IMAGES_KEPT = 64 };
 
 struct look {
     const Orlop__TaskListAnswer *tasks;
@@ -21,8 +25,14 @@ struct look {
     struct docker_index index; /* of lists */
     struct map specs;          /* app -> const Orlop__AppSpecAnswer ** */
     json_t *filters;
-    uint32_t limit; /* 0: all */
-    bool ended;     /* those too */
+    uint32_t limit;                                 /* 0: all */
+    bool ended;                                     /* those too */
+    const Orlop__TaskInspectAnswer *before, *since; /* of the filters */
+    const Orlop__ImageInfo *image;                  /* of the filter `ancestor`, or of the one */
+    struct err no_image;
+    bool sizes;
+    const Orlop__TaskUsageAnswer *usage;
+    const Orlop__ImageListAnswer *images;
     void (*then)(struct call *c, json_t *list, const Orlop__VolumeListAnswer *volumes);
 };
 
@@ -64,12 +74,43 @@ static struct docker_around around(const struct look *l, const char *app) {
                                   .volumes = l->volumes,
                                   .index = l->index.subnets ? &l->index : NULL,
                                   .networks = l->networks->networks,
-                                  .n_networks = l->networks->n_networks};
+                                  .n_networks = l->networks->n_networks,
+                                  .api = true};
+}
+
+/* --- sizes ------------------------------------------------------------------------------------- */
+
+static void ask_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const *tasks, size_t n) {
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    Orlop__Empty all = ORLOP__EMPTY__INIT;
+    q.tasks = need(arena_alloc(&c->arena, (n + 1) * sizeof *q.tasks));
+    for (size_t i = 0; i < n; i++)
+        if (render_is_now(tasks[i])) q.tasks[q.n_tasks++] = tasks[i]->task;
+    q.sizes = true;
+    if (!q.n_tasks) return;
+    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+             &l->usage);
+    call_ask(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &orlop__image_list_answer__descriptor,
+             &l->images);
+}
+
+static void add_sizes(json_t *to, const struct look *l, const Orlop__TaskInfo *t) {
+    uint64_t own = 0, image = 0;
+    if (!l->usage) return;
+    for (size_t i = 0; i < l->usage->n_tasks; i++)
+        if (str_eq(l->usage->tasks[i]->task, t->task)) own = l->usage->tasks[i]->root_bytes;
+    for (size_t i = 0; i < l->images->n_images; i++)
+        if (str_eq(l->images->images[i]->digest, t->image_digest))
+            image = l->images->images[i]->size_bytes;
+    create_set(to, "SizeRw", json_integer((json_int_t) own));
+    image += own;
+    create_set(to, "SizeRootFs", json_integer((json_int_t) image));
 }
 
 /* --- a list ------------------------------------------------------------------------------------ */
 
-static const char known[] = ",ancestor,exited,health,id,label,name,network,status,volume,";
+static const char known[] = ",ancestor,before,exited,expose,health,id,is-task,label,name,network,"
+                            "publish,since,status,volume,";
 
 static bool is_name_meant(const json_t *filters, const char *name) {
     return route_allows_part(filters, "name", name) || route_allows_part(filters, "name", name + 1);
@@ -92,9 +133,35 @@ static bool has_network(const json_t *filters, json_t *networks) {
     const char *name;
     json_t *each;
     json_object_foreach(networks, name, each) {
-        if (route_allows(filters, "network", name)) return true;
+        if (route_allows(filters, "network", name) ||
+            route_allows_beginning(filters, "network", shape_text(each, "NetworkID")))
+            return true;
     }
     return !json_object_get(filters, "network");
+}
+
+/* TEXT: "80", "80/udp", "8000-8080/tcp" */
+static bool is_port(const char *text, json_int_t port, const char *protocol) {
+    char first[8], last[8];
+    uint32_t from, to;
+    const char *slash = strchr(text, '/');
+    int n = sscanf(text, "%7[0-9]-%7[0-9]", first, last);
+    return n > 0 && str_to_u32(first, UINT16_MAX, &from) == 0 &&
+           str_to_u32(n > 1 ? last : first, UINT16_MAX, &to) == 0 && port >= from && port <= to &&
+           str_eq(protocol, slash ? slash + 1 : "tcp");
+}
+
+static bool has_port(const json_t *wanted, const json_t *ports, const char *member) {
+    json_t *text, *port;
+    size_t i, k;
+    json_array_foreach(wanted, i, text) {
+        json_array_foreach(ports, k, port) {
+            if (is_port(json_string_value(text), shape_integer(port, member),
+                        shape_text(port, "Type")))
+                return true;
+        }
+    }
+    return !wanted;
 }
 
 /* What Docker calls a container without a check. */
@@ -115,9 +182,13 @@ static bool is_meant(const struct look *l, const Orlop__TaskInfo *t) {
     if (json_object_get(f, "exited") &&
         !(str_eq(state, "exited") && route_allows(f, "exited", code)))
         return false;
+    if ((l->before && docker_created_ms(t) >= docker_created_ms(l->before->info)) ||
+        (l->since && docker_created_ms(t) <= docker_created_ms(l->since->info)))
+        return false;
     return route_allows(f, "status", state) && route_allows(f, "health", health_of(t)) &&
            (route_allows_image(f, "ancestor", t->image) ||
-            route_allows(f, "ancestor", t->image_digest));
+            route_allows(f, "ancestor", t->image_digest) ||
+            (l->image && str_eq(l->image->digest, t->image_digest)));
 }
 
 /* What can only be said of the object itself. */
@@ -125,14 +196,19 @@ static bool is_shown(const json_t *f, const json_t *j) {
     const char *id = json_string_value(json_object_get(j, "Id"));
     const char *name = json_string_value(json_array_get(json_object_get(j, "Names"), 0));
     return route_allows_labels(f, json_object_get(j, "Labels")) && is_name_meant(f, name) &&
-           route_allows_part(f, "id", id) && has_mount(f, json_object_get(j, "Mounts")) &&
+           has_port(json_object_get(f, "publish"), json_object_get(j, "Ports"), "PublicPort") &&
+           has_port(json_object_get(f, "expose"), json_object_get(j, "Ports"), "PrivatePort") &&
+           route_allows_flag(
+               f, "is-task",
+               json_object_get(json_object_get(j, "Labels"), "com.docker.swarm.task.id")) &&
+           route_allows_beginning(f, "id", id) && has_mount(f, json_object_get(j, "Mounts")) &&
            has_network(f, json_object_get(json_object_get(j, "NetworkSettings"), "Networks"));
 }
 
 /* The newest first. */
 static int by_age(const void *a, const void *b) {
     const Orlop__TaskInfo *const *x = a, *const *y = b;
-    int64_t d = (*y)->created_unix_ms - (*x)->created_unix_ms;
+    int64_t d = docker_created_ms(*y) - docker_created_ms(*x);
     return d ? (d > 0 ? 1 : -1) : strverscmp((*x)->name, (*y)->name);
 }
 
@@ -150,6 +226,7 @@ static void answer_list(struct call *c) {
         if (!is_meant(l, t)) continue;
         struct docker_around x = around(l, t->app);
         json_t *one = docker_listed_container(t, &x);
+        add_sizes(one, l, t);
         if (list) {
             ensure(json_array_append(list, one) == 0);
         } else if (is_shown(l->filters, one)) {
@@ -174,6 +251,7 @@ static void ask_specs(struct call *c) {
     if (l->tasks->n_tasks) qsort(l->tasks->tasks, l->tasks->n_tasks, sizeof(void *), by_age);
     for (size_t i = 0; i < l->tasks->n_tasks; i++)
         if (is_meant(l, l->tasks->tasks[i])) ask_spec(c, l, l->tasks->tasks[i]->app);
+    if (l->sizes) ask_sizes(c, l, l->tasks->tasks, l->tasks->n_tasks);
     call_then(c, answer_list);
 }
 
@@ -185,49 +263,107 @@ static void ask_list(struct call *c, struct look *l) {
     call_then(c, ask_specs);
 }
 
-void docker_gather_containers(struct call *c,
+void docker_gather_containers(struct call *c, bool sizes,
                               void (*then)(struct call *c, json_t *list,
                                            const Orlop__VolumeListAnswer *volumes)) {
     struct look *l = begin(c);
     l->ended = true;
+    l->sizes = sizes;
     l->then = then;
     ask_list(c, l);
+}
+
+static void ask_container(struct call *c, const char *name, const Orlop__TaskInspectAnswer **ret) {
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = call_text(c, name + (*name == '/'));
+    q.any_beginning = true;
+    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor, ret);
+}
+
+static void ask_image(struct call *c, struct look *l, const char *name) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = call_text(c, name);
+    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &l->image,
+             &l->no_image);
+}
+
+/* Older clients have `before` and `since` in the query. */
+static void ask_named(struct call *c, struct look *l) {
+    const char *before = route_first(l->filters, "before"),
+               *since = route_first(l->filters, "since"),
+               *image = route_first(l->filters, "ancestor");
+    if (!before) before = http_query(c->http, "before");
+    if (!since) since = http_query(c->http, "since");
+    if (!str_empty(before)) ask_container(c, before, &l->before);
+    if (!str_empty(since)) ask_container(c, since, &l->since);
+    if (image) ask_image(c, l, image);
+}
+
+/* False: it is answered. */
+static bool check_states(struct call *c, const json_t *filters) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(filters, "status"), i, each) {
+        if (value_has_word("created,restarting,running,removing,paused,exited,dead",
+                           json_string_value(each)))
+            continue;
+        call_refuse(c, 400, "invalid filter 'status=%.64s'", json_string_value(each));
+        return false;
+    }
+    return true;
 }
 
 void docker_list_containers(struct call *c) {
     struct look *l = begin(c);
     const char *limit = http_query(c->http, "limit");
     l->filters = call_filters(c, known);
-    if (!l->filters) return;
+    if (!l->filters || !check_states(c, l->filters)) return;
     if (limit && !str_eq(limit, "-1") && str_to_u32(limit, INT32_MAX, &l->limit) < 0) {
         call_refuse(c, 400, "invalid limit '%s'", limit);
         return;
     }
     l->ended = route_flag(http_query(c->http, "all"), false) || l->limit ||
                json_object_get(l->filters, "status") || json_object_get(l->filters, "exited");
+    l->sizes = route_flag(http_query(c->http, "size"), false);
+    ask_named(c, l);
     ask_list(c, l);
 }
 
 /* --- one --------------------------------------------------------------------------------------- */
 
 void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret) {
-    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     c->kind = "container";
-    q.task = c->name + (c->name[0] == '/');
-    call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor, ret);
+    ask_container(c, c->name, ret);
+}
+
+/* What a digest means never changes, and a node would have to be asked for it at each look. */
+static void keep_image(struct orlop *o, const char *digest, const Orlop__ImageInfo *m) {
+    json_t *document = json_loads(m->config_json, 0, NULL),
+           *config = json_object_get(document, "config");
+    if (!o->images) o->images = need(json_object());
+    if (json_object_size(o->images) >= IMAGES_KEPT) json_object_clear(o->images);
+    if (config) create_set(o->images, digest, json_incref(config));
+    json_decref(document);
 }
 
 static void answer_one(struct call *c) {
     const struct look *l = c->data;
-    struct docker_around x = around(l, l->one->info->app);
-    json_t *j = docker_container(l->one, &x);
-    if (c->orlop->of_service) draining_show(l->one->info, j);
+    const Orlop__TaskInfo *t = l->one->info;
+    struct docker_around x = around(l, t->app);
+    if (l->image) keep_image(c->orlop, t->image_digest, l->image);
+    json_t *j =
+        docker_whole_container(l->one, &x, json_object_get(c->orlop->images, t->image_digest));
+    add_sizes(j, l, t);
+    if (c->orlop->of_service) draining_show(t, j);
     call_answer(c, 200, j);
 }
 
 static void ask_its_spec(struct call *c) {
     struct look *l = c->data;
-    ask_spec(c, l, l->one->info->app);
+    Orlop__TaskInfo *t = l->one->info;
+    ask_spec(c, l, t->app);
+    if (!json_object_get(c->orlop->images, t->image_digest)) ask_image(c, l, t->image_digest);
+    if (route_flag(http_query(c->http, "size"), false)) ask_sizes(c, l, &t, 1);
     call_then(c, answer_one);
 }
 

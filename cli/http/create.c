@@ -10,16 +10,40 @@
 #include "cli/cli.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
+#include "cli/docker/network.h"
 #include "cli/link/container.h"
 #include "docker.h"
 #include "proto/check.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+
+enum { OTHERS_MAX = 64 };
+
+/* A container that the body names. */
+struct other {
+    const char *word;
+    const Orlop__TaskInspectAnswer *found;
+    const Orlop__AppSpecAnswer *spec;
+};
+
+/* A network or a volume that is made unless it is there. */
+struct thing {
+    const void *answer;
+    struct err why;
+};
 
 struct new {
     json_t *warnings;
     char name[CHECK_RESOURCE_NAME_MAX + 1], app[CHECK_NAME_MAX + 1];
     const Orlop__TaskInspectAnswer *taken, *made;
     const Orlop__ImageInfo *image, *inspected;
+    const Orlop__NetworkListAnswer *networks; /* NULL: the body names none by an id */
+    struct other others[OTHERS_MAX];
+    size_t n_others;
+    Orlop__App *wanted;
+    struct thing *things;
+    size_t n_things;
     const Orlop__AppApplyAnswer *applied;
 };
 
@@ -63,17 +87,84 @@ static void find_made(struct call *c) {
     call_then(c, say_id);
 }
 
-static void apply(struct call *c, Orlop__App *app) {
+static void apply(struct call *c) {
     struct new *n = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id;
+    for (size_t i = 0; i < n->n_things; i++) {
+        if (!n->things[i].why.code || n->things[i].why.code == -EEXIST) continue;
+        call_fail(c, &n->things[i].why);
+        return;
+    }
     call_request_id(c, &id);
     q.request = &id;
-    q.app = app;
+    q.app = n->wanted;
     q.create = true;
     call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
              &n->applied);
     call_then(c, find_made);
+}
+
+/* Volumes with a name are nobody's, so that those without one are all that goes with the app. */
+static void make_things(struct call *c) {
+    struct new *n = c->data;
+    Orlop__App *app = n->wanted;
+    n->things = need(arena_alloc(&c->arena, (app->n_volumes + 1) * sizeof *n->things));
+    for (size_t i = 0; i < app->n_volumes; i++) {
+        Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
+        Orlop__Volume *v = app->volumes[i];
+        if (docker_is_anonymous(v)) continue;
+        struct thing *t = &n->things[n->n_things++];
+        q.name = v->name;
+        q.labels = v->labels;
+        q.n_labels = v->n_labels;
+        q.options = v->options;
+        q.n_options = v->n_options;
+        call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &t->answer,
+                 &t->why);
+        v->external = true;
+        v->n_labels = v->n_options = 0;
+    }
+    struct thing *t = &n->things[n->n_things++];
+    docker_make_bridge(c, app, &t->answer, &t->why);
+    call_then(c, apply);
+}
+
+/* --- what it names ----------------------------------------------------------------------------- */
+
+static json_t *endpoints_of(const json_t *body) {
+    return json_object_get(json_object_get(body, "NetworkingConfig"), "EndpointsConfig");
+}
+
+static bool has_network_ids(const json_t *body) {
+    const char *key;
+    json_t *each;
+    json_object_foreach(endpoints_of(body), key, each) {
+        if (docker_may_be_id(key)) return true;
+    }
+    return docker_may_be_id(shape_text(json_object_get(body, "HostConfig"), "NetworkMode"));
+}
+
+static void name_networks(json_t *body, const Orlop__NetworkListAnswer *all) {
+    json_t *host = json_object_get(body, "HostConfig"), *named = need(json_object()), *each;
+    const char *key;
+    if (host)
+        create_set(host, "NetworkMode",
+                   json_string(docker_network_named(all, shape_text(host, "NetworkMode"))));
+    json_object_foreach(endpoints_of(body), key, each) {
+        create_set(named, docker_network_named(all, key), json_incref(each));
+    }
+    create_set(body, "NetworkingConfig", json_pack("{s:o}", "EndpointsConfig", named));
+}
+
+static json_t *show_others(const struct new *n) {
+    json_t *all = need(json_object());
+    for (const struct other *o = n->others; o < n->others + n->n_others; o++) {
+        if (!o->found || !o->spec) continue;
+        const struct docker_around x = {.app = o->spec->app};
+        create_set(all, o->word, docker_container(o->found, &x));
+    }
+    return all;
 }
 
 /* "linux/amd64", "linux/arm64/v8" */
@@ -101,18 +192,55 @@ static void make(struct call *c) {
         return;
     }
     json_t *document = n->inspected ? json_loads(n->inspected->config_json, 0, NULL) : NULL;
-    const struct docker_wish wish = {
-        .container = n->name, .app = n->app, .image = json_object_get(document, "config")};
-    Orlop__App *app = NULL;
+    json_t *others = show_others(n);
+    const struct docker_wish wish = {.container = n->name,
+                                     .app = n->app,
+                                     .image = json_object_get(document, "config"),
+                                     .others = others,
+                                     .now_ms = clock_unix_ms()};
     struct err err = {0};
-    int r = docker_create(c->body, &wish, &c->arena, &app, n->warnings, &err);
+    if (n->networks) name_networks(c->body, n->networks);
+    int r = docker_create(c->body, &wish, &c->arena, &n->wanted, n->warnings, &err);
+    json_decref(others);
     json_decref(document);
     if (r < 0) {
         call_fail(c, &err);
         return;
     }
-    app->services[0]->image_digest = n->image->digest;
-    apply(c, app);
+    n->wanted->services[0]->image_digest = n->image->digest;
+    make_things(c);
+}
+
+static void ask_their_apps(struct call *c) {
+    struct new *n = c->data;
+    for (struct other *o = n->others; o < n->others + n->n_others; o++) {
+        Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+        if (!o->found) continue;
+        q.app = o->found->info->app;
+        call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
+                    &o->spec);
+    }
+    call_then(c, make);
+}
+
+/* False: it is answered. */
+static bool ask_others(struct call *c) {
+    struct new *n = c->data;
+    json_t *words = docker_others(c->body), *each;
+    bool few = json_object_size(words) <= OTHERS_MAX;
+    const char *word;
+    json_object_foreach(few ? words : NULL, word, each) {
+        Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+        struct other *o = &n->others[n->n_others++];
+        o->word = q.task = call_text(c, word);
+        q.task += *word == '/';
+        q.any_beginning = true;
+        call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                    &orlop__task_inspect_answer__descriptor, &o->found);
+    }
+    json_decref(words);
+    if (!few) call_refuse(c, 400, "HostConfig: it names at most %d other containers", OTHERS_MAX);
+    return few;
 }
 
 bool docker_check_name(struct call *c, const char *name) {
@@ -137,6 +265,8 @@ void docker_create_container(struct call *c) {
     if (!str_empty(name) && !docker_check_name(c, name)) return;
     name_app(str_empty(name) ? image : name, n->app);
     snprintf(n->name, sizeof n->name, "%s", str_empty(name) ? n->app : name);
+    if (!ask_others(c)) return;
+    if (has_network_ids(c->body)) docker_ask_networks(c, &n->networks);
     Orlop__TaskInspectRequest who = ORLOP__TASK_INSPECT_REQUEST__INIT;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     who.task = n->name;
@@ -147,5 +277,5 @@ void docker_create_container(struct call *c) {
                 &n->image);
     call_ask_if(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
                 &n->inspected);
-    call_then(c, make);
+    call_then(c, ask_their_apps);
 }

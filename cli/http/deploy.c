@@ -9,6 +9,7 @@
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/create_parts.h"
+#include "cli/docker/network.h"
 #include "cli/docker/service.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
@@ -22,6 +23,7 @@ struct deployment {
     const struct swarm_service *before; /* NULL: it is new */
     Orlop__RegistryLogin *login;
     const Orlop__ImageInfo *image;
+    const Orlop__NetworkListAnswer *networks;
     const Orlop__AppSpecAnswer *previous;
     const Orlop__AppApplyAnswer *applied;
     const Orlop__WriteAnswer *written;
@@ -103,8 +105,19 @@ static void find_image(struct call *c) {
     call_then(c, ask_registry);
 }
 
-static void read_spec(struct call *c) {
+static void name_networks(json_t *of, const Orlop__NetworkListAnswer *all) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(of, "Networks"), i, each) {
+        create_set(each, "Target",
+                   json_string(docker_network_named(all, shape_text(each, "Target"))));
+    }
+}
+
+static void read_named(struct call *c) {
     struct deployment *d = of(c);
+    name_networks(c->body, d->networks);
+    name_networks(json_object_get(c->body, "TaskTemplate"), d->networks);
     json_t *warnings = need(json_array());
     struct err err = {0};
     int r = swarm_read_service(c->body, &c->arena, &d->app, warnings, &err);
@@ -117,6 +130,11 @@ static void read_spec(struct call *c) {
         call_fail(c, &err);
     else
         find_image(c);
+}
+
+static void read_spec(struct call *c) {
+    docker_ask_networks(c, &of(c)->networks);
+    call_then(c, read_named);
 }
 
 /* --- a new one --------------------------------------------------------------------------------- */
@@ -237,7 +255,7 @@ static void remove_it(struct call *c) {
         refuse_file(c, one, "'orlop up' without it, or 'orlop down', removes it");
         return;
     }
-    docker_remove_app(c, one->of->app->name, &of(c)->written);
+    docker_remove_app(c, one->of->app->name, false, &of(c)->written);
     call_await_removal(c, one->of->app->name, REMOVAL_MS, say_removed);
 }
 

@@ -28,14 +28,17 @@ void docker_plugin(struct call *c);
 void docker_list_containers(struct call *c);
 void docker_inspect_container(struct call *c);
 /* All of them as a list has them, which THEN takes; from there on `data` and `fini` of C are its own. */
-void docker_gather_containers(struct call *c, void (*then)(struct call *c, json_t *list,
-                                                           const Orlop__VolumeListAnswer *volumes));
+void docker_gather_containers(struct call *c, bool sizes,
+                              void (*then)(struct call *c, json_t *list,
+                                           const Orlop__VolumeListAnswer *volumes));
 /* The container that the path names: "web", "/web", an id. The client gets a 404 where there is none. */
 void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret);
 
 /* events.c, logs.c */
 void docker_follow_events(struct call *c);
 void docker_read_logs(struct call *c);
+/* For `attach` with `logs`. From there on `data` and `fini` of C are its own. */
+void docker_attach_logs(struct call *c, bool follow);
 /* Of a service, or of one of its tasks. From there on `data` and `fini` of C are its own. */
 struct docker_source {
     const char *app, *service, *task; /* TASK NULL: all */
@@ -47,6 +50,7 @@ must_use bool docker_time(struct call *c, const char *name, int64_t *ret_ns);
 
 /* live.c */
 void docker_show_processes(struct call *c);
+void docker_show_changes(struct call *c);
 void docker_show_stats(struct call *c);
 
 /* life.c */
@@ -61,7 +65,7 @@ void docker_remove_container(struct call *c);
 /* T has --rm, and has run to its end: it goes, whatever is said to it. */
 bool docker_is_leaving(const Orlop__TaskInfo *t);
 /* Of a container by itself; where there is none it is gone already. */
-void docker_remove_app(struct call *c, char *app, const Orlop__WriteAnswer **ret);
+void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret);
 
 /* create.c, wait.c */
 void docker_create_container(struct call *c);
@@ -90,6 +94,8 @@ void docker_build(struct call *c);
 void docker_prune_builds(struct call *c);
 void docker_commit(struct call *c);
 void docker_show_usage(struct call *c);
+/* Of a list of containers: an image's digest, a volume's name -> how many have it. */
+json_t *docker_count_users(const json_t *containers);
 
 /* prune.c */
 void docker_prune_containers(struct call *c);
@@ -112,6 +118,7 @@ must_use bool docker_read_login(struct call *c, const char *image, Orlop__Regist
 /* images.c */
 /* Of "nginx" and "1.25", or a digest, or NULL. */
 char *docker_image_name(struct call *c, const char *name, const char *tag);
+char *docker_unnamed(struct call *c); /* a name for an image that its client gives none */
 json_t *docker_removed_images(const Orlop__ImageRemoveAnswer *a);
 void docker_create_image(struct call *c);
 void docker_tag_image(struct call *c);
@@ -129,6 +136,8 @@ void docker_export(struct call *c);
 /* make.c */
 /* FROM: an object of texts, or NULL. They live as the answers of C do. */
 Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n);
+/* Where APP is in the network of those that name none: that is made; -EEXIST in *WHY: it is there. */
+void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct err *why);
 void docker_create_network(struct call *c);
 void docker_remove_network(struct call *c);
 void docker_create_volume(struct call *c);
@@ -138,6 +147,7 @@ void docker_remove_volume(struct call *c);
 void docker_list_images(struct call *c);
 void docker_inspect_image(struct call *c);
 void docker_show_history(struct call *c);
+void docker_ask_networks(struct call *c, const Orlop__NetworkListAnswer **ret); /* all */
 void docker_list_networks(struct call *c);
 void docker_inspect_network(struct call *c);
 void docker_list_volumes(struct call *c);
@@ -156,6 +166,8 @@ void docker_remove_service(struct call *c);
 /* nodes.c */
 json_t *docker_swarm_info(const Orlop__NodeListAnswer *all); /* for `info` */
 void docker_inspect_swarm(struct call *c);
+void docker_init_swarm(struct call *c);
+void docker_leave_swarm(struct call *c);
 void docker_list_nodes(struct call *c);
 void docker_inspect_node(struct call *c);
 void docker_update_node(struct call *c);

@@ -3,7 +3,6 @@
 
 #include "cli/cli.h"
 #include "cli/docker/event.h"
-#include "cli/link/container.h"
 #include "runtime/base/mem.h"
 
 void draining_show(const Orlop__TaskInfo *t, json_t *inspected) {
@@ -16,10 +15,5 @@ void draining_show(const Orlop__TaskInfo *t, json_t *inspected) {
 
 json_t *draining_message(const Orlop__Event *e) {
     if (!str_eq(e->kind, "task.draining")) return NULL;
-    json_t *event = need(json_pack("{s:s, s:s, s:{s:s, s:s}}", "action", "health_status: draining",
-                                   "id", container_id(e->container, e->task), "attributes", "image",
-                                   e->image, "name", e->name));
-    json_t *message = docker_event_message(event, e);
-    json_decref(event);
-    return message;
+    return docker_container_message(e, "health_status: draining");
 }

@@ -23,17 +23,19 @@ bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
     return false;
 }
 
-static int add_text(const char *text, size_t n, void *http) {
-    http_write(http, text, n);
-    return 0;
-}
-
-/* The filters `container` and `network` are each for events of that type alone. */
+/* The filters `container`, `network` and `volume` are each for events of that type alone. */
 static bool is_about(const json_t *f, const char *kind, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor");
     if (!str_eq(shape_text(m, "Type"), kind)) return !json_object_get(f, kind);
     return route_allows(f, kind, shape_text(json_object_get(actor, "Attributes"), "name")) ||
-           route_allows(f, kind, shape_text(actor, "ID"));
+           route_allows_beginning(f, kind, shape_text(actor, "ID"));
+}
+
+static bool is_of_image(const json_t *f, const json_t *m) {
+    const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
+    bool image = str_eq(shape_text(m, "Type"), "image");
+    return !json_object_get(f, "image") || route_allows(f, "image", shape_text(actor, "ID")) ||
+           route_allows_image(f, "image", shape_text(more, image ? "name" : "image"));
 }
 
 /* "health_status: healthy" is meant by "health_status", too. */
@@ -46,29 +48,23 @@ static bool is_meant(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
     return route_allows(f, "type", shape_text(m, "Type")) && route_allows(f, "scope", "local") &&
            is_action(f, shape_text(m, "Action")) && is_about(f, "container", m) &&
-           is_about(f, "network", m) && route_allows(f, "image", shape_text(more, "image")) &&
+           is_about(f, "network", m) && is_about(f, "volume", m) && is_of_image(f, m) &&
            route_allows_labels(f, more);
 }
 
-/* M is taken; NULL: there is none. */
-static void write_message(struct call *c, json_t *m) {
+static void write_event(struct call *c, const Orlop__Event *e) {
     const struct events *ev = c->data;
-    if (m && is_meant(ev->filters, m)) {
-        (void) json_dump_callback(m, add_text, c->http, JSON_COMPACT);
+    json_t *all = docker_event_messages(e), *each;
+    json_t *draining = c->orlop->of_service ? draining_message(e) : NULL;
+    size_t i;
+    if (draining) ensure(json_array_append_new(all, draining) == 0);
+    json_array_foreach(all, i, each) {
+        if (!is_meant(ev->filters, each)) continue;
+        auto_free char *text = need(json_dumps(each, JSON_COMPACT));
+        http_write(c->http, text, strlen(text));
         http_write(c->http, "\n", 1);
     }
-    json_decref(m);
-}
-
-static void write_event(struct call *c, const Orlop__Event *e) {
-    json_t *all = docker_events(e), *each;
-    size_t i;
-    json_array_foreach(all, i, each) {
-        write_message(c, docker_event_message(each, e));
-    }
     json_decref(all);
-    write_message(c, docker_network_message(e));
-    if (c->orlop->of_service) write_message(c, draining_message(e));
 }
 
 static void on_message(struct call *c, const uint8_t *body, size_t len) {
@@ -105,31 +101,15 @@ static void fini(struct call *c) {
     uv_close((uv_handle_t *) &ev->end, on_timer_closed);
 }
 
-static const char known[] = ",container,event,image,label,network,scope,type,";
+static const char known[] = ",container,event,image,label,network,scope,type,volume,";
 
 /* Who asks for other types alone would wait for ever. */
 static bool types_are_told(struct call *c, const json_t *filters) {
-    if (route_allows(filters, "type", "container") || route_allows(filters, "type", "network"))
-        return true;
-    call_refuse(c, 400, "filter 'type': Orlop tells of containers and networks alone");
+    static const char *const types[] = {"container", "image", "network", "volume"};
+    for (size_t i = 0; i < array_len(types); i++)
+        if (route_allows(filters, "type", types[i])) return true;
+    call_refuse(c, 400, "filter 'type': Orlop tells of containers, images, networks and volumes");
     return false;
-}
-
-/* Events tell of no other labels, so that a filter for them would hide all in silence. */
-static bool labels_are_known(struct call *c, const json_t *filters) {
-    json_t *each;
-    size_t i;
-    json_array_foreach(json_object_get(filters, "label"), i, each) {
-        const char *text = json_string_value(each);
-        if (str_starts(text, "com.docker.compose.project=") ||
-            str_starts(text, "com.docker.compose.service="))
-            continue;
-        call_refuse(c, 400,
-                    "filter 'label': events are found by com.docker.compose.project=NAME and "
-                    "com.docker.compose.service=NAME alone");
-        return false;
-    }
-    return true;
 }
 
 void docker_follow_events(struct call *c) {
@@ -140,8 +120,8 @@ void docker_follow_events(struct call *c) {
     ev->end.data = c;
     c->fini = fini;
     ev->filters = call_filters(c, known);
-    if (!ev->filters || !types_are_told(c, ev->filters) || !labels_are_known(c, ev->filters) ||
-        !docker_time(c, "since", &since) || !docker_time(c, "until", &ev->until_ns))
+    if (!ev->filters || !types_are_told(c, ev->filters) || !docker_time(c, "since", &since) ||
+        !docker_time(c, "until", &ev->until_ns))
         return;
     q.since_unix_ms = (since ? since : now) / 1000000;
     q.follow = !ev->until_ns || ev->until_ns > now;

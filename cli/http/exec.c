@@ -8,19 +8,21 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/keys.h"
 #include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 
-enum { EXECS_MAX = 1024, ID_BYTES = 32, HOLD_MS = 30000 };
+enum { EXECS_MAX = 1024, FOLLOWED_MAX = 64, ID_BYTES = 32, HOLD_MS = 30000 };
 
 struct exec {
     struct list link; /* the newest first */
     char id[2 * ID_BYTES + 1], *task, *container;
     json_t *config;
-    struct call *call; /* NULL: it does not run, or runs on without us */
+    struct call *call;     /* NULL: it does not run, or runs on without us */
+    struct orlop *follows; /* it is detached, and a stream tells of its end; NULL: not so */
     bool started, ended;
-    int code;
+    int code, pid;
 };
 
 /* One end of EXEC or ATTACH. */
@@ -36,8 +38,8 @@ struct console {
     bool waits;    /* until it is started */
     bool expected; /* and that is done for us */
     bool tty, eof;
-    bool streams[3]; /* 0 stdin, 1 stdout, 2 stderr */
-    uint32_t rows, cols;
+    bool streams[3];         /* 0 stdin, 1 stdout, 2 stderr */
+    struct docker_keys keys; /* of a terminal */
 };
 
 static void free_exec(struct exec *e) {
@@ -101,10 +103,17 @@ static bool on_input(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
     struct console *k = c->data;
     if (!k->streams[0]) return true; /* nobody reads it */
-    if (n)
-        (void) buf_add(&k->input, data, n); /* a block at a time: it has room */
-    else
+    if (!n) {
         k->eof = true;
+    } else if (!k->tty) {
+        (void) buf_add(&k->input, data, n); /* a block at a time: it has room */
+    } else if (docker_keys_pass(&k->keys, data, n, &k->input) && c->feed) {
+        k->streams[0] = false;
+        (void) send_waiting(c);
+        call_feed_stop(c);
+        http_end(c->http);
+        return true;
+    }
     return send_waiting(c);
 }
 
@@ -125,6 +134,7 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     struct arena a;
     arena_init(&a, CALL_ARENA_MAX);
     const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
+    if (m && m->pid && k->exec) k->exec->pid = m->pid;
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) write_output(c, 1, &m->out);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR) write_output(c, 2, &m->err);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
@@ -163,21 +173,30 @@ static void upgrade(struct call *c) {
                  on_input);
 }
 
+/* False: it is answered. */
+static bool read_keys(struct call *c, const char *text) {
+    if (docker_keys_read(text, &((struct console *) c->data)->keys)) return true;
+    call_refuse(c, 400, "Invalid detach keys (%.64s) provided", text);
+    return false;
+}
+
 /* --- making one -------------------------------------------------------------------------------- */
 
 static const struct shape exec_shape[] = {
     {"AttachStdin AttachStdout AttachStderr Tty Privileged", SHAPE_FLAG, NULL},
-    {"User WorkingDir", SHAPE_TEXT, NULL},
+    {"User WorkingDir DetachKeys", SHAPE_TEXT, NULL},
     {"Cmd Env", SHAPE_TEXTS, NULL},
-    /* The client watches for its keys itself, and tells the size again; the others are the path's and the start's. */
-    {"DetachKeys ConsoleSize Container Detach", SHAPE_ANY, NULL},
+    /* The start tells the size again; the others are the path's and the start's. */
+    {"ConsoleSize Container Detach", SHAPE_ANY, NULL},
     {0}};
 
 static void keep(struct call *c) {
     struct console *k = c->data;
     uint8_t id[ID_BYTES];
-    if (container_has_ended(k->found->info)) {
-        call_refuse(c, 409, "container %s is not running", k->found->info->name);
+    if (container_has_ended(k->found->info) || k->found->info->paused) {
+        call_refuse(c, 409, "container %s is %s", k->found->info->name,
+                    k->found->info->paused ? "paused, unpause the container before exec"
+                                           : "not running");
         return;
     }
     struct exec *e = need(mem_zalloc(sizeof *e));
@@ -190,7 +209,7 @@ static void keep(struct call *c) {
     list_each_safe (it, &c->orlop->execs) {
         struct exec *old = list_entry(it, struct exec, link);
         n++;
-        if (n >= EXECS_MAX / 2 && !old->call) free_exec(old);
+        if (n >= EXECS_MAX / 2 && !old->call && !old->follows) free_exec(old);
     }
     list_add_head(&c->orlop->execs, &e->link);
     call_answer(c, 201, json_pack("{s:s}", "Id", e->id));
@@ -203,6 +222,7 @@ void docker_make_exec(struct call *c) {
         call_refuse(c, 400, "No exec command specified");
         return;
     }
+    if (!read_keys(c, shape_text(c->body, "DetachKeys"))) return;
     docker_find_container(c, &k->found);
     call_then(c, keep);
 }
@@ -224,6 +244,50 @@ static void on_detached(struct call *c) {
     call_answer_text(c, 200, "application/json", "");
 }
 
+/* Its client, if it still waits, is answered when it has started, or has not. */
+static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct exec *e = ctx;
+    struct arena a;
+    arena_init(&a, CALL_ARENA_MAX);
+    const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
+    if (m && m->pid) e->pid = m->pid;
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
+        e->ended = true;
+        e->code = m->exit->code;
+        bus_end(s);
+    }
+    if (e->call && !http_is_answered(e->call->http)) on_detached(e->call);
+    arena_fini(&a);
+}
+
+static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct exec *e = ctx;
+    (void) s;
+    e->follows->followed--;
+    e->follows = NULL;
+    if (e->call && !http_is_answered(e->call->http)) call_fail(e->call, err);
+}
+
+/* Each that is followed takes one of its node's places for as long as it runs. */
+static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
+    static const struct bus_stream_ops ops = {on_followed, NULL, NULL, on_followed_closed};
+    struct console *k = c->data;
+    struct bus_stream *s;
+    q->detach = true;
+    q->follow = c->orlop->followed < FOLLOWED_MAX;
+    if (q->follow &&
+        bus_request_pb(c->orlop->conn, ORLOP__METHOD__EXEC, &q->base, &ops, e, &s) == 0) {
+        e->follows = c->orlop;
+        e->follows->followed++;
+        e->call = c;
+        k->exec = e;
+        return;
+    }
+    q->follow = false;
+    call_ask(c, ORLOP__METHOD__EXEC, &q->base, &orlop__exec_output__descriptor, &k->detached);
+    call_then(c, on_detached);
+}
+
 /* The last row is what clients such as dockerode send along of their own options. */
 static const struct shape start_shape[] = {{"Detach Tty", SHAPE_FLAG, NULL},
                                            {"ConsoleSize", SHAPE_ANY, NULL},
@@ -239,7 +303,8 @@ void docker_start_exec(struct call *c) {
         return;
     }
     if (!call_body(c, start_shape)) return;
-    bool detach = shape_flag(c->body, "Detach");
+    if (!read_keys(c, shape_text(e->config, "DetachKeys"))) return;
+    const json_t *size = json_object_get(c->body, "ConsoleSize");
     Orlop__ExecRequest q = ORLOP__EXEC_REQUEST__INIT;
     q.task = e->task;
     q.argv = texts_of(c, e->config, "Cmd", &q.n_argv);
@@ -248,20 +313,16 @@ void docker_start_exec(struct call *c) {
     q.cwd = call_text(c, shape_text(e->config, "WorkingDir"));
     q.privileged = shape_flag(e->config, "Privileged");
     k->tty = shape_flag(e->config, "Tty");
-    k->streams[0] = shape_flag(e->config, "AttachStdin");
+    k->streams[0] = shape_flag(e->config, "AttachStdin") && http_wants_upgrade(c->http);
     k->streams[1] = shape_flag(e->config, "AttachStdout") || k->tty;
     k->streams[2] = shape_flag(e->config, "AttachStderr");
-    if (k->streams[0] && !detach && !http_wants_upgrade(c->http)) {
-        call_refuse(c, 400, "standard input needs 'Connection: Upgrade' and 'Upgrade: tcp'");
-        return;
-    }
     e->started = true;
-    if (detach) {
-        q.detach = true;
-        call_ask(c, ORLOP__METHOD__EXEC, &q.base, &orlop__exec_output__descriptor, &k->detached);
-        call_then(c, on_detached);
+    if (shape_flag(c->body, "Detach")) {
+        detach(c, e, &q);
         return;
     }
+    q.rows = (uint16_t) json_integer_value(json_array_get(size, 0));
+    q.cols = (uint16_t) json_integer_value(json_array_get(size, 1));
     q.tty = k->tty;
     q.stdin_open = k->streams[0];
     k->exec = e;
@@ -273,19 +334,24 @@ void docker_start_exec(struct call *c) {
 void docker_inspect_exec(struct call *c) {
     struct exec *e = find(c);
     if (!e) return;
-    if (e->started && !e->ended && !e->call) {
+    if (e->started && !e->ended && !e->call && !e->follows) {
         call_refuse(c, 404, "nobody hears of the end of exec %s: it was detached", e->id);
         return;
     }
     json_t *cmd = json_object_get(e->config, "Cmd"), *more = need(json_copy(cmd));
     (void) json_array_remove(more, 0);
+    json_t *process =
+        need(json_pack("{s:O, s:o, s:b, s:b, s:s}", "entrypoint", json_array_get(cmd, 0),
+                       "arguments", more, "tty", shape_flag(e->config, "Tty"), "privileged",
+                       shape_flag(e->config, "Privileged"), "user", shape_text(e->config, "User")));
     call_answer(c, 200,
-                json_pack("{s:s, s:s, s:b, s:o, s:i, s:b, s:{s:O, s:o, s:b}}", "ID", e->id,
+                json_pack("{s:s, s:s, s:b, s:o, s:i, s:b, s:b, s:b, s:b, s:s, s:o}", "ID", e->id,
                           "ContainerID", e->container, "Running", e->started && !e->ended,
-                          "ExitCode", e->ended ? json_integer(e->code) : json_null(), "Pid", 0,
-                          "OpenStdin", shape_flag(e->config, "AttachStdin"), "ProcessConfig",
-                          "entrypoint", json_array_get(cmd, 0), "arguments", more, "tty",
-                          shape_flag(e->config, "Tty")));
+                          "ExitCode", e->ended ? json_integer(e->code) : json_null(), "Pid", e->pid,
+                          "OpenStdin", shape_flag(e->config, "AttachStdin"), "OpenStdout",
+                          shape_flag(e->config, "AttachStdout"), "OpenStderr",
+                          shape_flag(e->config, "AttachStderr"), "CanRemove", 0, "DetachKeys", "",
+                          "ProcessConfig", process));
 }
 
 /* To the terminal of OF; NULL: there is none. */
@@ -354,10 +420,26 @@ static void await_start(struct call *c) {
     call_then(c, look);
 }
 
+static void attach_to_logs(struct call *c, bool follow) {
+    if (((struct console *) c->data)->streams[0] && follow) {
+        call_refuse(c, 400, "logs: who writes to a container gets what it prints from now on");
+        return;
+    }
+    fini(c);
+    c->fini = NULL;
+    docker_attach_logs(c, follow);
+}
+
 static void attach(struct call *c) {
     struct console *k = c->data;
     const Orlop__TaskInfo *t = k->found->info;
     bool runs = t->status && t->status->state == ORLOP__TASK_STATE__RUNNING;
+    bool past = route_flag(http_query(c->http, "logs"), false),
+         follow = route_flag(http_query(c->http, "stream"), !past);
+    if (past && (!follow || (t->status && t->status->started_unix_ms))) {
+        attach_to_logs(c, follow);
+        return;
+    }
     k->tty = k->found->spec && k->found->spec->tty;
     k->container = need(mem_strdup(container_id(t->container, t->task)));
     list_add_tail(&c->orlop->consoles, &k->link);
@@ -407,10 +489,7 @@ void docker_attach(struct call *c) {
     k->streams[0] = route_flag(http_query(c->http, "stdin"), false);
     k->streams[1] = route_flag(http_query(c->http, "stdout"), false);
     k->streams[2] = route_flag(http_query(c->http, "stderr"), false);
-    if (route_flag(http_query(c->http, "logs"), false)) {
-        call_refuse(c, 400, "logs: what was printed before is at /containers/%s/logs", c->name);
-        return;
-    }
+    if (!read_keys(c, http_query(c->http, "detachKeys"))) return;
     if (k->streams[0] && !http_wants_upgrade(c->http)) {
         call_refuse(c, 400, "standard input needs 'Connection: Upgrade' and 'Upgrade: tcp'");
         return;

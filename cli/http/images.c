@@ -2,6 +2,7 @@
 /* Images get other names, go into archives and come out of them, and go. */
 #include <errno.h>
 #include <stdio.h>
+#include <sys/random.h>
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
@@ -24,6 +25,14 @@ char *docker_image_name(struct call *c, const char *name, const char *tag) {
         need(str_empty(tag) ? mem_strdup(name)
                             : mem_printf("%s%s%s", name, strchr(tag, ':') ? "@" : ":", tag));
     return need(arena_strdup(&c->arena, all));
+}
+
+char *docker_unnamed(struct call *c) {
+    char name[32];
+    uint32_t random = 0;
+    (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
+    snprintf(name, sizeof name, "unnamed-%08x", random);
+    return call_text(c, name);
 }
 
 /* --- names ------------------------------------------------------------------------------------- */
@@ -168,7 +177,7 @@ void docker_create_image(struct call *c) {
     if (!from || !str_eq(from, "-"))
         call_refuse(c, 400, "fromSrc: only \"-\" is supported by Orlop, with the tar as the body");
     else if (str_empty(name))
-        call_refuse(c, 400, "repo: what Orlop takes in needs a name");
+        take_in(c, docker_unnamed(c));
     else
         take_in(c, docker_image_name(c, name, http_query(c->http, "tag")));
 }

@@ -10,20 +10,25 @@
 #include "cli/docker/create.h"
 #include "cli/link/container.h"
 #include "docker.h"
+#include "proto/join.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/words.h"
 
-enum { HOLD_MS = 30000, PAUSE_HOLD_MS = 50 /* which is no step */ };
+enum { HOLD_MS = 30000, REMOVAL_MS = 5000, PAUSE_HOLD_MS = 50 /* which is no step */ };
 
 struct order {
-    const Orlop__TaskInspectAnswer *found;
+    const Orlop__TaskInspectAnswer *found, *joined;
     const Orlop__AppLifeAnswer *answer;
     Orlop__LifeVerb verb;
     int signal;
     const Orlop__WriteAnswer *written;
+    const Orlop__VolumeListAnswer *left;
+    int64_t deadline_ms; /* for those of them that go with it */
     uint32_t timeout_s;
     bool has_timeout;
     bool force;     /* DELETE: also one that runs */
+    bool volumes;   /* and those of its volumes that have no name of people's */
     bool leaves;    /* and then it is removed */
     bool by_itself; /* an app of its own, which goes with it */
     uint64_t seen;
@@ -70,12 +75,13 @@ bool docker_is_leaving(const Orlop__TaskInfo *t) {
            container_has_ended(t) && t->status->started_unix_ms && (t->current || t->stopped);
 }
 
-void docker_remove_app(struct call *c, char *app, const Orlop__WriteAnswer **ret) {
+void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     call_request_id(c, &id);
     q.request = &id;
     q.app = app;
+    q.volumes = volumes;
     q.leave_networks = true;
     call_ask_if(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor, ret);
 }
@@ -103,24 +109,63 @@ static void wait_for_removal(struct call *c) {
     look_again(c, look_whether_gone);
 }
 
+static void ask_volumes(struct call *c);
+
+/* A node deletes them after it has heard of the removal. */
+static void look_at_volumes(struct call *c) {
+    struct order *o = c->data;
+    Orlop__TaskInspectRequest pause = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    size_t i = 0;
+    while (i < o->left->n_volumes && !str_eq(o->left->volumes[i]->app, o->app)) i++;
+    if (i == o->left->n_volumes || clock_mono_ms() >= o->deadline_ms) {
+        wait_for_removal(c);
+        return;
+    }
+    call_forget(c);
+    pause.task = o->before;
+    pause.hold_ms = PAUSE_HOLD_MS;
+    pause.seen_mark = CONTAINER_ABSENT;
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &pause.base,
+                &orlop__task_inspect_answer__descriptor, &o->found);
+    call_then(c, ask_volumes);
+}
+
+static void ask_volumes(struct call *c) {
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+             &((struct order *) c->data)->left);
+    call_then(c, look_at_volumes);
+}
+
+static void app_is_removed(struct call *c) {
+    struct order *o = c->data;
+    o->deadline_ms = clock_mono_ms() + REMOVAL_MS;
+    if (o->volumes && call_removal_is_whole(c))
+        ask_volumes(c);
+    else
+        wait_for_removal(c);
+}
+
 /* It has ended. */
 static void remove_it(struct call *c) {
     struct order *o = c->data;
     o->verb = ORLOP__LIFE_VERB__LIFE_REMOVE;
     if (o->by_itself) {
-        docker_remove_app(c, o->app, &o->written);
-    } else {
-        Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-        Orlop__RequestId id;
-        call_request_id(c, &id);
-        q.request = &id;
-        q.app = o->app;
-        q.names = &o->name;
-        q.n_names = 1;
-        q.verb = o->verb;
-        call_ask_if(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
-                    &o->answer);
+        docker_remove_app(c, o->app, o->volumes, &o->written);
+        /* Its networks and volumes may be removed next. */
+        call_await_removal(c, o->app, REMOVAL_MS, app_is_removed);
+        return;
     }
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = o->app;
+    q.names = &o->name;
+    q.n_names = 1;
+    q.verb = o->verb;
+    call_ask_if(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor,
+                &o->answer);
     call_then(c, wait_for_removal);
 }
 
@@ -172,6 +217,7 @@ static void note(struct order *o, const Orlop__TaskInfo *t) {
     o->before = need(mem_strdup(t->task));
     o->app = need(mem_strdup(t->app));
     o->by_itself = docker_made(t->service_labels, t->n_service_labels, NULL);
+    o->volumes |= docker_made(t->service_labels, t->n_service_labels, "remove");
     o->leaves |= ends && docker_made(t->service_labels, t->n_service_labels, "remove");
 }
 
@@ -186,7 +232,9 @@ static void give(struct call *c) {
         o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
     bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !life_concerns(o->verb, t)) ||
                 (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
-    if (idle) {
+    if (idle && o->verb == ORLOP__LIFE_VERB__LIFE_START && t->paused) {
+        why = "is paused: unpause it instead";
+    } else if (idle) {
         call_answer_text(c, 304, "text/plain", ""); /* it is so already */
         return;
     }
@@ -221,6 +269,31 @@ static bool parse_timeout(struct call *c, struct order *o) {
     return false;
 }
 
+static void look_at_joined(struct call *c) {
+    const struct order *o = c->data;
+    if (o->joined && !container_has_ended(o->joined->info))
+        give(c);
+    else
+        call_refuse(c, 409, "cannot join the namespace of container %s: it is not running",
+                    join_any_container(o->found->spec));
+}
+
+/* Orlop would wait for it. */
+static void ask_joined(struct call *c) {
+    struct order *o = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    const char *id = o->found->spec ? join_any_container(o->found->spec) : NULL;
+    if (!id ||
+        (o->verb != ORLOP__LIFE_VERB__LIFE_START && o->verb != ORLOP__LIFE_VERB__LIFE_RESTART)) {
+        give(c);
+        return;
+    }
+    q.task = call_text(c, id);
+    call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
+                &o->joined);
+    call_then(c, look_at_joined);
+}
+
 static void order(struct call *c, Orlop__LifeVerb verb) {
     struct order *o = begin(c);
     const char *signal = http_query(c->http, "signal");
@@ -237,7 +310,7 @@ static void order(struct call *c, Orlop__LifeVerb verb) {
     }
     if (o->signal == 9) o->signal = 0; /* after which it stays stopped */
     docker_find_container(c, &o->found);
-    call_then(c, give);
+    call_then(c, ask_joined);
 }
 
 void docker_start(struct call *c) {
@@ -315,8 +388,9 @@ static void begin_removal(struct call *c) {
 void docker_remove_container(struct call *c) {
     struct order *o = begin(c);
     o->force = route_flag(http_query(c->http, "force"), false);
+    o->volumes = route_flag(http_query(c->http, "v"), false);
     if (route_flag(http_query(c->http, "link"), false)) {
-        call_refuse(c, 400, "link: Orlop has no links between containers");
+        call_refuse(c, 400, "link: a container keeps its links");
         return;
     }
     docker_find_container(c, &o->found);

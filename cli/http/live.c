@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a container takes at this moment: `top`, and `stats`, once or again each second. */
+/* What a container takes at this moment: `top`, `changes`, and `stats`, once or again each second. */
 #include <stdio.h>
 
 #include "bus.pb-c.h"
@@ -82,6 +82,48 @@ void docker_show_processes(struct call *c) {
     }
     docker_find_container(c, &l->found);
     call_then(c, ask_processes);
+}
+
+/* --- changes ----------------------------------------------------------------------------------- */
+
+static void answer_changes(struct call *c) {
+    const struct live *l = c->data;
+    const Orlop__TaskUsage *u = l->answer->n_tasks ? l->answer->tasks[0] : NULL;
+    if (u && (u->own_kernel || u->unlisted)) {
+        call_refuse(c, u->own_kernel ? 501 : 500, "%s %s", c->name,
+                    u->own_kernel ? "has a disk of its own, which its node does not look into"
+                                  : "has more changes than can be listed");
+        return;
+    }
+    if (!u && l->found->info->status && l->found->info->status->started_unix_ms) {
+        call_refuse(c, 503, "the node of %s does not answer", c->name);
+        return;
+    }
+    json_t *list = need(json_array());
+    for (size_t i = 0; u && i < u->n_changes; i++) {
+        char *text = u->changes[i];
+        str_make_printable(text, "");
+        if (*text)
+            ensure(json_array_append_new(list, json_pack("{s:s, s:i}", "Path", text + 1, "Kind",
+                                                         *text == 'D' ? 2 : *text == 'A')) == 0);
+    }
+    call_answer(c, 200, list);
+}
+
+static void ask_changes(struct call *c) {
+    struct live *l = c->data;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    q.tasks = &l->found->info->task;
+    q.n_tasks = 1;
+    q.changes = true;
+    call_ask(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+             &l->answer);
+    call_then(c, answer_changes);
+}
+
+void docker_show_changes(struct call *c) {
+    docker_find_container(c, &begin(c)->found);
+    call_then(c, ask_changes);
 }
 
 /* --- stats ------------------------------------------------------------------------------------- */
@@ -195,6 +237,10 @@ void docker_show_stats(struct call *c) {
     struct live *l = begin(c);
     l->stream = route_flag(http_query(c->http, "stream"), true);
     l->once = route_flag(http_query(c->http, "one-shot"), false);
+    if (l->once && l->stream) {
+        call_refuse(c, 400, "cannot have stream=true and one-shot=true");
+        return;
+    }
     docker_find_container(c, &l->found);
     call_then(c, ask_node);
 }

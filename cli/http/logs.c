@@ -24,7 +24,7 @@ struct logs {
     int64_t since_ns, until_ns;
     int32_t tail;
     uint64_t seen; /* TaskInspectAnswer.mark */
-    bool follow, stamps, tty;
+    bool follow, stamps, tty, attached;
     bool streams[3]; /* asked for: 1 stdout, 2 stderr */
     bool within[3];  /* a line whose end has not come */
     /* Of a service, with `details`: each line says whose it is. */
@@ -206,16 +206,31 @@ static void ended(struct call *c) {
 
 /* --- the request ------------------------------------------------------------------------------- */
 
+static bool pass_over(void *ctx, const char *data, size_t n) {
+    (void) ctx;
+    (void) data;
+    (void) n;
+    return true;
+}
+
 static void begin_answer(struct call *c) {
     const struct logs *l = c->data;
-    call_stream(c, l->tty ? "application/vnd.docker.raw-stream"
-                          : "application/vnd.docker.multiplexed-stream");
+    const char *type =
+        l->tty ? "application/vnd.docker.raw-stream" : "application/vnd.docker.multiplexed-stream";
+    if (l->attached)
+        call_upgrade(c, type, pass_over);
+    else
+        call_stream(c, type);
 }
 
 static void begin(struct call *c) {
     struct logs *l = c->data;
     const Orlop__TaskInspectAnswer *t = l->found;
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    if (t->spec && t->spec->logging && str_eq(t->spec->logging->driver, "none")) {
+        call_refuse(c, 501, "configured logging driver does not support reading");
+        return;
+    }
     l->app = need(mem_strdup(t->info->app));
     l->name = need(mem_strdup(t->info->name));
     l->tty = t->spec && t->spec->tty;
@@ -262,6 +277,15 @@ static struct logs *read_query(struct call *c) {
 void docker_read_logs(struct call *c) {
     struct logs *l = read_query(c);
     if (!l) return;
+    docker_find_container(c, &l->found);
+    call_then(c, begin);
+}
+
+void docker_attach_logs(struct call *c, bool follow) {
+    struct logs *l = read_query(c);
+    if (!l) return;
+    l->attached = true;
+    l->follow = follow;
     docker_find_container(c, &l->found);
     call_then(c, begin);
 }

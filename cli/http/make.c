@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Networks and volumes that clients make and remove. Orlop has one kind of each: who names another one hears so. */
+#include <errno.h>
 #include <stdio.h>
 #include <sys/random.h>
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/create.h"
+#include "cli/docker/create_parts.h"
 #include "cli/docker/inspect.h"
+#include "cli/docker/network.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 
@@ -13,7 +17,9 @@ struct making {
     char *name;
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *volumes;
+    const Orlop__NetworkListAnswer *networks;
     const Orlop__Empty *empty;
+    struct err why;
 };
 
 static struct making *begin(struct call *c) {
@@ -53,12 +59,67 @@ static const struct shape network_shape[] = {
     {"Name Driver Scope", SHAPE_TEXT, NULL},
     {"CheckDuplicate Internal Attachable EnableIPv4", SHAPE_FLAG, NULL},
     {"IPAM", SHAPE_OBJECT, ipam_shape},
-    {"Labels", SHAPE_PAIRS, NULL},
+    {"Labels Options", SHAPE_PAIRS, NULL},
     {0}};
 
 static void say_network(struct call *c) {
     const struct making *m = c->data;
-    call_answer(c, 201, json_pack("{s:s, s:s}", "Id", m->name, "Warning", ""));
+    char id[DOCKER_ID_MAX];
+    bool options = json_object_size(json_object_get(c->body, "Options")) > 0;
+    call_answer(c, 201,
+                json_pack("{s:s, s:s}", "Id", docker_id_of(m->name, id), "Warning",
+                          options ? "Options have no effect on a network of Orlop" : ""));
+}
+
+/* Those that would keep somebody out must not be passed over. */
+static bool check_options(struct call *c) {
+    const json_t *options = json_object_get(c->body, "Options");
+    const char *key = "com.docker.network.bridge.enable_icc";
+    bool refused = !route_flag(json_string_value(json_object_get(options, key)), true);
+    if (!refused) key = "com.docker.network.bridge.host_binding_ipv4";
+    if (!refused)
+        refused = *shape_text(options, key) && !str_eq(shape_text(options, key), "0.0.0.0");
+    if (!refused) key = "encrypted";
+    if (!refused && !json_object_get(options, key)) return true;
+    call_refuse(c, 400, "Options: %s is not supported by Orlop", key);
+    return false;
+}
+
+/* For docker_shown_network. */
+static void keep_sent(struct call *c, Orlop__Network *n) {
+    const json_t *addresses =
+        json_array_get(json_object_get(json_object_get(c->body, "IPAM"), "Config"), 0);
+    const char *scope = shape_text(c->body, "Scope");
+    bool overlay = str_eq(shape_text(c->body, "Driver"), "overlay");
+    if (!*scope) scope = overlay ? "swarm" : "local";
+    json_t *sent =
+        need(json_pack("{s:s, s:s, s:b, s:O*, s:O*}", "Driver", overlay ? "overlay" : "bridge",
+                       "Scope", scope, "Attachable", shape_flag(c->body, "Attachable"), "Options",
+                       json_object_get(c->body, "Options"), "AuxiliaryAddresses",
+                       json_object_get(addresses, "AuxiliaryAddresses")));
+    auto_free char *text = need(json_dumps(sent, JSON_COMPACT));
+    create_add_pair(&n->labels, &n->n_labels, DOCKER_MADE, text, &c->arena);
+    json_decref(sent);
+}
+
+/* True: it is answered. */
+static bool refuse_predefined(struct call *c, const char *name) {
+    if (!docker_is_predefined(name)) return false;
+    call_refuse(c, 403, "%s is a pre-defined network and cannot be created or removed", name);
+    return true;
+}
+
+void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct err *why) {
+    Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
+    Orlop__Network n = ORLOP__NETWORK__INIT;
+    Orlop__RequestId id;
+    for (size_t i = 0; i < app->n_networks; i++)
+        if (str_eq(app->networks[i]->name, CREATE_BRIDGE)) n.name = n.key = app->networks[i]->name;
+    if (!*n.name) return;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.network = &n;
+    call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &orlop__write_answer__descriptor, ret, why);
 }
 
 static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n) {
@@ -89,7 +150,7 @@ void docker_create_network(struct call *c) {
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
     Orlop__RequestId id;
-    if (!m) return;
+    if (!m || refuse_predefined(c, m->name) || !check_options(c)) return;
     const char *driver = json_string_value(json_object_get(c->body, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
         call_refuse(c, 400, "Driver: Orlop has no networks of the kind %s", driver);
@@ -97,6 +158,7 @@ void docker_create_network(struct call *c) {
     }
     if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
     n.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &n.n_labels);
+    keep_sent(c, &n);
     n.name = n.key = m->name;
     n.internal = json_is_true(json_object_get(c->body, "Internal"));
     call_request_id(c, &id);
@@ -111,17 +173,32 @@ static void say_done(struct call *c) {
     call_answer_text(c, 204, "text/plain", "");
 }
 
-void docker_remove_network(struct call *c) {
-    struct making *m = begin(c);
+static void say_network_removed(struct call *c) {
+    const struct making *m = c->data;
+    if (m->why.code == -EBUSY)
+        call_refuse(c, 403, "%s: it has active endpoints", m->why.text);
+    else if (m->why.code)
+        call_fail(c, &m->why);
+    else
+        say_done(c);
+}
+
+static void remove_network(struct call *c) {
+    struct making *m = c->data;
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
-    c->kind = "network";
+    q.name = call_text(c, docker_network_named(m->networks, c->name));
+    if (refuse_predefined(c, q.name)) return;
     call_request_id(c, &id);
     q.request = &id;
-    q.name = c->name;
-    call_ask(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &orlop__write_answer__descriptor,
-             &m->written);
-    call_then(c, say_done);
+    call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &orlop__write_answer__descriptor,
+             &m->written, &m->why);
+    call_then(c, say_network_removed);
+}
+
+void docker_remove_network(struct call *c) {
+    docker_ask_networks(c, &begin(c)->networks);
+    call_then(c, remove_network);
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */
@@ -142,6 +219,10 @@ static void say_volume(struct call *c) {
 static void find_volume(struct call *c) {
     struct making *m = c->data;
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    if (m->why.code && m->why.code != -EEXIST) { /* one that is there is answered as it is */
+        call_fail(c, &m->why);
+        return;
+    }
     call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
              &m->volumes);
     call_then(c, say_volume);
@@ -170,7 +251,8 @@ void docker_create_volume(struct call *c) {
     q.unnamed = !*m->name;
     if (q.unnamed) m->name = made_up_name(c);
     q.name = m->name;
-    call_ask(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &m->empty);
+    call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &m->empty,
+             &m->why);
     call_then(c, find_volume);
 }
 
@@ -179,6 +261,8 @@ void docker_remove_volume(struct call *c) {
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     c->kind = "volume";
     q.name = c->name;
-    call_ask(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &m->empty);
+    q.unless_named = true; /* by a container that does not run, too */
+    (route_flag(http_query(c->http, "force"), false) ? call_ask_if : call_ask)(
+        c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &m->empty);
     call_then(c, say_done);
 }

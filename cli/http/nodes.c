@@ -87,6 +87,33 @@ void docker_inspect_swarm(struct call *c) {
     ask_nodes(c, answer_swarm);
 }
 
+static void say_own_node(struct call *c) {
+    const Orlop__NodeInfo *own = own_node(((struct nodes *) c->data)->all);
+    call_answer(c, 200, json_string(own ? own->name : ""));
+}
+
+/* Scripts begin with it. What they ask for is so already; a setting that they name would be without effect. */
+void docker_init_swarm(struct call *c) {
+    static const struct shape none[] = {{0}};
+    static const struct shape spec[] = {
+        {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig", SHAPE_OBJECT,
+         none},
+        {0}};
+    static const struct shape members[] = {
+        {"ListenAddr AdvertiseAddr SubnetSize", SHAPE_ANY, NULL}, /* until others join */
+        {"Spec", SHAPE_OBJECT, spec},
+        {0}};
+    (void) begin(c);
+    if (call_body(c, members)) ask_nodes(c, say_own_node);
+}
+
+/* With the status that clients expect of a node which has no swarm to leave. */
+void docker_leave_swarm(struct call *c) {
+    call_refuse(c, 503,
+                "every machine of Orlop is a swarm, and stays one; 'orlop node rm' takes one out "
+                "of a cluster");
+}
+
 /* --- who looks --------------------------------------------------------------------------------- */
 
 bool docker_check_version(struct call *c, uint64_t now) {

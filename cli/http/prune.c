@@ -9,6 +9,7 @@
 #include "cli/docker/create_parts.h"
 #include "cli/docker/image.h"
 #include "cli/docker/inspect.h"
+#include "cli/docker/network.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
 #include "docker.h"
@@ -23,7 +24,9 @@ struct pruning {
     bool all; /* images and volumes with a name, too */
     const void *list, *answer;
     const Orlop__WriteAnswer *written;
-    size_t at; /* in LIST */
+    const Orlop__TaskUsageAnswer *usage;
+    uint64_t bytes; /* that are free now */
+    size_t at;      /* in LIST */
     struct err why;
 };
 
@@ -87,10 +90,10 @@ static bool note(struct call *c, const char *name) {
     return false;
 }
 
-/* Nobody has measured what they took. */
 static void answer(struct call *c, const char *key) {
     const struct pruning *p = c->data;
-    call_answer(c, 200, json_pack("{s:O, s:i}", key, p->deleted, "SpaceReclaimed", 0));
+    call_answer(c, 200,
+                json_pack("{s:O, s:I}", key, p->deleted, "SpaceReclaimed", (json_int_t) p->bytes));
 }
 
 /* --- containers -------------------------------------------------------------------------------- */
@@ -102,7 +105,10 @@ static Orlop__TaskInfo *task_at(const struct pruning *p) {
 }
 
 static void container_removed(struct call *c) {
-    const Orlop__TaskInfo *t = task_at(c->data);
+    struct pruning *p = c->data;
+    const Orlop__TaskInfo *t = task_at(p);
+    for (size_t i = 0; !p->why.code && p->usage && i < p->usage->n_tasks; i++)
+        if (str_eq(p->usage->tasks[i]->task, t->task)) p->bytes += p->usage->tasks[i]->root_bytes;
     if (note(c, container_id(t->container, t->task))) next_container(c);
 }
 
@@ -115,7 +121,7 @@ static void remove_its_app(struct call *c) {
         call_then(c, container_removed);
         return;
     }
-    docker_remove_app(c, t->app, &p->written);
+    docker_remove_app(c, t->app, false, &p->written);
     call_await_removal(c, t->app, PATIENCE_MS,
                        container_removed); /* its networks may be pruned next */
 }
@@ -128,7 +134,7 @@ static void next_container(struct call *c) {
         Orlop__TaskInfo *t = task_at(p);
         /* One that is no longer current, and was not stopped, is being restarted or replaced. */
         if (!t->newest || !container_has_ended(t) || !(t->current || t->stopped) ||
-            !is_meant(p, docker_labels(t), t->created_unix_ms))
+            !is_meant(p, docker_labels(t), docker_created_ms(t)))
             continue;
         call_request_id(c, &id);
         q.request = &id;
@@ -144,13 +150,28 @@ static void next_container(struct call *c) {
     answer(c, "ContainersDeleted");
 }
 
+static void measure_containers(struct call *c) {
+    struct pruning *p = c->data;
+    const Orlop__TaskListAnswer *all = p->list;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    q.sizes = true;
+    q.tasks = need(arena_alloc(&c->arena, (all->n_tasks + 1) * sizeof *q.tasks));
+    for (size_t i = 0; i < all->n_tasks; i++)
+        if (all->tasks[i]->newest && container_has_ended(all->tasks[i]))
+            q.tasks[q.n_tasks++] = all->tasks[i]->task;
+    if (q.n_tasks)
+        call_try(c, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &p->usage, &p->why);
+    call_then(c, next_container);
+}
+
 void docker_prune_containers(struct call *c) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     struct pruning *p = begin(c, ",label,label!,until,");
     if (!p) return;
     q.all = true;
     call_ask(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &p->list);
-    call_then(c, next_container);
+    call_then(c, measure_containers);
 }
 
 /* --- networks ---------------------------------------------------------------------------------- */
@@ -170,7 +191,8 @@ static void next_network(struct call *c) {
     Orlop__RequestId id;
     for (; p->at < all->n_networks; p->at++) {
         const Orlop__NetworkInfo *n = all->networks[p->at];
-        if (*n->app || !is_meant(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
+        if (*n->app || docker_is_predefined(n->name) ||
+            !is_meant(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
             continue;
         call_request_id(c, &id);
         q.request = &id;
@@ -197,9 +219,15 @@ void docker_prune_networks(struct call *c) {
 static void next_volume(struct call *c);
 
 static void volume_removed(struct call *c) {
-    const struct pruning *p = c->data;
+    struct pruning *p = c->data;
     const Orlop__VolumeListAnswer *all = p->list;
+    if (!p->why.code) p->bytes += all->volumes[p->at]->size_bytes;
     if (note(c, all->volumes[p->at]->name)) next_volume(c);
+}
+
+/* Those that containers were made with are their apps', which tell no labels. */
+static bool is_anonymous(const Orlop__VolumeInfo *v) {
+    return v->unnamed || (strlen(v->name) == DOCKER_ID_MAX - 1 && docker_may_be_id(v->name));
 }
 
 static void next_volume(struct call *c) {
@@ -208,7 +236,7 @@ static void next_volume(struct call *c) {
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     for (; p->at < all->n_volumes; p->at++) {
         const Orlop__VolumeInfo *v = all->volumes[p->at];
-        if (v->in_use || !(p->all || v->unnamed) ||
+        if (v->in_use || !(p->all || is_anonymous(v)) ||
             !is_meant(p, docker_pairs(v->labels, v->n_labels), v->created_unix_ms))
             continue;
         q.name = v->name;
@@ -226,6 +254,8 @@ void docker_prune_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     struct pruning *p = begin(c, ",all,label,label!,");
     if (!p || !read_all(c, "all", true)) return;
+    p->all |= route_is_before(http_path(c->http), 42);
+    q.sizes = true;
     call_ask(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
              &p->list);
     call_then(c, next_volume);

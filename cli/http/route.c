@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <regex.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -43,6 +44,11 @@ const char *route_path(const char *path, struct err *err) {
     return s;
 }
 
+bool route_is_before(const char *path, unsigned minor) {
+    unsigned named;
+    return str_starts(path, "/v1.") && number(path + strlen("/v1."), &named) && named < minor;
+}
+
 bool route_fits(const char *pattern, const char *path, char name[static ROUTE_NAME_MAX]) {
     const char *star = strchr(pattern, '*');
     if (!star) return str_eq(pattern, path);
@@ -71,6 +77,45 @@ static bool is_known(const char *known, const char *name) {
     return false;
 }
 
+enum { PATTERN_MAX = 256, PATTERN_REPEATS = 8 };
+
+static bool is_plain(const char *pattern) {
+    return !strpbrk(pattern, ".*+?()[]{}|\\^$");
+}
+
+/* The C library writes out what is repeated, so that a few counts or nested repetitions take all memory; and what refers back
+ * takes all time. */
+static bool is_modest(const char *pattern) {
+    unsigned repeats = 0;
+    for (const char *p = pattern; *p; p++) {
+        if (*p == '{' || (*p == '\\' && (!p[1] || isdigit((unsigned char) *++p)))) return false;
+        repeats += strchr("*+?", *p) != NULL;
+    }
+    return repeats <= PATTERN_REPEATS && strlen(pattern) <= PATTERN_MAX;
+}
+
+/* The last few are kept: a list asks for each of its rows. NULL: it is none that we take. */
+static const regex_t *compile(const char *pattern) {
+    static struct {
+        char text[PATTERN_MAX + 1];
+        regex_t compiled;
+    } kept[8];
+    static size_t next;
+    char posix[3 * PATTERN_MAX], *to = posix;
+    if (!*pattern || !is_modest(pattern)) return NULL;
+    for (size_t i = 0; i < array_len(kept); i++)
+        if (str_eq(kept[i].text, pattern)) return &kept[i].compiled;
+    for (const char *p = pattern; *p; p += *p == '\\' ? 2 : 1)
+        to = str_starts(p, "\\d") ? mempcpy(to, "[0-9]", 5) : mempcpy(to, p, *p == '\\' ? 2 : 1);
+    *to = '\0';
+    size_t at = next++ % array_len(kept);
+    if (*kept[at].text) regfree(&kept[at].compiled);
+    *kept[at].text = '\0';
+    if (regcomp(&kept[at].compiled, posix, REG_EXTENDED | REG_NOSUB) != 0) return NULL;
+    snprintf(kept[at].text, sizeof kept[at].text, "%s", pattern);
+    return &kept[at].compiled;
+}
+
 /* The values as a list of texts; NULL: they are none. */
 static json_t *values_of(const char *name, json_t *from, struct err *err) {
     json_t *list = need(json_array()), *each;
@@ -88,11 +133,13 @@ static json_t *values_of(const char *name, json_t *from, struct err *err) {
         }
     }
     json_array_foreach(list, i, each) {
-        if (!fits || !str_eq(name, "name") || !strpbrk(json_string_value(each), "*+?()[]{}|\\"))
-            continue;
+        const char *text = json_string_value(each);
+        if (!fits || !str_eq(name, "name") || is_plain(text) || compile(text)) continue;
         json_decref(list);
         (void) err_say(err, -EINVAL,
-                       "filter 'name': of patterns only ^ and $ around a name are understood here");
+                       "filter 'name': a pattern is a regular expression of at most %d bytes and "
+                       "%d repetitions, without counts and references",
+                       PATTERN_MAX, PATTERN_REPEATS);
         return NULL;
     }
     if (fits) return list;
@@ -142,15 +189,23 @@ bool route_allows(const json_t *filters, const char *name, const char *value) {
     return !values;
 }
 
-/* "web", "^/web", "web$", "^web$" */
+bool route_allows_flag(const json_t *filters, const char *name, bool value) {
+    json_t *values = json_object_get(filters, name), *each;
+    size_t i;
+    json_array_foreach(values, i, each) {
+        if (route_flag(json_string_value(each), false) == value) return true;
+    }
+    return !values;
+}
+
+const char *route_first(const json_t *filters, const char *name) {
+    return json_string_value(json_array_get(json_object_get(filters, name), 0));
+}
+
 static bool is_meant(const char *pattern, const char *value) {
-    bool first = *pattern == '^';
-    size_t n = strlen(pattern += first), have = strlen(value);
-    bool last = n && pattern[n - 1] == '$';
-    n -= last;
-    if (first) return strncmp(value, pattern, n) == 0 && (!last || have == n);
-    if (last) return have >= n && memcmp(value + have - n, pattern, n) == 0;
-    return strstr(value, pattern) != NULL;
+    if (is_plain(pattern)) return strstr(value, pattern) != NULL;
+    const regex_t *compiled = compile(pattern);
+    return compiled && regexec(compiled, value, 0, NULL, 0) == 0;
 }
 
 bool route_allows_part(const json_t *filters, const char *name, const char *value) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* cli/http/route.h - which function of Docker's API a path means, and the filters behind it. Pure.
  *
- * Thread   [any].
+ * Thread   one: the last regular expressions are kept.
  */
 #ifndef ORLOP_CLI_HTTP_ROUTE_H
 #define ORLOP_CLI_HTTP_ROUTE_H
@@ -19,6 +19,9 @@ enum { ROUTE_NAME_MAX = 512, ROUTE_VERSION_MIN = 24, ROUTE_VERSION_MAX = 45 };
 /* PATH behind "/v1.NN", which may be missing. NULL: ERR says that the version is none of ours. */
 const char *route_path(const char *path, struct err *err);
 
+/* Does PATH name a version before 1.MINOR? */
+bool route_is_before(const char *path, unsigned minor);
+
 /* Does PATH fit PATTERN? "*" in it is a name of one or more characters, slashes too; it is put in NAME. */
 bool route_fits(const char *pattern, const char *path, char name[static ROUTE_NAME_MAX]);
 
@@ -30,12 +33,15 @@ bool route_flag(const char *text, bool missing);
 json_t *route_filters(const char *text, const char *known, struct err *err);
 /* Is NAME not among FILTERS, or VALUE one of its values? */
 bool route_allows(const json_t *filters, const char *name, const char *value);
+/* The same where the values are "true", "1", "false", ... */
+bool route_allows_flag(const json_t *filters, const char *name, bool value);
+const char *route_first(const json_t *filters, const char *name); /* its first value; NULL: none */
 /* The same for `label`: each "KEY" or "KEY=VALUE" must be in LABELS, an object. */
 bool route_allows_labels(const json_t *filters, const json_t *labels);
 bool route_has_labels(const json_t *values, const json_t *labels); /* of a filter of another name */
 /* For `label!`: LABELS has not all of them. */
 bool route_allows_other_labels(const json_t *filters, const json_t *labels);
-/* For `name` and `id`: one of the values is a part of VALUE, its beginning ("^we"), its end ("b$") or all of it. */
+/* For `name` and `id`: one of the values, a regular expression, fits a part of VALUE. */
 bool route_allows_part(const json_t *filters, const char *name, const char *value);
 /* For the same in Swarm's part: VALUE begins with one of the values. */
 bool route_allows_beginning(const json_t *filters, const char *name, const char *value);

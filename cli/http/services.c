@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
+#include "cli/docker/network.h"
 #include "cli/docker/service.h"
 #include "docker.h"
 #include "runtime/base/map.h"
@@ -53,10 +54,22 @@ static json_t *wanted_spec(const struct swarm_service *one) {
     return swarm_spec(one->of->app, one->def);
 }
 
+/* deploy.c takes them back. Returns SPEC. */
+static json_t *with_network_ids(json_t *spec) {
+    char id[DOCKER_ID_MAX];
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(json_object_get(spec, "TaskTemplate"), "Networks"), i,
+                       each) {
+        create_set(each, "Target", json_string(docker_id_of(shape_text(each, "Target"), id)));
+    }
+    return spec;
+}
+
 static void show_all(struct call *c) {
     struct services *s = c->data;
     for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
-        json_t *spec = wanted_spec(one);
+        json_t *spec = with_network_ids(wanted_spec(one));
         one->shown = swarm_service(spec, one->of, one->def, one->now, one->updated_unix_ms);
         json_decref(spec);
     }
@@ -183,7 +196,7 @@ static void answer_one(struct call *c) {
     for (size_t i = 0; before && i < before->app->n_services; i++)
         if (str_eq(before->app->services[i]->name, one->def->name))
             create_set(one->shown, "PreviousSpec",
-                       swarm_spec(before->app, before->app->services[i]));
+                       with_network_ids(swarm_spec(before->app, before->app->services[i])));
     call_answer(c, 200, json_incref(one->shown));
 }
 

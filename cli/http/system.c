@@ -6,9 +6,14 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/inspect.h"
 #include "cli/screen/render.h"
 #include "docker.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+
+/* Clients compare it with versions of Docker: the one whose API this is. Orlop's own is a component. */
+#define ENGINE_VERSION "26.1.0-orlop"
 
 void docker_ping(struct call *c) {
     call_answer_text(c, 200, "text/plain; charset=utf-8", "OK");
@@ -27,14 +32,15 @@ static void answer_version(struct call *c) {
     const char *arch = architecture(u.machine);
     json_t *engine =
         json_pack("{s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s}}", "Name", "Engine", "Version",
-                  v->version, "Details", "ApiVersion", ROUTE_VERSION, "MinAPIVersion",
+                  ENGINE_VERSION, "Details", "ApiVersion", ROUTE_VERSION, "MinAPIVersion",
                   ROUTE_VERSION_OLDEST, "Arch", arch, "Os", "linux", "KernelVersion", u.release);
-    call_answer(c, 200,
-                json_pack("{s:{s:s}, s:[o], s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}",
-                          "Platform", "Name", "Orlop", "Components", engine, "Version", v->version,
-                          "ApiVersion", ROUTE_VERSION, "MinAPIVersion", ROUTE_VERSION_OLDEST, "Os",
-                          "linux", "Arch", arch, "KernelVersion", u.release, "GitCommit", "",
-                          "GoVersion", "", "BuildTime", ""));
+    call_answer(
+        c, 200,
+        json_pack("{s:{s:s}, s:[o, {s:s, s:s}], s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}",
+                  "Platform", "Name", "Orlop", "Components", engine, "Name", "Orlop", "Version",
+                  v->version, "Version", ENGINE_VERSION, "ApiVersion", ROUTE_VERSION,
+                  "MinAPIVersion", ROUTE_VERSION_OLDEST, "Os", "linux", "Arch", arch,
+                  "KernelVersion", u.release, "GitCommit", "", "GoVersion", "", "BuildTime", ""));
 }
 
 void docker_version(struct call *c) {
@@ -54,7 +60,6 @@ void docker_plugin(struct call *c) {
 /* --- info -------------------------------------------------------------------------------------- */
 
 struct info {
-    const Orlop__VersionAnswer *version;
     const Orlop__NodeListAnswer *nodes;
     const Orlop__TaskListAnswer *tasks;
     const Orlop__ImageListAnswer *images;
@@ -84,6 +89,21 @@ static struct totals count(const struct info *i) {
     return t;
 }
 
+static void add_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
+    const Orlop__Inventory *first = nodes->n_nodes ? nodes->nodes[0]->inventory : NULL;
+    bool v2 = first && str_eq(first->cgroup_mode, "v2");
+    json_t *more = need(json_pack(
+        "{s:s, s:s, s:b, s:b, s:b, s:b, s:b, s:b, s:b, s:b, s:s, s:{s:{}}, s:[s], s:[], s:[], s:s, "
+        "s:o}",
+        "CgroupDriver", "cgroupfs", "CgroupVersion", v2 ? "2" : "1", "SwapLimit", 1, "CpuCfsPeriod",
+        1, "CPUShares", 1, "CPUSet", 1, "OomKillDisable", !v2, "Debug", 0, "ExperimentalBuild", 0,
+        "LiveRestoreEnabled", 1, "DefaultRuntime", "runc", "Runtimes", "runc", "SecurityOptions",
+        "name=seccomp,profile=builtin", "Labels", "DriverStatus", "IndexServerAddress",
+        "https://index.docker.io/v1/", "SystemTime", docker_stamp(clock_unix_ms())));
+    ensure(json_object_update(to, more) == 0);
+    json_decref(more);
+}
+
 /* Of several nodes what they have together; the names are those of this one. */
 static void answer_info(struct call *c) {
     const struct info *i = c->data;
@@ -91,21 +111,23 @@ static void answer_info(struct call *c) {
     struct utsname u;
     ensure(uname(&u) == 0);
     json_t *j = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "ID", u.nodename, "Name",
-                          u.nodename, "ServerVersion", i->version->version, "OSType", "linux",
+                          u.nodename, "ServerVersion", ENGINE_VERSION, "OSType", "linux",
                           "OperatingSystem", "Linux", "Architecture", u.machine, "KernelVersion",
                           u.release, "Driver", "overlay2", "LoggingDriver", "json-file");
     json_t *more = json_pack(
-        "{s:i, s:i, s:i, s:i, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:n, s:{s:[s], s:[s], s:n, s:[s, "
+        "{s:i, s:i, s:i, s:i, s:i, s:i, s:I, s:b, s:b, s:b, s:b, s:n, s:{s:[s], s:[s, s, s, s], "
+        "s:n, s:[s, "
         "s, s]}, "
         "s:o}",
         "Containers", t.containers, "ContainersRunning", t.running, "ContainersPaused", t.paused,
         "ContainersStopped", t.stopped, "Images", (int) i->images->n_images, "NCPU",
         (int) (t.cpu_millis / 1000), "MemTotal", (json_int_t) t.memory_bytes, "MemoryLimit", 1,
         "CpuCfsQuota", 1, "PidsLimit", 1, "IPv4Forwarding", 1, "Warnings", "Plugins", "Volume",
-        "local", "Network", "overlay", "Authorization", "Log", "json-file", "journald", "syslog",
-        "Swarm", docker_swarm_info(i->nodes));
+        "local", "Network", "bridge", "host", "null", "overlay", "Authorization", "Log",
+        "json-file", "journald", "syslog", "Swarm", docker_swarm_info(i->nodes));
     ensure(j && more && json_object_update(j, more) == 0);
     json_decref(more);
+    add_settings(j, i->nodes);
     call_answer(c, 200, j);
 }
 
@@ -114,7 +136,6 @@ void docker_info(struct call *c) {
     Orlop__TaskListRequest all = ORLOP__TASK_LIST_REQUEST__INIT;
     struct info *i = c->data = need(arena_alloc(&c->arena, sizeof *i));
     all.all = true;
-    call_ask(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &i->version);
     call_ask(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &i->nodes);
     call_ask(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
              &i->tasks);

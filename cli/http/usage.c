@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What takes room: `docker system df`. Orlop measures images alone: a volume's size is -1, which is "not known" to Docker's
- * clients, and a container has none. */
+/* What takes room: `docker system df`. Of a volume that lies elsewhere the size is -1, which is "not known" to Docker's clients. */
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/create_parts.h"
@@ -27,7 +26,7 @@ static void add_user(json_t *users, const char *of) {
     create_set(users, of, json_integer(shape_integer(users, of) + 1));
 }
 
-static json_t *count_users(const json_t *containers) {
+json_t *docker_count_users(const json_t *containers) {
     json_t *users = need(json_object()), *each, *mount;
     size_t i, k;
     json_array_foreach(containers, i, each) {
@@ -60,9 +59,9 @@ static void answer(struct call *c) {
     for (size_t i = 0; i < r->volumes->n_volumes; i++) {
         const Orlop__VolumeInfo *v = r->volumes->volumes[i];
         json_t *j = docker_volume(v);
-        create_set(
-            j, "UsageData",
-            json_pack("{s:i, s:I}", "Size", -1, "RefCount", shape_integer(r->users, v->name)));
+        create_set(j, "UsageData",
+                   json_pack("{s:I, s:I}", "Size", *v->path ? (json_int_t) v->size_bytes : -1,
+                             "RefCount", shape_integer(r->users, v->name)));
         create_push(volumes, j);
     }
     call_answer(c, 200,
@@ -74,9 +73,13 @@ static void answer(struct call *c) {
 static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeListAnswer *volumes) {
     struct room *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
     Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__VolumeListRequest measured = ORLOP__VOLUME_LIST_REQUEST__INIT;
     *r = (struct room){
-        .containers = containers, .users = count_users(containers), .volumes = volumes};
+        .containers = containers, .users = docker_count_users(containers), .volumes = volumes};
     c->fini = fini;
+    measured.sizes = true;
+    call_ask(c, ORLOP__METHOD__VOLUME_LIST, &measured.base, &orlop__volume_list_answer__descriptor,
+             &r->volumes);
     call_ask(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
              &r->images);
     call_ask(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &orlop__image_usage_answer__descriptor,
@@ -85,5 +88,5 @@ static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeLi
 }
 
 void docker_show_usage(struct call *c) {
-    docker_gather_containers(c, ask_images);
+    docker_gather_containers(c, true, ask_images);
 }

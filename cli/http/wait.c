@@ -109,7 +109,7 @@ static void look(struct call *c) {
     w->seen = w->found->mark;
     if (w->ended && !w->told && docker_is_leaving(t)) {
         w->told = true;
-        docker_remove_app(c, t->app, &w->written);
+        docker_remove_app(c, t->app, true, &w->written);
         call_then(c, look_again);
         return;
     }

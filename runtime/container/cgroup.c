@@ -76,6 +76,14 @@ int cgroup_make(const char *parent, const char *name, const struct cgroup_limits
     return r < 0 ? err_wrap(err, r, "cgroup %s", name) : 0;
 }
 
+int cgroup_limit(const char *parent, const char *name, const struct cgroup_limits *limits,
+                 struct err *err) {
+    const struct cgroup_id id = {cgroup__forest(), parent, name};
+    int r = check(&id, err);
+    if (r < 0) return r;
+    return (has_v1(id.forest) ? &cgroup__v1_ops : &cgroup__v2_ops)->limit(&id, limits, err);
+}
+
 int cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage *ret) {
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     int r = check(&id, NULL);

@@ -17,6 +17,7 @@ struct cgroup_id {
 struct cgroup_ops {
     /* LIMITS NULL: only the directory (the v2 half of a hybrid). */
     int (*make)(const struct cgroup_id *id, const struct cgroup_limits *limits, struct err *err);
+    int (*limit)(const struct cgroup_id *id, const struct cgroup_limits *limits, struct err *err);
     int (*usage)(const struct cgroup_id *id, struct cgroup_usage *ret);
     int (*kill)(const struct cgroup_id *id, struct err *err);
     int (*remove)(const struct cgroup_id *id, struct err *err);

@@ -85,8 +85,8 @@ static int limit_cpu(int dir, const struct cgroup_limits *l, struct err *err) {
     return r;
 }
 
-static int set_up(const struct cgroup_tree *t, int dir, const struct cgroup_limits *l,
-                  struct err *err) {
+static int set_limits(const struct cgroup_tree *t, int dir, const struct cgroup_limits *l,
+                      struct err *err) {
     int r = 0;
     if (cgroup__tree_has(t, "memory")) r = limit_memory(dir, l, err);
     if (r == 0 && cgroup__tree_has(t, "cpu")) r = limit_cpu(dir, l, err);
@@ -95,8 +95,6 @@ static int set_up(const struct cgroup_tree *t, int dir, const struct cgroup_limi
     if (r == 0 && cgroup__tree_has(t, "cpuset") && l->cpuset)
         r = cgroup__write(dir, "cpuset.cpus", err, "%s", l->cpuset);
     if (r == 0 && cgroup__tree_has(t, "blkio")) r = cgroup__v1_io(dir, l, err);
-    if (r == 0 && cgroup__tree_has(t, "devices"))
-        r = cgroup__v1_devices(dir, l->devices, l->n_devices, err);
     return r;
 }
 
@@ -115,7 +113,10 @@ static int make_in(const struct cgroup_id *id, const struct cgroup_tree *t,
     auto_fd int dir = cgroup__make_dir(parent, id->name, err);
     if (dir < 0) return dir;
     r = cpuset ? inherit_cpuset(parent, dir, err) : 0;
-    return r < 0 ? r : set_up(t, dir, l, err);
+    if (r == 0) r = set_limits(t, dir, l, err);
+    if (r == 0 && cgroup__tree_has(t, "devices"))
+        r = cgroup__v1_devices(dir, l->devices, l->n_devices, err);
+    return r;
 }
 
 static int v1_make(const struct cgroup_id *id, const struct cgroup_limits *limits,
@@ -125,6 +126,20 @@ static int v1_make(const struct cgroup_id *id, const struct cgroup_limits *limit
         const struct cgroup_tree *t = &id->forest->v1[i];
         r = make_in(id, t, limits, err);
         if (r < 0) (void) err_wrap(err, r, "%s", t->controllers);
+    }
+    return r;
+}
+
+static int v1_limit(const struct cgroup_id *id, const struct cgroup_limits *l, struct err *err) {
+    int r = check_controllers(id->forest, l, err);
+    for (size_t i = 0; r == 0 && i < id->forest->n_v1; i++) {
+        const struct cgroup_tree *t = &id->forest->v1[i];
+        auto_fd int dir = cgroup__open(id->forest, t, id->parent, id->name);
+        if (dir < 0) return err_set(err, dir, "open its cgroup of %s", t->controllers);
+        /* The kernel lets memory alone never be more than it is with swap. */
+        if (l->memory_bytes && cgroup__tree_has(t, "memory"))
+            cgroup__try_write(dir, "memory.memsw.limit_in_bytes", "-1");
+        r = set_limits(t, dir, l, err);
     }
     return r;
 }
@@ -263,4 +278,4 @@ static int v1_remove(const struct cgroup_id *id, struct err *err) {
 }
 
 const struct cgroup_ops cgroup__v1_ops = {
-    .make = v1_make, .usage = v1_usage, .kill = v1_kill, .remove = v1_remove};
+    .make = v1_make, .limit = v1_limit, .usage = v1_usage, .kill = v1_kill, .remove = v1_remove};

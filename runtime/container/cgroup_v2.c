@@ -153,6 +153,14 @@ static int v2_make(const struct cgroup_id *id, const struct cgroup_limits *limit
     return r;
 }
 
+static int v2_limit(const struct cgroup_id *id, const struct cgroup_limits *l, struct err *err) {
+    auto_fd int parent = open_parent(id, l, err);
+    int r = parent < 0 ? parent : check_controllers(parent, l, err);
+    if (r < 0) return r;
+    auto_fd int dir = cgroup__open(id->forest, &id->forest->v2, id->parent, id->name);
+    return dir < 0 ? err_set(err, dir, "open its cgroup") : set_limits(dir, l, err);
+}
+
 /* --- usage --- */
 
 static int missing_is_none(int r) {
@@ -228,4 +236,4 @@ static int v2_remove(const struct cgroup_id *id, struct err *err) {
 }
 
 const struct cgroup_ops cgroup__v2_ops = {
-    .make = v2_make, .usage = v2_usage, .kill = v2_kill, .remove = v2_remove};
+    .make = v2_make, .limit = v2_limit, .usage = v2_usage, .kill = v2_kill, .remove = v2_remove};

@@ -25,8 +25,10 @@ static int read_files(const struct tree_copy *c, int root, int tar, size_t *ret_
     auto_fd int top =
         sys_open_in_root(root, c->path, O_PATH | O_CLOEXEC | (itself ? O_NOFOLLOW : 0), 0);
     if (top < 0) return err_set(err, top, "open %s", c->path);
-    const struct tree_pack how = {
-        .top = top, .name = tree_name_of(c->path, name), .one_mount = c->one_mount, .out = tar};
+    const struct tree_pack how = {.top = top,
+                                  .name = c->name ? c->name : tree_name_of(c->path, name),
+                                  .one_mount = c->one_mount,
+                                  .out = tar};
     return tree_pack(&how, ret_left_out, err);
 }
 

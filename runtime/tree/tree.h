@@ -49,7 +49,8 @@ const char *tree_name_of(const char *path, char buf[static TREE_NAME_MAX]);
 /* What `cp` asks of a container. */
 struct tree_copy {
     const char *path;
-    bool write; /* the tar becomes files */
+    const char *name; /* what is read is called so in the tar; NULL: as PATH says */
+    bool write;       /* the tar becomes files */
     bool follow, one_mount;
     bool into, owners, changes, disks_only;
 };

@@ -20,6 +20,7 @@
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/events.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/images.h"
 
@@ -50,6 +51,11 @@ static void keep(struct sched *s, const char *full, const char *digest, const ch
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_IMAGE_NAME, &m, NULL, NULL);
 }
 
+static void tell(struct sched *s, const char *kind, const char *name, const char *digest) {
+    events_tell(s->events, kind, sched_now_ms(s), "", name, digest);
+    sched__soon(s);
+}
+
 /* A plain node would name the digest of anybody's image: the tenant could run it there, and it would be sent it. */
 static void note_given(struct sched *s, const char *tenant, const char *digest, const char *node) {
     if (route_trusts(s, node)) image_given_note(s, tenant, digest);
@@ -68,6 +74,11 @@ static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, con
         note_given(w->sched, w->tenant, m->digest, node);
         return;
     }
+    tell(w->sched, file ? "image.imported" : "image.pulled",
+         w->full      ? image_name_short(w->full)
+         : m->n_names ? m->names[0]
+                      : m->digest,
+         m->digest);
     if (!file && !w->full && !route_trusts(w->sched, node)) return; /* pulled by its digest */
     for (size_t i = 0; i < m->n_names; i++) {
         auto_free char *full = full_name(m->names[i]);
@@ -132,9 +143,10 @@ void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const Prot
                         const char *node) {
     const Orlop__ImageTagRequest *r = (const void *) req;
     auto_free char *full = full_name(r->to);
-    if (full)
-        keep(s, full, ((const Orlop__ImageTagAnswer *) (const void *) one)->digest, node,
-             ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+    const char *digest = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
+    if (!full) return;
+    keep(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+    tell(s, "image.tagged", image_name_short(full), digest);
 }
 
 /* A plain node takes away the names that it has given, and the one that it was asked to. */
@@ -156,9 +168,12 @@ void image_names_removed(struct sched *s, const ProtobufCMessage *req, const Pro
     for (size_t i = 0; i < m->n_untagged; i++) {
         auto_free char *full = full_name(m->untagged[i]);
         if (!full || map_get(&done, full) || !may_unname(s, req, full, node)) continue;
+        tell(s, "image.untagged", image_name_short(full), "");
         keep(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
         (void) !map_set(&done, full, s); /* without memory the log may have it twice */
     }
+    for (size_t i = 0; route_trusts(s, node) && i < m->n_deleted; i++)
+        tell(s, "image.deleted", m->deleted[i], m->deleted[i]);
     map_fini(&done);
 }
 

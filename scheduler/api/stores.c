@@ -11,6 +11,7 @@
 #include "route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/events.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/volname.h"
@@ -298,10 +299,17 @@ static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *in
     return 0;
 }
 
+static void tell_volume(struct sched *s, const char *kind, const char *name) {
+    events_tell(s->events, kind, sched_now_ms(s), name, tenant_bare(name), "");
+    sched__soon(s);
+}
+
 static void created(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                     const char *node) {
     (void) one;
-    note_home(s, ((const Orlop__VolumeCreateRequest *) (const void *) req)->name, node);
+    const char *name = ((const Orlop__VolumeCreateRequest *) (const void *) req)->name;
+    if (!stay_node(&s->state, name)) tell_volume(s, "volume.created", name);
+    note_home(s, name, node);
 }
 
 void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -360,6 +368,7 @@ static void removed(struct sched *s, const ProtobufCMessage *req, const Protobuf
     const Orlop__VolumeRef *r = (const void *) req;
     const char *home = stay_node(&s->state, r->name);
     char copy[STAY_COPY_MAX];
+    tell_volume(s, "volume.removed", r->name);
     if (home && str_eq(home, node)) note_home(s, r->name, "");
     if (stay_node(&s->state, stay_copy(r->name, node, copy))) note_home(s, copy, "");
 }

@@ -126,7 +126,13 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskIn
 
 void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__TaskInspectRequest *r = (const void *) req;
-    if (r->hold_ms && r->seen_mark && strlen(r->task) < TENANT_FULL_MAX) /* no name is longer */
+    const struct task *t = r->any_beginning && !names_task(&s->state, r->app, r->task)
+                               ? names_container(&s->state, r->app, r->task)
+                               : NULL;
+    if (t)
+        answer(s, stream, r->app, t->id, r->without_values);
+    else if (r->hold_ms && r->seen_mark &&
+             strlen(r->task) < TENANT_FULL_MAX) /* no name is longer */
         hold(s, stream, r);
     else
         answer(s, stream, r->app, r->task, r->without_values);

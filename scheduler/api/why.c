@@ -325,6 +325,22 @@ static void explain_surroundings(struct why *w, const struct app *a) {
     }
 }
 
+/* Of an app of its own, whose name people have not chosen: so are those of Swarm. NULL: none is called so, or several. */
+static const struct service *lone_service(const struct state *s, const Orlop__WhyRequest *r) {
+    const struct service *found = NULL;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const struct service *svc = map_get(&a->services, r->subject);
+        if (!svc || map_len(&a->services) > 1 || !tenant_same(r->app, a->name) ||
+            !str_starts(tenant_bare(a->name), "service-"))
+            continue;
+        if (found) return NULL;
+        found = svc;
+    }
+    return found;
+}
+
 static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     const struct state *s = w->d.s;
     const struct service *svc = *r->app ? state_service(s, r->app, r->subject) : NULL;
@@ -332,6 +348,7 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     char full[TENANT_FULL_MAX];
     const struct app *a =
         state_app(s, *r->subject ? tenant_beside(r->app, r->subject, full) : r->app);
+    if (!svc && !t && !a) svc = lone_service(s, r);
     if (svc) {
         explain_service(w, svc, 0);
     } else if (t) {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "proto/tenant.h"
+#include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/words.h"
@@ -19,7 +20,9 @@ struct event {
     const char *kind;
     int64_t time_ms;
     uint64_t idx;
-    bool exited;
+    bool exited, by_itself, inner;
+    char *labels, *networks; /* its own, in one piece; NULL: none */
+    size_t labels_len;
     int32_t exit_code, signal;
     char root[STATE_TASK_ID_MAX], container[STATE_CONTAINER_MAX]; /* made of it when it is read */
     char app[2 * TENANT_NAME_MAX], service[64], task[64], name[STATE_NAME_MAX],
@@ -46,6 +49,7 @@ int events_new(struct events **ret) {
 }
 
 void events_free(struct events *e) {
+    for (size_t i = 0; e && i < e->n; i++) mem_free(e->order[i]->labels);
     mem_free(e);
 }
 
@@ -172,11 +176,60 @@ static struct event *take_out(struct events *e, size_t at) {
 /* At the end of the order. */
 static struct event *make_room(struct events *e, uint32_t owner) {
     struct event *ev = e->n < EVENTS_MAX ? &e->all[e->n] : take_out(e, which_goes(e, owner));
+    mem_free(ev->labels);
     e->whose[e->n] = owner;
     return e->order[e->n++] = ev;
 }
 
-void events_note(struct events *e, const struct change *c) {
+/* Each start makes a task, and a container that is only made is one that has ended. */
+static bool is_inner(const struct change *c) {
+    const struct task *t = c->task;
+    if (c->kind == CHANGE_TASK_CREATED) return !str_eq(task_root(t), t->id);
+    if (c->kind == CHANGE_TASK_DELETED)
+        return (t->older && str_eq(task_root(t->older), task_root(t))) ||
+               (t->newer && str_eq(task_root(t->newer), task_root(t)));
+    return !t->node;
+}
+
+/* Steps on the way are told without. Without memory all are. */
+static void note_labels(struct event *ev, const struct change *c) {
+    const Orlop__Service *def = c->task->def->def;
+    Orlop__TaskState state = c->task->status.state;
+    struct buf b;
+    if ((!def->n_labels && !ev->by_itself) || c->kind == CHANGE_TASK_ASSIGNED ||
+        c->kind == CHANGE_TASK_GONE ||
+        (c->kind == CHANGE_TASK_STATE && state < ORLOP__TASK_STATE__RUNNING))
+        return;
+    buf_init(&b, EVENTS_LABELS_MAX + 2 * EVENTS_TEXT_MAX);
+    for (size_t i = 0; i < def->n_labels; i++) {
+        const Orlop__KeyValue *l = def->labels[i];
+        if (b.len + strlen(l->key) + strlen(l->value) + 2 <= EVENTS_LABELS_MAX)
+            (void) buf_printf(&b, "%s=%s%c", l->key, l->value, 0);
+    }
+    size_t len = b.len;
+    for (size_t i = 0; ev->by_itself && i < def->n_networks; i++) {
+        const Orlop__Network *n = spec_network(c->task->spec, def->networks[i]->network);
+        if (n && b.len - len + strlen(n->name) < EVENTS_TEXT_MAX)
+            (void) buf_printf(&b, "%s%s", b.len > len ? "," : "", n->name);
+    }
+    ev->labels = buf_error(&b) ? NULL : mem_dup(buf_str(&b), b.len + 1);
+    ev->labels_len = ev->labels ? len : 0;
+    ev->networks = ev->labels ? ev->labels + len : NULL;
+    buf_fini(&b);
+}
+
+void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
+                 const char *name, const char *text) {
+    struct event *ev = make_room(e, owner_of(of));
+    *ev = (struct event){.number = e->next++, .kind = kind, .time_ms = time_ms};
+    snprintf(ev->app, sizeof ev->app, "%.*s", (int) tenant_len(of), of);
+    snprintf(ev->name, sizeof ev->name, "%s", name);
+    snprintf(ev->text, sizeof ev->text, "%s", text);
+    str_make_printable(ev->name, ""); /* a node has said them */
+    str_make_printable(ev->text, "");
+}
+
+static struct event *note(struct events *e, const struct change *c) {
     char of[TENANT_FULL_MAX];
     const char *app = c->app ? c->app->name : tenant_full(c->tenant ? c->tenant : "", "", of);
     struct event *ev = make_room(e, owner_of(app));
@@ -192,6 +245,9 @@ void events_note(struct events *e, const struct change *c) {
         ev->exit_code = ev->exited ? c->task->status.exit_code : 0;
         state_task_name(c->task, ev->name);
         KEEP(ev->image, c->task->def->def->image);
+        ev->by_itself = c->task->spec->app->ports_at_run;
+        ev->inner = is_inner(c);
+        note_labels(ev, c);
         if (c->kind == CHANGE_TASK_STOPPING) ev->signal = end_signal(c->task);
         if (c->kind == CHANGE_TASK_STATE && c->task->more->orders.kill) ev->signal = SIGKILL;
     } else if (c->node) {
@@ -200,6 +256,33 @@ void events_note(struct events *e, const struct change *c) {
         KEEP(ev->name, c->network->name);
     }
     write_text(ev, c);
+    return ev;
+}
+
+/* It was over before its node had said that it runs. Docker's clients wait for a start all the same. */
+static bool ran_untold(const struct events *e, const struct change *c) {
+    const struct task *t = c->task;
+    if (c->kind != CHANGE_TASK_STATE || t->status.state < ORLOP__TASK_STATE__STOPPING ||
+        !t->status.started_unix_ms || !t->spec->app->ports_at_run)
+        return false;
+    for (size_t i = e->n; i > 0; i--) {
+        const struct event *ev = e->order[i - 1];
+        if (!str_eq(ev->task, t->id)) continue;
+        if (str_eq(ev->kind, "task.running")) return false;
+        if (str_eq(ev->kind, "task.assigned")) return true;
+    }
+    return false;
+}
+
+void events_note(struct events *e, const struct change *c) {
+    if (ran_untold(e, c)) {
+        struct event *ev = note(e, c);
+        ev->kind = state_kind(ORLOP__TASK_STATE__RUNNING);
+        ev->exited = false;
+        ev->exit_code = ev->signal = 0;
+        *ev->text = '\0';
+    }
+    (void) note(e, c);
 }
 
 const char *events_limit(const struct events *e, const char *app, int64_t since_ms) {
@@ -238,5 +321,9 @@ bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out) {
     out->exit_code = ev->exit_code;
     out->image = (char *) (uintptr_t) ev->image;
     out->signal = ev->signal;
+    out->by_itself = ev->by_itself;
+    out->inner = ev->inner;
+    out->labels = (ProtobufCBinaryData){.len = ev->labels_len, .data = (uint8_t *) ev->labels};
+    if (ev->networks) out->networks = ev->networks;
     return true;
 }

@@ -12,13 +12,16 @@
 #include "api.pb-c.h"
 #include "scheduler/state/state.h"
 
-enum { EVENTS_MAX = 4096, EVENTS_TEXT_MAX = 256 };
+enum { EVENTS_MAX = 4096, EVENTS_TEXT_MAX = 256, EVENTS_LABELS_MAX = 4096 };
 
 struct events;
 
 must_use int events_new(struct events **ret);
 void events_free(struct events *e);
 void events_note(struct events *e, const struct change *c);
+/* What a node has done to the image or volume NAME, which is not in the log. KIND is static; OF as an app's name, or "". */
+void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
+                 const char *name, const char *text);
 
 uint64_t events_next(const struct events *e); /* number of the next event */
 /* The first event from *NUMBER on that is still there, into OUT (strings borrowed until the next events_note), and

@@ -8,8 +8,10 @@
 #include "gate.h"
 #include "place.h"
 #include "preempt.h"
+#include "proto/join.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
@@ -58,6 +60,9 @@ static int place_for(struct plan *p, const struct task *t, struct place *ret, st
     *ret = place_of(p, t);
     int r = rule_joined_node(t, &ret->only, why);
     if (spec_is_global(t->def)) ret->only = state_node_numbered(p->s, t->slot);
+    const char *id = join_any_container(t->def->def);
+    const struct task *joined = id ? names_task(p->s, t->service->app->name, id) : NULL;
+    if (joined && !ret->only) ret->only = joined->node;
     if (old && rule_displaced(old)) ret->but = old->node;
     return r;
 }

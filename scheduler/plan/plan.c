@@ -123,7 +123,7 @@ void plan__remove_app(struct plan *p, const struct app *a) {
         plan__add(p, ORLOP__ENTRY__WHAT_APP_REMOVE, &orlop__app_remove_request__descriptor);
     if (!e) return;
     e->app = a->name;
-    e->leave_networks = true;
+    e->leave_networks = e->volumes = true; /* its own are those without a name */
     e->request = arena_alloc(&p->arena, sizeof *e->request);
     if (!e->request) {
         p->error = -ENOMEM;

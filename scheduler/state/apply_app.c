@@ -297,7 +297,7 @@ static int take_in(struct state *s, struct app **a, const char *name, struct spe
     if (e < 0) return e;
     e = find_or_add(s, *a, name, p, a);
     if (!e) e = apply__take_spec(s, *a, p, r, why);
-    if (!e && r->in_place) apply__take_in_place(s, *a);
+    if (!e && r->in_place) e = apply__take_in_place(s, *a);
     if (!e) e = note_origin(*a, r);
     return e < 0 ? -ENOMEM : 0; /* it was checked before */
 }

@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Who reads an app, changes it and writes it again names the revision that it has read; and may have its containers taken
- * along into the new one, with their files and ids, while none of them runs. */
+ * along into the new one, with their files and ids. One that runs is the one container of its app, and goes on running. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "apply_internal.h"
+#include "blocks.h"
+#include "net.h"
+#include "net_standing.h"
+#include "proto/join.h"
+#include "proto/microvm.h"
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -18,19 +24,130 @@ static uint8_t *pack_lasting(const Orlop__Service *def, size_t *ret_len) {
     room.root_bytes = def->resources ? def->resources->root_bytes : 0;
     bare.resources = &room;
     bare.restart = NULL;
-    bare.n_networks = 0;
-    bare.network_mode = none;
+    bare.n_networks = bare.n_external_links = bare.n_annotations = 0;
+    if (str_eq(def->network_mode, "none")) bare.network_mode = none;
     return pb_pack(&bare.base, ret_len);
 }
 
-static int check_service(const struct service *svc, const struct spec *p, struct err *why) {
+/* --- addresses of one that runs ---------------------------------------------------------------- */
+
+static uint32_t address_in(const struct task *t, uint32_t network) {
+    for (size_t i = 0; i < t->n_addresses; i++)
+        if (t->addresses[i].network == network) return t->addresses[i].address;
+    return 0;
+}
+
+static bool is_set_aside(const Orlop__Network *def, uint32_t address) {
+    uint32_t aux;
+    for (size_t i = 0; def && i < def->n_aux_addresses; i++)
+        if (str_to_ipv4(def->aux_addresses[i], &aux) == 0 && aux == address) return true;
+    return false;
+}
+
+/* None that is still at rest: whether all nodes have forgotten it is nothing that the log knows. 0: there is none. */
+static uint32_t unused_address(const struct state *s, const struct network *n) {
+    const Orlop__Network *def = net_definition(n);
+    uint32_t first = n->subnet, len = n->prefix_len;
+    if (def && *def->ip_range && str_to_cidr4(def->ip_range, &first, &len) < 0) return 0;
+    for (uint64_t i = 0; i <= ~net_mask(len); i++) {
+        uint32_t address = first + ((n->next_host + (uint32_t) i) & ~net_mask(len));
+        if (!state_holding(s, n->id, address) && net_address_free(s, n, address, NULL, NULL) == 0 &&
+            !is_set_aside(def, address))
+            return address;
+    }
+    return 0;
+}
+
+/* What T is to have in its Ith network of P. */
+static int choose_address(const struct state *s, const struct task *t, const struct spec *p,
+                          size_t i, Orlop__TaskAddress *ret, struct err *why) {
+    const Orlop__ServiceNetwork *sn = spec_find(p, t->service->name)->def->networks[i];
+    const struct network *n = state_network_of(s, p, sn->network);
+    uint32_t fixed;
+    if (!n || n->retired) return err_say(why, -ENOENT, "network %s not found", sn->network);
+    bool is_fixed = str_to_ipv4(sn->ipv4_address, &fixed) == 0;
+    orlop__task_address__init(ret);
+    ret->network = n->id;
+    ret->address = address_in(t, n->id);
+    if (ret->address && is_fixed && fixed != ret->address)
+        return err_say(why, -EBUSY, "it keeps its address while it is in network %s", n->name);
+    if (ret->address) return 0;
+    ret->address = is_fixed ? fixed : unused_address(s, n);
+    if (!ret->address) return err_say(why, -ENOSPC, "network %s has no free address", n->name);
+    const struct holding *h = state_holding(s, n->id, ret->address);
+    const struct service *owner = index_get(&n->reserved, ret->address);
+    if (h && !blocks_holder(n, ret->address) && (!owner || owner == t->service))
+        return 0; /* fixed ones do not rest */
+    return net_address_free(s, n, ret->address, t->service, why);
+}
+
+static void tell(struct state *s, const struct task *t, const char *what, uint32_t network) {
+    char text[STATE_NETWORK_KEY_MAX];
+    snprintf(text, sizeof text, "%s %s", what, state_network(s, network)->name);
+    state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, text);
+}
+
+static int move_addresses(struct state *s, struct task *t, const struct spec *p) {
+    Orlop__TaskAddress all[LIMIT_NETWORKS], *list[LIMIT_NETWORKS];
+    struct task_address before[LIMIT_NETWORKS];
+    size_t n = spec_find(p, t->service->name)->def->n_networks, n_before = t->n_addresses;
+    bool same = n == n_before;
+    int r = 0;
+    ensure(n <= LIMIT_NETWORKS && n_before <= LIMIT_NETWORKS);
+    for (size_t i = 0; i < n_before; i++) before[i] = t->addresses[i];
+    for (size_t i = 0; !r && i < n; i++) {
+        r = choose_address(s, t, p, i, list[i] = &all[i], NULL);
+        if (r < 0 || address_in(t, all[i].network)) continue;
+        r = net_hold(s, state_network(s, all[i].network), all[i].address, t->node);
+        tell(s, t, "connected to", all[i].network);
+        same = false;
+    }
+    if (!r) r = task__set_addresses(t, list, n);
+    for (size_t i = 0; !r && i < n_before; i++) {
+        if (address_in(t, before[i].network)) continue;
+        tell(s, t, "disconnected from", before[i].network);
+        r = net_release(s, before[i].network, before[i].address, s->applied_idx);
+    }
+    if (same) state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, "updated");
+    return r;
+}
+
+/* --- may it be? -------------------------------------------------------------------------------- */
+
+static bool runs_on(const struct task *t) {
+    return !t->newer && t->status.state == ORLOP__TASK_STATE__RUNNING &&
+           t->want == ORLOP__WANT__WANT_RUN && rule_current(t);
+}
+
+static int check_running(const struct state *s, const struct task *t, const struct spec *p,
+                         struct err *why) {
+    const struct spec_service *def = spec_find(p, t->service->name);
+    Orlop__TaskAddress address;
+    int r = 0;
+    if (!def || p->app->n_services != 1 || rule_replicas(t->service) != 1 ||
+        microvm_wanted(def->def))
+        return err_say(why, -EBUSY, "%s is changed only while it is stopped", t->service->name);
+    for (size_t i = 0; !r && i < p->app->n_networks; i++)
+        if (!p->app->networks[i]->external)
+            r = err_say(why, -EBUSY, "%s has a network of its own: stop it first",
+                        t->service->name);
+    for (size_t i = 0; !r && i < def->def->n_networks; i++)
+        r = choose_address(s, t, p, i, &address, why);
+    return r;
+}
+
+static int check_service(const struct state *s, const struct service *svc, const struct spec *p,
+                         struct err *why) {
     const struct spec_service *def = spec_find(p, svc->name);
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         size_t n = 0, m = 0;
         bool stays_down = t->newer || rule_over(t) || slots_has(&svc->resting, t->slot);
-        if (!rule_final(t) || t->holds || !stays_down)
-            return err_say(why, -EBUSY, "a container of %s runs, or is about to", svc->name);
+        int r = runs_on(t) ? check_running(s, t, p, why) : 0;
+        if (r < 0) return r;
+        if (!runs_on(t) && (!rule_final(t) || t->holds || !stays_down))
+            return err_say(why, -EBUSY, "a container of %s is starting or ending just now",
+                           svc->name);
         auto_free uint8_t *before = pack_lasting(t->def->def, &n);
         auto_free uint8_t *after = pack_lasting(def ? def->def : t->def->def, &m);
         if (!before || !after) return -ENOMEM;
@@ -48,6 +165,11 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
     void *svc;
     int e = 0;
     if (!asked && s->rules < RULES_IN_PLACE) return 0; /* an older scheduler applies it, too */
+    for (size_t i = 0; s->rules < RULES_JOINS_ANY && i < p->app->n_services; i++)
+        if (join_any_container(p->app->services[i]))
+            return err_say(why, -ENOTSUP,
+                           "no container has the namespaces of another app's before all machines "
+                           "have this release");
     if (r->has_revision && r->revision != now)
         return err_say(why, -EBUSY, "app %s has been changed meanwhile", p->app->name);
     if (!r->in_place) return 0;
@@ -56,22 +178,32 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
                        "no container is changed in place before all machines have this release");
     if (!now) return err_say(why, -ENOENT, "there is no app %s", p->app->name);
     for (size_t i = 0; !e && map_next(&a->services, &i, NULL, &svc);)
-        e = check_service(svc, p, why);
+        e = check_service(s, svc, p, why);
     return e;
 }
 
-void apply__take_in_place(struct state *s, struct app *a) {
+/* --- doing it ---------------------------------------------------------------------------------- */
+
+static int take_task(struct state *s, struct task *t, struct spec *p) {
+    int r = t->holds ? move_addresses(s, t, p) : task__set_addresses(t, NULL, 0);
+    state__respec(t, p);
+    t->generation = t->service->generation;
+    state__touch_task(s, t);
+    return r;
+}
+
+int apply__take_in_place(struct state *s, struct app *a) {
     void *value;
-    for (size_t i = 0; s->rules >= RULES_IN_PLACE && map_next(&a->services, &i, NULL, &value);) {
+    int r = 0;
+    if (s->rules < RULES_IN_PLACE) return 0;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         update_end(svc);
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
-            if (t->newer) continue;
-            state__respec(t, a->spec);
-            t->n_addresses = 0; /* they were of the networks before */
-            t->generation = svc->generation;
-            state__touch_task(s, t);
+            if (!r && !t->newer) r = take_task(s, t, a->spec);
         }
+        if (!r) r = net_settle_vips(s, svc);
     }
+    return r;
 }

@@ -25,7 +25,7 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
 /* AppApplyRequest.revision and in_place: P is to follow the spec of A, which may be NULL. ASKED: it is not in the log yet. */
 int apply__check_in_place(const struct state *s, const struct app *a, const struct spec *p,
                           const Orlop__AppApplyRequest *r, bool asked, struct err *why);
-void apply__take_in_place(struct state *s, struct app *a); /* which has its new spec */
+must_use int apply__take_in_place(struct state *s, struct app *a); /* which has its new spec */
 /* LIFE_RENAME, of A. */
 int apply__may_rename(const struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
                       struct err *why);

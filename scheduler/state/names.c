@@ -22,14 +22,15 @@ bool names_id_of(const struct task *t, const char *name) {
            (strlen(name) >= ID_MIN && str_starts(task_container(t, id), name));
 }
 
-/* NULL: none has it, or several begin so. */
-static struct task *by_container(const struct state *s, const char *app, const char *id) {
+struct task *names_container(const struct state *s, const char *app, const char *id) {
     struct task *found = NULL;
-    int32_t head = strlen(id) >= ID_MIN ? task_head_of(id) : -1;
+    char whole[STATE_CONTAINER_MAX];
+    bool is_hex = *id && !id[strspn(id, "0123456789abcdef")];
+    int32_t head = task_head_of(id);
     void *value;
-    for (size_t i = 0; head >= 0 && map_next(&s->tasks, &i, NULL, &value);) {
+    for (size_t i = 0; is_hex && map_next(&s->tasks, &i, NULL, &value);) {
         struct task *t = value;
-        if (t->container_head != head || !names_id_of(t, id) ||
+        if ((head >= 0 && t->container_head != head) || !str_starts(task_container(t, whole), id) ||
             !tenant_same(app, t->service->app->name))
             continue;
         if (found && !str_eq(task_root(found), task_root(t))) return NULL;
@@ -44,7 +45,7 @@ struct task *names_task(const struct state *s, const char *app, const char *name
     struct task *t = state_task(s, name);
     if (t && tenant_same(app, t->service->app->name)) return t;
     t = strchr(name, '@') ? NULL : state_task_named(s, tenant_beside(app, name, full));
-    return t ? t : by_container(s, app, name);
+    return t || strlen(name) < ID_MIN ? t : names_container(s, app, name);
 }
 
 int names_init(struct names *names, char *const *v, size_t n) {

@@ -15,6 +15,8 @@ bool names_app(const char *app, const char *name);
 /* A container as above, of the tenant that APP is of; of several tasks of a container the newest. What is
  * another's is not there. */
 struct task *names_task(const struct state *s, const char *app, const char *name);
+/* By any beginning of its id. NULL: none has it, or several begin so. */
+struct task *names_container(const struct state *s, const char *app, const char *id);
 
 /* The names of a request. Whether one of them means a task takes as long for thousands as for one. */
 struct names {

@@ -374,16 +374,20 @@ static int leave(struct state *s, struct network *n) {
     return n->retired && !n->n_users ? delete_network(s, n) : 0;
 }
 
+int net_release(struct state *s, uint32_t network, uint32_t address, uint64_t barrier_idx) {
+    struct network *n = state_network(s, network);
+    if (!n) return 0;
+    int r = hold(s, n->id, address); /* what rests has a row */
+    if (r < 0) return r;
+    let_rest(s, n->id, address, barrier_idx, ""); /* its own network's */
+    blocks_leave(s, n, address);
+    return leave(s, n);
+}
+
 int net_release_task(struct state *s, struct task *t) {
     uint64_t barrier = t->drain_idx ? t->drain_idx : s->applied_idx;
     for (size_t i = 0; i < t->n_addresses; i++) {
-        struct network *n = state_network(s, t->addresses[i].network);
-        if (!n) continue;
-        int r = hold(s, n->id, t->addresses[i].address); /* what rests has a row */
-        if (r < 0) return r;
-        let_rest(s, n->id, t->addresses[i].address, barrier, ""); /* its own network's */
-        blocks_leave(s, n, t->addresses[i].address);
-        r = leave(s, n);
+        int r = net_release(s, t->addresses[i].network, t->addresses[i].address, barrier);
         if (r < 0) return r;
     }
     return net_settle_vips(s, t->service);

@@ -66,6 +66,7 @@ void net_unreserve(struct state *s, const struct service *svc);
 must_use int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m);
 must_use int net_restore_rest(struct state *s, const Orlop__SnapshotRest *m);
 
+must_use int net_release(struct state *s, uint32_t network, uint32_t address, uint64_t barrier_idx);
 must_use int net_release_task(struct state *s, struct task *t);
 /* For a task on NODE. */
 must_use int net_hold(struct state *s, struct network *n, uint32_t address,

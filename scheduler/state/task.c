@@ -225,7 +225,8 @@ int task__set_reason(struct task *t, const char *reason) {
 int task__set_addresses(struct task *t, Orlop__TaskAddress *const *v, size_t n) {
     struct task_address *to = n > 1 ? mem_array(n, sizeof *to) : &t->only_address;
     if (!to) return -ENOMEM;
-    ensure(n <= UINT8_MAX && !t->n_addresses);
+    ensure(n <= UINT8_MAX);
+    if (t->addresses != &t->only_address) mem_free(t->addresses);
     for (size_t i = 0; i < n; i++) to[i] = (struct task_address){v[i]->network, v[i]->address};
     t->addresses = to;
     t->n_addresses = (uint8_t) n;

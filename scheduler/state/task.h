@@ -115,7 +115,7 @@ must_use int task__set_root(struct task *t, const char *root);
 /* All but `gone`; a command that FROM does not say stays. */
 must_use int task__set_status(struct task *t, const Orlop__TaskStatus *from);
 must_use int task__set_reason(struct task *t, const char *reason);
-/* Once; at most UINT8_MAX. */
+/* In the place of those that it has; at most UINT8_MAX. */
 must_use int task__set_addresses(struct task *t, Orlop__TaskAddress *const *v, size_t n);
 
 #endif

@@ -14,13 +14,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void show(const Orlop__App *app) {
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     const Orlop__TaskInspectAnswer a = {.info = &t, .spec = app->services[0]};
-    const struct docker_around x = {.app = app};
+    const struct docker_around x = {.app = app, .api = true};
     t.app = app->name;
-    json_decref(docker_container(&a, &x));
+    json_decref(docker_whole_container(&a, &x, NULL));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    const struct docker_wish wish = {.container = "web", .app = "web-1"};
+    json_t *others = json_pack("{s:{s:s, s:s, s:[{s:s, s:s, s:s}]}}", "a", "Name", "/a", "Id",
+                               "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef",
+                               "Mounts", "Type", "volume", "Name", "v", "Destination", "/v");
+    const struct docker_wish wish = {.container = "web", .app = "web-1", .others = others};
     json_t *body = json_loadb((const char *) data, size, JSON_REJECT_DUPLICATES, NULL),
            *warnings = json_array();
     struct err err = {0};
@@ -34,5 +37,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     arena_fini(&a);
     json_decref(warnings);
     json_decref(body);
+    json_decref(others);
     return 0;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/docker/build.h"
+#include "cli/docker/keys.h"
 #include "cli/http/route.h"
 #include "runtime/base/mem.h"
 
@@ -46,12 +47,26 @@ static void build(char *text) {
     strv_fini(&query);
 }
 
+/* What is typed is the text that names them. */
+static void keys(const char *text) {
+    struct docker_keys k;
+    struct buf passed;
+    buf_init(&passed, 8192);
+    if (docker_keys_read(text, &k)) {
+        (void) docker_keys_pass(&k, text, strlen(text), &passed);
+        ensure(k.seen < k.n && passed.len <= strlen(text));
+    }
+    buf_fini(&passed);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 1 || size > 4096) return 0;
     auto_free char *text = mem_strndup((const char *) data + 1, size - 1);
     if (!text) return 0;
     if (data[0] == 'b')
         build(text);
+    else if (data[0] == 'k')
+        keys(text);
     else if (data[0] % 2)
         path(text);
     else

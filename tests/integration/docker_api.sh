@@ -1,11 +1,8 @@
 #!/bin/bash
 # Docker's API with Docker's own clients: python3-docker, and the program `docker` where it is installed.
 . "$(dirname "$0")/../lib/node.sh"
-export DOCKER_HOST=unix://$ORLOP_RUN_DIR/docker.sock DOCKER_CONFIG=$test_dir/docker
-unset DOCKER_CONTEXT DOCKER_TLS_VERIFY
+. "$test_root/tests/lib/docker.sh"
 python3 -c 'import docker' 2>/dev/null || { echo "SKIP: needs python3-docker"; exit 77; }
-PATH=$ORLOP_BUILD/cli:$PATH
-ask() { curl -sS --unix-socket "$ORLOP_RUN_DIR/docker.sock" "$@"; }
 
 # A group file of our own, over the machine's: in the mount namespace of this test alone.
 sed '/^orlop:/d' /etc/group >"$test_dir/group"
@@ -151,7 +148,7 @@ for ask in client.networks.get, client.volumes.get, client.images.get:
         pass
 web = run("busybox", "httpd -f", name="alone", detach=True, ports={"80/tcp": ("127.0.0.1", 8091)}, volumes={"mine": {"bind": "/m"}}, labels={"a": "b"})
 web.reload()
-assert web.labels == {"a": "b"} and web.attrs["HostConfig"]["Binds"] == ["mine:/m"]
+assert web.labels == {"a": "b"} and web.attrs["HostConfig"]["Binds"] == ["mine:/m:rw"]
 assert web.ports == {"80/tcp": [{"HostIp": "127.0.0.1", "HostPort": "8091"}]}
 assert client.containers.get("alone").attrs["Mounts"][0]["Name"] == "mine"
 PY
@@ -260,9 +257,7 @@ if command -v docker >/dev/null; then
     expect_match "docker inspect" "No such object: nobody" "$out"
 fi
 
-# Docker Compose itself, where there is one: installed, or unpacked by tests/bench/docker.
-unpacked=$test_root/build/docker/usr/libexec/docker/cli-plugins/docker-compose
-if [ -x "$unpacked" ]; then mkdir -p "$DOCKER_CONFIG/cli-plugins" && ln -s "$unpacked" "$DOCKER_CONFIG/cli-plugins/"; fi
+# Docker Compose itself, where there is one: installed, or unpacked by tests/clients/install.
 if docker compose version >/dev/null 2>&1; then
     mkdir "$test_dir/two" && cat >"$test_dir/two/compose.yaml" <<'YAML'
 services:

@@ -1,11 +1,8 @@
 #!/bin/bash
 # Swarm's part of Docker's API: `docker stack`, `service`, `node` and `secret`, and what Traefik's provider asks.
 . "$(dirname "$0")/../lib/node.sh"
-export DOCKER_HOST=unix://$ORLOP_RUN_DIR/docker.sock DOCKER_CONFIG=$test_dir/docker
-unset DOCKER_CONTEXT DOCKER_TLS_VERIFY
+. "$test_root/tests/lib/docker.sh"
 command -v docker >/dev/null && python3 -c 'import docker' 2>/dev/null || { echo "SKIP: needs the program docker, and python3-docker"; exit 77; }
-PATH=$ORLOP_BUILD/cli:$PATH
-quiet() { "$@" >"$test_dir/out" 2>&1 || fail "$*: $(cat "$test_dir/out")"; }
 deploy() { docker stack deploy --detach --resolve-image never -c stack.yaml shop; }
 services() { docker "$@" --format '{{.Name}} {{.Mode}} {{.Replicas}} {{.Ports}}' | xargs; }
 shows() { [ "$(services stack services "$1")" = "$2" ]; }

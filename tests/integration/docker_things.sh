@@ -2,12 +2,9 @@
 # Docker's API around containers, with the program `docker`: images that are built or made of them, a registry, changes in place, pruning.
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/registry.sh"
-export DOCKER_HOST=unix://$ORLOP_RUN_DIR/docker.sock DOCKER_CONFIG=$test_dir/docker
-unset DOCKER_CONTEXT DOCKER_TLS_VERIFY
+. "$test_root/tests/lib/docker.sh"
 command -v docker >/dev/null || { echo "SKIP: needs the program docker"; exit 77; }
-PATH=$ORLOP_BUILD/cli:$PATH
 test_cleanup() { registry_stop_all; }
-quiet() { "$@" >"$test_dir/out" 2>&1 || fail "$*: $(cat "$test_dir/out")"; }
 began=$(date +%s)
 
 registry_start reg 5000 login
@@ -71,8 +68,6 @@ fi
 # In place: it keeps its id and its files.
 quiet docker network create --subnet 10.99.0.0/24 --label keep=no side
 id=$(docker inspect -f '{{.Id}}' web)
-expect_code 1 docker update --memory 64m web
-expect_match "one that runs" "only while it is stopped" "$out"
 quiet docker stop web
 quiet docker update --memory 64m --restart on-failure:2 web
 quiet docker network connect --alias other --ip 10.99.0.9 side web
@@ -107,6 +102,6 @@ quiet docker image prune -af --filter label=made=elsewhere
 quiet docker inspect $image
 expect_match "docker image prune" "deleted: $digest" "$(docker image prune -af --filter label=made=here)"
 quiet docker system prune -f
-expect "docker system prune" "web side" "$( (docker ps -a --format '{{.Names}}' && docker network ls -q) | xargs)"
+expect "docker system prune" "web side" "$( (docker ps -a --format '{{.Names}}' && docker network ls -f type=custom --format '{{.Name}}') | xargs)"
 expect "events of networks" "create destroy" "$(docker events --since "$began" --until "$(date +%s.%N)" --filter network=idle --format '{{.Action}}' | xargs)"
-expect_code 1 docker events --filter type=volume
+expect_code 1 docker events --filter type=plugin

@@ -127,12 +127,14 @@ static void test_an_event_is_told_as_the_api_has_it(void **state) {
     (void) state;
     e.kind = "task.healthy", e.task = "1", e.name = "shop-web-1", e.app = "shop", e.service = "web";
     e.image = "nginx", e.time_unix_ms = 1700000000123;
-    json_t *all = docker_events(&e), *m = docker_event_message(json_array_get(all, 0), &e);
+    e.labels =
+        (ProtobufCBinaryData){.len = sizeof "a=b=c\0cut" - 1, .data = (uint8_t *) "a=b=c\0cut"};
+    json_t *all = docker_event_messages(&e), *m = json_array_get(all, 0);
+    expect(m, "Actor Attributes a", "\"b=c\"");
     expect(m, "Action", "\"health_status: healthy\"");
     expect(m, "Actor Attributes name", "\"shop-web-1\"");
     expect(m, "Actor Attributes com.docker.compose.project", "\"shop\"");
     expect(m, "timeNano", "1700000000123000000");
-    json_decref(m);
     json_decref(all);
 }
 

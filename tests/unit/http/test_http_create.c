@@ -78,7 +78,8 @@ static void test_what_every_client_sends_is_a_service(void **state) {
     assert_string_equal(s->name, "web");
     assert_string_equal(s->container_name, "web");
     assert_string_equal(s->image, "busybox");
-    assert_string_equal(m.app->networks[0]->name, "web-1_bridge");
+    assert_string_equal(m.app->networks[0]->name, "bridge");
+    assert_true(m.app->networks[0]->external);
     assert_false(s->has_command || m.app->remove_ended);
     assert_true(docker_made(s->service_labels, s->n_service_labels, "stdout"));
     assert_false(docker_made(s->service_labels, s->n_service_labels, "stdin"));
@@ -153,12 +154,12 @@ static json_t *inspect(const struct made *m) {
     Orlop__Service *s = m->app->services[0];
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     const Orlop__TaskInspectAnswer a = {.info = &t, .spec = s};
-    const struct docker_around x = {.app = m->app};
+    const struct docker_around x = {.app = m->app, .api = true};
     t.name = s->container_name, t.app = m->app->name, t.service = s->name;
     t.ports = s->ports, t.n_ports = s->n_ports;
     t.labels = s->labels, t.n_labels = s->n_labels;
     t.service_labels = s->service_labels, t.n_service_labels = s->n_service_labels;
-    return docker_container(&a, &x);
+    return docker_whole_container(&a, &x, NULL);
 }
 
 /* What Watchtower and its like do: they send what they have read. */
@@ -278,7 +279,7 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
         const char *body, *name;
     } cases[] = {
         {"[]", "the body"},
-        {"{\"Image\":\"a\",\"NetworkDisabled\":true}", "NetworkDisabled"},
+        {"{\"Image\":\"a\",\"Unheard\":true}", "Unheard"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"CgroupParent\":\"/x\"}}", "CgroupParent"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"Links\":[\"b\"]}}", "HostConfig.Links"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"VolumesFrom\":[\"b\"]}}", "HostConfig.VolumesFrom"},

@@ -100,7 +100,10 @@ static void test_filters_that_are_refused(void **state) {
         {"{\"label,name\":[\"a\"]}", "invalid filter 'label,name'"},
         {"{\"label\":\"a\"}", "invalid filter 'label': "},
         {"{\"label\":[1]}", "invalid filter 'label': "},
-        {"{\"name\":[\"web.*\"]}", "filter 'name': "},
+        {"{\"name\":[\"(web\"]}", "filter 'name': "},
+        {"{\"name\":[\"(a{99}){99}\"]}", "filter 'name': "},
+        {"{\"name\":[\"a+++++++++\"]}", "filter 'name': "},
+        {"{\"name\":[\"(a*)\\\\1\"]}", "filter 'name': "},
         {"[]", "invalid filters: no object"},
         {"{", "invalid filters: "},
     };

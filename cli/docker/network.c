@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "network.h"
+
+#include <string.h>
+
+#include "cli/cli.h"
+#include "create.h"
+#include "create_parts.h"
+#include "inspect.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+static const char *const predefined[] = {CREATE_BRIDGE, "host", "none"};
+
+/* No digest: lists ask for each container, and a name comes before any id. */
+char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]) {
+    uint64_t state = str_hash(text, strlen(text));
+    for (size_t i = 0; i < DOCKER_ID_MAX - 1; i++) {
+        state = (state ^ state >> 29) * UINT64_C(6364136223846793005) + 1;
+        ret[i] = "0123456789abcdef"[state >> 60];
+    }
+    ret[DOCKER_ID_MAX - 1] = '\0';
+    return ret;
+}
+
+bool docker_may_be_id(const char *text) {
+    return *text && !text[strspn(text, "0123456789abcdef")];
+}
+
+bool docker_is_predefined(const char *name) {
+    for (size_t i = 0; i < array_len(predefined); i++)
+        if (str_eq(name, predefined[i])) return true;
+    return false;
+}
+
+const char *docker_network_named(const Orlop__NetworkListAnswer *all, const char *word) {
+    const char *found = NULL;
+    char id[DOCKER_ID_MAX];
+    for (size_t i = 0; docker_may_be_id(word) && i < all->n_networks + array_len(predefined); i++) {
+        const char *name =
+            i < all->n_networks ? all->networks[i]->name : predefined[i - all->n_networks];
+        if (str_eq(name, word)) return word;
+        if (!str_starts(docker_id_of(name, id), word)) continue;
+        found = found && !str_eq(found, name) ? word : name;
+    }
+    return found ? found : word;
+}
+
+static json_t *bare(const char *name, const char *driver, const char *scope) {
+    char id[DOCKER_ID_MAX];
+    return need(json_pack(
+        "{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:s, s:n, s:[]}, s:b, s:b, s:b, s:{s:s}, s:b, s:{}, "
+        "s:{}, s:{}}",
+        "Name", name, "Id", docker_id_of(name, id), "Created", docker_stamp(0), "Scope", scope,
+        "Driver", driver, "EnableIPv6", 0, "IPAM", "Driver", "default", "Options", "Config",
+        "Internal", 0, "Attachable", str_eq(scope, "swarm"), "Ingress", 0, "ConfigFrom", "Network",
+        "", "ConfigOnly", 0, "Containers", "Options", "Labels"));
+}
+
+json_t *docker_predefined_network(const char *name) {
+    return bare(name, str_eq(name, "none") ? "null" : name, "local");
+}
+
+/* What its client has said that makes no difference to Orlop. */
+static void add_sent(json_t *to, json_t *addresses, const char *text) {
+    static const struct shape members[] = {{"Driver Scope", SHAPE_TEXT, NULL},
+                                           {"Attachable", SHAPE_FLAG, NULL},
+                                           {"Options AuxiliaryAddresses", SHAPE_PAIRS, NULL},
+                                           {0}};
+    json_t *label = json_loads(text, 0, NULL),
+           *sent = label ? shape_read(label, members, NULL) : NULL,
+           *aux = json_object_get(sent, "AuxiliaryAddresses");
+    if (aux) create_set(addresses, "AuxiliaryAddresses", json_incref(aux));
+    if (sent) ensure(json_object_update_existing(to, sent) == 0);
+    json_decref(sent);
+    json_decref(label);
+}
+
+json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
+    json_t *j = docker_is_predefined(n->name) ? docker_predefined_network(n->name)
+                                              : bare(n->name, "overlay", "swarm");
+    json_t *own = docker_network(n), *labels = json_object_get(own, "Labels"),
+           *addresses = need(json_pack("{s:s, s:s}", "Subnet", n->subnet, "Gateway", n->gateway));
+    if (*n->ip_range) create_set(addresses, "IPRange", json_string(n->ip_range));
+    add_sent(j, addresses, shape_text(labels, DOCKER_MADE));
+    (void) json_object_del(labels, DOCKER_MADE);
+    create_push(json_object_get(json_object_get(j, "IPAM"), "Config"), addresses);
+    create_set(j, "Created", docker_stamp(n->created_unix_ms));
+    create_set(j, "Internal", json_boolean(n->internal));
+    create_set(j, "Labels", json_incref(labels));
+    create_set(j, "Containers", json_incref(json_object_get(own, "Containers")));
+    json_decref(own);
+    return j;
+}
+
+json_t *docker_shown_networks(const Orlop__NetworkListAnswer *all) {
+    json_t *list = need(json_array());
+    for (size_t k = 0; k < array_len(predefined); k++) {
+        size_t i = 0;
+        while (i < all->n_networks && !str_eq(all->networks[i]->name, predefined[k])) i++;
+        if (i == all->n_networks) create_push(list, docker_predefined_network(predefined[k]));
+    }
+    for (size_t i = 0; i < all->n_networks; i++)
+        create_push(list, docker_shown_network(all->networks[i]));
+    return list;
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A container with all that Docker says of one: what its image adds to it, what its client has sent in the words that it was
+ * sent in, and the members that clients take for granted. */
+#include <string.h>
+
+#include "cli/cli.h"
+#include "create.h"
+#include "create_parts.h"
+#include "inspect.h"
+#include "network.h"
+#include "runtime/base/mem.h"
+
+/* OTHERS, JSON, where TO has none of that name. */
+static void add_missing(json_t *to, const char *others) {
+    json_t *more = need(json_loads(others, 0, NULL));
+    ensure(json_object_update_missing(to, more) == 0);
+    json_decref(more);
+}
+
+/* --- Config ------------------------------------------------------------------------------------ */
+
+static bool has_variable(const json_t *env, const char *text) {
+    size_t n = strcspn(text, "=") + 1, i;
+    json_t *each;
+    json_array_foreach(env, i, each) {
+        if (strncmp(json_string_value(each), text, n) == 0) return true;
+    }
+    return false;
+}
+
+static void inherit(json_t *config, json_t *image, const char *key) {
+    json_t *own = json_object_get(config, key), *its = json_object_get(image, key);
+    if (create_is_default(own) && !create_is_default(its))
+        create_set(config, key, json_deep_copy(its));
+    else if (json_is_object(own) && json_is_object(its))
+        ensure(json_object_update_missing(own, its) == 0);
+}
+
+static void add_image(json_t *config, const Orlop__Service *s, json_t *image) {
+    static const char *const keys[] = {"User",    "WorkingDir",   "StopSignal", "Entrypoint",
+                                       "Volumes", "ExposedPorts", "Labels"},
+                             *const lists[] = {"Cmd", "Entrypoint", "Volumes"};
+    json_t *env = json_object_get(config, "Env"), *each;
+    size_t i;
+    json_array_foreach(json_object_get(image, "Env"), i, each) {
+        if (json_is_string(each) && !has_variable(env, json_string_value(each)))
+            create_push(env, json_incref(each));
+    }
+    for (i = 0; i < array_len(keys); i++) inherit(config, image, keys[i]);
+    if (!s->has_command && !s->has_entrypoint) inherit(config, image, "Cmd");
+    if (!s->healthcheck) inherit(config, image, "Healthcheck");
+    for (i = 0; i < array_len(lists); i++)
+        if (create_is_default(json_object_get(config, lists[i])))
+            create_set(config, lists[i], json_null());
+}
+
+static void add_command(json_t *to, const json_t *config) {
+    json_t *words = need(json_array()), *entry = json_object_get(config, "Entrypoint");
+    if (json_string_length(json_array_get(entry, 0))) (void) json_array_extend(words, entry);
+    (void) json_array_extend(words, json_object_get(config, "Cmd"));
+    create_set(to, "Path",
+               json_array_size(words) ? json_incref(json_array_get(words, 0)) : json_string(""));
+    (void) json_array_remove(words, 0);
+    create_set(to, "Args", words);
+}
+
+/* --- HostConfig -------------------------------------------------------------------------------- */
+
+static void add_sent(json_t *j, const Orlop__Service *s) {
+    json_t *host = json_object_get(j, "HostConfig"), *sent = docker_sent(s);
+    (void) json_object_del(json_object_get(host, "Annotations"), DOCKER_MADE);
+    if (!json_object_size(json_object_get(host, "Annotations")))
+        (void) json_object_del(host, "Annotations");
+    if (!sent) return;
+    for (const char *const *key = docker_sent_members; *key; key++)
+        (void) json_object_del(host, *key);
+    ensure(json_object_update(host, sent) == 0);
+    json_decref(sent);
+}
+
+/* "MODE" of "SOURCE:TARGET:MODE" among BINDS. */
+static const char *mode_of(const json_t *binds, const char *target) {
+    auto_free char *middle = need(mem_printf(":%s:", target));
+    json_t *each;
+    size_t i;
+    json_array_foreach(binds, i, each) {
+        const char *at = strstr(json_string_value(each), middle);
+        if (at) return at + strlen(middle);
+    }
+    return "";
+}
+
+static void finish_mounts(json_t *j, const Orlop__Service *s, const Orlop__App *app) {
+    json_t *host = json_object_get(j, "HostConfig"), *unnamed = need(json_object()), *each,
+           *config = json_object_get(j, "Config");
+    size_t i;
+    json_array_foreach(json_object_get(j, "Mounts"), i, each) {
+        const Orlop__Mount *m = s->mounts[i];
+        bool bind = m->kind == ORLOP__MOUNT__KIND__BIND;
+        create_set(each, "Mode", json_string(mode_of(json_object_get(host, "Binds"), m->target)));
+        create_set(each, "Propagation",
+                   json_string(bind && !*m->propagation ? "rprivate" : m->propagation));
+        for (size_t k = 0; app && k < app->n_volumes; k++)
+            if (str_eq(app->volumes[k]->key, m->source) && docker_is_anonymous(app->volumes[k]))
+                create_set(unnamed, m->target, json_object());
+    }
+    if (json_object_size(unnamed)) create_set(config, "Volumes", json_incref(unnamed));
+    json_decref(unnamed);
+}
+
+/* --- NetworkSettings --------------------------------------------------------------------------- */
+
+static json_t *links_of(const Orlop__Service *s) {
+    json_t *list = s->n_external_links ? need(json_array()) : json_null();
+    for (size_t i = 0; i < s->n_external_links; i++)
+        create_push(list,
+                    json_sprintf("%s:%s", s->external_links[i]->value, s->external_links[i]->key));
+    return list;
+}
+
+static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__Service *s,
+                            const Orlop__ServiceNetwork *n) {
+    json_t *aliases = docker_texts(n->aliases, n->n_aliases),
+           *names = need(json_pack("[s]", t->name));
+    auto_free char *text = need(mem_printf("%s %s", t->task, n->network));
+    char id[DOCKER_ID_MAX];
+    if (!docker_made(s->service_labels, s->n_service_labels, NULL) && !n->no_service_name)
+        create_push(aliases, json_string(t->service));
+    ensure(json_array_extend(names, aliases) == 0);
+    create_set(to, "DNSNames", names);
+    create_set(to, "Aliases", json_array_size(aliases) ? json_incref(aliases) : json_null());
+    create_set(to, "Links", links_of(s));
+    create_set(to, "MacAddress", json_string(n->mac_address));
+    if (*shape_text(to, "IPAddress"))
+        create_set(to, "EndpointID", json_string(docker_id_of(text, id)));
+    if (*n->ipv4_address)
+        create_set(to, "IPAMConfig", json_pack("{s:s}", "IPv4Address", n->ipv4_address));
+    add_missing(to, "{\"IPAMConfig\": null, \"DriverOpts\": null, \"IPv6Gateway\": \"\","
+                    "\"GlobalIPv6Address\": \"\", \"GlobalIPv6PrefixLen\": 0}");
+    json_decref(aliases);
+}
+
+static void finish_networks(json_t *to, const Orlop__TaskInfo *t, const Orlop__Service *s,
+                            const Orlop__App *app) {
+    json_t *all = json_object_get(to, "Networks"), *bridge = json_object_get(all, CREATE_BRIDGE);
+    for (size_t i = 0; i < s->n_networks; i++) {
+        json_t *one = json_object_get(all, docker_network_of_key(app, s->networks[i]->network));
+        if (one) finish_endpoint(one, t, s, s->networks[i]);
+    }
+    add_missing(to, "{\"Bridge\": \"\", \"SandboxID\": \"\", \"SandboxKey\": \"\", \"Gateway\": "
+                    "\"\", \"IPPrefixLen\": 0, \"MacAddress\": \"\", \"EndpointID\": \"\", "
+                    "\"GlobalIPv6Address\": \"\"}");
+    if (bridge) ensure(json_object_update_existing(to, bridge) == 0);
+}
+
+/* --- all of it --------------------------------------------------------------------------------- */
+
+static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
+    if (json_is_null(json_object_get(state, "Health"))) (void) json_object_del(state, "Health");
+    if (!t->status || t->status->state != ORLOP__TASK_STATE__SHUTDOWN || t->status->started_unix_ms)
+        return;
+    create_set(state, "Error", json_string("")); /* it is made, and nothing has happened yet */
+    create_set(state, "FinishedAt", docker_stamp(0));
+}
+
+json_t *docker_whole_container(const Orlop__TaskInspectAnswer *a, const struct docker_around *x,
+                               json_t *image) {
+    static const Orlop__Service none = ORLOP__SERVICE__INIT;
+    const Orlop__Service *s = a->spec ? a->spec : &none;
+    json_t *j = docker_container(a, x), *config = json_object_get(j, "Config"),
+           *network = json_object_get(j, "NetworkSettings"), *state = json_object_get(j, "State");
+    add_sent(j, s);
+    finish_mounts(j, s, x->app);
+    add_image(config, s, image);
+    add_command(j, config);
+    finish_networks(network, a->info, s, x->app);
+    finish_state(state, a->info);
+    if (!shape_flag(state, "Running")) json_object_clear(json_object_get(network, "Ports"));
+    add_missing(json_object_get(j, "HostConfig"),
+                "{\"Binds\": null, \"Links\": null, \"VolumesFrom\": null, \"PortBindings\": {},"
+                "\"CapAdd\": null, \"CapDrop\": null, \"SecurityOpt\": null, \"GroupAdd\": null,"
+                "\"ExtraHosts\": null, \"NanoCpus\": 0, \"CpuQuota\": 0, \"CpuPeriod\": 0,"
+                "\"CpusetMems\": \"\", \"CgroupParent\": \"\", \"VolumeDriver\": \"\","
+                "\"Isolation\": \"\", \"Runtime\": \"runc\", \"ContainerIDFile\": \"\","
+                "\"LogConfig\": {\"Type\": \"json-file\", \"Config\": {}}}");
+    add_missing(j, "{\"Driver\": \"overlay2\", \"Platform\": \"linux\", \"ExecIDs\": null,"
+                   "\"GraphDriver\": {\"Name\": \"overlay2\", \"Data\": null}, \"LogPath\": \"\","
+                   "\"ResolvConfPath\": \"\", \"HostnamePath\": \"\", \"HostsPath\": \"\","
+                   "\"MountLabel\": \"\", \"ProcessLabel\": \"\"}");
+    create_set(j, "AppArmorProfile", json_string(s->apparmor));
+    return j;
+}

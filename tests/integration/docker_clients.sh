@@ -1,0 +1,47 @@
+#!/bin/bash
+# Testcontainers and Dev Containers, as npm has them, do their common work by Docker's API.
+. "$(dirname "$0")/../lib/node.sh"
+. "$test_root/tests/lib/docker.sh"
+NODE_PATH=$("$test_root/tests/clients/install" --path)/node_modules
+[ -d "$NODE_PATH" ] && [ -d "$unpacked" ] || { echo "SKIP: needs what tests/clients/install fetches"; exit 77; }
+# Nothing of theirs outside the test's folder, and no socket but the test's. Ryuk is an image of a registry.
+mkdir "$test_dir/home" "$test_dir/work" && cd "$test_dir/work" || fail "a folder"
+export NODE_PATH HOME=$test_dir/home TMPDIR=$test_dir/home TESTCONTAINERS_RYUK_DISABLED=true
+mount -t tmpfs none /run # where DOCKER_HOST does not answer, Testcontainers would try the machine's Docker
+test_cleanup() { umount /run; }
+
+orlop dev --detach --docker-api || fail "dev --docker-api"
+import busybox
+node "$test_root/tests/clients/testcontainers.js" || fail "Testcontainers"
+expect "nothing is left" "" "$(docker ps -a --format '{{.Names}} {{.Command}} {{.Status}}')"
+
+devcontainer() { node "$NODE_PATH/@devcontainers/cli/devcontainer.js" "$1" --workspace-folder . "${@:2}"; }
+# project NAME SETTINGS: a folder with that .devcontainer/devcontainer.json is the current one.
+project() {
+    mkdir -p "$test_dir/$1/.devcontainer" && cd "$test_dir/$1" || fail "a folder"
+    echo "{$2, \"postCreateCommand\": \"echo made >made\", \"remoteEnv\": {\"SAYS\": \"$1\"}}" >.devcontainer/devcontainer.json
+}
+works() { # FILE: that the image has
+    quiet devcontainer up
+    expect "its command has written into the workspace" made "$(cat made)"
+    expect "devcontainer exec" "${PWD##*/} made" "$(devcontainer exec sh -c "ls $1 >/dev/null && echo \$SAYS \$(cat made)" 2>/dev/null)"
+}
+
+project image '"image": "busybox", "mounts": ["source=history,target=/history,type=volume"]'
+works /history
+id=$(docker ps -q --no-trunc)
+quiet docker kill "$id"
+expect_match "it is found again" "\"containerId\":\"$id\"" "$(devcontainer up 2>/dev/null)"
+
+project dockerfile '"build": {"dockerfile": "Dockerfile"}'
+printf 'FROM busybox\nRUN touch /built\n' >.devcontainer/Dockerfile
+works /built
+
+project compose '"dockerComposeFile": "compose.yaml", "service": "app", "workspaceFolder": "/work"'
+cat >.devcontainer/compose.yaml <<'YAML'
+services:
+  app: {image: busybox, init: true, command: sleep inf, volumes: ["..:/work"], network_mode: "service:db"}
+  db: {image: busybox, init: true, command: httpd -f -h /etc}
+YAML
+works /work
+expect_match "its neighbour is on its loopback" localhost "$(devcontainer exec wget -qO- http://127.0.0.1/hosts)"
