@@ -4,9 +4,10 @@
  * node. Prints, by CPU time:
  *
  *   batches   choices of a node per second, one service after the other
- *   one p99   the same for one replica of any service, when nine of ten are there; its p99 in us
+ *   one p99   the same for one replica of any service, when nine of ten are there, each applied before the next; its p99 in us
  *   planned   replicas per second from nothing to assigned: entries, addresses and apply included; no log
- *   bytes     of memory for each task */
+ *   bytes     of memory for each task
+ *   packed    as batches, in a cluster that packs */
 #include <malloc.h>
 #include <math.h>
 #include <stdio.h>
@@ -17,15 +18,23 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/state/blocks.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "tests/lib/made.h"
 
-enum { APP_SERVICES = 20, APP_REPLICAS = 10000, LINE = 200, SINGLES_MAX = 20000, LOOK_EVERY = 16 };
+enum {
+    APP_SERVICES = 20,
+    APP_REPLICAS = 10000,
+    LINE = 200,
+    SINGLES_MAX = 20000,
+    BATCHED_LEAST = 500000
+};
 
 struct service_of {
     char app[16], name[16], line[LINE];
-    uint32_t replicas;
+    uint32_t replicas, placed;
+    bool first; /* of its app */
 };
 
 static uint32_t n_nodes, n_services;
@@ -42,7 +51,7 @@ static uint32_t below(uint32_t n) {
 
 static double cpu_s(void) {
     struct timespec t;
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
     return (double) t.tv_sec + (double) t.tv_nsec * 1e-9;
 }
 
@@ -62,6 +71,18 @@ static void add_node(struct state *s, uint32_t number) {
     made_node(s, name, &inv, labels, array_len(labels));
 }
 
+/* What is too much for an app, and what rounding leaves, goes to all in turn. */
+static void share_out(uint32_t replicas, const double *weight, double sum) {
+    uint32_t given = 0;
+    ensure(replicas <= (uint64_t) n_services * APP_REPLICAS);
+    for (uint32_t i = 0; i < n_services; i++) {
+        double share = weight[i] / sum * replicas;
+        given += services[i].replicas = share > APP_REPLICAS ? APP_REPLICAS : (uint32_t) share;
+    }
+    for (uint32_t i = 0; given < replicas; i = (i + 1) % n_services)
+        if (services[i].replicas < APP_REPLICAS) services[i].replicas++, given++;
+}
+
 /* Four fifths of all processors are wanted in the end. */
 static void describe_services(uint32_t replicas) {
     double sum = 0, *weight = calloc(n_services, sizeof *weight);
@@ -72,15 +93,15 @@ static void describe_services(uint32_t replicas) {
                b = below(1 << 20) / (double) (1 << 20);
         sum += weight[i] = exp(1.5 * sqrt(-2 * log(a)) * cos(2 * 3.14159265 * b));
     }
-    uint32_t mean = (uint32_t) (n_nodes * 41000.0 * 0.8 / replicas), left = 0;
+    share_out(replicas, weight, sum);
+    uint32_t mean = (uint32_t) (n_nodes * 41000.0 * 0.8 / replicas), left = 0, apps = 0, in_app = 0;
     for (uint32_t i = 0; i < n_services; i++) {
         struct service_of *d = &services[i];
-        if (i % APP_SERVICES == 0) left = APP_REPLICAS;
-        double share = weight[i] / sum * replicas;
-        d->replicas = share < 1 ? 1 : share > left / 2.0 ? left / 2 : (uint32_t) share;
+        d->first = d->replicas > left || in_app == APP_SERVICES;
+        if (d->first) apps++, in_app = 0, left = APP_REPLICAS;
         left -= d->replicas;
-        snprintf(d->app, sizeof d->app, "a%u", i / APP_SERVICES);
-        snprintf(d->name, sizeof d->name, "s%u", i % APP_SERVICES);
+        snprintf(d->app, sizeof d->app, "a%u", apps);
+        snprintf(d->name, sizeof d->name, "s%u", in_app++);
         uint32_t how = below(10);
         char more[80] = "";
         if (how < 4) strcat(more, " spread=node.labels.zone");
@@ -96,12 +117,14 @@ static void describe_services(uint32_t replicas) {
 }
 
 static void add_app(struct state *s, uint32_t first) {
+    size_t number = map_len(&s->apps); /* the pools are from 10.80 on */
+    ensure(number < 128 + 80);
     const char *lines[1 + APP_SERVICES];
     char network[LINE];
     size_t n = 0;
-    snprintf(network, sizeof network, "network n subnet=10.%u.0.0/16", 128 + first / APP_SERVICES);
+    snprintf(network, sizeof network, "network n subnet=10.%zu.0.0/16", (128 + number) % 256);
     lines[n++] = network;
-    for (uint32_t i = first; i < first + APP_SERVICES && i < n_services; i++)
+    for (uint32_t i = first; i < n_services && (i == first || !services[i].first); i++)
         lines[n++] = services[i].line;
     made_app(s, services[first].app, lines, n);
 }
@@ -111,48 +134,57 @@ static void make(struct state *s) {
     s->rules = RULES_NEWEST;
     chance = 88172645463325252u;
     for (uint32_t i = 1; i <= n_nodes; i++) add_node(s, i);
-    for (uint32_t i = 0; i < n_services; i += APP_SERVICES) add_app(s, i);
+    for (uint32_t i = 0; i < n_services; i++)
+        if (services[i].first) add_app(s, i);
 }
 
 /* --- what is measured ------------------------------------------------------------------------ */
 
-static bool choose(const struct state *s, const struct service_of *d, struct loads *loads) {
+static struct place place_of(const struct state *s, const struct service_of *d,
+                             struct loads *loads) {
     struct service *svc = state_service(s, d->app, d->name);
-    const struct node *n;
-    struct place x = {.s = s,
-                      .svc = svc,
-                      .spec = state_spec_of(svc),
-                      .def = rule_wanted(svc),
-                      .slot = 1,
-                      .loads = loads};
-    if (place_pick(&x, &n, NULL) < 0) return false;
-    ensure(loads_add(loads, n, svc, x.def) == 0);
-    return true;
+    return (struct place){.s = s,
+                          .svc = svc,
+                          .spec = state_spec_of(svc),
+                          .def = rule_wanted(svc),
+                          .slot = 1,
+                          .loads = loads};
 }
 
-static double in_batches(void) {
-    struct state s;
-    struct loads loads = {0};
+static const struct node *choose(const struct place *x) {
+    const struct node *n;
+    if (place_pick(x, &n, NULL) < 0) return NULL;
+    ensure(loads_add(x->loads, n, x->svc, x->def) == 0);
+    return n;
+}
+
+/* All of it is one plan, and the index is made in it. Small clusters are filled several times. */
+static double in_batches(bool pack) {
     uint64_t chosen = 0;
-    make(&s);
-    double begin = cpu_s(), now = begin;
-    for (uint32_t i = 0; i < n_services && now < begin + seconds; i++)
-        for (uint32_t k = 0; k < services[i].replicas && now < begin + seconds; k++) {
-            if (!choose(&s, &services[i], &loads)) break;
-            if (++chosen % LOOK_EVERY == 0) now = cpu_s();
+    double spent = 0;
+    while (chosen < BATCHED_LEAST && spent < seconds) {
+        struct state s;
+        struct loads loads = {0};
+        make(&s);
+        made_placing(&s, pack, 0);
+        double begin = cpu_s();
+        for (uint32_t i = 0; i < n_services; i++) {
+            const struct place x = place_of(&s, &services[i], &loads);
+            for (uint32_t k = 0; k < services[i].replicas && choose(&x); k++) chosen++;
         }
-    double rate = (double) chosen / (cpu_s() - begin);
-    loads_fini(&loads);
-    state_fini(&s);
-    return rate;
+        loads_fini(&loads);
+        spent += cpu_s() - begin;
+        state_fini(&s);
+    }
+    return (double) chosen / spent;
 }
 
 /* Plans until everything has its place, or time is up. */
 static uint64_t plan_all(struct state *s, double until) {
     struct plan *p = mem_alloc(sizeof *p);
     ensure(p);
-    for (uint32_t i = 0; i < n_services; i += APP_SERVICES)
-        for (bool more = true; more && cpu_s() < until;) {
+    for (uint32_t i = 0; i < n_services; i++)
+        for (bool more = services[i].first; more && cpu_s() < until;) {
             plan_init(p, s, s->now_ms, UINT64_MAX);
             ensure(plan_app(p, state_app(s, services[i].app)) == 0);
             more = p->n > 0;
@@ -178,40 +210,40 @@ static double planned(void) {
     return rate;
 }
 
-/* Replicas where they may be, by chance: how they came there is not measured. */
+/* One more replica of D, on N. */
+static void put(struct state *s, struct service_of *d, const struct node *n) {
+    static uint32_t hosts;
+    const struct service *svc = state_service(s, d->app, d->name);
+    const struct network *net = state_network_of(s, svc->app->spec, "n");
+    Orlop__EntryTaskCreate c = ORLOP__ENTRY_TASK_CREATE__INIT;
+    Orlop__EntryTaskAssign a = ORLOP__ENTRY_TASK_ASSIGN__INIT;
+    Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *list[] = {&address};
+    c.app = svc->app->name;
+    c.service = svc->name;
+    c.slot = ++d->placed;
+    c.revision = svc->app->spec->revision;
+    c.mod = svc->mod;
+    made_apply(s, ORLOP__ENTRY__WHAT_TASK_CREATE, &c);
+    address.network = net->id;
+    do address.address = net->subnet + 2 + hosts++ % 60000;
+    while (blocks_holder(net, address.address));
+    a.task = rule_newest(s, svc, c.slot)->id;
+    a.node = n->name;
+    a.mod = n->mod;
+    a.addresses = list;
+    a.n_addresses = 1;
+    made_apply(s, ORLOP__ENTRY__WHAT_TASK_ASSIGN, &a);
+}
+
+/* Nine of ten replicas, where the planner puts them. */
 static uint64_t fill(struct state *s) {
     uint64_t filled = 0;
     for (uint32_t i = 0; i < n_services; i++) {
-        const struct service_of *d = &services[i];
-        struct service *svc = state_service(s, d->app, d->name);
-        const struct spec_service *def = rule_wanted(svc);
-        for (uint32_t slot = 1; slot <= d->replicas * 9 / 10; slot++) {
-            Orlop__EntryTaskCreate c = ORLOP__ENTRY_TASK_CREATE__INIT;
-            Orlop__EntryTaskAssign a = ORLOP__ENTRY_TASK_ASSIGN__INIT;
-            Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *list[] = {&address};
-            struct node *n = NULL;
-            for (int tries = 0; tries < 100 && !n; tries++) {
-                n = state_node_numbered(s, 1 + below(n_nodes));
-                if (rule_belongs(n, svc, def, 0, NULL) < 0 || rule_fits(n, def, NULL) < 0) n = NULL;
-            }
-            if (!n) break;
-            c.app = svc->app->name;
-            c.service = svc->name;
-            c.slot = slot;
-            c.revision = svc->app->spec->revision;
-            c.mod = svc->mod;
-            made_apply(s, ORLOP__ENTRY__WHAT_TASK_CREATE, &c);
-            const struct network *net = state_network_of(s, svc->app->spec, "n");
-            address.network = net->id;
-            address.address = net->subnet + 2 + (uint32_t) (filled % 60000);
-            a.task = rule_newest(s, svc, slot)->id;
-            a.node = n->name;
-            a.mod = n->mod;
-            a.addresses = list;
-            a.n_addresses = 1;
-            made_apply(s, ORLOP__ENTRY__WHAT_TASK_ASSIGN, &a);
-            filled++;
-        }
+        struct loads loads = {0};
+        const struct place x = place_of(s, &services[i], &loads);
+        while (loads.n < services[i].replicas * 9 / 10 && choose(&x)) filled++;
+        for (uint32_t k = 0; k < loads.n; k++) put(s, &services[i], loads.steps[k].node);
+        loads_fini(&loads);
     }
     return filled;
 }
@@ -234,13 +266,16 @@ static void one_at_a_time(double *ret_rate, double *ret_p99_us, double *ret_byte
     size_t before = allocated();
     uint64_t filled = fill(&s);
     *ret_bytes = (double) (allocated() - before) / (double) filled;
-    for (double begin = cpu_s(), now = begin; n < SINGLES_MAX && now < begin + seconds;) {
+    for (size_t tries = 0; tries < SINGLES_MAX; tries++) {
         struct loads loads = {0};
-        const struct service_of *d = &services[below(n_services)];
-        now = cpu_s();
-        bool found = choose(&s, d, &loads);
+        struct service_of *d = &services[below(n_services)];
+        if (d->placed == d->replicas) continue;
+        const struct place x = place_of(&s, d, &loads);
+        double begin = cpu_s();
+        const struct node *found = choose(&x);
         loads_fini(&loads);
-        if (found) us[n++] = (cpu_s() - now) * 1e6;
+        us[n++] = (cpu_s() - begin) * 1e6;
+        if (found) put(&s, d, found);
     }
     double sum = 0;
     for (size_t i = 0; i < n; i++) sum += us[i];
@@ -260,9 +295,9 @@ int main(int argc, char **argv) {
     }
     seconds = limit;
     describe_services(replicas);
-    double one, p99, bytes, batches = in_batches(), all = planned();
+    double one, p99, bytes, batches = in_batches(false), packed = in_batches(true), all = planned();
     one_at_a_time(&one, &p99, &bytes);
-    printf("%.0f %.0f %.1f %.0f %.0f\n", batches, one, p99, all, bytes);
+    printf("%.0f %.0f %.1f %.0f %.0f %.0f\n", batches, one, p99, all, bytes, packed);
     free(services);
     return 0;
 }
