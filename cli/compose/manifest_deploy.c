@@ -90,17 +90,6 @@ static void placement(struct cf_manifest *m, Orlop__Service *s, const struct cf_
     s->placement = p;
 }
 
-static void check_neighbour(struct cf_manifest *m, const Orlop__Service *s,
-                            const struct cf_node *at, const char *name, bool avoid) {
-    if (!cf_get(cf_get(m->model, "services"), name) && !cf_get(m->c->inactive, name))
-        cf_issue(m->c, at, "undefined-service", "there is no service \"%.100s\" in this project",
-                 name);
-    else if (!avoid && str_eq(name, s->name))
-        cf_issue(m->c, at, "conflict",
-                 "a service cannot prefer itself: `orlop node placement --strategy pack` puts "
-                 "replicas together");
-}
-
 static void leanings(struct cf_manifest *m, const Orlop__Service *s, const struct cf_node *list,
                      bool avoid) {
     if (list && list->n > LIMIT_LEANINGS)
@@ -114,8 +103,10 @@ static void leanings(struct cf_manifest *m, const Orlop__Service *s, const struc
         struct err err;
         if (constraint_parse_leaning(list->items[i]->s, &c, &err) < 0)
             cf_issue(m->c, list->items[i], "placement", "%s", err.text);
-        else if (constraint_is_service(&c))
-            check_neighbour(m, s, list->items[i], c.value, avoid);
+        else if (!avoid && constraint_is_service(&c) && str_eq(c.value, s->name))
+            cf_issue(m->c, list->items[i], "conflict",
+                     "a service cannot prefer itself: `orlop node placement --strategy pack` puts "
+                     "replicas together");
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "load.h"
+#include "proto/constraint.h"
 
 /* ---- references ---- */
 
@@ -64,6 +65,19 @@ static void check_depends(struct compose_project *c, const struct cf_node *model
         else
             cf_issue(c, uses->entries[i].value, "undefined-service",
                      "service \"%.100s\" depends on undefined service \"%.100s\"", name, on);
+    }
+}
+
+/* LIST: x-orlop.prefer or avoid. A service whose profile is not active is on no node. */
+static void check_neighbours(struct compose_project *c, const struct cf_node *model,
+                             const struct cf_node *list) {
+    for (uint32_t i = 0; list && i < list->n; i++) {
+        struct constraint of;
+        if (constraint_parse_leaning(list->items[i]->s, &of, NULL) == 0 &&
+            constraint_is_service(&of) && !cf_get(cf_get(model, "services"), of.value) &&
+            !cf_get(c->inactive, of.value))
+            cf_issue(c, list->items[i], "undefined-service",
+                     "there is no service \"%.100s\" in this project", of.value);
     }
 }
 
@@ -196,6 +210,8 @@ static void check_service(struct compose_project *c, const struct cf_node *model
     check_uses(c, model, cf_get(service, "configs"), "configs", name);
     check_models(c, model, service, name);
     check_depends(c, model, service, name);
+    check_neighbours(c, model, cf_get(cf_get(service, "x-orlop"), "prefer"));
+    check_neighbours(c, model, cf_get(cf_get(service, "x-orlop"), "avoid"));
     check_contexts(c, model, service, name);
     check_scale(c, service, name);
     check_resources(c, service);

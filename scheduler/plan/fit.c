@@ -8,6 +8,8 @@
 #include "fit_ask.h"
 #include "runtime/base/mem.h"
 
+enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
+
 /* What a node is to the service at hand. */
 struct local {
     uint16_t turn;       /* of another one: all is 0 */
@@ -43,8 +45,11 @@ struct fit {
     uint32_t most; /* on a node; 0: any number */
     bool joined, has_ports, may_have_home;
     uint16_t turn;
-    struct local *locals;              /* by number */
+    struct local *locals;              /* by row */
     uint32_t *zone_mates[SPREADS_MAX]; /* by zone */
+
+    uint32_t surprises; /* leaves that were not as good as they said */
+    uint16_t *scanned;  /* by class: the turn in which all of its leaves were looked at */
 
     bool heaped; /* the heaps hold nothing worse than the truth */
     struct head *heads;
@@ -61,6 +66,7 @@ static void fit_free(struct fit *f) {
     mem_free(f->scratch);
     mem_free(f->groups);
     mem_free(f->heads);
+    mem_free(f->scanned);
     mem_free(f->locals);
     mem_free(f);
 }
@@ -70,25 +76,35 @@ static int make(struct state *s) {
     size_t n = map_len(&s->nodes) + 1;
     s->derived.fit_free = fit_free;
     if (!f || fit_nodes_init(&f->nodes, s) < 0) return -ENOMEM;
-    f->locals = mem_array((size_t) f->nodes.last_number + 1, sizeof *f->locals);
+    f->locals = mem_array(n, sizeof *f->locals);
+    f->scanned = mem_array(n, sizeof *f->scanned);
     f->heads = mem_array(n, sizeof *f->heads);
     f->groups = mem_array(n, sizeof *f->groups);
     f->scratch = mem_array(3 * n, sizeof *f->scratch);
     for (size_t i = 0; i < SPREADS_MAX; i++)
         if (!(f->zone_mates[i] = mem_array(n, sizeof(uint32_t)))) return -ENOMEM;
-    return f->locals && f->heads && f->groups && f->scratch ? 0 : -ENOMEM;
+    return f->locals && f->scanned && f->heads && f->groups && f->scratch ? 0 : -ENOMEM;
 }
 
 /* --- what the service has where -------------------------------------------------------------- */
 
-static struct local local_of(const struct fit *f, uint32_t number) {
-    return f->locals[number].turn == f->turn ? f->locals[number] : (struct local){.turn = f->turn};
+static struct local local_of(const struct fit *f, uint32_t row) {
+    return f->locals[row].turn == f->turn ? f->locals[row] : (struct local){.turn = f->turn};
+}
+
+/* The true one for a leaf that has KEY. Without a branch: there is no telling which nodes have mates. */
+static inline uint64_t true_key(const struct fit *f, uint64_t key) {
+    const struct local l = f->locals[fit_row_in(key)];
+    const int valid = -(l.turn == f->turn), most = f->leanings.apart ? INT16_MAX : 0;
+    uint64_t near = (uint8_t) (PLACE_NEUTRAL + (l.near & valid)),
+             mates = (uint16_t) (l.mates & valid & most);
+    return near << FIT_NEAR_SHIFT | mates << FIT_MATES_SHIFT |
+           (key & ((UINT64_C(1) << FIT_MATES_SHIFT) - 1));
 }
 
 static uint64_t key_of(const struct fit *f, uint32_t row) {
-    const struct local l = local_of(f, f->nodes.rows[row].number);
-    uint64_t mates = f->leanings.apart ? (uint16_t) l.mates & INT16_MAX : 0;
-    return fit_key(&f->nodes, row, (uint8_t) (PLACE_NEUTRAL + l.near), mates);
+    uint64_t plain = fit_plain_key(&f->nodes, row);
+    return plain == FIT_OUT ? plain : true_key(f, plain);
 }
 
 static uint32_t zone_of(const struct fit *f, size_t spread, uint32_t class) {
@@ -106,12 +122,11 @@ static void count_in_zones(struct fit *f, uint32_t class, uint32_t by) {
 }
 
 static void count_step(struct fit *f, uint32_t row, int32_t by) {
-    const struct fit_row *r = &f->nodes.rows[row];
-    struct local l = local_of(f, r->number);
+    struct local l = local_of(f, row);
     l.mates = (int16_t) (l.mates + by);
     l.more = (int16_t) (l.more + by);
-    f->locals[r->number] = l;
-    count_in_zones(f, r->class, (uint32_t) by);
+    f->locals[row] = l;
+    count_in_zones(f, f->nodes.rows[row].class, (uint32_t) by);
 }
 
 /* Those on nodes that are down are in no zone. What a node had that was removed has all gone again. */
@@ -124,8 +139,8 @@ static void count_journal(struct fit *f, const struct mates *m) {
         uint32_t number = (uint32_t) abs(m->numbers[i]);
         int by = m->numbers[i] > 0 ? 1 : -1;
         if (number > x->last_number) continue;
-        struct local *l = &f->locals[number];
-        int had = l->mates & -(l->turn == f->turn); /* no branch: there is no telling */
+        struct local *l = &f->locals[x->row_of[number]];
+        int had = l->mates & -(l->turn == f->turn);
         *l = (struct local){.turn = f->turn, .mates = (int16_t) (had + by)};
         if (zones) of_class[x->class_of[number]] += (uint32_t) by;
     }
@@ -134,7 +149,7 @@ static void count_journal(struct fit *f, const struct mates *m) {
 
 static int count_mates(struct fit *f, const struct loads *l, struct service *svc) {
     if (derived_mates(svc) < 0) return -ENOMEM;
-    if (!++f->turn) memset(f->locals, 0, (f->nodes.last_number + 1) * sizeof *f->locals);
+    if (!++f->turn) memset(f->locals, 0, f->nodes.n_rows * sizeof *f->locals);
     for (size_t i = 0; i < SPREADS_MAX; i++) {
         const struct fit_answers *a = f->answers[FIT_ZONE + i];
         memset(f->zone_mates[i], 0, (a ? a->n_values : 1) * sizeof(uint32_t));
@@ -160,9 +175,9 @@ static int count_neighbours(struct fit *f, const struct loads *l, struct service
         of_row[x->row_of[l->steps[i - 1].node->number]] += (uint32_t) l->steps[i - 1].by;
     for (uint32_t row = 0; row < x->n_rows; row++) {
         if (!of_row[row]) continue;
-        struct local here = local_of(f, x->rows[row].number);
+        struct local here = local_of(f, row);
         here.near = (int16_t) (here.near + (avoid ? 1 : -1));
-        f->locals[x->rows[row].number] = here;
+        f->locals[row] = here;
         if (here.near < 0 || x->rows[row].marked) fit_nodes_mark(x, row, key_of(f, row));
     }
     return 0;
@@ -191,6 +206,7 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     f->joined = joined;
     f->has_ports = has_host_port(def);
     f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests;
+    f->surprises = 0;
     f->heaped = false;
     return 0;
 }
@@ -222,7 +238,7 @@ SINK(sink_group, struct group, group_less)
 static uint64_t root_of(const struct fit *f, uint32_t class) {
     const struct fit_answers *allows = f->answers[FIT_ALLOWS];
     if (allows && !allows->of_class[class]) return FIT_OUT;
-    return f->nodes.twigs[f->nodes.classes[class].tree + 1].key;
+    return fit_root(&f->nodes, class);
 }
 
 /* RET: 1 + the group of each class, 0 for one that has nothing to offer. */
@@ -271,16 +287,39 @@ static void make_heaps(struct fit *f) {
     f->heaped = true;
 }
 
-/* The key of H, if that is the truth; else a higher one that is no worse than the truth. */
+/* The lowest true key of the leaves of CLASS that may have room; they stay as they are. */
+static uint64_t scan(const struct fit *f, uint32_t class) {
+    const struct fit_class *c = &f->nodes.classes[class];
+    const struct fit_twig *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
+    uint64_t best = FIT_OUT;
+    for (uint32_t i = 0; i < c->n; i++) {
+        if (leaves[i].key == FIT_OUT) continue;
+        uint64_t key = true_key(f, leaves[i].key) | -(uint64_t) fit_lacks(&leaves[i], &least);
+        best = key < best ? key : best;
+    }
+    return best;
+}
+
+/* Where nearly every node has mates, one more replica is not worth a mark for each: a class is scanned once before that. */
+static bool is_worth_a_scan(struct fit *f, const struct head *h) {
+    if (h->key != fit_root(&f->nodes, h->class) || true_key(f, h->key) == h->key) return false;
+    if (++f->surprises <= f->nodes.classes[h->class].n / LEAVES_A_MARK ||
+        f->scanned[h->class] == f->turn)
+        return false;
+    f->scanned[h->class] = f->turn;
+    return true;
+}
+
+/* The key of H, if that is the truth; else another that is no worse than the truth. */
 static uint64_t look_again(struct fit *f, const struct head *h) {
     struct fit_nodes *x = &f->nodes;
     uint32_t row = fit_row_in(h->key);
-    if (fit_leaf(x, row) == h->key && fit_has_room(&x->rows[row], &f->one)) {
-        uint64_t key = key_of(f, row);
-        if (key == h->key) return key;
-        fit_nodes_mark(x, row, key);
-    }
-    return fit_nodes_lowest(x, h->class, &f->one);
+    if (is_worth_a_scan(f, h)) return scan(f, h->class);
+    if (!fit_has_room(&x->rows[row], &f->one)) return fit_nodes_dig(x, h->class, &f->one);
+    uint64_t leaf = fit_leaf(x, row), key = leaf == FIT_OUT ? leaf : true_key(f, leaf);
+    if (key == h->key) return key;
+    if (leaf == h->key) fit_nodes_mark(x, row, key);
+    return fit_root(x, h->class);
 }
 
 /* One step for the group at the top. True: the head at its top is the best of all. */
@@ -290,6 +329,7 @@ static bool settle(struct fit *f) {
     const struct head now = {mates_around(f, 1, heap->class), heap->class, look_again(f, heap)};
     uint64_t worth = index_pair((uint32_t) (g->worth >> 32), f->zone_mates[0][g->zone]);
     if (now.key == heap->key && now.mates == heap->mates && worth == g->worth) return true;
+    if (now.key != FIT_OUT) fit_expect(&f->nodes, fit_row_in(now.key));
     *heap = now.key == FIT_OUT ? heap[--g->n] : now;
     if (g->n) {
         sink_head(heap, g->n, 0);
@@ -346,13 +386,13 @@ static void catch_up(struct fit *f, struct state *s, const struct place *p) {
 /* --- the choice ------------------------------------------------------------------------------ */
 
 /* The rules that look at a node's tasks. Fewer count towards its most than are mates, never more. */
-static bool belongs(const struct fit *f, const struct place *p, const struct fit_row *r) {
+static bool belongs(const struct fit *f, const struct place *p, uint32_t row) {
     if (!f->most && !f->has_ports && !f->joined) return true;
-    const struct local l = local_of(f, r->number);
+    const struct local l = local_of(f, row);
     bool full = f->most && l.mates >= (int64_t) f->most;
     if (full && l.mates == l.more) return false;
     if (!full && !f->has_ports && !f->joined) return true;
-    return place__belongs(p, r->node, (uint32_t) l.more, f->joined, NULL) == 0;
+    return place__belongs(p, f->nodes.rows[row].node, (uint32_t) l.more, f->joined, NULL) == 0;
 }
 
 static const struct node *best(struct fit *f, const struct place *p) {
@@ -363,7 +403,7 @@ static const struct node *best(struct fit *f, const struct place *p) {
         if (!settle(f)) continue;
         uint32_t row = fit_row_in(f->groups[0].best.key);
         if (x->rows[row].node == p->but) but = row;
-        if (row != but && belongs(f, p, &x->rows[row]))
+        if (row != but && belongs(f, p, row))
             f->picked = row;
         else
             fit_nodes_mark(x, row, FIT_OUT);

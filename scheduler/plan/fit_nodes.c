@@ -12,22 +12,19 @@ enum {
     QUESTIONS_MAX = 1024,
     QUESTIONS_BYTES = 1 << 20,
     CLASSES_MAX = 1024, /* each costs every service something */
-    MARKED_MANY = 8,    /* one row of so many: all trees anew are cheaper than a path for each */
+    AHEAD = 8,
+    MARKED_MANY = 8, /* one row of so many: all trees anew are cheaper than a path for each */
 };
 
 _Static_assert(STATE_NODES_MAX < UINT16_MAX, "rows and numbers have 16 bits");
 
 /* --- trees ----------------------------------------------------------------------------------- */
 
-static uint32_t narrow(uint64_t n) {
-    return n < UINT32_MAX ? (uint32_t) n : UINT32_MAX;
-}
-
 static struct fit_twig leaf_of(const struct fit_row *r, uint64_t key) {
     const struct load *has = &r->filling.has;
     if (key == FIT_OUT) return (struct fit_twig){FIT_OUT, 0, 0};
-    return (struct fit_twig){key, narrow(fit_left(has->cpu_millis, r->cpu_millis)),
-                             narrow((fit_left(has->memory_bytes, r->memory_bytes) >> 20) + 1)};
+    return (struct fit_twig){key, fit_narrow(fit_left(has->cpu_millis, r->cpu_millis)),
+                             fit_narrow((fit_left(has->memory_bytes, r->memory_bytes) >> 20) + 1)};
 }
 
 static struct fit_twig join(struct fit_twig a, struct fit_twig b) {
@@ -67,7 +64,8 @@ void fit_nodes_mark(struct fit_nodes *x, uint32_t row, uint64_t key) {
 static void unmark(struct fit_nodes *x, bool all_trees) {
     for (uint32_t i = 0; i < x->n_marked; i++) {
         struct fit_row *r = &x->rows[x->marked[i]];
-        uint64_t key = fit_key(x, x->marked[i], PLACE_NEUTRAL, 0);
+        uint64_t key = fit_plain_key(x, x->marked[i]);
+        if (i + AHEAD < x->n_marked) fit_expect(x, x->marked[i + AHEAD]);
         r->marked = false;
         if (all_trees)
             x->twigs[r->tree + r->leaf] = leaf_of(r, key);
@@ -83,14 +81,15 @@ void fit_nodes_unmark(struct fit_nodes *x) {
 }
 
 /* The lower key first, and past what has too little, or nothing better than the best so far. */
-static uint64_t dig(const struct fit_nodes *x, const struct fit_class *c, const struct load *one) {
+uint64_t fit_nodes_dig(const struct fit_nodes *x, uint32_t class, const struct load *one) {
+    const struct fit_class *c = &x->classes[class];
     const struct fit_twig *tree = &x->twigs[c->tree];
-    const uint32_t cpu = narrow(one->cpu_millis), mib = narrow(one->memory_bytes >> 20);
+    const struct fit_twig least = fit_least(one);
     uint32_t stack[2 * 16], n = 0;
     uint64_t best = FIT_OUT;
     for (stack[n++] = 1; n;) {
         uint32_t i = stack[--n];
-        if (tree[i].key >= best || tree[i].cpu_millis < cpu || tree[i].memory_mib < mib) continue;
+        if (tree[i].key >= best || fit_lacks(&tree[i], &least)) continue;
         if (i >= c->n) {
             if (fit_has_room(&x->rows[fit_row_in(tree[i].key)], one)) best = tree[i].key;
             continue;
@@ -100,12 +99,6 @@ static uint64_t dig(const struct fit_nodes *x, const struct fit_class *c, const 
         stack[n++] = first;
     }
     return best;
-}
-
-uint64_t fit_nodes_lowest(const struct fit_nodes *x, uint32_t class, const struct load *one) {
-    const struct fit_class *c = &x->classes[class];
-    uint64_t key = x->twigs[c->tree + 1].key;
-    return key == FIT_OUT || fit_has_room(&x->rows[fit_row_in(key)], one) ? key : dig(x, c, one);
 }
 
 /* --- rows ------------------------------------------------------------------------------------ */

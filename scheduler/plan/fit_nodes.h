@@ -85,22 +85,45 @@ must_use int fit_nodes_ask(struct fit_nodes *x, const char *question, const uint
                            uint32_t n_values);
 
 /* The lowest key in CLASS of a node that has room for ONE; FIT_OUT: there is none. */
-uint64_t fit_nodes_lowest(const struct fit_nodes *x, uint32_t class, const struct load *one);
+uint64_t fit_nodes_dig(const struct fit_nodes *x, uint32_t class, const struct load *one);
 
 static inline uint32_t fit_row_in(uint64_t key) {
     return (uint16_t) key;
 }
 
-static inline uint64_t fit_key(const struct fit_nodes *x, uint32_t row, uint64_t near,
-                               uint64_t mates) {
+/* For a service that has nothing there. */
+static inline uint64_t fit_plain_key(const struct fit_nodes *x, uint32_t row) {
     const struct fit_row *r = &x->rows[row];
     if (!r->takes) return FIT_OUT;
-    return near << FIT_NEAR_SHIFT | mates << FIT_MATES_SHIFT |
-           (uint64_t) r->rank << FIT_RANK_SHIFT | row;
+    return (uint64_t) PLACE_NEUTRAL << FIT_NEAR_SHIFT | (uint64_t) r->rank << FIT_RANK_SHIFT | row;
 }
 
 static inline uint64_t fit_leaf(const struct fit_nodes *x, uint32_t row) {
     return x->twigs[x->rows[row].tree + x->rows[row].leaf].key;
+}
+
+/* The lowest key in CLASS, with room or without. */
+static inline uint64_t fit_root(const struct fit_nodes *x, uint32_t class) {
+    return x->twigs[x->classes[class].tree + 1].key;
+}
+
+/* ROW is soon looked at. The rows of a large cluster are more than a processor keeps at hand. */
+static inline void fit_expect(const struct fit_nodes *x, uint32_t row) {
+    __builtin_prefetch(&x->rows[row]);
+    __builtin_prefetch(&x->rows[row].marked);
+}
+
+static inline uint32_t fit_narrow(uint64_t n) {
+    return n < UINT32_MAX ? (uint32_t) n : UINT32_MAX;
+}
+
+/* What a twig has, at least, below which there is room for ONE. */
+static inline struct fit_twig fit_least(const struct load *one) {
+    return (struct fit_twig){0, fit_narrow(one->cpu_millis), fit_narrow(one->memory_bytes >> 20)};
+}
+
+static inline bool fit_lacks(const struct fit_twig *t, const struct fit_twig *least) {
+    return t->cpu_millis < least->cpu_millis || t->memory_mib < least->memory_mib;
 }
 
 static inline uint64_t fit_left(uint64_t has, uint64_t most) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* scheduler/state/derived.h - what the planner's index (plan/fit.h) must hear of, to last from plan to plan.
  *
- * Role     no part of the state: it is in no snapshot, apply never reads it, and all of it can be made again from the
- *          tables. So nothing here fails; what has no memory is forgotten. A scheduler that does not plan keeps nothing.
+ * Role     no part of the state: it is in no snapshot, no decision depends on what it has kept, and all of it can be made again from the
+ *          tables. So nothing here fails; what has no memory is forgotten.
  * Thread   [loop].
  */
 #ifndef ORLOP_SCHEDULER_STATE_DERIVED_H

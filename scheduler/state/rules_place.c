@@ -87,6 +87,20 @@ static uint32_t count_on(const struct service *svc, const struct node *n,
     return here;
 }
 
+/* count_on() and MORE are surely below MOST. Where the service's journal is not much longer than the node's list, it is read much faster. */
+static bool has_fewer(const struct service *svc, const struct node *n, uint32_t most,
+                      uint32_t more) {
+    enum { NUMBERS_A_TASK = 128, FEW_TASKS = 8 };
+    if (n->n_tasks < FEW_TASKS || more >= most ||
+        derived_mates((struct service *) (uintptr_t) svc) < 0 ||
+        svc->mates.n > n->n_tasks * NUMBERS_A_TASK)
+        return false;
+    const int32_t number = (int32_t) n->number, *v = svc->mates.numbers;
+    int32_t here = 0;
+    for (uint32_t i = 0; i < svc->mates.n; i++) here += (v[i] == number) - (v[i] == -number);
+    return (uint32_t) here < most - more;
+}
+
 bool rule_ports_meet(const Orlop__Port *a, const Orlop__Port *b) {
     return a->published && a->published == b->published && a->protocol == b->protocol &&
            (!*a->host_ip || !*b->host_ip || str_eq(a->host_ip, b->host_ip));
@@ -145,6 +159,7 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
     int r = rule_allows(n, def, why);
     uint32_t most = p ? p->max_replicas_per_node : 0;
     if (r < 0 || (!most && !has_host_port(def))) return r; /* a count takes long */
+    if (!has_host_port(def) && has_fewer(svc, n, most, more)) return 0;
     uint32_t here = count_on(svc, n, &holder) + more;
     r = has_ports(n, svc, def, here, holder, why);
     if (r < 0) return r;

@@ -266,7 +266,7 @@ static void one_at_a_time(double *ret_rate, double *ret_p99_us, double *ret_byte
     size_t before = allocated();
     uint64_t filled = fill(&s);
     *ret_bytes = (double) (allocated() - before) / (double) filled;
-    for (size_t tries = 0; tries < SINGLES_MAX; tries++) {
+    for (size_t tries = 0; tries < SINGLES_MAX && tries < 10 * (size_t) n_services; tries++) {
         struct loads loads = {0};
         struct service_of *d = &services[below(n_services)];
         if (d->placed == d->replicas) continue;

@@ -188,6 +188,8 @@ static const struct test_case cases[] = {
     {.name = "devices-refused", .manifest = true},
     {.name = "partition", .manifest = true},
     {.name = "choice", .manifest = true},
+    {.name = "choice-wrong"},
+    {.name = "choice-undefined"},
     {"app-voting", .profile = "seed", .manifest = true},
     {"app-wordpress", .manifest = true},
     {"app-monitoring", .manifest = true},

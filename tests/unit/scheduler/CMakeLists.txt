@@ -7,6 +7,7 @@ target_compile_definitions(test_scheduler_scenarios PRIVATE
 orlop_unit_test(test_scheduler_random SOURCES test_random.c LIBS orlop_scheduler_testlib orlop_test_fit)
 orlop_unit_test(test_place SOURCES test_place.c LIBS orlop_test_state)
 target_link_options(test_place PRIVATE -Wl,--wrap=fit_pick) # it compares by itself, and says the seed
+orlop_unit_test(test_preemption SOURCES test_preemption.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_packing SOURCES test_packing.c LIBS orlop_test_state)
 orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_bounds SOURCES test_bounds.c LIBS orlop_scheduler_testlib)
@@ -45,7 +46,7 @@ foreach(name test_sched test_sched_logs test_sched_nodes)
 endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
-set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_tenants.c test_quota.c test_shares.c test_turns.c rig.c test_identities.c
+set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_turns.c rig.c test_identities.c
   shop.c test_sched.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)

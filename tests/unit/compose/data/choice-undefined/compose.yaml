@@ -1,0 +1,2 @@
+services:
+  db: {image: a, x-orlop: {avoid: [service == dv]}}

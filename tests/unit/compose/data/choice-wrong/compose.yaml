@@ -1,0 +1,3 @@
+services:
+  high: {image: a, x-orlop: {priority: 1000001}}
+  low: {image: a, x-orlop: {priority: -1}}
