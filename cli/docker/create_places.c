@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "create.h"
 #include "create_parts.h"
-#include "network.h"
+#include "id.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 

@@ -7,11 +7,12 @@
 #include "cli/cli.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
-#include "cli/docker/network.h"
+#include "cli/docker/id.h"
 #include "cli/docker/service.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
 #include "cli/screen/render.h"
+#include "proto/join.h"
 #include "runtime/base/mem.h"
 
 static void set(json_t *to, const char *key, json_t *value) {
@@ -232,7 +233,8 @@ json_t *docker_networks_of(const Orlop__TaskInfo *t, const Orlop__Service *s,
     }
     for (size_t i = 0; x->api && !t->n_addresses && i < s->n_networks; i++)
         add_network(object, docker_network_of_key(x->app, s->networks[i]->network), "", "", 0, x);
-    if (docker_is_predefined(s->network_mode)) add_network(object, s->network_mode, "", "", 0, x);
+    if (*s->network_mode && !join_container(s->network_mode))
+        add_network(object, s->network_mode, "", "", 0, x);
     return object;
 }
 

@@ -10,11 +10,7 @@
 #include <stdbool.h>
 
 #include "api.pb-c.h"
-
-enum { DOCKER_ID_MAX = 65 };
-/* 64 hexadecimal digits that are made of TEXT: of a network's name, its id. Returns RET. */
-char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]);
-bool docker_may_be_id(const char *text); /* or the beginning of one */
+#include "id.h"
 
 /* `bridge`, `host`, `none`. Only the first is a network of Orlop, from the first container on that is in it. */
 bool docker_is_predefined(const char *name);

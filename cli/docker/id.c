@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "id.h"
+
+#include <stdint.h>
+#include <string.h>
+
+#include "runtime/base/str.h"
+
+/* No digest: lists ask for each container, and a name comes before any id. */
+char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]) {
+    uint64_t state = str_hash(text, strlen(text));
+    for (size_t i = 0; i < DOCKER_ID_MAX - 1; i++) {
+        state = (state ^ state >> 29) * UINT64_C(6364136223846793005) + 1;
+        ret[i] = "0123456789abcdef"[state >> 60];
+    }
+    ret[DOCKER_ID_MAX - 1] = '\0';
+    return ret;
+}
+
+bool docker_may_be_id(const char *text) {
+    return *text && !text[strspn(text, "0123456789abcdef")];
+}
