@@ -5,6 +5,7 @@ command -v lintian >/dev/null || { echo "SKIP: lintian is missing: deploy/instal
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+[ -n "${1-}" ] || export DPKG_DEB_COMPRESSOR_LEVEL=0 # nobody keeps it
 DEBFULLNAME=Orlop DEBEMAIL=packages@orlop.dev "$root/deploy/package" "$work"
 # libcurl only recommends the CAs, and no registry is trusted without them.
 dpkg-deb -f "$work"/orlop_*.deb Depends | grep -qw ca-certificates || { echo "the package does not depend on ca-certificates"; exit 1; }
