@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* agent/docker_sockets.h - the docker.sock of each container that mounts one.
  *
- * Role     listens there, and reads nothing: a client makes it start a worker (cli/http/guest.h) for this container alone,
- *          which ends when nobody is left. What the worker asks goes to who leads, with the task's id (FOR_TASK); whether it
- *          may is said there. Socket and workers end with the agent, and the next one listens again.
+ * Role     a desk (proto/bus/desk.h) for each. What its worker asks goes to who leads, with the task's id (FOR_TASK); whether
+ *          it may is said there. Socket and workers end with the agent, and the next one listens again.
  * Thread   [loop]
  * Owns     task.parts.docker
  * Limits   requests that are under way, as they share the session's connection: DOCKER_STREAMS_MAX of a container,

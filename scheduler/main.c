@@ -17,6 +17,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/docker_port.h"
 #include "scheduler/cluster/bystander.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/group.h"
@@ -27,6 +28,7 @@ struct program {
     struct periodic periodic;
     uv_loop_t loop;
     uv_signal_t term, interrupt;
+    struct docker_port *docker; /* NULL: none is wanted */
     int lock, state_lock;
     bool ending;
 };
@@ -112,6 +114,7 @@ static void handed_over(void *ctx) {
     log_info("scheduler.end", "idx=%lu", (unsigned long) p->sched.state.applied_idx);
     uv_close((uv_handle_t *) &p->term, NULL);
     uv_close((uv_handle_t *) &p->interrupt, NULL);
+    docker_port_close(steal_ptr(&p->docker));
     cluster_close(p->sched.cluster);
     periodic_close(&p->periodic);
     sched_close(&p->sched);
@@ -159,6 +162,7 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
     if (!r) r = open_or_join(p, err);
     if (!r) r = listen_api(p, err);
     if (r < 0) return r; /* the process ends: nothing is undone by hand */
+    p->docker = docker_port_open(&p->sched, getenv("ORLOP_DOCKER_TLS"));
     log_info("scheduler.start", "run=\"%s\" state=\"%s\" idx=%lu", paths->run, paths->state,
              (unsigned long) p->sched.state.applied_idx);
     uv_run(&p->loop, UV_RUN_DEFAULT);

@@ -35,7 +35,7 @@ struct orlop {
     uint64_t writes;
     bool writers[HTTP_CONNECTIONS_MAX]; /* call_request_id: which numbers calls have */
     int door;                           /* builder.h */
-    bool of_service;                    /* clients are in a container, and there is no door */
+    bool of_service;                    /* clients are in a container, or elsewhere: no door */
     unsigned builds;                    /* that run */
     struct list execs, consoles;        /* exec.c */
     unsigned followed;                  /* there: detached ones whose end is waited for */

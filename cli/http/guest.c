@@ -20,7 +20,7 @@ int guest_main(int argc, char *argv[]) {
     log_init("http");
     mem_be_thrifty();
     (void) signal(SIGPIPE, SIG_IGN);
-    int r = argc == 1 || argc == 3 ? 0 : err_say(&err, -EINVAL, "--for is for the agent");
+    int r = argc == 1 || argc == 3 ? 0 : err_say(&err, -EINVAL, "--for is for Orlop itself");
     if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) < 0) r = err_set(&err, -errno, "tie processes");
     if (r == 0 && argc == 3) r = confine_join(argv[1], argv[2], &err);
     if (r == 0) r = worker_confine(argv[0], &err);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/guest.h - `orlop-http --for SOCKET [PARENT CGROUP]`: the worker of one container, started by the agent.
+/* cli/http/guest.h - `orlop-http --for SOCKET [PARENT CGROUP]`: the worker of one container, or of one who comes by TLS.
  *
- * Role     clients come by descriptor 3. All that it reaches is SOCKET, where the agent says for whom it asks
- *          (agent/docker_sockets.h): it decides nothing. With CGROUP it takes of what that container has.
+ * Role     clients come by descriptor 3. All that it reaches is SOCKET, where it is known for whom it asks
+ *          (proto/bus/desk.h): it decides nothing. With CGROUP it takes of what that container has.
  * Thread   one.
  */
 #ifndef ORLOP_CLI_HTTP_GUEST_H

@@ -83,6 +83,23 @@ static int listen_here(const struct holder *h, struct err *err) {
     return r < 0 ? err_set(err, r, "listen at %s", path) : steal_fd(&fd);
 }
 
+/* Where clients look unless they are told. A socket there is another engine's, though that may not run now. */
+static const char usual[] = "/var/run/docker.sock";
+
+static bool is_ours(const struct holder *h) {
+    char to[PATHS_FULL_MAX] = "";
+    return readlink(usual, to, sizeof to - 1) > 0 && str_eq(to, h->own);
+}
+
+/* An Orlop with a run directory of its own is one of several. */
+static void take_usual(const struct holder *h) {
+    if (!str_eq(h->own, "/run/orlop/docker.sock") || symlink(h->own, usual) == 0) return;
+    int why = errno;
+    if (!is_ours(h))
+        log_info("http.usual", "path=%s err=\"%s\" next=\"clients need DOCKER_HOST\"", usual,
+                 err_text(why));
+}
+
 static bool api_answers(const struct holder *h) {
     struct sockaddr_un a = address_of(h->api);
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -219,12 +236,14 @@ int main(int argc, char *argv[]) {
         log_error("http.start", "err=\"%s\"", err.text);
         return EXIT_FAILURE;
     }
+    take_usual(&h);
     log_info("http.start", "socket=%s", h.own);
     while (!h.end) {
         wait_for(&h, h.listener, -1);
         struct pollfd f = {.fd = h.listener, .events = POLLIN};
         if (!h.end && poll(&f, 1, 0) > 0) serve(&h);
     }
+    if (is_ours(&h)) (void) unlink(usual);
     (void) unlink(h.own);            /* clients hear that nobody is there */
     while (wait(NULL) > 0) continue; /* builders, which have heard the worker hang up */
     return EXIT_SUCCESS;

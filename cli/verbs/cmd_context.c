@@ -10,6 +10,7 @@
 #include "cli/args.h"
 #include "cli/link/admission.h"
 #include "cli/link/context.h"
+#include "cli/link/docker_context.h"
 #include "cli/screen/rows.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
@@ -35,6 +36,21 @@ static const struct usage rm_usage = {
     .summary = "Forget contexts. 'orlop ca revoke' on a scheduler ends their certificates too.",
     .min = 1,
     .max = -1};
+
+static const struct usage export_usage = {.line = "context export [OPTIONS] NAME",
+                                          .summary =
+                                              "Make a context of the program 'docker' that leads "
+                                              "to the same cluster, as the same person.\n"
+                                              "Its scheduler needs ORLOP_DOCKER_TLS; 'default' is "
+                                              "this machine's docker.sock, as 'orlop'.",
+                                          .min = 1,
+                                          .max = 1};
+static const struct usage import_usage = {
+    .line = "context import [OPTIONS] NAME",
+    .summary =
+        "Make a context of one of the program 'docker' that has a certificate of an Orlop cluster.",
+    .min = 1,
+    .max = 1};
 
 static int find_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
     if (context_path(name, dir)) return 0;
@@ -86,9 +102,8 @@ static int save(const char *dir, const char *host, const struct admission *a) {
     return admission_save(dir, a);
 }
 
-static int create(const char *name, const char *host, const char *token) {
-    char dir[CONTEXT_PATH_MAX], who[CERT_NAME_MAX + 1], file[CONTEXT_PATH_MAX + 16];
-    struct admission a;
+static int find_new_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
+    char file[CONTEXT_PATH_MAX + 16];
     int r = context_check_name(name);
     if (!r && str_eq(name, "default")) r = cli_fail(EXIT_USAGE, "'default' is this machine");
     if (!r) r = find_dir(name, dir);
@@ -97,6 +112,14 @@ static int create(const char *name, const char *host, const char *token) {
     if (access(file, F_OK) == 0)
         return cli_fail(EXIT_FAILED, "there is a context %s already: 'orlop context rm %s' first",
                         name, name);
+    return 0;
+}
+
+static int create(const char *name, const char *host, const char *token) {
+    char dir[CONTEXT_PATH_MAX], who[CERT_NAME_MAX + 1];
+    struct admission a;
+    int r = find_new_dir(name, dir);
+    if (r) return r;
     own_name(who);
     r = admission_ask(dir, host, token, who, &a);
     if (!r) r = save(dir, host, &a);
@@ -119,6 +142,105 @@ static int context_create(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     r = host && token ? create(args.operands[0], host, token)
                       : args_wrong(&create_usage, "--host and --token are needed");
+    mem_free(args.operands);
+    return r;
+}
+
+/* --- Docker's contexts ----------------------------------------------------------------------- */
+
+/* The host by which the context in DIR was made. NULL: there is no such context. */
+static char *docker_host_of(const char *dir, const char *port) {
+    char host[HOST_MAX], *ret = NULL;
+    const Orlop__Members *m;
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    if (members_load(dir, &a, &m, NULL) == 0 && m->n_members > 0) {
+        host_of(m->members[0]->address, host, NULL);
+        ret = need(mem_printf(strchr(host, ':') ? "tcp://[%s]:%s" : "tcp://%s:%s", host, port));
+    }
+    arena_fini(&a);
+    return ret;
+}
+
+static int export(struct cli *cli, const char *name, const char *as, const char *port) {
+    char dir[CONTEXT_PATH_MAX], path[PATHS_FULL_MAX];
+    bool here = str_eq(name, "default");
+    struct err err = {0};
+    if (!as) as = here ? "orlop" : name;
+    int r = context_check_name(name);
+    if (!r) r = context_check_name(as);
+    if (!r && str_eq(as, "default")) r = cli_fail(EXIT_USAGE, "'default' is Docker's own");
+    if (!r) r = here ? cli_paths(cli) : find_dir(name, dir);
+    if (r) return r;
+    auto_free char *host =
+        here ? need(mem_printf("unix://%s", paths_run(&cli->paths, "docker.sock", path)))
+             : docker_host_of(dir, port);
+    if (!host)
+        return cli_fail(EXIT_NOT_FOUND, "there is no context %s: 'orlop context ls' lists them",
+                        name);
+    if (docker_context_write(as, host, here ? NULL : dir, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    printf("%s: %s\n'docker context use %s' makes it the one that is meant\n", as, host, as);
+    return 0;
+}
+
+static int context_export(struct cli *cli, int argc, char **argv) {
+    const char *as = NULL, *port = "2376";
+    uint32_t number = 0;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "as", "NAME", OPT_TEXT, &as, "what Docker calls it"},
+        {0, "port", "PORT", OPT_TEXT, &port, "that of ORLOP_DOCKER_TLS (default 2376)"},
+        {0}};
+    int r = args_parse(cli, &export_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = str_to_u32(port, UINT16_MAX, &number) == 0 && number
+            ? export(cli, args.operands[0], as, port)
+            : args_wrong(&export_usage, "--port is 1 to 65535");
+    mem_free(args.operands);
+    return r;
+}
+
+/* The cluster's own port is the usual one unless HOST says. */
+static int save_imported(const char *dir, const struct docker_context *c, const char *host,
+                         struct err *err) {
+    const Orlop__Members none = ORLOP__MEMBERS__INIT;
+    char its[HOST_MAX];
+    struct cert_info info;
+    int r = cert_look(c->cert, &info, err);
+    if (r < 0) return r;
+    if (info.role == ROLE_NONE || info.role == ROLE_NODE || info.role == ROLE_SCHEDULER)
+        return err_say(err, -EINVAL, "its certificate is none that an Orlop cluster gives people");
+    r = fd_mkdirs(AT_FDCWD, dir, 0700);
+    if (r < 0) return err_set(err, r, "make %s", dir);
+    r = save_members(dir, host ? host : host_of(c->host, its, NULL), &none, err);
+    return r < 0 ? r : identity_save(dir, c->cas, c->cert, c->key, err);
+}
+
+static int import(const char *name, const char *as, const char *host) {
+    char dir[CONTEXT_PATH_MAX];
+    struct docker_context c;
+    struct err err = {0};
+    int r = find_new_dir(as, dir);
+    if (r) return r;
+    r = docker_context_read(name, &c, &err);
+    if (r == 0) r = save_imported(dir, &c, host, &err);
+    docker_context_fini(&c);
+    if (r < 0) return cli_fail(r == -ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, "%s", err.text);
+    puts(as);
+    return 0;
+}
+
+static int context_import(struct cli *cli, int argc, char **argv) {
+    const char *as = NULL, *host = NULL;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "as", "NAME", OPT_TEXT, &as, "what Orlop calls it"},
+        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler (default: the same host)"},
+        {0}};
+    int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    r = import(args.operands[0], as ? as : args.operands[0], host);
     mem_free(args.operands);
     return r;
 }
@@ -268,6 +390,8 @@ static const struct verb verbs[] = {{"create", "use a cluster from here", contex
                                     {"ls", "list them", context_ls},
                                     {"show", "print the one in use", context_show},
                                     {"rm", "forget them", context_rm},
+                                    {"export", "make one of the program 'docker'", context_export},
+                                    {"import", "take one from there", context_import},
                                     {0}};
 
 int cmd_context(struct cli *cli, int argc, char **argv) {

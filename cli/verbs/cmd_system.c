@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
 #include <stdio.h>
 
 #include "cli/args.h"
 #include "cli/build/build.h"
 #include "cli/link/client.h"
+#include "cli/link/dial_stdio.h"
 #include "cli/link/open.h"
 #include "cli/screen/render.h"
 #include "runtime/base/mem.h"
@@ -97,7 +99,32 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {{"df", "show what takes the disk", system_df}, {0}};
+static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
+    static const struct usage usage = {
+        .line = "system dial-stdio",
+        .summary = "Be this machine's docker.sock on standard input and output. 'docker -H "
+                   "ssh://HOST' runs\n"
+                   "'docker system dial-stdio' there: a link 'docker' to 'orlop' will do."};
+    char path[PATHS_FULL_MAX];
+    struct err err = {0};
+    struct args args;
+    int r = args_parse(cli, &usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    mem_free(args.operands);
+    if (cli->context || cli->tenant)
+        return args_wrong(&usage, "it is of this machine, and of no tenant");
+    r = cli_paths(cli);
+    if (r) return r;
+    r = dial_stdio(paths_run(&cli->paths, "docker.sock", path), &err);
+    if (r == -ENOENT || r == -ECONNREFUSED)
+        return cli_fail(EXIT_NOT_RUNNING, "%s: Docker's API needs ORLOP_DOCKER_API=1", err.text);
+    return r < 0 ? cli_fail(r == -EACCES ? EXIT_NOT_PERMITTED : EXIT_FAILED, "%s", err.text) : 0;
+}
+
+static const struct verb verbs[] = {
+    {"df", "show what takes the disk", system_df},
+    {"dial-stdio", "be docker.sock, for Docker's clients that come by ssh", system_dial_stdio},
+    {0}};
 
 int cmd_system(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

@@ -177,6 +177,10 @@ void bus_listener_close(struct bus_listener *l) {
     }
 }
 
+void bus_listener_vouch(struct bus_listener *l, const struct bus_peer *as) {
+    l->vouched = as;
+}
+
 int bus_listener_port(const struct bus_listener *l) {
     return wire_listener_port(l->wire);
 }

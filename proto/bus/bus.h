@@ -105,6 +105,8 @@ must_use int bus_listen(struct bus *b, const char *url, const struct bus_conn_op
                         struct bus_listener **ret, struct err *err);
 /* Its connections end, too. None of them asks any more; `down` is the last that they say. */
 void bus_listener_close(struct bus_listener *l);
+/* Who connects from now on is AS, whom somebody else has seen. Borrowed until L is closed. */
+void bus_listener_vouch(struct bus_listener *l, const struct bus_peer *as);
 int bus_listener_port(const struct bus_listener *l); /* of tcp and tls; 0 otherwise */
 
 /* A standing connection that dials again for ever; up() tells each success. "node://HOST:PORT" is tls:// to a machine

@@ -149,7 +149,7 @@ static void conn_free(struct bus_conn *c) {
 static void conn_up(struct bus_conn *c, struct wire *w) {
     wire_attach(w, &wire_ops, c);
     c->wire = w;
-    c->peer = wire_peer(w);
+    c->peer = c->listener && c->listener->vouched ? *c->listener->vouched : wire_peer(w);
     c->state = CONN_UP;
     c->announced = false;
     c->next_id = c->dialer ? 1 : 2;

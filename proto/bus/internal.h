@@ -64,6 +64,7 @@ struct bus_listener {
     struct wire_listener *wire; /* NULL: it is closed, and freed once its connections are */
     const struct bus_conn_ops *ops;
     void *ctx;
+    const struct bus_peer *vouched; /* NULL: each is who it says */
     size_t conns;
     size_t tenants_conns, tenants_receiving;
     struct bus_group strangers;

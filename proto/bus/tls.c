@@ -332,6 +332,11 @@ int tls_seal(struct tls *t, struct wire_bytes *plain) {
     return 0;
 }
 
+void tls_end(struct tls *t) {
+    (void) SSL_shutdown(t->ssl); /* else the peer sees the end of the connection alone */
+    ERR_clear_error();
+}
+
 void tls_peer(const struct tls *t, struct bus_peer *ret) {
     X509 *x = SSL_get0_peer_certificate(t->ssl);
     if (!x) return;

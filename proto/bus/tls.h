@@ -50,6 +50,7 @@ must_use int tls_shake(struct tls *t, struct err *err);
 must_use int tls_open(struct tls *t, struct wire_bytes *rx, struct err *err);
 /* The next piece of PLAIN into `out`. Negative errno. */
 must_use int tls_seal(struct tls *t, struct wire_bytes *plain);
+void tls_end(struct tls *t);                              /* into `out`: we send no more */
 void tls_peer(const struct tls *t, struct bus_peer *ret); /* role and what goes with it */
 
 #endif

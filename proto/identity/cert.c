@@ -220,6 +220,22 @@ int cert_issue(const char *ca_cert, const char *ca_key, const char *request,
     return write_cert(x, ret_cert, err);
 }
 
+int cert_issue_server(const char *ca_cert, const char *ca_key, const char *key, const char *names,
+                      int64_t now_s, char **ret_cert, struct err *err) {
+    auto_x509 X509 *ca = cert__parse(ca_cert);
+    auto_key EVP_PKEY *ca_k = cert__parse_key(ca_key), *k = cert__parse_key(key);
+    if (!ca || !ca_k || !k) return err_say(err, -EIO, "sign a certificate: a key is damaged");
+    auto_x509 X509 *x = begin(k, now_s, CERT_DAYS);
+    if (!x || !add_name(X509_get_subject_name(x), "CN", "Docker's API") ||
+        X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
+        !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
+        !add_extension(x, ca, NID_key_usage, "critical,digitalSignature") ||
+        !add_extension(x, ca, NID_ext_key_usage, "serverAuth") ||
+        !add_extension(x, ca, NID_subject_alt_name, names) || X509_sign(x, ca_k, EVP_sha256()) <= 0)
+        return failed(err, "sign a certificate");
+    return write_cert(x, ret_cert, err);
+}
+
 /* --- reading them ---------------------------------------------------------------------------- */
 
 static bool hash_key(const EVP_PKEY *k, uint8_t ret[static CERT_KEY_LEN]) {

@@ -50,6 +50,10 @@ struct cert_grant {
 must_use int cert_issue(const char *ca_cert, const char *ca_key, const char *request,
                         const struct cert_grant *grant, char **ret_cert, struct err *err);
 
+/* For the owner of KEY as a server to clients that are not ours, and know it by NAMES: "DNS:a,IP:192.0.2.1". It has no role. */
+must_use int cert_issue_server(const char *ca_cert, const char *ca_key, const char *key,
+                               const char *names, int64_t now_s, char **ret_cert, struct err *err);
+
 struct cert_info {
     enum role role; /* none: a CA's */
     char name[CERT_NAME_MAX + 1];

@@ -97,8 +97,7 @@ static void answer_absent(struct sched *s, struct bus_stream *stream, const Prot
     bus_fail(stream, -ENOENT, "there is none of this name");
 }
 
-/* Clients ask for nodes and images before all else. Who is to see none is told of none, and goes on. */
-static const struct method *unseen(uint32_t method) {
+const struct method *socket_unseen(uint32_t method) {
     static const struct method none = {.effect = METHOD_LOOKS,
                                        .by = BY_THIS,
                                        .request = &orlop__empty__descriptor,
@@ -129,7 +128,7 @@ static int find_method(const struct sched *s, const struct task *t, struct scope
     const struct method *m = method_find(s->methods, q->method);
     if (!m) return err_say(why, -ENOSYS, "the scheduler does not know method %u", q->method);
     int r = check_method(t, m, why);
-    if (r < 0 && (*ret = unseen(q->method))) {
+    if (r < 0 && (*ret = socket_unseen(q->method))) {
         *why = (struct err){0};
         return 0;
     }

@@ -26,6 +26,10 @@ must_use int socket_let_in(struct sched *s, struct bus_stream *stream, const str
 must_use int socket_narrow(const struct sched *s, const struct scope *q, ProtobufCMessage *req,
                            struct arena *a, struct err *why);
 
+/* Clients ask for nodes and images before all else. Who is to see none is told of none by this, and goes on. NULL: METHOD
+ * is not about such things. */
+const struct method *socket_unseen(uint32_t method);
+
 /* socket_app.c: for APP. OWN is who asks. */
 bool socket__app_may(uint32_t method);
 must_use int socket__app_narrow(const struct state *s, const struct task *own, uint32_t method,

@@ -171,7 +171,7 @@ row "up: an image of others, by its digest" "api/image_given.c" refused eval 'ma
 docker() { mallory exec -T socket attack docker "$@"; }
 status() { docker "$@" | head -n 1; }
 row "(docker.sock shows his own)" "" probe-box-1 eval 'docker GET /containers/json | grep -o probe-box-1'
-for target in '/containers/json?all=1' /networks /volumes /secrets /services /tasks /nodes /images/json /info '/events?since=1&until=0s'; do
+for target in '/containers/json?all=1' /networks /volumes /secrets /services /tasks /nodes /images/json /info '/events?since=1h&until=0s'; do
     row "docker.sock: $target" "api/socket.c: as one of his tenant" 200 eval 'docker GET "$target" | grep -Eo "^[0-9]{3}$|canary|vault|jewel|alice"'
 done
 for name in vault-near-1 alice@vault-near-1 "$(alice ps -q near)"; do

@@ -82,7 +82,7 @@ assert "may only look" in read.run("site-whoami-1", "touch", "/well")[1]
 
 # app: its own containers, and no way out
 same(app.names(), site)
-for target in "/containers/json?all=1", "/networks", "/volumes", "/services", "/tasks", "/images/json", "/info", "/events?since=1&until=0s":
+for target in "/containers/json?all=1", "/networks", "/volumes", "/services", "/tasks", "/images/json", "/info", "/events?since=1h&until=0s":
     status, text = app.ask("GET", target)
     assert status == 200 and "other" not in text, (target, text)
 same([v["Name"] for v in app.get("/volumes")["Volumes"]], ["site_data"])

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+/*   outer --> tls.in --> up --> inner        Each socket is read only while all that came from it has gone on.
+ *   outer <-- tls.out <-- down <-- inner */
+#include "tls_pipe.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+enum { BLOCK = 15 << 10 /* it fits a record, and the stack */ };
+
+struct side {
+    int fd; /* -1: there is none yet */
+    uv_poll_t poll;
+    bool ended; /* it sends no more */
+};
+
+struct tls_pipe {
+    const struct tls_pipe_ops *ops;
+    void *ctx;
+    struct tls *tls;
+    struct side outer, inner;
+    size_t shake_bytes;
+    bool shut; /* nothing more goes to inner */
+    unsigned handles;
+    struct wire_bytes up;
+    uint8_t up_bytes[BLOCK];
+};
+
+static void on_ready(uv_poll_t *h, int status, int events);
+
+static int give(const struct side *s, struct wire_bytes *b) {
+    ssize_t n = bytes_left(b) ? send(s->fd, b->p + b->at, bytes_left(b), MSG_NOSIGNAL) : 0;
+    if (n < 0) return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+    b->at += (size_t) n;
+    if (b->at == b->len) b->at = b->len = 0;
+    return 0;
+}
+
+static bool wants_outer(const struct tls_pipe *p) {
+    return !p->outer.ended && (!p->tls->up || (p->tls->dry && !bytes_left(&p->up)));
+}
+
+static bool wants_inner(const struct tls_pipe *p) {
+    return p->inner.fd >= 0 && !p->inner.ended && !bytes_left(&p->tls->out);
+}
+
+static int read_outer(struct tls_pipe *p) {
+    uint8_t block[BLOCK];
+    ssize_t n = recv(p->outer.fd, block, sizeof block, 0);
+    if (n < 0) return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+    p->outer.ended = n == 0;
+    if (n == 0) return 0;
+    uint8_t *to = bytes_append(&p->tls->in, (size_t) n);
+    if (!to) return -ENOMEM;
+    memcpy(to, block, (size_t) n);
+    p->tls->dry = false;
+    if (!p->tls->up) p->shake_bytes += (size_t) n;
+    return 0;
+}
+
+static int shake(struct tls_pipe *p) {
+    struct bus_peer who = {.uid = (uid_t) -1};
+    if (p->outer.ended || p->shake_bytes > TLS_PIPE_SHAKE_BYTES) return -EPROTO;
+    int r = p->shake_bytes ? tls_shake(p->tls, NULL) : 0;
+    if (r <= 0) return r;
+    tls_peer(p->tls, &who);
+    auto_fd int fd = p->ops->shaken(p->ctx, &who);
+    r = fd < 0 ? fd : uv_poll_init(p->outer.poll.loop, &p->inner.poll, fd);
+    if (r < 0) return r;
+    p->inner.fd = steal_fd(&fd);
+    p->inner.poll.data = p;
+    p->handles++;
+    return 0;
+}
+
+/* Until the worker takes no more, or all has gone. One that has answered and closed takes nothing: its answer still counts. */
+static int go_up(struct tls_pipe *p) {
+    while (!p->shut) {
+        p->shut = give(&p->inner, &p->up) < 0;
+        if (p->shut || bytes_left(&p->up)) break;
+        int r = p->tls->dry ? 0 : tls_open(p->tls, &p->up, NULL);
+        if (r > 0) continue;
+        if (r < 0 && r != -ECONNRESET) return r;
+        if (r == 0 && !p->outer.ended) return 0;
+        p->shut = true;
+        (void) shutdown(p->inner.fd, SHUT_WR); /* it may be gone */
+    }
+    if (p->shut) p->outer.ended = true;
+    return 0;
+}
+
+static int go_down(struct tls_pipe *p) {
+    uint8_t block[BLOCK];
+    ssize_t n = recv(p->inner.fd, block, sizeof block, 0);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
+    p->inner.ended = n <= 0;
+    if (n > 0) return tls_seal(p->tls, &(struct wire_bytes){.p = block, .len = (size_t) n});
+    tls_end(p->tls);
+    return 0;
+}
+
+static void watch(struct side *s, bool reads, bool writes) {
+    int events = (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
+    if (s->fd >= 0) (void) uv_poll_start(&s->poll, events, on_ready); /* nobody else polls it */
+}
+
+static int step(struct tls_pipe *p) {
+    int r = wants_outer(p) ? read_outer(p) : 0;
+    if (r == 0 && !p->tls->up) r = shake(p);
+    if (r == 0 && p->tls->up) r = go_up(p);
+    if (r == 0 && wants_inner(p)) r = go_down(p);
+    int sent = give(&p->outer, &p->tls->out); /* also an alert, that says why not */
+    return r < 0 ? r : sent;
+}
+
+static void on_ready(uv_poll_t *h, int status, int events) {
+    struct tls_pipe *p = h->data;
+    (void) events;
+    bool broken = status < 0 && h == &p->outer.poll;
+    if (broken || step(p) < 0 || (p->inner.ended && !bytes_left(&p->tls->out))) {
+        p->ops->over(p->ctx);
+        return;
+    }
+    watch(&p->outer, wants_outer(p), bytes_left(&p->tls->out) > 0);
+    watch(&p->inner, wants_inner(p), !p->shut && bytes_left(&p->up) > 0);
+}
+
+static void pipe_free(struct tls_pipe *p) {
+    fd_close(&p->outer.fd);
+    fd_close(&p->inner.fd);
+    tls_free(p->tls);
+    mem_free(p);
+}
+
+struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int fd,
+                              const struct tls_pipe_ops *ops, void *ctx) {
+    struct tls_pipe *p = mem_zalloc(sizeof *p);
+    if (!p) {
+        fd_close(&fd);
+        return NULL;
+    }
+    p->ops = ops;
+    p->ctx = ctx;
+    p->outer.fd = fd;
+    p->inner.fd = -1;
+    p->up = (struct wire_bytes){.p = p->up_bytes, .cap = sizeof p->up_bytes};
+    p->tls = tls_new(c, true);
+    if (!p->tls || uv_poll_init(loop, &p->outer.poll, fd) < 0) {
+        pipe_free(p);
+        return NULL;
+    }
+    p->outer.poll.data = p;
+    p->handles = 1;
+    watch(&p->outer, true, false);
+    return p;
+}
+
+static void on_closed(uv_handle_t *h) {
+    struct tls_pipe *p = h->data;
+    if (--p->handles == 0) pipe_free(p);
+}
+
+void tls_pipe_close(struct tls_pipe *p) {
+    uv_close((uv_handle_t *) &p->outer.poll, on_closed);
+    if (p->inner.fd >= 0) uv_close((uv_handle_t *) &p->inner.poll, on_closed);
+}
