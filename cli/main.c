@@ -100,12 +100,12 @@ static int end_output(int r) {
                     errno ? err_text(errno) : "not all of it was taken");
 }
 
-/* A program of its own: it reads what strangers send. */
+/* A program of its own, which is small while nobody asks. */
 static int run_http(void) {
     char path[PROGRAM_PATH_MAX], self[PROGRAM_PATH_MAX],
-        *argv[] = {(char[]){"orlop-http"}, self, NULL}; /* it has us build images */
+        *argv[] = {(char[]){"orlop-socket"}, self, NULL}; /* it has us build images */
     struct err err = {0};
-    if (program_self(self, &err) < 0 || program_find("orlop-http", "../cli/http", path, &err) < 0)
+    if (program_self(self, &err) < 0 || program_find(argv[0], "../cli/http", path, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     execv(path, argv);
     return cli_fail(EXIT_FAILED, "cannot start %s: %s", path, err_text(errno));

@@ -1,9 +1,14 @@
-# Everything but main: tests link it.
+# Everything but the mains: tests link it.
 file(GLOB sources CONFIGURE_DEPENDS *.c)
-list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
+list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c ${CMAKE_CURRENT_SOURCE_DIR}/holder.c)
 add_library(orlop_http_core STATIC ${sources})
-target_link_libraries(orlop_http_core PUBLIC orlop_cli orlop_confine PRIVATE orlop_confine_join PkgConfig::libmicrohttpd)
+target_link_libraries(orlop_http_core PUBLIC orlop_cli orlop_confine PRIVATE PkgConfig::libmicrohttpd)
 
 add_executable(orlop-http main.c)
-target_link_libraries(orlop-http PRIVATE orlop_http_core)
-install(TARGETS orlop-http RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)
+target_link_libraries(orlop-http PRIVATE orlop_http_core orlop_confine_join)
+
+add_executable(orlop-socket holder.c door.c)
+target_link_libraries(orlop-socket PRIVATE orlop_options orlop_base)
+add_dependencies(orlop-http orlop-socket)
+
+install(TARGETS orlop-http orlop-socket RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)

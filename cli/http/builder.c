@@ -23,47 +23,6 @@
 
 enum { PEER = 3 }; /* the socket, in a builder */
 
-/* --- the door ---------------------------------------------------------------------------------- */
-
-union one_fd {
-    struct cmsghdr head;
-    char bytes[CMSG_SPACE(sizeof(int))];
-};
-
-int builder_call(int door) {
-    int ends[2];
-    union one_fd control = {0};
-    struct iovec byte = {.iov_base = (char[]){"b"}, .iov_len = 1};
-    const struct msghdr m = {.msg_iov = &byte,
-                             .msg_iovlen = 1,
-                             .msg_control = &control,
-                             .msg_controllen = sizeof control};
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) return -errno;
-    auto_fd int ours = ends[0], theirs = ends[1];
-    control.head.cmsg_level = SOL_SOCKET;
-    control.head.cmsg_type = SCM_RIGHTS;
-    control.head.cmsg_len = CMSG_LEN(sizeof theirs);
-    memcpy(CMSG_DATA(&control.head), &theirs, sizeof theirs);
-    return sendmsg(door, &m, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -errno : steal_fd(&ours);
-}
-
-int builder_accept(int door) {
-    char data;
-    int fd = -EAGAIN;
-    union one_fd control = {0};
-    struct iovec byte = {.iov_base = &data, .iov_len = 1};
-    /* With room for one descriptor alone: the kernel closes any others. */
-    struct msghdr m = {.msg_iov = &byte,
-                       .msg_iovlen = 1,
-                       .msg_control = &control,
-                       .msg_controllen = CMSG_LEN(sizeof fd)};
-    ssize_t n = recvmsg(door, &m, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
-    if (n <= 0) return n < 0 && errno == EAGAIN ? -EAGAIN : -EPIPE;
-    if (control.head.cmsg_type == SCM_RIGHTS && control.head.cmsg_len == CMSG_LEN(sizeof fd))
-        memcpy(&fd, CMSG_DATA(&control.head), sizeof fd);
-    return fd;
-}
-
 /* --- what comes -------------------------------------------------------------------------------- */
 
 /* NULL: ERR says why not. */
@@ -161,13 +120,12 @@ static int build(const json_t *wish, const struct paths *paths, char *orlop, boo
     return r;
 }
 
-void builder_run(int socket, const struct paths *paths, char *orlop) {
+void builder_run(const struct paths *paths, char *orlop) {
     struct err err = {0};
     uint64_t freed = 0;
     bool well = false;
     (void) signal(SIGPIPE, SIG_IGN);
-    if (dup2(socket, PEER) < 0 || fcntl(PEER, F_SETFD, FD_CLOEXEC) < 0) _exit(EXIT_FAILURE);
-    closefrom(PEER + 1); /* the clients' socket, and orlop-http's lock */
+    if (fcntl(PEER, F_SETFD, FD_CLOEXEC) < 0) _exit(EXIT_FAILURE);
     json_t *wish = read_wish(&err);
     int r = wish ? 0 : -EINVAL;
     if (shape_flag(wish, "prune"))
@@ -177,9 +135,4 @@ void builder_run(int socket, const struct paths *paths, char *orlop) {
     if (r < 0) (void) dprintf(PEER, "orlop: %s\n", err.text);
     (void) dprintf(PEER, "%c%lld", 0, well ? (long long) freed : BUILDER_FAILED);
     _exit(EXIT_SUCCESS);
-}
-
-void builder_clean_up(const struct paths *paths) {
-    char all[PATHS_FULL_MAX];
-    (void) !fd_remove_tree(AT_FDCWD, paths_state(paths, "contexts", all)); /* it only takes room */
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* cli/http/builder.h - a process with root's rights for each build, which a worker has not.
  *
- * Role     the worker hands one end of a new socket through the DOOR to orlop-http, which forks a builder for it. That one
+ * Role     the worker hands one end of a new socket through the DOOR to orlop-socket, which starts a builder for it. That one
  *          unpacks the context into STATE/contexts, and runs `orlop build` there with a Compose file of the worker's wish.
  *
  *              worker -> builder   the wish's length (4 bytes), the wish (JSON), the context's tar, the end
@@ -21,10 +21,10 @@ enum { BUILDER_WISH_MAX = 1 << 20, BUILDER_FAILED = -1 };
 /* The worker's side: a socket to a new builder, or a negative errno. */
 must_use int builder_call(int door);
 
-/* orlop-http's side: the socket that has come through DOOR; -EPIPE: no more will. */
+/* orlop-socket's side: the socket that has come through DOOR; -EPIPE: no more will. */
 must_use int builder_accept(int door);
-/* In a child of it. ORLOP: the path of that program. */
-_Noreturn void builder_run(int socket, const struct paths *paths, char *orlop);
+/* In a process that has that socket as descriptor 3. ORLOP: the path of that program. */
+_Noreturn void builder_run(const struct paths *paths, char *orlop);
 /* What builders that were killed have left. None may run. */
 void builder_clean_up(const struct paths *paths);
 

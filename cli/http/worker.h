@@ -2,7 +2,7 @@
 /* cli/http/worker.h - the process that reads what clients send.
  *
  * Role     Docker's API, until nobody has been connected for WORKER_IDLE_S, or the connection to Orlop is lost: the next
- *          one is started by who is then there (main.c).
+ *          one is started by who is then there (holder.c).
  * Thread   one, beside those of the bus. All that it reaches is LISTENER, DOOR and Orlop's api.sock (confine.h).
  */
 #ifndef ORLOP_CLI_HTTP_WORKER_H
@@ -14,7 +14,7 @@ enum { WORKER_IDLE_S = 60 };
 
 /* Give up all rights but to connect to the socket API. To be called before there is a second thread; goes on in a child. */
 must_use int worker_confine(const char *api, struct err *err);
-/* To its end. DOOR: builder.h; -1 for that of a service (guest.h). URL: of Orlop's API. */
+/* To its end. DOOR: builder.h; -1 for that of a service or a certificate. URL: of Orlop's API. */
 must_use int worker_run(int listener, int door, const char *url, struct err *err);
 
 #endif

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* proto/bus/desk.h - Docker's API for the clients of one who asks: a container, or a member of the cluster.
  *
- * Role     listens at a socket, and reads nothing there: a client makes it start a worker (cli/http/guest.h), which ends
+ * Role     listens at a socket, and reads nothing there: a client makes it start a worker (cli/http/main.c), which ends
  *          when nobody is left. All that a worker reaches is a listener of the bus that is this desk's alone. So whoever
  *          takes a worker over cannot ask as somebody else.
  * Thread   [loop]

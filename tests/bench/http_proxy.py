@@ -24,7 +24,7 @@ services:
 
 
 def orlop(*args):
-    subprocess.run(["orlop", "-f", "proxy.yaml", *args], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["orlop", "-f", "proxy.yaml", *args], check=True, capture_output=True)
 
 
 def until_heard(action, routes, began):

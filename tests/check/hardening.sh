@@ -27,6 +27,7 @@ check "$1/cli/orlop" dynamic
 check "$1/runtime/image/archive/orlop-import" dynamic
 check "$1/runtime/fetch/orlop-fetch" dynamic
 check "$1/cli/http/orlop-http" dynamic
+check "$1/cli/http/orlop-socket" dynamic
 check "$1/runtime/mount/orlop-mount" dynamic
 check "$1/runtime/keeper/orlop-keeper" static
 check "$1/runtime/guest/orlop-guest" static

@@ -11,7 +11,7 @@ cd "$test_dir" || exit 1
 usual() {
     . "$test_root/tests/lib/expect.sh"
     mount -t tmpfs none /run && mount -t tmpfs none /var/run && mkdir /run/orlop other || fail "no /run of its own"
-    seen() { # RUN: where it leads while orlop-http runs, and after
+    seen() { # RUN: where it leads while its holder runs, and after
         : >log
         ORLOP_RUN_DIR=$1 "$ORLOP_BUILD/cli/orlop" http >/dev/null 2>log &
         local pid=$!

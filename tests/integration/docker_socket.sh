@@ -56,7 +56,7 @@ from inside import *
 read, app = Inside(pid_of('site-traefik-1')), Inside(pid_of('site-healer-1'))
 everything = Inside(pid_of('site-admin-1'), '/tmp/docker.sock')
 site = ['site-admin-1', 'site-healer-1', 'site-traefik-1', 'site-whoami-1']
-def orlop(*args): return subprocess.run(['orlop', *args], check=True, capture_output=True, text=True, cwd='$PWD').stdout.strip()
+def orlop(*args): return subprocess.run(['orlop', *args], check=True, capture_output=True, text=True).stdout.strip()
 def same(got, want): assert got == want, got
 $1"
 }

@@ -17,7 +17,7 @@ class Inside:
 
     def connect(self):
         """In the root of the container, as nobody."""
-        s, ours = socket.socket(socket.AF_UNIX), os.open("/", os.O_PATH)
+        s, ours, cwd = socket.socket(socket.AF_UNIX), os.open("/", os.O_PATH), os.getcwd()
         os.chroot(f"/proc/{self.pid}/root")
         os.seteuid(65534)
         try:
@@ -26,6 +26,7 @@ class Inside:
             os.seteuid(0)
             os.fchdir(ours)
             os.chroot(".")
+            os.chdir(cwd)
             os.close(ours)
         s.settimeout(120)
         return s
