@@ -16,6 +16,7 @@
 #include "bus.pb-c.h"
 #include "check.h"
 #include "proto/arena.h"
+#include "proto/bus/desk.h"
 #include "runtime/base/mem.h"
 #include "scheduler/api/api.h"
 #include "sim.h"
@@ -409,6 +410,21 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
 void bus_overhear(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     const struct err over = {.code = -ENOSYS};
     ops->closed(ctx, s, &over);
+}
+
+/* No container has a docker.sock here. */
+void bus_stream_on_free(struct bus_stream *s, void (*freed)(void *ctx), void *ctx) {
+    (void) s, (void) freed, (void) ctx;
+    ensure(false);
+}
+
+int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
+    (void) ret;
+    return err_set(err, -ENOSYS, "listen in %s", c->dir);
+}
+
+void desk_close(struct desk *d, bool leaving) {
+    (void) d, (void) leaving;
 }
 
 void bus_stream_hold(struct bus_stream *s) {

@@ -193,6 +193,11 @@ int volumes_remove(const char *volumes_dir, const char *name, struct err *err) {
     return 0;
 }
 
+int cgroup_kill(const char *parent, const char *name, struct err *err) {
+    (void) parent, (void) name, (void) err;
+    return 0;
+}
+
 int cgroup_freeze(const char *parent, const char *name, bool frozen, struct err *err) {
     (void) parent;
     if (frozen && sim_chance(10)) return err_set(err, -EIO, "freeze %s", name);
