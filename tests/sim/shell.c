@@ -193,6 +193,12 @@ int volumes_remove(const char *volumes_dir, const char *name, struct err *err) {
     return 0;
 }
 
+int cgroup_limit(const char *parent, const char *name, const struct cgroup_limits *limits,
+                 struct err *err) {
+    (void) parent, (void) name, (void) limits, (void) err;
+    return 0;
+}
+
 int cgroup_kill(const char *parent, const char *name, struct err *err) {
     (void) parent, (void) name, (void) err;
     return 0;
