@@ -6,6 +6,7 @@
 #include "scheduler/core/times.h"
 #include "scheduler/plan/due.h"
 #include "scheduler/plan/scaling.h"
+#include "scheduler/session/agents.h"
 
 enum { SECOND_MS = 1000, BEHIND_MS = 5 }; /* the loop's timers may be a little early */
 
@@ -50,10 +51,27 @@ static void plan(struct periodic *x) {
     mem_free(p);
 }
 
+/* A new leader hears from each node first, or calls it down. Else a run could go to the very machine that the last one has died
+ * with, or be skipped because of one that ended long ago. */
+static bool knows_nodes(struct periodic *x) {
+    const struct sched *s = x->measure.sched;
+    void *value;
+    if (x->started_idx != s->started_idx)
+        x->patient_until_ms = clock_mono_ms() + AGENTS_COLD_MS + AGENTS_LEASE_MS;
+    x->started_idx = s->started_idx;
+    for (size_t i = 0;
+         clock_mono_ms() < x->patient_until_ms && map_next(&s->state.nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        if (n->up && !agents_conn(s->agents, n->name)) return false;
+    }
+    x->patient_until_ms = 0;
+    return true;
+}
+
 static void on_second(uv_timer_t *t) {
     struct periodic *x = t->data;
     if (x->measure.sched->ready) {
-        if (!x->proposing) plan(x);
+        if (!x->proposing && knows_nodes(x)) plan(x);
         measure_tick(&x->measure);
     } else {
         figures_fini(&x->measure.figures);

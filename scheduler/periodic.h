@@ -14,7 +14,9 @@
 struct periodic {
     struct measure measure;
     uv_timer_t timer;
-    size_t from; /* the place among the apps where the last plan was full; 0: it was not */
+    size_t from;          /* the place among the apps where the last plan was full; 0: it was not */
+    uint64_t started_idx; /* the scheduler's, at the last look */
+    int64_t patient_until_ms; /* with nodes that it has not heard since; monotonic */
     bool proposing;
 };
 

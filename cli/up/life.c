@@ -107,11 +107,24 @@ static void find_jobs(struct run *x) {
     for (size_t i = 0; i < a->n_jobs; i++) ensure(strv_add(&x->jobs, a->jobs[i]->service) == 0);
 }
 
-static bool has_chosen_job(const struct run *x) {
+static bool is_chosen_job(const struct run *x, const char *job) {
     for (size_t i = 0; i < x->n_parts; i++)
-        for (size_t k = 0; k < x->jobs.n; k++)
-            if (x->parts[i].whole || strv_has(&x->parts[i].services, x->jobs.v[k])) return true;
+        if (x->parts[i].whole || strv_has(&x->parts[i].services, job)) return true;
     return false;
+}
+
+static bool has_chosen_job(const struct run *x) {
+    for (size_t i = 0; i < x->jobs.n; i++)
+        if (is_chosen_job(x, x->jobs.v[i])) return true;
+    return false;
+}
+
+static void say_jobs(const struct run *x, Orlop__LifeVerb verb) {
+    if (x->dry_run || (verb != ORLOP__LIFE_VERB__LIFE_STOP && !starts(verb))) return;
+    for (size_t i = 0; i < x->jobs.n; i++)
+        if (is_chosen_job(x, x->jobs.v[i]))
+            fprintf(stderr, " Schedule %s  %s\n", x->jobs.v[i],
+                    starts(verb) ? "Started" : "Stopped");
 }
 
 /* OPERAND as the scheduler reads it; services of other apps are not meant. */
@@ -216,6 +229,7 @@ static int choose(struct run *x) {
         bool by_name = false;
         if (!t->newest || !is_chosen(x, t, &by_name)) continue;
         bool ended = life_concerns(ORLOP__LIFE_VERB__LIFE_REMOVE, t);
+        if (t->run && ended && !by_name) continue; /* the history of its job */
         bool end_first = l->stop || (l->force && by_name);
         const char *why_not = end_first ? NULL : life_refusal(l->verb, t, by_name);
         if (why_not) x->code = cli_fail(EXIT_FAILED, "container %s %s", t->name, why_not);
@@ -455,6 +469,7 @@ static int follow(struct run *x, Orlop__LifeVerb verb) {
 static int act(struct run *x, Orlop__LifeVerb verb, bool by_name) {
     int r = 0;
     for (size_t i = 0; i < x->n_parts && !r; i++) r = write_part(x, &x->parts[i], verb, by_name);
+    if (!r) say_jobs(x, verb);
     if (r || x->life->detach || x->dry_run || !x->n) return r;
     for (size_t i = 0; i < x->n; i++) {
         x->list[i].hidden = by_name && x->list[i].ended;

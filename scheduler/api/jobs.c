@@ -28,7 +28,7 @@ static const char *state_of(const struct service *run) {
 static char *detail_of(struct describe *d, const struct service *run) {
     const struct task *t = jobs_task(run);
     struct err why = {0};
-    if (t && run->n_resting)
+    if (t && run->n_resting && (run->job.text || rule_final(t)))
         return arena_strdup(&d->arena, run->job.text          ? run->job.text
                                        : t->more->orders.kill ? "by `orlop kill`"
                                                               : "by `orlop stop`");

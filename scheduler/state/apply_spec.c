@@ -143,6 +143,18 @@ static int check_pool(const struct state *s, const struct app *a, const struct s
     return wanted ? net_check_room(s, wanted + p->app->n_networks, why) : 0;
 }
 
+/* The names of a job's runs can be foreseen. */
+static int check_oneoffs(const struct state *s, const struct app *a, const struct spec *p,
+                         struct err *why) {
+    for (size_t i = 0; a && s->rules >= RULES_PERIODIC && i < p->app->n_services; i++) {
+        const struct service *svc = map_get(&a->services, p->app->services[i]->name);
+        if (svc && svc->oneoff)
+            return err_say(why, -EEXIST, "service %s: a one-off of the app has that name",
+                           svc->name);
+    }
+    return 0;
+}
+
 int apply__check_spec(const struct state *s, const struct app *a, const struct spec *p, bool rests,
                       struct err *why) {
     bool later = rests && p->app->ports_at_run && s->rules >= RULES_PORTS_AT_RUN;
@@ -155,6 +167,7 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
     int r = later ? 0 : apply__check_ports(s, p, why);
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);
+    if (!r) r = check_oneoffs(s, a, p, why);
     if (!r) r = check_inside(p, why);
     if (!r) r = check_pool(s, a, p, why);
     return !r && a ? check_joined(s, a, p, why) : r;

@@ -51,6 +51,7 @@ expect_code 1 orlop job run long
 expect_match "overlap" 'app-long-run-1 has not ended' "$out"
 
 expect_code 0 orlop stop
+expect_match "stop" 'Schedule rare +Stopped' "$out"
 expect "a stop ends its run" stopped "$(runs long)"
 expect "and holds the schedules" stopped "$(orlop job ls --format '{{.Next}}' | sort -u)"
 orlop job history often --format json >runs.json
