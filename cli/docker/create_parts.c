@@ -55,7 +55,9 @@ json_t *create_pairs(const json_t *v) {
     return NULL;
 }
 
+/* -1: as long as it takes; to Orlop that is a day. */
 json_t *create_seconds(const json_t *v) {
+    if (json_integer_value(v) == -1) return json_string("24h");
     return json_is_integer(v) && json_integer_value(v) >= 0
                ? json_sprintf("%llds", (long long) json_integer_value(v))
                : NULL;

@@ -3,6 +3,7 @@
  * line (life_rules.h). */
 #include "cli/containers/life_rules.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "bus.pb-c.h"
@@ -179,6 +180,15 @@ static void finish(struct call *c) {
         answer(c);
 }
 
+/* As Go writes them: by these words `docker run` chooses its exit code. */
+static void lower_errors(char *text) {
+    static const char *const words[] = {"Permission denied", "No such file or directory"};
+    for (size_t i = 0; i < array_len(words); i++) {
+        char *at = strstr(text, words[i]);
+        if (at) *at = (char) tolower((unsigned char) *at);
+    }
+}
+
 static void look(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found ? o->found->info : NULL;
@@ -193,6 +203,7 @@ static void look(struct call *c) {
             need(mem_printf("container %s failed: %s", o->name,
                             t && t->status && !str_empty(t->status->reason) ? t->status->reason
                                                                             : "no reason known"));
+        lower_errors(o->failure);
         o->leaves = t && docker_made(t->service_labels, t->n_service_labels, "remove");
         if (t) {
             mem_free(o->before);

@@ -233,6 +233,7 @@ if command -v docker >/dev/null; then
     expect "docker run" hi "$(docker run --rm busybox echo hi)"
     expect "its input" 2 "$(printf 'a\nb\n' | docker run --rm -i busybox wc -l)"
     expect_code 127 docker run --rm busybox nothing
+    expect_code 126 docker run --rm --stop-timeout -1 busybox /etc
     docker create --name later busybox sh -c 'echo later; exit 4' >/dev/null || fail "docker create"
     expect_code 4 docker start -a later
     expect "its output, from the first byte" later "$out"
