@@ -62,7 +62,8 @@ size_t str_utf8(const char *s, size_t n, uint32_t *ret) {
 bool str_is_utf8(const char *s, size_t n) {
     uint32_t ch;
     while (n) {
-        size_t len = str_utf8(s, n, &ch);
+        bool ascii = *s && (unsigned char) *s < 0x80; /* nearly all of each message's strings */
+        size_t len = ascii ? 1 : str_utf8(s, n, &ch);
         if (!len) return false;
         s += len;
         n -= len;
