@@ -19,23 +19,22 @@
 
 /* An address has one holder, and it is a task's of that network. */
 static void addresses_have_one_holder(const struct state *s) {
-    struct map holders = {0};
+    struct index holders = {0};
     size_t held = 0;
     void *value;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
         struct task *t = value;
         for (size_t k = 0; t->holds && k < t->n_addresses; k++) {
-            char key[64];
-            snprintf(key, sizeof key, "%x/%x", t->addresses[k].network, t->addresses[k].address);
-            ensure(!map_get(&holders, key));
-            ensure(map_set(&holders, key, t) == 0);
             const struct task_address *a = &t->addresses[k];
+            uint64_t key = index_pair(a->network, a->address);
+            ensure(!index_get(&holders, key));
+            ensure(index_set(&holders, key, t) == 0);
             ensure(!state_holding(s, a->network, a->address));
             ensure(blocks_holder(state_network(s, a->network), a->address) == t->node->number);
             held++;
         }
     }
-    map_fini(&holders);
+    index_fini(&holders);
     size_t counted = 0;
     const struct network *n;
     const struct block *b;

@@ -15,6 +15,7 @@
 #include "runtime/base/map.h"
 #include "runtime/base/str.h"
 #include "runtime/net/net.h"
+#include "scheduler/state/index.h"
 #include "sim.h"
 
 struct agent;
@@ -66,14 +67,14 @@ struct check_node {
 };
 
 extern struct check_world {
-    struct map tasks;    /* id -> struct check_task: all that ever were */
-    struct map services; /* "<id>" -> struct check_service */
-    struct map accepted; /* "client/number" -> idx, as a number */
-    struct map refused;  /* the same: told to have failed for good */
-    size_t effects;      /* writes that changed something, refused ones too */
-    struct map rests;    /* address -> when it was released, in the log's time */
-    int64_t leader_us;   /* the last LeaderStart */
-    uint64_t known_idx;  /* of what people were told */
+    struct map tasks;      /* id -> struct check_task: all that ever were */
+    struct index services; /* id -> struct check_service */
+    struct map accepted;   /* "client/number" -> idx, as a number */
+    struct map refused;    /* the same: told to have failed for good */
+    size_t effects;        /* writes that changed something, refused ones too */
+    struct map rests;      /* address -> when it was released, in the log's time */
+    int64_t leader_us;     /* the last LeaderStart */
+    uint64_t known_idx;    /* of what people were told */
     unsigned created;
     struct check_node nodes[SIM_MACHINES];
 } check;

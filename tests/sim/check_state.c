@@ -26,12 +26,10 @@ struct check_task *check_task(const char *id) {
 }
 
 struct check_service *check_service(uint64_t id) {
-    char key[24];
-    snprintf(key, sizeof key, "%llu", (unsigned long long) id);
-    struct check_service *s = map_get(&check.services, key);
+    struct check_service *s = index_get(&check.services, id);
     if (s) return s;
     s = mem_zalloc(sizeof *s);
-    ensure(map_set(&check.services, key, s) == 0);
+    ensure(index_set(&check.services, id, s) == 0);
     return s;
 }
 
@@ -215,7 +213,7 @@ static void tell(const struct change *c) {
 
 static void on_change(void *ctx, const struct change *c) {
     (void) ctx;
-    tell(c);
+    if (sim.verbose || sim.story) tell(c);
     switch (c->kind) {
     case CHANGE_TASK_CREATED:
         created(c);

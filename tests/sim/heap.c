@@ -10,8 +10,44 @@
 #include "sim.h"
 
 struct block {
-    struct list link; /* two pointers: what follows stays aligned to 16 */
+    _Alignas(16) struct list link;
+    size_t bytes;
+    bool used;
 };
+
+/* Small blocks that were freed wait here for the next of their size: malloc takes a tenth of a run
+ * otherwise. Not under ASan, which has to see them go. */
+#ifdef __SANITIZE_ADDRESS__
+enum { GRAIN = 1, SIZES = 1 };
+#else
+enum { GRAIN = 32, SIZES = 256 };
+#endif
+static struct list *spare[SIZES]; /* by link.next */
+
+static size_t grains(size_t bytes) {
+    return bytes / GRAIN + (bytes % GRAIN != 0);
+}
+
+static struct block *take(size_t bytes) {
+    size_t size = grains(bytes);
+    if (size >= SIZES) return malloc(sizeof(struct block) + bytes);
+    struct list *first = spare[size];
+    if (!first) return malloc(sizeof(struct block) + size * GRAIN);
+    spare[size] = first->next;
+    __builtin_prefetch(first->next, 1); /* it may have been freed long ago */
+    return container_of(first, struct block, link);
+}
+
+static void give_back(struct block *b) {
+    size_t size = grains(b->bytes);
+    b->used = false;
+    if (size >= SIZES) {
+        free(b);
+        return;
+    }
+    b->link.next = spare[size];
+    spare[size] = &b->link;
+}
 
 void sim_heap_init(void) {
     for (size_t i = 0; i < array_len(sim.processes); i++) list_init(&sim.processes[i].blocks);
@@ -21,15 +57,9 @@ void sim_heap_drop(struct sim_process *p) {
     struct list *all = &p->blocks;
     for (struct list *it = all->next, *next; it != all; it = next) {
         next = it->next;
-        free(container_of(it, struct block, link));
+        give_back(container_of(it, struct block, link));
     }
     list_init(all);
-}
-
-static void *enter(struct block *b) {
-    ensure(b);
-    list_add_tail(&SIM_PROCESS(sim.who)->blocks, &b->link);
-    return b + 1;
 }
 
 void mem_fail_after(unsigned long nth) {
@@ -37,11 +67,16 @@ void mem_fail_after(unsigned long nth) {
 }
 
 void *mem_alloc(size_t n) {
-    return enter(malloc(sizeof(struct block) + n));
+    struct block *b = take(n);
+    ensure(b);
+    b->bytes = n;
+    b->used = true;
+    list_add_tail(&SIM_PROCESS(sim.who)->blocks, &b->link);
+    return b + 1;
 }
 
 void *mem_zalloc(size_t n) {
-    return enter(calloc(1, sizeof(struct block) + n));
+    return memset(mem_alloc(n), 0, n);
 }
 
 void *mem_array(size_t n, size_t size) {
@@ -52,17 +87,20 @@ void *mem_array(size_t n, size_t size) {
 void *mem_resize(void *p, size_t n, size_t size) {
     size_t bytes;
     if (__builtin_mul_overflow(n, size, &bytes)) return NULL;
-    if (!p) return mem_alloc(bytes);
-    struct block *b = (struct block *) p - 1;
-    list_del(&b->link);
-    return enter(realloc(b, sizeof *b + bytes));
+    void *moved = mem_alloc(bytes);
+    if (!p) return moved;
+    size_t had = ((struct block *) p - 1)->bytes;
+    memcpy(moved, p, had < bytes ? had : bytes);
+    mem_free(p);
+    return moved;
 }
 
 void mem_free(void *p) {
     if (!p) return;
     struct block *b = (struct block *) p - 1;
+    ensure(b->used);
     list_del(&b->link);
-    free(b);
+    give_back(b);
 }
 
 void *mem_dup(const void *p, size_t n) {

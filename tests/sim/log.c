@@ -53,6 +53,7 @@ void sim_trace(const char *fmt, ...) {
 }
 
 void sim_say(const char *fmt, ...) {
+    if (!sim.verbose && !sim.story) return;
     char text[512];
     va_list ap;
     va_start(ap, fmt);
