@@ -40,8 +40,10 @@ struct events {
 };
 
 int events_new(struct events **ret) {
-    struct events *e = mem_zalloc(sizeof *e);
+    struct events *e = mem_alloc(sizeof *e); /* 4 MiB, each part written before it is read */
     if (!e) return -ENOMEM;
+    e->next = 0;
+    e->n = 0;
     e->order = e->orders;
     e->whose = e->owners;
     *ret = e;
