@@ -212,6 +212,8 @@ static const struct row {
     ROW(FOR_TENANT, for_tenant),
     ROW(FOR_MEMBER, for_member),
     ROW(FOR_TASK, for_task),
+    ROW(JOB_RUN, job_run_request),
+    ROW(JOB_LIST, job_list_request),
     ROW(APP_OUTLINE, app_spec_request),
     ROW(TENANT_SET, tenant_set_request),
     ROW(TENANT_REMOVE, tenant_remove_request),
