@@ -7,6 +7,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "dump.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -402,18 +403,10 @@ void call_begin(struct orlop *o, struct http_request *http, const char *name,
 
 /* --- answers ----------------------------------------------------------------------------------- */
 
-static int add_text(const char *text, size_t n, void *to) {
-    return buf_add(to, text, n);
-}
-
-void call_write_json(const json_t *j, struct buf *to) {
-    (void) json_dump_callback(j, add_text, to, JSON_COMPACT | JSON_ENCODE_ANY);
-}
-
 void call_answer(struct call *c, unsigned status, json_t *body) {
     struct buf b;
     buf_init(&b, HTTP_ANSWER_MAX);
-    call_write_json(need(body), &b);
+    dump_json(need(body), &b);
     (void) buf_putc(&b, '\n');
     json_decref(body);
     http_answer(c->http, status, "application/json", &b);

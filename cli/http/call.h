@@ -112,7 +112,6 @@ void call_upgrade(struct call *c, const char *type,
 /* For a write: fresh, and the same one however often it is asked. A call has one write under way at a time. */
 void call_request_id(struct call *c, Orlop__RequestId *id);
 
-void call_write_json(const json_t *j, struct buf *to);
 /* BODY is taken. */
 void call_answer(struct call *c, unsigned status, json_t *body);
 void call_answer_text(struct call *c, unsigned status, const char *type, const char *text);

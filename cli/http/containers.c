@@ -11,6 +11,7 @@
 #include "cli/screen/render.h"
 #include "docker.h"
 #include "draining.h"
+#include "dump.h"
 #include "proto/value.h"
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
@@ -231,7 +232,7 @@ static void answer_list(struct call *c) {
             ensure(json_array_append(list, one) == 0);
         } else if (is_shown(l->filters, one)) {
             if (n++) (void) buf_putc(&text, ',');
-            call_write_json(one, &text);
+            dump_json(one, &text);
         }
         json_decref(one);
     }

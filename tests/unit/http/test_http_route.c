@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "cli/http/dump.h"
 #include "cli/http/route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -150,8 +151,25 @@ static void test_flags(void **state) {
     assert_false(route_flag("", true));
 }
 
+static void test_json_is_written_as_jansson_does(void **state) {
+    char all[3000];
+    struct buf ours;
+    (void) state;
+    for (size_t i = 0; i < sizeof all; i++) all[i] = (char) (i < 128 ? i : 'x');
+    json_t *j = json_pack("{s:s#, s:[i,f,b,n,{},[]], s:{s:s}}", "a\"\n", all, (int) sizeof all, "",
+                          -7, 0.5, 1, "\xc3\xa4", "/", "");
+    char *theirs = json_dumps(j, JSON_COMPACT);
+    buf_init(&ours, 1 << 20);
+    dump_json(j, &ours);
+    assert_string_equal(buf_str(&ours), theirs);
+    buf_fini(&ours);
+    mem_free(theirs);
+    json_decref(j);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_json_is_written_as_jansson_does),
         cmocka_unit_test(test_path_version_is_optional_and_checked),
         cmocka_unit_test(test_pattern_takes_names_with_slashes),
         cmocka_unit_test(test_filters_of_old_and_new_clients),
