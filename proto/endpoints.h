@@ -9,7 +9,7 @@
  *            2 NEW    then the slot (2 bytes, the lowest first), the length of the task's id (1), and that id
  *            3 NEXT   a new one whose slot, and the number at the end of whose id, are those of the last new one plus 1
  * Thread   [any].
- * See      scheduler/session/view_shared.h; tests/unit/scheduler/test_endpoints.c
+ * See      scheduler/session/view_shared.h; tests/unit/scheduler/test_many.c
  */
 #ifndef ORLOP_PROTO_ENDPOINTS_H
 #define ORLOP_PROTO_ENDPOINTS_H

@@ -66,6 +66,7 @@ enum {
     RULES_ONE_KEY = 7,
     RULES_MANAGERS = 7,
     RULES_MANY_TASKS = 7,
+    RULES_LARGE_NETWORKS = 7,
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_NEWEST = RULES_RENAME,
 };

@@ -28,7 +28,7 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/snapshot.h"
 
-enum { PLAN_RETRY_MS = 1000, START_RETRY_MS = 1000 };
+enum { PLAN_RETRY_MS = 1000, START_RETRY_MS = 1000, PLAN_LONG_US = 5000 };
 
 /* *DATA and *LEN as they were before; what is to be freed then. */
 static int opened(struct sched *s, const uint8_t **data, size_t *len, uint8_t **ret,
@@ -118,7 +118,7 @@ static void plan(struct sched *s) {
     if (!s->ready || s->planning || s->closing) return;
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("no memory for a plan");
-    int64_t now = sched_now_ms(s);
+    int64_t now = sched_now_ms(s), began_ns = times_cpu_ns();
     s->acked_idx = agents_acked_idx(s->agents);
     plan_init(p, &s->state, now, s->acked_idx);
     plan_rules(p);
@@ -131,8 +131,11 @@ static void plan(struct sched *s) {
             plan_all_later(s);
         }
     }
+    if (!p->n && plan_is_over(p)) sched__soon(s); /* for the other apps */
     plan_fini(p);
     mem_free(p);
+    int64_t us = (times_cpu_ns() - began_ns) / 1000;
+    if (us >= PLAN_LONG_US) log_info("plan.long", "cpu_us=%lld", (long long) us);
     set_timer(s, now);
 }
 

@@ -73,9 +73,9 @@ static void plan_one(struct sched *s, struct plan *p, const char *name, struct a
 static void plan_between(struct sched *s, struct plan *p, size_t from, size_t to) {
     const char *name;
     void *value;
-    for (size_t i = from; !p->full && map_next(&s->apps, &i, &name, &value) && i <= to;) {
+    for (size_t i = from; !plan_is_over(p) && map_next(&s->apps, &i, &name, &value) && i <= to;) {
         if (((struct app_work *) value)->dirty) plan_one(s, p, name, value);
-        if (p->full) s->plan_from = i;
+        if (plan_is_over(p)) s->plan_from = i;
     }
 }
 

@@ -17,6 +17,7 @@ enum {
     PLAN_ENTRIES_MAX = 512,
     PLAN_MANY_MIN = 16,      /* empty slots of a service that are worth one entry for all */
     PLAN_MANY_MAX = 2000,    /* tasks in such entries: their events fit into the ring */
+    PLAN_LOOK_MAX = 8192,    /* tasks looked at, after which other apps wait for the next plan */
     PLAN_DRAIN_MS = 2000,    /* from TaskDrain to TaskStop at the latest */
     PLAN_ONEOFF_MS = 600000, /* `run --rm`: who reads its last words removes it before */
     PLAN_ENDED_MS = 2000,    /* App.remove_ended: who waits for its end hears how it was */
@@ -44,6 +45,7 @@ struct plan {
     struct arena arena; /* the entries */
     Orlop__Entry *entries[PLAN_ENTRIES_MAX];
     size_t n;
+    size_t looked;   /* tasks of the apps that it was made for */
     size_t n_many;   /* tasks in its EntryTasksMake */
     bool full;       /* plan again at once after these are applied */
     int64_t wake_ms; /* plan again then, though nothing has changed; INT64_MAX = never */
@@ -56,6 +58,10 @@ struct plan {
 
 void plan_init(struct plan *p, const struct state *s, int64_t now_ms, uint64_t acked_idx);
 void plan_fini(struct plan *p);
+/* No further app is for this plan. */
+static inline bool plan_is_over(const struct plan *p) {
+    return p->full || p->looked >= PLAN_LOOK_MAX;
+}
 /* Every scheduler knows the newest rules (proto/rules.h): by what its node says of its release. */
 bool plan_knows_rules(const struct state *s);
 /* These rules, from then on. Before the apps. */

@@ -146,10 +146,8 @@ static void fill_many(struct work *w) {
 
 static int survey(struct work *w) {
     w->last_slot = w->replicas;
-    list_each (it, &w->svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot > w->last_slot) w->last_slot = t->slot;
-    }
+    for (uint32_t slot = w->replicas + 1; slot < w->svc->n_slots; slot++)
+        if (state_newest(w->svc, slot)) w->last_slot = slot;
     w->slots = mem_array((size_t) w->last_slot + 1, sizeof *w->slots);
     if (!w->slots) return -ENOMEM;
     list_each (it, &w->svc->tasks) { /* oldest first */
@@ -158,6 +156,7 @@ static int survey(struct work *w) {
         if (x->newest && rule_blocks(x->newest)) x->held = true;
         if (x->newest && rule_lives(x->newest)) x->beside = x->newest;
         x->newest = t;
+        w->older_drain |= t->newer && t->want == ORLOP__WANT__WANT_DRAIN;
     }
     for (uint32_t slot = 1; slot <= w->replicas; slot++)
         w->doubled += w->slots[slot].beside && rule_lives(w->slots[slot].newest);
@@ -177,7 +176,7 @@ static void look(struct work *w, bool may_leave) {
     const struct spec_service *wanted = rule_wanted(w->svc);
     if (wanted) w->gate = gate_check(w->p->s, w->svc, wanted, NULL);
     if (wanted && plan__update_step(w)) return; /* the rest follows from what that changes */
-    finish_older(w);
+    if (w->older_drain) finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
         const struct slot *x = &w->slots[slot];
         if (rule_wishes(&w->wish, slot)) continue;
@@ -280,6 +279,7 @@ int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
     void *value;
     int r = mark_needed(a, &needed);
+    p->looked += a->n_tasks;
     for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         bool may_leave = !leaving(svc) || !map_get(&needed, svc->name);

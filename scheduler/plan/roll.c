@@ -67,8 +67,7 @@ static size_t count_moves(const struct state *s) {
     void *value;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        const struct task *newest = rule_newest(s, t->service, t->slot);
-        n += newest != t && rule_lives(newest) && rule_displaced(t);
+        n += t->newer && rule_lives(t->service->newest[t->slot]) && rule_displaced(t);
     }
     return n;
 }

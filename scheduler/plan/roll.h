@@ -28,6 +28,7 @@ struct work {
     uint32_t last_slot;
     struct slot *slots; /* 1 .. last_slot */
     uint64_t doubled;   /* slots with two tasks that live, or are about to */
+    bool older_drain;   /* some task drains that is not the newest of its slot */
     bool stuck;         /* one could not be placed: so it is for all of this spec */
     bool nowhere;       /* no node could have one of its successors, and somebody was told why */
     enum gate gate;

@@ -18,11 +18,10 @@
 
 static int find_for(const struct state *s, const char *id, uint64_t mod, struct task **ret,
                     struct err *why) {
-    struct task *t = state_task(s, id);
+    struct task *t = *ret = state_task(s, id);
     if (!t) return err_say(why, -ENOENT, "there is no task %s", id);
     if (!state__mod_is(t->service->mod, t->service->mod_before, mod, s->applied_idx))
         return err_say(why, -ESTALE, "service %s has changed meanwhile", t->service->name);
-    *ret = t;
     return 0;
 }
 
@@ -80,6 +79,19 @@ int apply__prune_unwanted(struct state *s, struct service *svc) {
     return svc->removed && list_empty(&svc->tasks) ? state__delete_service(s, svc) : 0;
 }
 
+/* "<inc>.<idx>.<n>", at the end of BUF. snprintf would take a twentieth of a placement. */
+static const char *next_id(struct state *s, char buf[static STATE_TASK_ID_MAX]) {
+    const uint64_t parts[] = {++s->next_task, s->applied_idx, s->inc};
+    char *at = buf + STATE_TASK_ID_MAX;
+    for (size_t i = 0; i < array_len(parts); i++) {
+        uint64_t v = parts[i];
+        *--at = i ? '.' : '\0';
+        do *--at = (char) ('0' + v % 10);
+        while (v /= 10);
+    }
+    return at;
+}
+
 static int follow(struct task *t, const struct task *old, bool continues) {
     Orlop__TaskOrders orders = ORLOP__TASK_ORDERS__INIT;
     orders.new_volumes = old->more->orders.renew_volumes;
@@ -108,11 +120,9 @@ static int create(struct state *s, struct service *svc, uint32_t slot, const cha
     r = orphan(s, old ? rule_kept_is_abandoned(old) : NULL);
     if (!r) r = orphan(s, old);
     if (r < 0) return r;
-    char id[64];
-    snprintf(id, sizeof id, "%lu.%lu.%u", (unsigned long) s->inc, (unsigned long) s->applied_idx,
-             ++s->next_task);
+    char id[STATE_TASK_ID_MAX];
     struct task *t;
-    r = state__add_task(s, svc, id, slot, state_spec_of(svc), &t);
+    r = state__add_task(s, svc, next_id(s, id), slot, state_spec_of(svc), &t);
     if (r < 0) return r;
     t->status.state = ORLOP__TASK_STATE__PENDING;
     t->want = ORLOP__WANT__WANT_RUN;

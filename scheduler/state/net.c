@@ -6,6 +6,8 @@
 
 #include "blocks.h"
 #include "changes.h"
+#include "proto/check_bounds.h"
+#include "proto/rules.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -181,6 +183,43 @@ static int pick_subnet(const struct state *s, uint32_t *ret) {
     return found ? 0 : -ENOSPC;
 }
 
+/* Addresses for the tasks that A wants on the network KEY: each twice, for updates and those at rest, and a block that is
+ * begun on each node that has one of them. */
+static uint64_t addresses_for(const struct state *s, const struct app *a, const char *key) {
+    uint64_t tasks = 0, nodes = map_len(&s->nodes);
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        for (size_t k = 0; k < def->def->n_networks; k++)
+            if (str_eq(def->def->networks[k]->network, key))
+                tasks += spec_is_global(def) ? nodes : def->def->replicas;
+    }
+    return tasks <= NET_SMALL_TASKS ? 0 : 2 * tasks + BLOCK_SIZE * (nodes < tasks ? nodes : tasks);
+}
+
+/* SPAN subnets in a row, from the end of the pool, where the small ones come last. */
+static bool pick_span(const struct state *s, uint32_t span, uint32_t *ret) {
+    if (net_check_room(s, span + CHECK_NETWORKS_MAX, NULL) < 0)
+        return false; /* for the app's others */
+    for (uint32_t end = pool_count(s); end >= span; end -= span) {
+        uint32_t at = end;
+        while (at > end - span && subnet_free(s, at - 1, ret)) at--;
+        if (at == end - span && !is_reached(s, *ret)) return true;
+    }
+    return false;
+}
+
+/* As large as A (may be NULL) needs it, as far as the pool has room. Tenants' quotas count subnets of one size. */
+static int pick_for(const struct state *s, const struct app *a, const char *key, uint32_t *ret,
+                    uint32_t *ret_prefix_len) {
+    bool grows = a && !*a->spec->app->tenant && s->rules >= RULES_LARGE_NETWORKS;
+    uint64_t wanted = grows ? addresses_for(s, a, key) : 0;
+    uint32_t len = NET_SUBNET_PREFIX;
+    while (len > NET_LARGEST_PREFIX && ~net_mask(len) < wanted) len--;
+    while (len < NET_SUBNET_PREFIX && !pick_span(s, 1U << (NET_SUBNET_PREFIX - len), ret)) len++;
+    *ret_prefix_len = len;
+    return len < NET_SUBNET_PREFIX ? 0 : pick_subnet(s, ret);
+}
+
 static int say_used_up(const struct state *s, struct err *why) {
     char pool[POOLS_CIDR_MAX];
     return err_say(why, -ENOSPC, "no subnet is free in the pool %s",
@@ -269,7 +308,7 @@ int net_create(struct state *s, struct app *a, const char *tenant, const Orlop__
                struct network **ret, struct err *why) {
     uint32_t subnet, prefix_len = NET_SUBNET_PREFIX;
     if (*def->subnet ? str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0
-                     : pick_subnet(s, &subnet) < 0)
+                     : pick_for(s, a, def->key, &subnet, &prefix_len) < 0)
         return err_wrap(why, say_used_up(s, why), "network %s", def->name);
     struct network *n = mem_zalloc(sizeof *n);
     if (!n) return -ENOMEM;
@@ -329,7 +368,7 @@ int net_restore_rest(struct state *s, const Orlop__SnapshotRest *m) {
 }
 
 void net_unreserve(struct state *s, const struct service *svc) {
-    const struct spec_service *old = spec_find(state_spec_of(svc), svc->name);
+    const struct spec_service *old = state_def_in(state_spec_of(svc), svc);
     for (size_t i = 0; old && i < old->def->n_networks; i++) {
         const Orlop__ServiceNetwork *sn = old->def->networks[i];
         struct network *n = state_network_of(s, state_spec_of(svc), sn->network);
@@ -340,7 +379,7 @@ void net_unreserve(struct state *s, const struct service *svc) {
 }
 
 int net_reserve(struct state *s, struct service *svc) {
-    const struct spec_service *def = spec_find(state_spec_of(svc), svc->name);
+    const struct spec_service *def = state_def_in(state_spec_of(svc), svc);
     for (size_t i = 0; def && i < def->def->n_networks; i++) {
         const Orlop__ServiceNetwork *sn = def->def->networks[i];
         struct network *n = state_network_of(s, state_spec_of(svc), sn->network);
@@ -439,7 +478,7 @@ static bool uses(const struct state *s, const struct spec *spec, const struct sp
 
 static bool still_needed(const struct state *s, const struct service *svc, uint32_t network) {
     const struct spec_service *def =
-        svc->removed || svc->app->removing ? NULL : spec_find(state_spec_of(svc), svc->name);
+        svc->removed || svc->app->removing ? NULL : state_def_in(state_spec_of(svc), svc);
     if (def && uses(s, state_spec_of(svc), def, network)) return true;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -484,7 +523,7 @@ static int add_vip(struct state *s, struct service *svc, struct network *n) {
 int net_settle_vips(struct state *s, struct service *svc) {
     int r = net_drop_vips(s, svc, still_needed);
     if (r < 0 || svc->removed || svc->app->removing) return r;
-    const struct spec_service *def = spec_find(state_spec_of(svc), svc->name);
+    const struct spec_service *def = state_def_in(state_spec_of(svc), svc);
     for (size_t i = 0; def && i < def->def->n_networks && !r; i++) {
         struct network *n = state_network_of(s, state_spec_of(svc), def->def->networks[i]->network);
         if (n) r = add_vip(s, svc, n);

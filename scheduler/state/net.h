@@ -4,7 +4,7 @@
  * Role     who holds which address, which ones rest, which are free. Choosing is
  *          the planner's (plan/address.h); taking is apply's, which checks again.
  * Thread   [loop].
- * Limits   subnets: /22 from the pool of networks (state.pools) unless a network says its own.
+ * Limits   subnets: /22 from the pool of networks (state.pools), up to /16 for a large app, unless a network says its own.
  */
 #ifndef ORLOP_SCHEDULER_STATE_NET_H
 #define ORLOP_SCHEDULER_STATE_NET_H
@@ -14,6 +14,8 @@
 
 #define NET_ID_BASE UINT32_C(0x4f520000)
 #define NET_SUBNET_PREFIX 22
+#define NET_LARGEST_PREFIX 16
+#define NET_SMALL_TASKS 500 /* an app that wants more on a new network gets a larger one */
 
 static inline uint32_t net_mask(uint32_t prefix_len) {
     return prefix_len ? UINT32_MAX << (32 - prefix_len) : 0;

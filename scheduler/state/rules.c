@@ -16,7 +16,7 @@
 
 const struct spec_service *rule_wanted(const struct service *svc) {
     if (svc->removed || svc->app->removing) return NULL;
-    return spec_find(state_spec_of(svc), svc->name);
+    return state_def_in(state_spec_of(svc), svc);
 }
 
 bool rule_oneoff_over(const struct service *svc) {
@@ -26,7 +26,7 @@ bool rule_oneoff_over(const struct service *svc) {
 
 uint32_t rule_replicas(const struct service *svc) {
     const struct spec_service *w =
-        rule_wanted(svc) ? spec_find(state_newest_spec(svc), svc->name) : NULL;
+        rule_wanted(svc) ? state_def_in(state_newest_spec(svc), svc) : NULL;
     if (w && w->def->autoscale) return autoscale_within(w->def, svc->scale.replicas);
     if (!w || !w->def->replicas || !spec_is_global(w)) return w ? w->def->replicas : 0;
     uint32_t last = 0;
@@ -82,7 +82,7 @@ static bool wants_on(const struct service *svc, const struct spec_service *def, 
 
 struct wish rule_wish(const struct service *svc) {
     const struct spec_service *w = rule_wanted(svc),
-                              *newest = w ? spec_find(state_newest_spec(svc), svc->name) : NULL;
+                              *newest = w ? state_def_in(state_newest_spec(svc), svc) : NULL;
     bool global = newest && newest->def->replicas && spec_is_global(newest) && spec_is_global(w);
     return (struct wish){svc, w, global ? UINT32_MAX : rule_replicas(svc)};
 }
@@ -152,11 +152,11 @@ static bool left_behind(const struct task *t) {
 bool rule_current(const struct task *t) {
     const struct spec_service *w = rule_wanted(t->service);
     return w && !t->renew && t->generation >= t->service->current_from &&
-           str_eq(w->hash, t->def->hash) && !left_behind(t);
+           (w == t->def || str_eq(w->hash, t->def->hash)) && !left_behind(t);
 }
 
 bool rule_is_oneshot(const struct service *svc) {
-    const struct spec_service *now = spec_find(svc->app->spec, svc->name);
+    const struct spec_service *now = state_def_in(svc->app->spec, svc);
     return svc->oneoff || (now && now->once);
 }
 

@@ -102,9 +102,10 @@ static bool within_budget(const struct state *s, const struct task *victim) {
     if (!rule_ready(victim)) return true;
     uint32_t ready = 0;
     struct slots seen = {0};
+    const struct wish wish = rule_wish(victim->service);
     list_each (it, &victim->service->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t != victim && rule_wants(t->service, t->slot) && update_counts(t, s->now_ms) &&
+        if (t != victim && rule_wishes(&wish, t->slot) && update_counts(t, s->now_ms) &&
             slots_add(&seen, t->slot))
             ready++;
     }

@@ -235,6 +235,12 @@ static int note_templates(struct spec *p) {
     return r;
 }
 
+uint64_t spec_name_bits(const char *name) {
+    uint64_t hash = str_hash(name, strlen(name)) * UINT64_C(0x9e3779b97f4a7c15), bits = 0;
+    for (int i = 0; i < 4; i++, hash <<= 6) bits |= UINT64_C(1) << (hash >> 58);
+    return bits;
+}
+
 int spec_seal(struct spec *p) {
     if (*p->app->tenant) p->sealed_bytes = size_of(&p->app->base);
     p->services = arena_alloc(&p->arena, (p->app->n_services + 1) * sizeof *p->services);
@@ -247,6 +253,7 @@ int spec_seal(struct spec *p) {
         p->has_jobs |= s->def->schedule != NULL;
         p->scales |= s->def->autoscale != NULL;
         s->view_bytes = size_of_view(p, s->def);
+        if (*s->def->container_name) p->name_bits |= spec_name_bits(s->def->container_name);
         int r = hash_service(p, s);
         if (r < 0) return r;
         r = map_set(&p->by_name, s->def->name, s);

@@ -37,6 +37,7 @@ struct spec_template {
 struct spec {
     unsigned refs;
     uint64_t revision;
+    uint64_t name_bits; /* spec_name_bits() of all its container_names */
     struct arena arena;
     size_t bytes;                  /* packed, as it was copied */
     size_t sealed_bytes;           /* of a tenant's: packed, as a snapshot has it */
@@ -60,6 +61,9 @@ const Orlop__Network *spec_network(const struct spec *p, const char *key);
 const Orlop__Volume *spec_volume(const struct spec *p, const char *key);
 const Orlop__Content *spec_secret(const struct spec *p, const char *name);
 const Orlop__Content *spec_config(const struct spec *p, const char *name);
+
+/* A revision that lacks one of these has no container of that NAME. */
+uint64_t spec_name_bits(const char *name);
 
 /* One task for each node, in the slot of its number. */
 static inline bool spec_is_global(const struct spec_service *def) {

@@ -40,13 +40,19 @@ struct task *state_task(const struct state *s, const char *id) {
     return map_get(&s->tasks, id);
 }
 
-/* Names of apps and services may have dashes themselves: every way to read NAME is tried. */
+/* Each container by itself is an app: there may be thousands to pass over. One-offs have revisions of their own. */
+static bool lacks_name(const struct app *a, uint64_t bits) {
+    return a->spec && (a->spec->name_bits & bits) != bits &&
+           map_len(&a->services) == map_len(&a->spec->by_name);
+}
+
 static struct task *by_container_name(const struct state *s, const char *name) {
     void *app, *value;
     if (!*tenant_bare(name)) return NULL; /* most services have none */
+    uint64_t bits = spec_name_bits(tenant_bare(name));
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
         const struct app *a = app;
-        if (!tenant_same(a->name, name)) continue;
+        if (lacks_name(a, bits) || !tenant_same(a->name, name)) continue;
         for (size_t k = 0; map_next(&a->services, &k, NULL, &value);) {
             const struct service *svc = value;
             const struct spec_service *def = spec_find(state_newest_spec(svc), svc->name);
@@ -57,6 +63,7 @@ static struct task *by_container_name(const struct state *s, const char *name) {
     return NULL;
 }
 
+/* Names of apps and services may have dashes themselves: every way to read NAME is tried. */
 struct task *state_task_named(const struct state *s, const char *name) {
     char key[STATE_SLOT_KEY_MAX];
     size_t n = strlen(name);
@@ -115,7 +122,13 @@ const struct holding *state_holding(const struct state *s, uint32_t network, uin
 
 const char *state__network_key(const char *tenant, const char *name,
                                char buf[static STATE_NETWORK_KEY_MAX]) {
-    snprintf(buf, STATE_NETWORK_KEY_MAX, "%s/%s", tenant, name);
+    size_t n = strnlen(tenant, STATE_NETWORK_KEY_MAX - 2),
+           more = strnlen(name, STATE_NETWORK_KEY_MAX - 2 - n);
+    memcpy(buf, tenant,
+           n); /* for each address that is given: snprintf takes longer than the rest */
+    buf[n] = '/';
+    memcpy(buf + n + 1, name, more);
+    buf[n + 1 + more] = '\0';
     return buf;
 }
 

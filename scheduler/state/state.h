@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "agent.pb-c.h"
 #include "derived.h"
@@ -132,6 +133,7 @@ struct service {
     struct mates mates;
     struct task **newest; /* of each slot below n_slots; NULL: it has none */
     uint32_t n_slots;
+    uint32_t place;      /* where it stands among the services of a revision, most likely */
     struct list tasks;   /* struct task.service_link, oldest first */
     struct list changed; /* in state.services_changed, ordered by ver */
     uint64_t ver;        /* idx of the last change that nodes must see */
@@ -355,6 +357,14 @@ static inline struct spec *state_newest_spec(const struct service *svc) {
 static inline struct spec *state_spec_of(const struct service *svc) {
     bool back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     return back && svc->update.good ? svc->update.good : state_newest_spec(svc);
+}
+
+/* spec_find(), which the planner asks several times of each task. */
+static inline const struct spec_service *state_def_in(const struct spec *p,
+                                                      const struct service *svc) {
+    const struct spec_service *likely =
+        svc->place < p->app->n_services ? &p->services[svc->place] : NULL;
+    return likely && strcmp(likely->def->name, svc->name) == 0 ? likely : spec_find(p, svc->name);
 }
 
 /* Id of a service on one of its networks in views. */

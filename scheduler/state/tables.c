@@ -243,7 +243,7 @@ static int make_slot(struct service *svc, uint32_t slot) {
 
 int state__add_task(struct state *s, struct service *svc, const char *id, uint32_t slot,
                     struct spec *spec, struct task **ret) {
-    const struct spec_service *def = spec_find(spec, svc->name);
+    const struct spec_service *def = state_def_in(spec, svc);
     size_t before = map_len(&s->tasks);
     struct task *t = def && make_slot(svc, slot) == 0 ? mem_alloc(sizeof *t) : NULL;
     if (!t || map_set(&s->tasks, id, t) < 0) {
@@ -256,6 +256,7 @@ int state__add_task(struct state *s, struct service *svc, const char *id, uint32
     t->slot = slot;
     t->spec = spec_ref(spec);
     t->def = def;
+    svc->place = (uint32_t) (def - spec->services);
     t->older = svc->newest[slot];
     if (t->older) t->older->newer = t;
     svc->newest[slot] = t;

@@ -2,8 +2,8 @@
 #include "task.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
-#include <pthread.h>
+#define OPENSSL_API_COMPAT 10101 /* digest_of */
+#include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,16 +19,10 @@ static const struct task_more no_more = {
 enum { DIGEST_BYTES = (STATE_CONTAINER_MAX - 1) / 2, HEAD_DIGITS = 4 };
 static const char digits[] = "0123456789abcdef";
 
-/* To look it up takes longer than to use it. */
-static EVP_MD *sha256;
-static void fetch_sha256(void) {
-    sha256 = EVP_MD_fetch(NULL, "SHA256", NULL);
-}
-
+/* For each new task. By EVP it takes five times as long. */
 static void digest_of(const char *root, unsigned char ret[static DIGEST_BYTES]) {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    ensure(pthread_once(&once, fetch_sha256) == 0);
-    ensure(EVP_Digest(root, strlen(root), ret, NULL, sha256, NULL) == 1);
+    SHA256_CTX c;
+    ensure(SHA256_Init(&c) && SHA256_Update(&c, root, strlen(root)) && SHA256_Final(ret, &c));
 }
 
 const char *task_container_of(const char *root, char buf[static STATE_CONTAINER_MAX]) {

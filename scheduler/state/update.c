@@ -20,7 +20,7 @@ static const Orlop__UpdateConfig one_by_one = {
     .monitor_ms = 1000}; /* most of what cannot run has ended by then; monitor_ms() of the first */
 
 const Orlop__UpdateConfig *update_config(const struct service *svc) {
-    const struct spec_service *newest = spec_find(state_newest_spec(svc), svc->name);
+    const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
     if (!newest) return &one_by_one;
     const Orlop__Service *def = newest->def;
     bool back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
@@ -29,7 +29,7 @@ const Orlop__UpdateConfig *update_config(const struct service *svc) {
 }
 
 static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
-    const struct spec_service *newest = spec_find(state_newest_spec(svc), svc->name);
+    const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
     if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return update_config(svc)->failure_action;
     bool goes_on = newest && newest->def->rollback &&
@@ -229,11 +229,9 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
 
 /* An update does not wait for them: they are replaced when their node is back. */
 static void count_away(const struct service *svc, struct slots *away, struct update_count *ret) {
-    struct slots seen = {0};
-    for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) { /* newest first */
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_wants(svc, t->slot) || !slots_add(&seen, t->slot)) continue;
-        if (!rule_lives(t) || !t->node || t->node->up) continue;
+    for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
+        const struct task *t = state_newest(svc, slot);
+        if (!t || !rule_lives(t) || !t->node || t->node->up || !rule_wants(svc, slot)) continue;
         slots_add(away, t->slot);
         ret->away += !spec_is_global(t->def); /* rule_active has not counted those */
     }
@@ -243,10 +241,11 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
                   struct update_count *ret) {
     struct slots seen = {0}, done = {0}; /* done: with failed ones, or away */
     *ret = (struct update_count){.wake_ms = INT64_MAX};
+    const struct wish wish = rule_wish(svc);
     count_away(svc, &done, ret);
     for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) { /* newest first */
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_wants(svc, t->slot) || t->want != ORLOP__WANT__WANT_RUN || !rule_current(t) ||
+        if (!rule_wishes(&wish, t->slot) || t->want != ORLOP__WANT__WANT_RUN || !rule_current(t) ||
             !slots_add(&seen, t->slot))
             continue;
         if (update_stands(t, now_ms, &ret->wake_ms)) {
@@ -258,9 +257,9 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
     }
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_wants(svc, t->slot) && rule_lives(t) && !rule_current(t) &&
-            !slots_has(&done, t->slot))
-            ret->left = true;
+        ret->left = rule_lives(t) && rule_wishes(&wish, t->slot) && !rule_current(t) &&
+                    !slots_has(&done, t->slot);
+        if (ret->left) break;
     }
 }
 

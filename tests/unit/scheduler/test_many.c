@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Many tasks: one entry for them, a network that holds them, and what nodes are told of them. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/endpoints.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scheduler/core/events.h"
+#include "scheduler/plan/plan.h"
+#include "scheduler/session/serving.h"
+#include "scheduler/session/view.h"
+#include "scheduler/state/rules.h"
+#include "tests/lib/invariants.h"
+#include "tests/lib/made.h"
+
+enum { NODES = 4 };
+
+static void make_cluster(struct state *s, uint32_t rules) {
+    Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
+    char name[16];
+    state_init(s);
+    s->rules = rules;
+    inv.cpu_millis = 10000;
+    for (unsigned i = 1; i <= NODES; i++) {
+        inv.rules = i < NODES ? RULES_NEWEST : RULES_ENDPOINT_CHANGES - 1;
+        snprintf(name, sizeof name, "n%u", i);
+        made_node(s, name, &inv, NULL, 0);
+    }
+}
+
+static void want(struct state *s, const char *app, uint32_t replicas, const char *more) {
+    char line[128];
+    const char *lines[] = {"network n", line};
+    snprintf(line, sizeof line, "service web net=n replicas=%u %s", replicas, more);
+    made_app(s, app, lines, 2);
+}
+
+/* How many entries it had. */
+static size_t plan_once(struct state *s) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    struct err why;
+    plan_init(p, s, s->now_ms, UINT64_MAX);
+    assert_int_equal(plan_app(p, state_app(s, "a")), 0);
+    size_t n = p->n;
+    if (n) assert_int_equal(made_apply_all(s, p->entries, n, &why), 0);
+    plan_fini(p);
+    return n;
+}
+
+static size_t settle(struct state *s) {
+    size_t all = 0;
+    for (size_t n; (n = plan_once(s));) all += n;
+    return all;
+}
+
+static struct task *web(const struct state *s, uint32_t slot) {
+    return state_newest(state_service(s, "a", "web"), slot);
+}
+
+/* --- one entry ------------------------------------------------------------------------------- */
+
+static void test_one_entry_does_what_many_did(void **state) {
+    struct state one, many;
+    (void) state;
+    make_cluster(&one, RULES_MANY_TASKS);
+    make_cluster(&many, RULES_MANY_TASKS - 1);
+    want(&one, "a", 110, "cpu=400"); /* 100 fit */
+    want(&many, "a", 110, "cpu=400");
+    assert_int_equal(settle(&one), 1 + 10);
+    assert_int_equal(settle(&many), 110 + 100);
+    for (uint32_t slot = 1; slot <= 110; slot++) {
+        const struct task *x = web(&one, slot), *y = web(&many, slot);
+        assert_int_equal(x->node ? x->node->number : 0, y->node ? y->node->number : 0);
+        assert_int_equal(x->n_addresses, slot <= 100);
+        assert_int_equal(x->addresses[0].address, y->addresses[0].address);
+    }
+    invariants_check(&one);
+    invariants_snapshot(&one);
+    state_fini(&one);
+    state_fini(&many);
+}
+
+static void test_each_of_many_is_held_to_its_conditions(void **state) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    struct state s;
+    struct err why;
+    (void) state;
+    make_cluster(&s, RULES_MANY_TASKS);
+    want(&s, "a", PLAN_MANY_MIN, "");
+    plan_init(p, &s, s.now_ms, UINT64_MAX);
+    assert_int_equal(plan_app(p, state_app(&s, "a")), 0);
+    Orlop__EntryTasksMake *e = p->entries[0]->tasks_make;
+    s.rules--;
+    assert_int_equal(made_apply_all(&s, p->entries, 1, &why), -EINVAL);
+    s.rules++;
+    e->n_addresses--;
+    assert_int_equal(made_apply_all(&s, p->entries, 1, &why), -EINVAL);
+    e->n_addresses++;
+    assert_int_equal(map_len(&s.tasks), 0);
+    e->slots[0] = SLOTS_MAX + 1;
+    e->nodes[1] = NODES + 1;
+    e->addresses[4] = e->addresses[3];
+    state_node_numbered(&s, e->nodes[2])->mod = s.applied_idx; /* it has changed since */
+    assert_int_equal(made_apply_all(&s, p->entries, 1, &why), 0);
+    assert_null(web(&s, 1));
+    assert_true(!web(&s, 2)->node && !web(&s, 3)->node && web(&s, 4)->node && !web(&s, 5)->node);
+    assert_int_equal(made_apply_all(&s, p->entries, 1, &why), -ESTALE);
+    plan_fini(p);
+    settle(&s);
+    for (uint32_t slot = 1; slot <= PLAN_MANY_MIN; slot++) assert_non_null(web(&s, slot)->node);
+    invariants_check(&s);
+    state_fini(&s);
+}
+
+/* --- networks -------------------------------------------------------------------------------- */
+
+static const struct network *network_of(const struct state *s, const char *app) {
+    return list_entry(state_app(s, app)->networks.next, struct network, app_link);
+}
+
+static void test_a_new_network_holds_its_app(void **state) {
+    struct state s;
+    char name[16];
+    (void) state;
+    make_cluster(&s, RULES_LARGE_NETWORKS - 1);
+    want(&s, "old", 2100, "");
+    assert_int_equal(network_of(&s, "old")->prefix_len, 22);
+    s.rules = RULES_LARGE_NETWORKS;
+    want(&s, "small", 500, "");
+    assert_int_equal(network_of(&s, "small")->prefix_len, 22);
+    want(&s, "a", 2100, "");
+    assert_int_equal(network_of(&s, "a")->prefix_len, 19);
+    assert_int_equal(settle(&s), 2);
+    assert_non_null(web(&s, 2100)->node);
+    for (unsigned i = 0; i < 40; i++) { /* more than the pool has: the last ones get less */
+        snprintf(name, sizeof name, "b%u", i);
+        want(&s, name, 10000, "");
+        const struct network *n = network_of(&s, name);
+        assert_true(i > 20 ? n->prefix_len >= 17 : n->prefix_len == 17);
+        assert_int_equal(n->subnet << n->prefix_len, 0);
+        list_each (it, &s.networks_changed) {
+            const struct network *o = list_entry(it, struct network, changed);
+            assert_true(o == n || (o->subnet ^ n->subnet) >> (32 - n->prefix_len));
+        }
+    }
+    assert_int_equal(network_of(&s, "b39")->prefix_len, 22);
+    state_fini(&s);
+}
+
+/* --- what nodes are told --------------------------------------------------------------------- */
+
+struct hearer {
+    struct view_sent sent;
+    uint64_t idx;
+    struct arena arena; /* all that it has heard */
+    Orlop__ViewService has;
+    size_t bytes; /* of the last set */
+};
+
+static void hear(struct hearer *h, const struct state *s, const struct node *n,
+                 struct view_shared *shared) {
+    const struct view_request r = {
+        .s = s, .node = n, .full = !h->idx, .from = h->idx, .sent = &h->sent, .shared = shared};
+    struct list parts;
+    bool any;
+    list_init(&parts);
+    assert_int_equal(view_build(&r, &parts, &any), 0);
+    list_each (it, &parts) {
+        const struct view_part *p = list_entry(it, struct view_part, link);
+        const Orlop__AgentDown *d =
+            arena_unpack(&h->arena, &orlop__agent_down__descriptor, p->data, p->len);
+        h->bytes = p->len;
+        if (!d->wanted->n_services) continue;
+        const Orlop__ViewService *now = d->wanted->services[0], old = h->has;
+        if (n->inventory->rules < RULES_ENDPOINT_CHANGES) assert_false(now->endpoint_changes.len);
+        assert_int_equal(endpoints_apply(&old, now, &h->arena, &h->has), 0);
+    }
+    view_free_parts(&parts);
+    h->idx = s->applied_idx;
+}
+
+static void expect_all_endpoints(const struct hearer *h, const struct state *s,
+                                 const struct node *n) {
+    const struct service *svc = state_service(s, "a", "web");
+    const struct serving v = serving_of(svc, n);
+    size_t count = 0;
+    list_each (it, &svc->tasks) {
+        Orlop__Endpoint e;
+        size_t i = 0;
+        if (!serving_endpoint(&v, list_entry(it, struct task, service_link), h->has.network, &e))
+            continue;
+        while (i < h->has.n_endpoints && h->has.endpoints[i]->address != e.address) i++;
+        assert_in_range(i + 1, 1, h->has.n_endpoints);
+        assert_string_equal(h->has.endpoints[i]->task, e.task);
+        assert_int_equal(h->has.endpoints[i]->slot, e.slot);
+        assert_int_equal(h->has.endpoints[i]->serving, e.serving);
+        assert_int_equal(h->has.endpoints[i]->leaving, e.leaving);
+        count++;
+    }
+    assert_int_equal(h->has.n_endpoints, count);
+}
+
+static void report(struct state *s, const struct task *t, Orlop__TaskState state) {
+    Orlop__TaskStatus st = ORLOP__TASK_STATUS__INIT, *list[] = {&st};
+    Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
+    char id[STATE_TASK_ID_MAX];
+    if (!t || !t->node) return;
+    if (t->want != ORLOP__WANT__WANT_RUN)
+        state = ORLOP__TASK_STATE__SHUTDOWN; /* it starts no more */
+    snprintf(id, sizeof id, "%s", t->id);
+    st.task = id;
+    st.boot = st.attempt = 1;
+    st.state = state;
+    st.gone = rule_state_is_final(state);
+    e.node = t->node->name;
+    e.tasks = list;
+    e.n_tasks = 1;
+    made_apply(s, ORLOP__ENTRY__WHAT_TASK_STATUS, &e);
+}
+
+/* Nodes hear at their own pace, the first one after each step; the last one is of an older release. */
+static void test_changes_add_up_to_all_endpoints(void **state) {
+    struct hearer h[NODES] = {0};
+    struct view_shared shared = {0};
+    struct state s;
+    uint32_t chance = 1;
+    (void) state;
+    make_cluster(&s, RULES_NEWEST);
+    for (size_t i = 0; i < NODES; i++) arena_init(&h[i].arena, 64 << 20);
+    for (unsigned step = 0; step < 600; step++) {
+        chance = chance * 1664525 + 1013904223;
+        uint32_t slot = 1 + (chance >> 8) % 40;
+        if (step % 50 == 0) want(&s, "a", step % 150 == 100 ? 1 : 20 + slot / 2, "");
+        s.now_ms += 10000; /* addresses come back */
+        plan_once(&s);
+        report(&s, web(&s, slot),
+               chance >> 31 ? ORLOP__TASK_STATE__RUNNING : ORLOP__TASK_STATE__REJECTED);
+        for (uint32_t i = 0; i < NODES; i++) {
+            if (step % (1 + 9 * i * i)) continue;
+            hear(&h[i], &s, state_node_numbered(&s, i + 1), &shared);
+            expect_all_endpoints(&h[i], &s, state_node_numbered(&s, i + 1));
+        }
+    }
+    assert_true(shared.n_logs > 1); /* it has begun anew */
+    for (size_t i = 0; i < NODES; i++) {
+        view_sent_fini(&h[i].sent);
+        arena_fini(&h[i].arena);
+    }
+    view_shared_fini(&shared);
+    state_fini(&s);
+}
+
+static void test_a_change_costs_a_few_bytes(void **state) {
+    struct hearer h = {0};
+    struct view_shared shared = {0};
+    struct state s;
+    (void) state;
+    make_cluster(&s, RULES_NEWEST);
+    arena_init(&h.arena, 64 << 20);
+    want(&s, "a", 400, "");
+    settle(&s);
+    hear(&h, &s, state_node_numbered(&s, 1), &shared);
+    expect_all_endpoints(&h, &s, state_node_numbered(&s, 1));
+    assert_in_range(shared.services.n, 1, 1);
+    report(&s, web(&s, 2), ORLOP__TASK_STATE__RUNNING);
+    hear(&h, &s, state_node_numbered(&s, 1), &shared);
+    expect_all_endpoints(&h, &s, state_node_numbered(&s, 1));
+    assert_in_range(h.bytes, 1, 100);
+    view_sent_fini(&h.sent);
+    arena_fini(&h.arena);
+    view_shared_fini(&shared);
+    state_fini(&s);
+}
+
+static void test_what_are_no_changes_is_refused(void **state) {
+    static const struct {
+        const char *bytes;
+        size_t len;
+        int result;
+    } cases[] = {
+        {"\x08"
+         "addr\1\0\2"
+         "19"
+         "\x0c"
+         "addr",
+         15, 0},
+        {"\x08"
+         "addr\1\0\2"
+         "1",
+         9, -EBADMSG}, /* cut short */
+        {"\x08"
+         "addr\1\0\2"
+         "1\0",
+         10, -EBADMSG}, /* no text */
+        {"\x08"
+         "addr\1\0\1"
+         "x"
+         "\x0c"
+         "addr",
+         14, -EBADMSG}, /* nothing to count on */
+        {"\x0c"
+         "addr",
+         5, -EBADMSG},
+        {"\x10"
+         "addr",
+         5, -EBADMSG},
+        {"\x04"
+         "add",
+         4, -EBADMSG},
+    };
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        const ProtobufCBinaryData d = {cases[i].len, (uint8_t *) (uintptr_t) cases[i].bytes};
+        assert_int_equal(endpoints_check(d), cases[i].result);
+    }
+}
+
+/* --- events ---------------------------------------------------------------------------------- */
+
+static void test_the_ring_keeps_the_newest_in_order(void **state) {
+    struct events *e;
+    Orlop__Event m;
+    (void) state;
+    assert_int_equal(events_new(&e), 0);
+    for (uint64_t i = 0; i < 3 * EVENTS_MAX + 5; i++)
+        events_note(e, &(struct change){.kind = CHANGE_LEADER, .idx = i});
+    uint64_t at = 0;
+    for (uint64_t i = 2 * EVENTS_MAX + 5; i < 3 * EVENTS_MAX + 5; i++, at++) {
+        assert_true(events_get(e, &at, &m));
+        assert_true(at == i && m.idx == i);
+    }
+    assert_false(events_get(e, &at, &m));
+    events_free(e);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_one_entry_does_what_many_did),
+        cmocka_unit_test(test_each_of_many_is_held_to_its_conditions),
+        cmocka_unit_test(test_a_new_network_holds_its_app),
+        cmocka_unit_test(test_changes_add_up_to_all_endpoints),
+        cmocka_unit_test(test_a_change_costs_a_few_bytes),
+        cmocka_unit_test(test_what_are_no_changes_is_refused),
+        cmocka_unit_test(test_the_ring_keeps_the_newest_in_order),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
