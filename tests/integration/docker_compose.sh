@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/docker.sh"
 docker compose version >/dev/null 2>&1 || { echo "SKIP: needs what tests/clients/install fetches"; exit 77; }
-[ "${ORLOP_DOCKER_COMPOSE-}" != long ] || set -- compose lifecycle life listings oneoff policies replicas volumes confinement
+[ "${ORLOP_DOCKER_COMPOSE-}" != long ] || set -- compose lifecycle life oneoff policies replicas volumes confinement
 orlop dev --detach --docker-api || fail "dev --docker-api"
 import busybox nginx redis shop-api
 
@@ -41,6 +41,7 @@ compare "$test_root/deploy/examples/shop/compose.yaml" serves || fail "the shop"
 compare "$test_root/tests/integration/compose/compose.yaml" true || fail "compose/compose.yaml"
 
 # Many of those are meant to fail, or to be changed by their test first; or have what Docker Compose does not read.
+# Not among them: listings, whose replicas share a published port, as Docker's cannot.
 differ=
 for name in "$@"; do
     mkdir "$test_dir/$name" && cd "$test_dir/$name" || fail "a folder"
