@@ -192,7 +192,7 @@ void call_await_removal(struct call *c, char *app, int64_t patience_ms,
 
 bool call_removal_is_whole(const struct call *c) {
     const Orlop__AppStatusAnswer *status = c->removal->status;
-    return !status->removing && !*status->volumes_kept;
+    return (!status->revision || !status->removing) && !*status->volumes_kept;
 }
 
 /* --- streams ----------------------------------------------------------------------------------- */
