@@ -488,14 +488,6 @@ static size_t running_on(const struct agent *a) {
     return n;
 }
 
-static void let_all_run(void) {
-    const char *task;
-    slow = false;
-    for (size_t i = 0; i < n_agents; i++)
-        for (size_t k = 0; map_next(&agents[i].tasks, &k, &task, NULL);)
-            say_status(&agents[i], task, TOLD_RUNS);
-}
-
 /* The tasks are where they belong, and every agent has the set that says so. */
 static bool all_have_it(void) {
     if (n_given < want_given || n_gone < want_gone) return false;
@@ -508,6 +500,17 @@ static bool all_have_it(void) {
 static void come_to_rest(void) {
     for (unsigned long before = 0, now; (now = cpu_ticks()) - before > 20 || !before; before = now)
         (void) turn(QUIET_MS, NULL);
+}
+
+/* Rack by rack: one process that reads for all agents does not keep up with all at once, and is hung up on. */
+static void let_all_run(void) {
+    const char *task;
+    slow = false;
+    for (size_t i = 0; i < n_agents; i++) {
+        for (size_t k = 0; map_next(&agents[i].tasks, &k, &task, NULL);)
+            say_status(&agents[i], task, TOLD_RUNS);
+        if (i % (n_agents / RACKS + 1) == 0) come_to_rest();
+    }
 }
 
 /* What the scheduler has logged of plans since the last call; 0: none took long enough for that. */
