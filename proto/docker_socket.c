@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/constraint.h"
 #include "runtime/base/str.h"
 
 const char *docker_socket_in_run(const char *path) {
@@ -35,4 +36,18 @@ bool docker_socket_wanted(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++)
         if (docker_socket_is(s, s->mounts[i])) return true;
     return false;
+}
+
+static bool chooses_nodes(const char *text) {
+    struct constraint c;
+    if (constraint_parse(text, &c, NULL) < 0) return false;
+    return str_eq(c.key, "node.role") ||
+           (!c.differs && (str_eq(c.key, "node.id") || str_eq(c.key, "node.hostname")));
+}
+
+bool docker_socket_needs_manager(const Orlop__App *app, const Orlop__Service *s) {
+    if (*app->tenant || s->docker_api != ORLOP__SERVICE__DOCKER_API__ALL) return false;
+    for (size_t i = 0; s->placement && i < s->placement->n_constraints; i++)
+        if (chooses_nodes(s->placement->constraints[i])) return false;
+    return docker_socket_wanted(s);
 }

@@ -20,6 +20,9 @@ bool docker_socket_is_path(const char *source);
 /* Is M, a mount of S, such a socket? Not within a folder of the node: that would keep the place where it was mounted. */
 bool docker_socket_is(const Orlop__Service *s, const Orlop__Mount *m);
 bool docker_socket_wanted(const Orlop__Service *s);
+/* Whoever has the node of S, of APP, is an administrator, and its constraints do not say on which nodes that may be: by
+ * their role, or one by its name. Labels are given for other reasons. */
+bool docker_socket_needs_manager(const Orlop__App *app, const Orlop__Service *s);
 /* PATH where /var/run leads to /run. Borrowed. */
 const char *docker_socket_in_run(const char *path);
 

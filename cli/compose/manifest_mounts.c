@@ -250,8 +250,10 @@ static void docker_api(struct cf_manifest *m, Orlop__Service *s, const struct cf
     if (!said && writes) s->docker_api = ORLOP__SERVICE__DOCKER_API__ALL;
     if (s->docker_api == ORLOP__SERVICE__DOCKER_API__ALL && docker_socket_wanted(s))
         cf_warn(m->c, said ? said : writes, "docker-api",
-                "by docker.sock it may do everything, as root on every node (a tenant's: all that "
-                "the tenant may); `:ro`, or `x-orlop: {docker_api: app}`, gives less");
+                "by docker.sock it may do everything, as root on every node, and so runs on "
+                "schedulers' machines alone, unless a constraint names a node or a role (a "
+                "tenant's: all that the tenant may, anywhere); `:ro`, or `x-orlop: {docker_api: "
+                "app}`, gives less");
 }
 
 void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {

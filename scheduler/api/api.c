@@ -170,20 +170,27 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);
 }
 
+/* A tenant's container asks at the cost of its tenant, whatever it asks: else it would use up what those of others have. */
+static int afford(struct sched *s, const struct bus_peer *peer, const struct method *m,
+                  const struct scope *q, struct err *why) {
+    if (*q->task && q->own) return m->by == BY_THIS ? requests_admit(s, q, false, why) : 0;
+    enum agents_share share = *q->task ? AGENTS_SHARE_CONTAINERS : AGENTS_SHARE_REQUESTS;
+    if (peer->role != ROLE_NODE || agents_afford(s->agents, peer, share, q->len)) return 0;
+    return err_say(why, -EAGAIN, "node %s has asked more than its share: ask again", peer->name);
+}
+
 static void take(struct sched *s, struct bus_stream *stream, struct scope *q, struct arena *a) {
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     struct err why = {0};
     const struct method *m = NULL;
     struct bus_peer asker = peer;
     bool for_task = q->method == ORLOP__METHOD__FOR_TASK;
-    enum agents_share share = for_task ? AGENTS_SHARE_CONTAINERS : AGENTS_SHARE_REQUESTS;
     int r = q->method == ORLOP__METHOD__FOR_MEMBER ? asker_unwrap(s, a, &asker, q, &why) : 0;
     struct scope asked = *q;
     if (r == 0)
         r = for_task ? socket_let_in(s, stream, &peer, q, a, &m, &why)
                      : let_in(s, &asker, q, a, &m, &why);
-    if (!r && peer.role == ROLE_NODE && !agents_afford(s->agents, &peer, share, q->len))
-        r = err_say(&why, -EAGAIN, "node %s has asked more than its share: ask again", peer.name);
+    if (r == 0) r = afford(s, &peer, m, q, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
         return;

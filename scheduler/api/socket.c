@@ -147,6 +147,12 @@ int socket_let_in(struct sched *s, struct bus_stream *stream, const struct bus_p
     if (!m) return err_say(why, -EBADMSG, "the request does not decode");
     const struct task *t = holder(&s->state, m->task);
     if (!t || !roles_speaks_for(peer, t->node->name)) return err_say(why, -EPERM, "%s", ended);
+    /* Its machine was demoted, or given it by older rules. */
+    if (t->def->for_managers && roles_check(s, peer, NEED_WRITE, NULL) < 0)
+        return err_say(why, -EPERM,
+                       "service %s has `docker_api: all`, and node %s is no scheduler: the "
+                       "constraint `node.id == %s` allows that",
+                       t->service->name, t->node->name, t->node->name);
     const char *app = t->service->app->name;
     *q = (struct scope){
         .own = tenant_len(app) > 0, .method = m->method, .body = m->body.data, .len = m->body.len};

@@ -42,12 +42,18 @@ static const char *way_out(const Orlop__App *app, const Orlop__Service *d) {
     return has_outside_volume(app, d) ? "a volume that is not the app's own" : NULL;
 }
 
-static int check_inside(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
-                        struct err *why) {
-    const char *what = d == k->own->def->def ? NULL : way_out(app, d);
+static int check_no_way_out(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
+                            struct err *why) {
+    const char *what = way_out(app, d);
     if (!what) return 0;
     return err_say(why, -EPERM, "service %s has `docker_api: app`, and %s leads out of it: by %s",
                    k->own->service->name, d->name, what);
+}
+
+/* What it has itself is no way out. */
+static int check_inside(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
+                        struct err *why) {
+    return d == k->own->def->def ? 0 : check_no_way_out(k, app, d, why);
 }
 
 /* --- names ----------------------------------------------------------------------------------- */
@@ -87,11 +93,12 @@ static int own_names(const struct asker *k, char **app, char **names, size_t n) 
     return r;
 }
 
-/* For who would be in it. */
+/* For who would be in it. A replica of its own service leads to the node of that one. */
 static int own_container(const struct asker *k, char **app, char **task) {
     const struct task *t = api__container(k->state, k->app, *task);
     if (!is_own(k, t)) return absent(k, *task);
-    int r = check_inside(k, t->spec->app, t->def->def, k->why);
+    int r = t->node == k->own->node ? check_inside(k, t->spec->app, t->def->def, k->why)
+                                    : check_no_way_out(k, t->spec->app, t->def->def, k->why);
     if (r == 0) r = own_app(k, app);
     return r < 0 ? r : set_text(k, task, t->id);
 }

@@ -23,6 +23,7 @@ static void write_question(const struct place *p, const struct leanings *l, size
     const Orlop__Placement *how = def->placement;
     if (which == FIT_ALLOWS) {
         if (microvm_wanted(def)) buf_putc(b, 'v');
+        if (p->def->for_managers) buf_putc(b, 'm');
         for (size_t i = 0; how && i < how->n_constraints; i++)
             add_text(b, 'c', how->constraints[i]);
     } else if (which == FIT_TIER) {

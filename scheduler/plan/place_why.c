@@ -113,6 +113,9 @@ static void count(const struct place *p, const struct node *n, struct tally *t) 
 
 static const char *kind_wanted(const struct place *p, char buf[static 64]) {
     const Orlop__Placement *how = p->def->def->placement;
+    if (p->def->for_managers)
+        return how && how->n_constraints ? "that its docker.sock or its constraints leave out"
+                                         : "without the scheduler that its docker.sock needs";
     if (!how || !how->n_constraints) return "without micro-VMs";
     if (how->n_constraints > 1) return "that its constraints leave out";
     snprintf(buf, 64, "without %.50s", how->constraints[0]);

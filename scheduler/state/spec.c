@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <openssl/evp.h>
 
+#include "proto/docker_socket.h"
 #include "proto/join.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -250,6 +251,7 @@ int spec_seal(struct spec *p) {
         *s = (struct spec_service){.def = p->app->services[i]};
         s->once = s->def->oneoff || s->def->mode >= ORLOP__SERVICE__MODE__REPLICATED_JOB;
         s->task_bytes = size_of(&s->def->base) + size_of_uses(p, s->def);
+        s->for_managers = docker_socket_needs_manager(p->app, s->def);
         p->has_jobs |= s->def->schedule != NULL;
         p->scales |= s->def->autoscale != NULL;
         s->view_bytes = size_of_view(p, s->def);

@@ -26,6 +26,7 @@ struct spec_service {
     bool once;         /* runs once and is done: a job, or others wait for its end */
     bool awaited;      /* the latter */
     bool shared;       /* others run in its namespaces */
+    bool for_managers; /* by its docker.sock, its node is an administrator */
 };
 
 /* A service that mounts a volume with placeholders in its name. */

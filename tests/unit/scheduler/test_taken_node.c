@@ -464,39 +464,61 @@ static void test_taken_node_proves_no_address_by_saying_so(void **state) {
 
 /* --- docker.sock --- */
 
-/* Its one task, once it is on NODE. Without a MOUNT it has no socket. */
-static char *run_on(struct members *w, char *name, const char *node, Orlop__Mount *mount) {
+static Orlop__Service with_socket(Orlop__Service__DockerApi right) {
+    static Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[] = {&mount};
+    Orlop__Service s = ORLOP__SERVICE__INIT;
+    mount.kind = ORLOP__MOUNT__KIND__BIND;
+    mount.source = mount.target = "/var/run/docker.sock";
+    s.mounts = mounts;
+    s.n_mounts = 1;
+    s.docker_api = right;
+    return s;
+}
+
+/* The tasks of SERVICE, once N of them are on nodes. NODE NULL: any. */
+static const Orlop__TaskListAnswer *run_as(struct members *w, struct client *c, char *name,
+                                           const char *node, Orlop__Service service, size_t n) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__App app = ORLOP__APP__INIT;
-    Orlop__Service service = ORLOP__SERVICE__INIT, *services[] = {&service};
+    Orlop__Service *services[] = {&service};
+    struct err err;
     Orlop__Placement where = ORLOP__PLACEMENT__INIT;
     Orlop__RequestId id;
     char text[128], *constraints[] = {text};
     const Orlop__TaskListAnswer *m;
-    snprintf(text, sizeof text, "node.id == %s", node);
+    snprintf(text, sizeof text, "node.id == %s", node ? node : "");
     where.constraints = constraints;
-    where.n_constraints = app.n_services = service.replicas = 1;
+    where.n_constraints = node != NULL;
+    app.n_services = 1;
+    service.replicas = (uint32_t) n;
     service.name = app.name = name;
     service.image = image;
     service.image_digest = good;
     service.placement = &where;
-    service.mounts = &mount;
-    service.n_mounts = mount != NULL;
     app.services = services;
-    client_request_id(w->root, &id);
+    client_request_id(c, &id);
     q.request = &id;
     q.app = &app;
-    members_must(w, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__empty__descriptor, &m);
+    if (members_ask(w, c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__empty__descriptor, &m, &err) <
+        0)
+        fail_msg("%s: %s", name, err.text);
     Orlop__TaskListRequest list = ORLOP__TASK_LIST_REQUEST__INIT;
     list.app = name;
     for (int64_t left = MEMBERS_PATIENCE_MS; left > 0; left -= 10) {
-        members_must(w, ORLOP__METHOD__TASK_LIST, &list.base, &orlop__task_list_answer__descriptor,
-                     &m);
-        if (m->n_tasks && *m->tasks[0]->node) return m->tasks[0]->task;
+        size_t placed = 0;
+        assert_int_equal(members_ask(w, c, ORLOP__METHOD__TASK_LIST, &list.base,
+                                     &orlop__task_list_answer__descriptor, &m, &err),
+                         0);
+        for (size_t i = 0; i < m->n_tasks; i++) placed += *m->tasks[i]->node != 0;
+        if (placed == n) return m;
         (void) client_wait(w->root, 10);
     }
     fail_msg("%s gets no node", name);
     return NULL;
+}
+
+static char *run_on(struct members *w, char *name, const char *node, Orlop__Service service) {
+    return run_as(w, w->root, name, node, service, 1)->tasks[0]->task;
 }
 
 static int ask_for(struct members *w, struct client *c, char *task, uint32_t method) {
@@ -552,12 +574,10 @@ static void test_taken_node_has_the_sockets_of_its_own_containers(void **state) 
                                      ORLOP__METHOD__EXEC,      ORLOP__METHOD__FOR_MEMBER,
                                      ORLOP__METHOD__FOR_TASK,  ORLOP__METHOD__RENEW};
     struct members *w = *state;
-    Orlop__Mount mount = ORLOP__MOUNT__INIT;
-    mount.kind = ORLOP__MOUNT__KIND__BIND;
-    mount.source = mount.target = "/var/run/docker.sock";
-    char *looks = run_on(w, "looks", two.taken.name, &mount),
-         *without = run_on(w, "without", two.taken.name, NULL),
-         *elsewhere = run_on(w, "elsewhere", two.own.name, &mount);
+    const Orlop__Service reads = with_socket(ORLOP__SERVICE__DOCKER_API__READ);
+    char *looks = run_on(w, "looks", two.taken.name, reads),
+         *without = run_on(w, "without", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT),
+         *elsewhere = run_on(w, "elsewhere", two.own.name, reads);
     struct client *c = members_dial(&two.who);
     assert_int_equal(ask_for(w, c, looks, ORLOP__METHOD__TASK_LIST), 0);
     for (size_t i = 0; i < array_len(never); i++)
@@ -568,6 +588,81 @@ static void test_taken_node_has_the_sockets_of_its_own_containers(void **state) 
     client_close(c);
     assert_int_equal(follow_to_its_end(w, looks), -EPERM);
     assert_int_equal(ask_for(w, w->root, looks, ORLOP__METHOD__TASK_LIST), -EPERM);
+}
+
+static void test_taken_node_draws_nothing_that_may_do_everything(void **state) {
+    struct members *w = *state;
+    const Orlop__Service all = with_socket(ORLOP__SERVICE__DOCKER_API__ALL);
+    const Orlop__TaskListAnswer *m = run_as(w, w->root, "portainer", NULL, all, 4);
+    for (size_t i = 0; i < m->n_tasks; i++) assert_string_equal(m->tasks[i]->node, two.own.name);
+    char *named = run_on(w, "named", two.taken.name, all); /* somebody has decided so */
+    struct client *c = members_dial(&two.who);
+    assert_int_equal(ask_for(w, c, named, ORLOP__METHOD__TOKEN_LIST), 0);
+    client_close(c);
+}
+
+static void test_taken_node_enters_no_replica_that_leads_to_another_node(void **state) {
+    struct members *w = *state;
+    Orlop__Service agent = with_socket(ORLOP__SERVICE__DOCKER_API__APP);
+    Orlop__ExecRequest exec = ORLOP__EXEC_REQUEST__INIT;
+    Orlop__ForTask q = ORLOP__FOR_TASK__INIT;
+    const void *answer;
+    struct err err;
+    agent.privileged = true;
+    const Orlop__TaskListAnswer *m = run_as(w, w->root, "agent", NULL, agent, 2);
+    bool first = str_eq(m->tasks[0]->node, two.taken.name);
+    assert_string_equal(m->tasks[first]->node, two.own.name);
+    exec.task = m->tasks[first]->task;
+    auto_free uint8_t *body = pb_pack(&exec.base, &q.body.len);
+    q.body.data = body;
+    q.task = m->tasks[!first]->task;
+    q.method = ORLOP__METHOD__EXEC;
+    struct client *c = members_dial(&two.who);
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__FOR_TASK, &q.base, &orlop__empty__descriptor,
+                                 &answer, &err),
+                     -EPERM);
+    assert_non_null(strstr(err.text, "leads out of it"));
+    client_close(c);
+}
+
+static struct {
+    size_t open;
+    struct err refused;
+} flood;
+
+static void on_flood_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) ctx, (void) s;
+    flood.open--;
+    if (err->code) flood.refused = *err;
+}
+
+/* Its tenant has saved up 1,000 requests, the node's containers ten times as many. */
+static void test_a_tenants_socket_takes_nothing_of_the_others(void **state) {
+    static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_flood_closed};
+    struct members *w = *state;
+    const Orlop__Service reads = with_socket(ORLOP__SERVICE__DOCKER_API__READ);
+    struct who mallory = members_join(w, "tenant", "mallory");
+    struct client *his = members_dial(&mallory), *c = members_dial(&two.who);
+    Orlop__ForTask q = ORLOP__FOR_TASK__INIT;
+    struct bus_stream *s;
+    int heard;
+    two.taken.digest = good;
+    two.own.says = says_pulled;
+    assert_int_equal(pull_and_run(w, his, two.own.name), 0);
+    q.task = run_as(w, his, "noisy", two.taken.name, reads, 1)->tasks[0]->task;
+    q.method = ORLOP__METHOD__VERSION;
+    assert_int_equal(ask_for(w, c, q.task, q.method), 0);
+    for (int round = 0; round < 20 && !flood.refused.code; round++) {
+        for (; flood.open < 500; flood.open++)
+            assert_int_equal(
+                bus_request_pb(client_conn(c), ORLOP__METHOD__FOR_TASK, &q.base, &ops, &heard, &s),
+                0);
+        while (flood.open) client_turn(c);
+    }
+    assert_non_null(strstr(flood.refused.text, "tenant acme has asked more than"));
+    client_close(his);
+    client_close(c);
+    members_forget(&mallory, false);
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
@@ -584,6 +679,9 @@ int main(void) {
         TWO(test_taken_node_has_no_key_or_hostname_of_another),
         TWO(test_taken_node_proves_no_address_by_saying_so),
         TWO(test_taken_node_has_the_sockets_of_its_own_containers),
+        TWO(test_taken_node_draws_nothing_that_may_do_everything),
+        TWO(test_taken_node_enters_no_replica_that_leads_to_another_node),
+        TWO(test_a_tenants_socket_takes_nothing_of_the_others),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
