@@ -554,6 +554,42 @@ static void test_a_tenant_has_no_more_volumes_than_are_remembered(void **state) 
     assert_int_equal(map_len(&f->state.homes), 0);
 }
 
+static struct err change_in_place(struct fixture *f, struct shop *s) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    r.request = tenancy_request(f);
+    r.app = &s->app;
+    r.tenant = s->app.tenant;
+    r.in_place = true;
+    e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
+    e.app_apply = &r;
+    return tenancy_apply_one(f, &e);
+}
+
+/* It would keep what it has, while its quota counts less. */
+static void test_what_runs_gets_no_lower_limits_in_place(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.replicas = 1;
+    s.web.n_networks = s.app.n_networks = 0;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *t = tenancy_run_task(f, "acme@shop", 1);
+    t->generation = t->service->generation;
+    const Orlop__Resources before = s.resources;
+    for (int i = 0; i < 3; i++) {
+        if (i == 0) s.resources.cpu_limit_millis--;
+        if (i == 1) s.resources.memory_limit_bytes /= 2;
+        if (i == 2) s.resources.memory_swap_bytes = (int64_t) s.resources.memory_limit_bytes;
+        assert_non_null(
+            strstr(change_in_place(f, &s).text, "lower limits only while it is stopped"));
+        s.resources = before;
+    }
+    s.resources.memory_limit_bytes *= 2;
+    assert_int_equal(change_in_place(f, &s).code, 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_quotas_are_told_by_what_is_exceeded, tenancy_setup,
@@ -591,6 +627,8 @@ int main(void) {
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_has_no_more_volumes_than_are_remembered,
                                         tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_what_runs_gets_no_lower_limits_in_place, tenancy_setup,
+                                        tenancy_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
