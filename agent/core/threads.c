@@ -63,3 +63,11 @@ void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_
     list_add_tail(&t->waiting, &j->node);
     go_on(t);
 }
+
+size_t threads_waiting(const struct threads *t, const char *of) {
+    size_t n = 0;
+    if (!tenant_len(of)) return 0;
+    list_each (it, &t->waiting)
+        n += tenant_same(list_entry(it, struct threads_job, node)->share.app, of);
+    return n;
+}

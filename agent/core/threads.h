@@ -50,5 +50,7 @@ void threads_init(struct threads *t, uv_loop_t *loop, size_t most);
 /* OF: a full name (proto/tenant.h) of what is worked on; "": of nobody's. W's `data` is taken: it is J. */
 void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_work_t *w,
                    uv_work_cb run, uv_after_work_cb after);
+/* How many jobs of the tenant of OF have no thread yet; 0 for who is of none. */
+size_t threads_waiting(const struct threads *t, const char *of);
 
 #endif

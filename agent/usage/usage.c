@@ -249,6 +249,20 @@ static int choose(struct job *j, const uint8_t *body, size_t len) {
     return 0;
 }
 
+/* A question about containers of several tenants is none of theirs, and does not wait behind what one has asked. */
+static const char *whose(const struct job *j) {
+    const Orlop__TaskUsageAnswer *m = &j->answer;
+    const char *app = m->n_tasks ? core_app_of(j->core, m->tasks[0]->task) : "";
+    for (size_t i = 1; i < m->n_tasks; i++)
+        if (!tenant_same(app, core_app_of(j->core, m->tasks[i]->task))) return "";
+    return app;
+}
+
+bool usage_has_room(const struct core *c, const char *app, bool files) {
+    return threads_waiting(&c->threads[CORE_LOOKS], app) <
+           (files ? USAGE_FILES_WAITING_MAX : USAGE_WAITING_MAX);
+}
+
 void usage_answer(struct core *c, struct image_store *images, struct bus_stream *s,
                   const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_closed};
@@ -261,15 +275,17 @@ void usage_answer(struct core *c, struct image_store *images, struct bus_stream 
         .core = c, .images = images, .stream = s, .answer = ORLOP__TASK_USAGE_ANSWER__INIT};
     arena_init(&j->arena, USAGE_BYTES);
     int r = choose(j, body, len);
+    const char *app = r == 0 ? whose(j) : "";
+    if (r == 0 && !usage_has_room(c, app, j->sizes || j->changes)) r = -EAGAIN;
     if (r < 0) {
         bus_fail(s, -r, "%s",
                  r == -ENOMEM   ? "no memory"
+                 : r == -EAGAIN ? "too much is asked at once of a tenant's containers: ask again"
                  : r == -EACCES ? "files are not for who may only look"
                                 : "the request does not decode");
         free_job(j);
         return;
     }
     bus_stream_accept(s, &ops, j);
-    const char *app = j->answer.n_tasks ? core_app_of(c, j->answer.tasks[0]->task) : "";
     core_queue(c, CORE_LOOKS, app, &j->work, run, done);
 }

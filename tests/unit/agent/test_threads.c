@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "agent/core/core.h"
+#include "agent/usage/usage.h"
 
 enum { PATIENCE_MS = 120000, /* so that a failure ends */ HUNG_MAX = 16 };
 
@@ -108,11 +109,24 @@ static void test_a_tenant_leaves_room(void **state) {
     assert_quick();
 }
 
+static void test_a_tenants_questions_do_not_pile_up(void **state) {
+    (void) state;
+    queue_hung(CORE_LOOKS, "acme@shop", USAGE_FILES_WAITING_MAX); /* one has its thread */
+    assert_true(usage_has_room(&w.core, "acme@blog", true));
+    queue_hung(CORE_LOOKS, "acme@shop", 1);
+    assert_false(usage_has_room(&w.core, "acme@blog", true));
+    assert_true(usage_has_room(&w.core, "acme@blog", false));
+    assert_true(usage_has_room(&w.core, "other@shop", true));
+    queue_quick(CORE_LOOKS, "other@shop");
+    assert_quick();
+}
+
 #define T(t) cmocka_unit_test_setup_teardown(t, begin, end)
 
 int main(void) {
     threads_make();
     const struct CMUnitTest tests[] = {T(test_no_kind_of_work_waits_for_another),
-                                       T(test_a_tenant_leaves_room)};
+                                       T(test_a_tenant_leaves_room),
+                                       T(test_a_tenants_questions_do_not_pile_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
