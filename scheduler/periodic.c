@@ -3,19 +3,43 @@
 
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+#include "scheduler/core/events.h"
 #include "scheduler/core/times.h"
 #include "scheduler/plan/due.h"
 #include "scheduler/plan/scaling.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/quota_bytes.h"
 
 enum { SECOND_MS = 1000, BEHIND_MS = 5 }; /* the loop's timers may be a little early */
+enum { TELL_S = 60 };
+
+static void tell_no_memory(struct sched *s, const char *tenant) {
+    const struct change c = {
+        .kind = CHANGE_TENANT_LIMIT,
+        .time_ms = sched_now_ms(s),
+        .tenant = tenant,
+        .text = "the schedulers' memory: its jobs get no runs; a lower `keep` makes room"};
+    events_note(s->events, &c);
+}
+
+/* To apply a run costs what `orlop run` does, and nobody has asked: so a tenant's wait as its requests do. */
+static size_t moments_for(struct periodic *x, const struct app *a) {
+    struct sched *s = x->measure.sched;
+    const char *tenant = a->spec->app->tenant;
+    if (!*tenant || !a->spec->has_jobs) return SIZE_MAX;
+    if (times_wait_ms(s, a->name, TIMES_REQUESTS)) return 0;
+    size_t left = quota_bytes_runs_left(&s->state, tenant);
+    if (!left && x->measure.seconds % TELL_S == 0) tell_no_memory(s, tenant);
+    return left < PERIODIC_TENANT_RUNS ? left : PERIODIC_TENANT_RUNS;
+}
 
 static void plan_one(struct periodic *x, struct plan *p, const struct app *a, int64_t wall_ms) {
     struct sched *s = x->measure.sched;
     struct times_work work;
     if ((!a->spec->has_jobs && !a->spec->scales) || times_wait_ms(s, a->name, TIMES_PLANS)) return;
     times_begin(&work, a->name);
-    if (due_plan(p, a, wall_ms) < 0 || scaling_plan(p, a, &x->measure.figures) < 0)
+    if (due_plan_some(p, a, wall_ms, moments_for(x, a)) < 0 ||
+        scaling_plan(p, a, &x->measure.figures) < 0)
         sched_die("no memory for a plan");
     times_end(s, &work, TIMES_PLANS);
 }
@@ -30,6 +54,13 @@ static void plan_between(struct periodic *x, struct plan *p, size_t from, size_t
     }
 }
 
+void periodic_plan(struct periodic *x, struct plan *p) {
+    size_t from = x->from;
+    x->from = 0;
+    plan_between(x, p, from, SIZE_MAX);
+    plan_between(x, p, 0, from);
+}
+
 static void proposed(void *ctx, int status, uint64_t idx) {
     struct periodic *x = ctx;
     (void) status; /* what is still due is found again */
@@ -41,11 +72,8 @@ static void plan(struct periodic *x) {
     struct sched *s = x->measure.sched;
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("no memory for a plan");
-    size_t from = x->from;
-    x->from = 0;
     plan_init(p, &s->state, sched_now_ms(s), s->acked_idx);
-    plan_between(x, p, from, SIZE_MAX);
-    plan_between(x, p, 0, from);
+    periodic_plan(x, p);
     if (p->n) x->proposing = sched_propose(s, p->entries, p->n, proposed, x) == 0;
     plan_fini(p);
     mem_free(p);

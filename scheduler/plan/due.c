@@ -14,6 +14,7 @@ struct look {
     const Orlop__Schedule *def;
     struct schedule when;
     struct runs runs;
+    size_t left; /* moments */
 };
 
 static void add_due(const struct look *l, Orlop__EntryJobDue__What what, int64_t at_s) {
@@ -34,16 +35,17 @@ static bool is_late(const struct look *l, int64_t at_s) {
     return l->def->deadline_ms && (l->wall_s - at_s) * 1000 > (int64_t) l->def->deadline_ms;
 }
 
-static void next_moment(const struct look *l) {
+static void next_moment(struct look *l) {
     int64_t last_s = l->job->job.last_s;
     if (!last_s || last_s > l->wall_s + DUE_CORRECTION_S) {
         add_due(l, ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN, l->wall_s);
         return;
     }
     int64_t at_s = schedule_last(&l->when, last_s, l->wall_s);
-    if (!at_s) return;
+    if (!at_s || !l->left) return;
     bool late = is_late(l, at_s), blocked = jobs_may_run(l->def, &l->runs, l->p->now_ms, NULL) < 0;
     if (blocked && l->def->deadline_ms && !late) return; /* it may still come to its run */
+    l->left--;
     add_due(l,
             late && !blocked ? ORLOP__ENTRY_JOB_DUE__WHAT__LATE : ORLOP__ENTRY_JOB_DUE__WHAT__RUN,
             at_s);
@@ -82,8 +84,8 @@ static void look_at_runs(const struct look *l) {
     }
 }
 
-int due_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
-    struct look l = {.p = p, .wall_s = wall_ms / 1000};
+int due_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most) {
+    struct look l = {.p = p, .wall_s = wall_ms / 1000, .left = most};
     struct runs all;
     if (!a->spec->has_jobs || l.wall_s <= 0 || l.wall_s > ZONE_LAST_S) return 0;
     if (jobs_runs(a, &all) < 0) return -ENOMEM;
@@ -97,4 +99,8 @@ int due_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
     }
     mem_free(all.v);
     return p->error;
+}
+
+int due_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
+    return due_plan_some(p, a, wall_ms, SIZE_MAX);
 }

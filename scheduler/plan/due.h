@@ -16,5 +16,7 @@ enum { DUE_CORRECTION_S = 3 * 3600 };
 
 /* To be asked once a second: it sets no wake. 0 or -ENOMEM. */
 must_use int due_plan(struct plan *p, const struct app *a, int64_t wall_ms);
+/* The same for MOST moments; the others stay due. */
+must_use int due_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most);
 
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
 /* Of a run that was removed, or of something else, a name may still be there. */
@@ -52,14 +53,21 @@ static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct
         if (item_ && at_ == (n)) (v)[(n)++] = item_;                                               \
     } while (0)
 
-static void add_dependencies(const struct spec *p, const Orlop__Service *s, Orlop__App *to) {
-    for (size_t i = 0; i < s->n_depends_on; i++) {
-        const struct spec_service *d = spec_find(p, s->depends_on[i]->service);
-        ADD_ONCE(to->services, to->n_services, d ? d->def : NULL);
-    }
+/* HAS: by the place in P. Each of a thousand services may depend on all before it. */
+static void add_service(const struct spec *p, const struct spec_service *d, bool *has,
+                        Orlop__App *to) {
+    if (!d || has[d - p->services]) return;
+    has[d - p->services] = true;
+    to->services[to->n_services++] = (Orlop__Service *) (uintptr_t) d->def;
+}
+
+static void add_dependencies(const struct spec *p, const Orlop__Service *s, bool *has,
+                             Orlop__App *to) {
+    for (size_t i = 0; i < s->n_depends_on; i++)
+        add_service(p, spec_find(p, s->depends_on[i]->service), has, to);
     for (size_t i = 0; i < s->n_mounts; i++) {
         const struct spec_service *d = spec_find(p, s->mounts[i]->of_service);
-        ADD_ONCE(to->services, to->n_services, d && !d->def->schedule ? d->def : NULL);
+        if (d && !d->def->schedule) add_service(p, d, has, to);
     }
 }
 
@@ -85,7 +93,8 @@ int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
     char full[TENANT_FULL_MAX];
     Orlop__App *app = arena_alloc(a, sizeof *app);
     Orlop__Service *run = make_run(job, for_s, a);
-    if (!app || !run) return -ENOMEM;
+    auto_free bool *has = mem_zalloc(p->app->n_services * sizeof *has);
+    if (!app || !run || !has) return -ENOMEM;
     orlop__app__init(app);
     app->name = p->app->name;
     app->tenant = p->app->tenant;
@@ -98,7 +107,7 @@ int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
         return -ENOMEM;
     app->services[app->n_services++] = run;
     for (size_t i = 0; i < app->n_services; i++) { /* it grows */
-        add_dependencies(p, app->services[i], app);
+        add_dependencies(p, app->services[i], has, app);
         add_definitions(p, app->services[i], app);
     }
     orlop__app_run_request__init(ret);

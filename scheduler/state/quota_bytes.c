@@ -95,6 +95,12 @@ int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q,
 
 /* --- in memory ------------------------------------------------------------------------------- */
 
+enum {
+    OWN = 2 * QUOTA_BYTES_TENANT,
+    ALL = 2 * QUOTA_BYTES_TENANTS,
+    ONE = OWN / (STATE_HISTORY + 1)
+};
+
 static size_t unpacked(const struct state *s, const struct spec *p) {
     (void) s;
     return p->arena.used;
@@ -109,11 +115,6 @@ static int refuse_memory(const char *what, const char *tenant, size_t bytes, siz
 }
 
 int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    enum {
-        OWN = 2 * QUOTA_BYTES_TENANT,
-        ALL = 2 * QUOTA_BYTES_TENANTS,
-        ONE = OWN / (STATE_HISTORY + 1)
-    };
     const char *tenant = q->spec->app->tenant;
     size_t more = unpacked(s, q->spec), room = q->oneoff ? 0 : makes_room(q->app, unpacked);
     if (!*tenant || more <= room) return 0;
@@ -129,4 +130,16 @@ int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
     if (own > OWN)
         return refuse_memory("all revisions of the apps of tenant ", tenant, own, OWN, why);
     return all > ALL ? refuse_memory("the apps of all tenants", "", all, ALL, why) : 0;
+}
+
+size_t quota_bytes_runs_left(const struct state *s, const char *tenant) {
+    size_t own = 0, each = 0;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (!str_eq(a->spec->app->tenant, tenant)) continue;
+        own += sum_revisions(a, unpacked);
+        if (a->spec->has_jobs) each += unpacked(s, a->spec); /* a run has a part of that */
+    }
+    return own < OWN ? (OWN - own) / (each + 1) : 0;
 }

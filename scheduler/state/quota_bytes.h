@@ -26,5 +26,7 @@ must_use int quota_bytes_check_logins(const struct state *s, const struct quota_
  * versions, so it is asked before the log alone. */
 must_use int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
                                       struct err *why);
+/* So many runs of jobs may each app of TENANT get within that memory: for the leader, who writes them unasked. */
+size_t quota_bytes_runs_left(const struct state *s, const char *tenant);
 
 #endif

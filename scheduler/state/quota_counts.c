@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/rules.h"
 #include "rules.h"
 #include "runtime/base/str.h"
 #include "shares.h"
@@ -11,13 +12,14 @@
 enum { SHORT_ADDRESS = 16 }; /* a node's list has room for LIMIT_PORTS with one of this length */
 
 struct counts {
-    size_t ports, services, templates;
+    size_t ports, services, templates, periodic;
 };
 
 static void add(struct counts *to, struct counts more) {
     to->ports += more.ports;
     to->services += more.services;
     to->templates += more.templates;
+    to->periodic += more.periodic;
 }
 
 static size_t ports_in(const struct spec *p, const char *service) {
@@ -39,13 +41,16 @@ static size_t ports_of(const struct app *a, const struct spec *p, const char *se
 
 static struct counts of_revision(const struct app *a, const struct spec *p) {
     struct counts c = {.services = p->app->n_services, .templates = p->n_templates};
-    for (size_t i = 0; i < p->app->n_services; i++)
-        c.ports += ports_of(a, p, p->app->services[i]->name);
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *d = p->app->services[i];
+        c.ports += ports_of(a, p, d->name);
+        c.periodic += d->schedule || d->autoscale;
+    }
     return c;
 }
 
 static struct counts of_oneoff(const struct spec *p, const char *service, bool over) {
-    return (struct counts){over ? 0 : ports_in(p, service), 1, p->n_templates};
+    return (struct counts){over ? 0 : ports_in(p, service), 1, p->n_templates, 0};
 }
 
 static struct counts of_oneoffs(const struct app *a) {
@@ -93,5 +98,9 @@ int quota_counts_check(const struct state *s, const struct quota_nodes *q, struc
     if (next.templates > was.templates && own.templates > QUOTA_TEMPLATES_MAX)
         return refuse(t->name, own.templates, "mounts of volumes with placeholders in their names",
                       QUOTA_TEMPLATES_MAX, why);
+    if (s->rules >= RULES_PERIODIC && next.periodic > was.periodic &&
+        own.periodic > QUOTA_PERIODIC_MAX)
+        return refuse(t->name, own.periodic, "services that have a schedule or scale by themselves",
+                      QUOTA_PERIODIC_MAX, why);
     return next.ports > was.ports ? check_ports(t, own.ports, all.ports, why) : 0;
 }

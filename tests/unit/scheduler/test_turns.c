@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "runtime/base/mem.h"
@@ -16,7 +17,10 @@
 #include "scheduler/core/events.h"
 #include "scheduler/core/turns.h"
 #include "scheduler/loop.h"
+#include "scheduler/periodic.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/state/quota_bytes.h"
+#include "scheduler/state/quota_counts.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/tenants.h"
 #include "tenancy.h"
@@ -196,6 +200,63 @@ static void test_plans_are_put_off(void **state) {
                     7 * HOUR_MS, 9 * HOUR_MS);
 }
 
+/* An app NAME of TENANT with N jobs. */
+static struct err up_jobs(struct fixture *f, char *tenant, char *name, size_t n) {
+    Orlop__Schedule when = ORLOP__SCHEDULE__INIT;
+    Orlop__Service jobs[QUOTA_PERIODIC_MAX], *list[QUOTA_PERIODIC_MAX];
+    char names[QUOTA_PERIODIC_MAX][24];
+    struct shop s;
+    tenancy_shop_init(&s, tenant);
+    when.text = "* * * * *";
+    when.keep = 1;
+    s.web.schedule = &when;
+    s.web.replicas = 0;
+    s.web.n_mounts = s.web.n_networks = s.app.n_volumes = s.app.n_networks = 0;
+    for (size_t i = 0; i < n; i++) {
+        *(list[i] = &jobs[i]) = s.web;
+        snprintf(jobs[i].name = names[i], sizeof names[i], "job%zu", i);
+    }
+    s.app.name = name;
+    s.app.services = list;
+    s.app.n_services = n;
+    return tenancy_up(f, &s);
+}
+
+/* How many runs the next second brings APP, all of whose jobs are due. */
+static size_t runs_for(const char *app) {
+    struct periodic x = {.measure.sched = &sched};
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    size_t n = 0;
+    void *job;
+    for (size_t i = 0; map_next(&state_app(&sched.state, app)->services, &i, NULL, &job);)
+        ((struct service *) job)->job.last_s = 60;
+    plan_init(p, &sched.state, sched_now_ms(&sched), UINT64_MAX);
+    periodic_plan(&x, p);
+    for (size_t i = 0; i < p->n; i++) n += str_eq(p->entries[i]->job_due->app, app);
+    plan_fini(p);
+    return n;
+}
+
+static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **state) {
+    struct fixture *f = *state;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("cron"), true).code, 0);
+    assert_int_equal(up_jobs(f, "cron", "jobs", QUOTA_PERIODIC_MAX).code, 0);
+    assert_non_null(strstr(up_jobs(f, "cron", "more", 1).text, "65 services that have a schedule"));
+    assert_int_equal(up_jobs(f, "", "jobs", QUOTA_PERIODIC_MAX).code, 0);
+    start(f, 2);
+    assert_int_equal(runs_for("cron@jobs"), PERIODIC_TENANT_RUNS);
+
+    size_t *taken = &state_app(&sched.state, "cron@jobs")->spec->arena.used, before = *taken;
+    *taken = 2 * (size_t) QUOTA_BYTES_TENANT;
+    assert_int_equal(runs_for("cron@jobs"), 0);
+    assert_non_null(strstr(events_limit(sched.events, "cron@", 0), "its jobs get no runs"));
+    *taken = before;
+
+    times_take(&sched, "cron@", TIMES_REQUESTS, HOUR_NS);
+    assert_int_equal(runs_for("cron@jobs"), 0);
+    assert_int_equal(runs_for("jobs"), QUOTA_PERIODIC_MAX);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -207,6 +268,7 @@ int main(void) {
         T(test_waiters_are_put_off_and_come_first_then),
         T(test_an_app_that_fills_plans_keeps_nobody_waiting),
         T(test_plans_are_put_off),
+        T(test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
