@@ -601,6 +601,33 @@ static void test_taken_node_draws_nothing_that_may_do_everything(void **state) {
     client_close(c);
 }
 
+static void test_a_demoted_machine_is_no_administrator_by_a_socket(void **state) {
+    struct members *w = *state;
+    struct who was = members_join(w, "scheduler", "was");
+    static struct fake_node node;
+    Orlop__MemberHello hello = ORLOP__MEMBER_HELLO__INIT;
+    Orlop__MemberRemoveRequest demote = ORLOP__MEMBER_REMOVE_REQUEST__INIT;
+    const void *answer;
+    struct err err;
+    node = (struct fake_node){.name = was.name, .id = members_identity(&was)};
+    snprintf(node.url, sizeof node.url, "%s", members_url);
+    node_start(&node);
+    wait_until_synced(w, &node);
+    struct client *c = members_dial(&was);
+    hello.address = "127.0.0.1:1";
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__MEMBER_HELLO, &hello.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     0);
+    char *task = run_on(w, "portainer", NULL, with_socket(ORLOP__SERVICE__DOCKER_API__ALL));
+    assert_int_equal(ask_for(w, c, task, ORLOP__METHOD__TOKEN_LIST), 0);
+    demote.node = was.name;
+    members_must(w, ORLOP__METHOD__MEMBER_REMOVE, &demote.base, &orlop__empty__descriptor, &answer);
+    assert_int_equal(ask_for(w, c, task, ORLOP__METHOD__TOKEN_LIST), -EPERM);
+    client_close(c);
+    node_stop(&node);
+    members_forget(&was, false);
+}
+
 static void test_taken_node_enters_no_replica_that_leads_to_another_node(void **state) {
     struct members *w = *state;
     Orlop__Service agent = with_socket(ORLOP__SERVICE__DOCKER_API__APP);
@@ -682,6 +709,7 @@ int main(void) {
         TWO(test_taken_node_draws_nothing_that_may_do_everything),
         TWO(test_taken_node_enters_no_replica_that_leads_to_another_node),
         TWO(test_a_tenants_socket_takes_nothing_of_the_others),
+        TEST(test_a_demoted_machine_is_no_administrator_by_a_socket),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
