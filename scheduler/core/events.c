@@ -177,8 +177,9 @@ static struct event *take_out(struct events *e, size_t at) {
 
 /* At the end of the order. */
 static struct event *make_room(struct events *e, uint32_t owner) {
-    struct event *ev = e->n < EVENTS_MAX ? &e->all[e->n] : take_out(e, which_goes(e, owner));
-    mem_free(ev->labels);
+    bool is_new = e->n < EVENTS_MAX; /* nothing of it has been written yet */
+    struct event *ev = is_new ? &e->all[e->n] : take_out(e, which_goes(e, owner));
+    if (!is_new) mem_free(ev->labels);
     e->whose[e->n] = owner;
     return e->order[e->n++] = ev;
 }
