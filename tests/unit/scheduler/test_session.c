@@ -294,6 +294,11 @@ static int come(struct bus_stream s) {
     return s.failed;
 }
 
+static uint64_t permille_of(const struct node *n) {
+    struct filling full = place__filling(n);
+    return full.has.memory_bytes * 1000 / full.memory_bytes;
+}
+
 /* As another one, or as the emptiest, it would get their containers and secrets. */
 static void test_a_plain_node_is_what_it_was_when_it_joined(void **state) {
     const struct bus_stream s = plain_node();
@@ -309,13 +314,13 @@ static void test_a_plain_node_is_what_it_was_when_it_joined(void **state) {
         f.says.believed_memory_bytes = f.says.memory_bytes *= 10;
         (void) come(s);
         assert_string_equal(n->inventory->hostname, "own");
-        assert_int_equal(place__filling(NULL, n).permille, 500);
+        assert_int_equal(permille_of(n), 500);
     }
     f.says.hostname = "new";
     n->mode = ORLOP__NODE_MODE__NODE_CORDONED;
     (void) come(s);
     assert_string_equal(n->inventory->hostname, "new");
-    assert_int_equal(place__filling(NULL, n).permille, 5);
+    assert_int_equal(permille_of(n), 5);
 }
 
 /* --- a node that was taken over --- */
