@@ -118,7 +118,8 @@ bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), 
 void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__RaftOpen *open = (const void *) req;
     const struct cluster *c = s->cluster;
-    const char *name = bus_conn_peer(bus_stream_conn(stream)).name;
+    const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
+    const char *name = peer.name;
     const struct member *m = book_find(c, 0, name);
     if (!c->sched->store)
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
