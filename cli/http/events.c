@@ -17,7 +17,9 @@ struct events {
 bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
     const char *text = http_query(c->http, name);
     *ret_ns = 0;
-    if (str_empty(text) || str_eq(text, "0")) return true;
+    if (str_empty(text)) return true;
+    /* A bare number is of seconds since 1970, however small: not "so long ago", as `orlop` reads it. */
+    if (!text[strspn(text, "0123456789.")] && duration_parse(text, ret_ns) == 0) return true;
     if (duration_parse_time(text, clock_unix_ns(), ret_ns) == 0) return true;
     call_refuse(c, 400, "%s: '%s' is neither a duration nor a time", name, text);
     return false;
