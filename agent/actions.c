@@ -20,6 +20,7 @@
 #include "agent/network/silent.h"
 #include "agent/network/view.h"
 #include "agent/places.h"
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/mounts.h"
 #include "agent/session/session.h"
 #include "proto/join.h"
@@ -483,11 +484,11 @@ static void send_signal(struct agent *a, struct task *t, int signal) {
 
 /* A frozen process answers no health check: they go on with it. */
 static void freeze(struct agent *a, struct task *t, bool frozen) {
-    char sandbox[TASK_SANDBOX_MAX];
+    char name[CGROUP_NAME_MAX];
     struct err err = {0};
-    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    cgroup_name_of_task(&a->core.paths, t, name);
     if (frozen) health_unwatch(t);
-    int r = cgroup_freeze(a->core.paths.cgroup, sandbox, frozen, &err);
+    int r = cgroup_freeze(a->core.paths.cgroup, name, frozen, &err);
     if (r < 0 && (frozen || r != -ENOENT)) /* it may have ended */
         log_warn("task.freeze", "task=%s frozen=%d err=\"%s\"", t->id, frozen, err.text);
     if (frozen && r != 0) {

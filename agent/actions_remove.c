@@ -14,6 +14,7 @@
 #include "agent/machines.h"
 #include "agent/network/silent.h"
 #include "agent/network/view.h"
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/volumes.h"
 #include "runtime/base/clock.h"
@@ -32,7 +33,7 @@ struct clean_job {
     uv_timer_t timer;
     bool has_worker; /* that of its docker.sock may be in its cgroup */
     struct agent *agent;
-    char id[TASK_ID_MAX], sandbox[TASK_SANDBOX_MAX];
+    char id[TASK_ID_MAX], sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX];
     const Orlop__TaskSpec
         *spec; /* NULL: a stray's links are not known; stays until the task is deleted */
     int status;
@@ -59,9 +60,10 @@ static bool is_silent(const struct clean_job *j) {
 
 static void clean_run(uv_work_t *w) {
     struct clean_job *j = container_of(w, struct clean_job, work);
+    const struct paths *p = &j->agent->core.paths;
     if (j->has_worker) /* no stray; whether all have ended is seen next */
-        (void) !cgroup_kill(j->agent->core.paths.cgroup, j->sandbox, NULL);
-    j->status = cleanup_attempt(&j->agent->core.paths, j->sandbox, &j->err);
+        (void) !cgroup_kill(p->cgroup, j->cgroup, NULL);
+    j->status = cleanup_attempt(p, j->sandbox, j->cgroup, &j->err);
 }
 
 static void clean_closed(uv_handle_t *h) {
@@ -155,6 +157,7 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
     snprintf(j->id, sizeof j->id, "%s", t->id);
     task_sandbox_name(t->id, t->boot, attempt, j->sandbox);
     j->spec = t->st ? t->st->spec : NULL;
+    cgroup_name_of(&a->core.paths, j->sandbox, j->spec, j->cgroup);
     j->has_worker = t->parts.docker != NULL;
     docker_socket_close(t);
     j->since_ms = clock_mono_ms();

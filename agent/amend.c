@@ -10,6 +10,7 @@
 #include "agent/core/process.h"
 #include "agent/network/relink.h"
 #include "agent/network/view.h"
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/etc.h"
 #include "agent/prepare/resources.h"
@@ -105,9 +106,11 @@ static int follow_networks(struct job *j) {
 static void run(uv_work_t *w) {
     struct job *j = container_of(w, struct job, work);
     struct cgroup_limits limits;
+    char name[CGROUP_NAME_MAX];
+    cgroup_name_of(j->in.paths, j->sandbox, j->in.task, name);
     int r = follow_networks(j);
     if (r == 0) r = resources_of(j->in.task, j->in.paths->state, &j->arena, &limits, &j->err);
-    j->status = r < 0 ? r : cgroup_limit(j->in.paths->cgroup, j->sandbox, &limits, &j->err);
+    j->status = r < 0 ? r : cgroup_limit(j->in.paths->cgroup, name, &limits, &j->err);
 }
 
 /* ---- [loop] ---- */

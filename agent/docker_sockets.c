@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/dirs.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
@@ -62,20 +63,21 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
 /* A tenant's worker takes of what its container may have. */
 int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_request};
-    char sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
+    char sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX], dir[PREPARE_PATH_MAX];
     if (t->parts.docker || !docker_socket_wanted(t->st->spec->spec)) return 0;
     auto_free struct docker_socket *d = core_must(mem_zalloc(sizeof *d));
     *d = (struct docker_socket){.all = all, .of_tenant = tenant_len(t->st->spec->app) > 0};
     snprintf(d->task, sizeof d->task, "%s", t->id);
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    const struct desk_config c = {.loop = all->core->loop,
-                                  .bus = all->bus,
-                                  .dir = prepare_private_dir(&all->core->paths, sandbox, dir),
-                                  .socket = PREPARE_SOCKET_DIR "/" PREPARE_SOCKET,
-                                  .cgroup_parent = all->core->paths.cgroup,
-                                  .cgroup = d->of_tenant ? sandbox : NULL,
-                                  .ops = &ops,
-                                  .ctx = d};
+    const struct desk_config c = {
+        .loop = all->core->loop,
+        .bus = all->bus,
+        .dir = prepare_private_dir(&all->core->paths, sandbox, dir),
+        .socket = PREPARE_SOCKET_DIR "/" PREPARE_SOCKET,
+        .cgroup_parent = all->core->paths.cgroup,
+        .cgroup = d->of_tenant ? cgroup_name_of_task(&all->core->paths, t, cgroup) : NULL,
+        .ops = &ops,
+        .ctx = d};
     int r = desk_open(&c, &d->desk, err);
     if (r == 0) t->parts.docker = steal_ptr(&d);
     return r;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/prepare/cgroup_name.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -31,9 +32,9 @@ static uint64_t kills_on_this_machine(void) {
 }
 
 static void look_at(struct core *core, const struct task *t) {
-    char name[TASK_SANDBOX_MAX];
+    char name[CGROUP_NAME_MAX];
     struct cgroup_usage usage;
-    task_sandbox_name(t->id, t->boot, t->attempt, name);
+    cgroup_name_of_task(&core->paths, t, name);
     if (cgroup_read_usage(core->paths.cgroup, name, &usage) < 0) return; /* it is just ending */
     if (usage.oom_kills == t->run.oom_kills) return;
     log_warn("task.oom", "task=%s kills=%" PRIu64, t->id, usage.oom_kills);

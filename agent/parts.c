@@ -11,6 +11,7 @@
 #include "agent/network/firewall.h"
 #include "agent/network/relink.h"
 #include "agent/network/view.h"
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/microvm_task.h"
 #include "agent/session/session.h"
 #include "proto/microvm.h"
@@ -21,9 +22,11 @@
 /* ---- the keeper's messages ---- */
 
 static bool killed_by_oom(const struct agent *a, const Orlop__SandboxEntry *e) {
-    char name[TASK_SANDBOX_MAX];
+    const struct task *t = rec_task(&a->core.rec, e->task);
+    char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
     struct cgroup_usage usage;
-    task_sandbox_name(e->task, e->boot, e->attempt, name);
+    task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
+    cgroup_name_of(&a->core.paths, sandbox, t && t->st ? t->st->spec : NULL, name);
     return cgroup_read_usage(a->core.paths.cgroup, name, &usage) == 0 && usage.oom_kills > 0;
 }
 

@@ -19,10 +19,11 @@ int process_open(pid_t pid, const char *sandbox) {
     auto_free char *cgroup = NULL;
     size_t n;
     if (proc < 0 || fd_read_file(proc, "cgroup", CGROUP_TEXT_MAX, &cgroup, &n) < 0) return -ESRCH;
-    /* Its cgroup is named after it. A whole name: that of 1.2 is in that of 11.2, too. */
+    /* Its cgroup is named after it (prepare/cgroup_name.h). A whole name: that of 1.2 is in that of 11.2, too. */
     char *rest;
+    size_t len = strlen(sandbox);
     for (const char *name = strtok_r(cgroup, "/\n", &rest); name;
          name = strtok_r(NULL, "/\n", &rest))
-        if (str_eq(name, sandbox)) return steal_fd(&proc);
+        if (str_starts(name, sandbox) && (!name[len] || name[len] == '-')) return steal_fd(&proc);
     return -ESRCH;
 }

@@ -28,12 +28,13 @@ static int remove_cgroup(const struct paths *p, const char *sandbox, struct err 
     return r < 0 ? r : cgroup_remove(p->cgroup, sandbox, err);
 }
 
-int cleanup_attempt(const struct paths *p, const char *sandbox, struct err *err) {
+int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
+                    struct err *err) {
     char dir[PREPARE_PATH_MAX];
     int r = fd_remove_tree(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
     if (r < 0) return err_set(err, r, "remove %s", dir);
-    r = remove_cgroup(p, sandbox, err);
-    return r < 0 ? err_wrap(err, r, "remove cgroup %s/%s", p->cgroup, sandbox) : 0;
+    r = remove_cgroup(p, cgroup, err);
+    return r < 0 ? err_wrap(err, r, "remove cgroup %s/%s", p->cgroup, cgroup) : 0;
 }
 
 int cleanup_task(const struct paths *p, const char *task, struct err *err) {

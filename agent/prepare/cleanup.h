@@ -12,7 +12,8 @@
 
 /* cgroup and private files of SANDBOX ("<task>-<boot>.<attempt>"). Its links go with its namespace:
  * ask net_link_exists. */
-must_use int cleanup_attempt(const struct paths *p, const char *sandbox, struct err *err);
+must_use int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
+                             struct err *err);
 
 /* All files of TASK: upper layer, anonymous volumes, log. Named volumes stay. */
 must_use int cleanup_task(const struct paths *p, const char *task, struct err *err);

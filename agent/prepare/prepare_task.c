@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/prepare/cdi_apply.h"
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/confine.h"
 #include "agent/prepare/devices.h"
 #include "agent/prepare/microvm.h"
@@ -171,9 +172,11 @@ static int make_cgroup(struct prepare *p, struct err *err) {
     limits.devices = p->devices;
     limits.n_devices = p->n_devices;
     if (p->vm && (r = microvm_limit(p->vm, &limits, err)) < 0) return r;
-    p->out->spec.cgroup = arena_strdup(&p->out->arena, p->sandbox);
+    char name[CGROUP_NAME_MAX];
+    cgroup_name_of(p->in->paths, p->sandbox, p->in->task, name);
+    p->out->spec.cgroup = arena_strdup(&p->out->arena, name);
     if (!p->out->spec.cgroup) return err_set(err, -ENOMEM, "cgroup");
-    return cgroup_make(p->in->paths->cgroup, p->sandbox, &limits, err);
+    return cgroup_make(p->in->paths->cgroup, name, &limits, err);
 }
 
 static int confine(struct prepare *p, struct err *err) {

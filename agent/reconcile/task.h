@@ -172,7 +172,7 @@ bool task_must_stop(const struct task *t); /* the scheduler says so, or knows no
 /* It is on its way out: nobody wants it to go on. */
 bool task_leaves(const struct task *t);
 
-/* "<task>-<boot>.<attempt>": cgroup, FIFOs, links. */
+/* "<task>-<boot>.<attempt>": FIFOs, links, and how its cgroup's name begins. */
 enum { TASK_SANDBOX_MAX = TASK_ID_MAX + 34 };
 void task_sandbox_name(const char *id, uint64_t boot, uint32_t attempt,
                        char ret[static TASK_SANDBOX_MAX]);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/sysinfo.h>
 
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/dirs.h"
 #include "agent/usage/process.h"
 #include "agent/usage/written.h"
@@ -21,7 +22,7 @@
 enum { PASSWD_MAX = 1 << 20 };
 
 struct sandbox {
-    char name[TASK_SANDBOX_MAX];
+    char name[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX];
     int32_t pid;
     uint64_t start_ticks;
     bool own_network;
@@ -133,8 +134,8 @@ static void read_one(struct job *j, const char *parent, const struct sandbox *s,
     struct cgroup_usage usage = {0};
     struct cgroup_stats stats;
     if ((j->sizes || j->changes) && !u->own_kernel) read_written(j, s, u);
-    if (cgroup_read_usage(parent, s->name, &usage) < 0 ||
-        cgroup_read_stats(parent, s->name, &stats) < 0)
+    if (cgroup_read_usage(parent, s->cgroup, &usage) < 0 ||
+        cgroup_read_stats(parent, s->cgroup, &stats) < 0)
         return; /* it is just ending */
     u->time_usec = (uint64_t) clock__ns(CLOCK_MONOTONIC) / 1000;
     u->cpu_usec = usage.cpu_usec;
@@ -151,7 +152,7 @@ static void read_one(struct job *j, const char *parent, const struct sandbox *s,
         process_guest_net(s->links[i], &u->received_bytes, &u->sent_bytes);
     struct listing l = {.job = j, .of = u};
     if (j->processes && !u->own_kernel)
-        (void) !cgroup_list_processes(parent, s->name, add_process, &l);
+        (void) !cgroup_list_processes(parent, s->cgroup, add_process, &l);
 }
 
 static void run(uv_work_t *w) {
@@ -221,6 +222,7 @@ static bool add_task(struct job *j, const struct task *t) {
                           .start_ticks = t->run.start_ticks,
                           .own_network = !str_eq(t->st->spec->spec->network_mode, "host")};
     task_sandbox_name(t->id, t->boot, t->attempt, s->name);
+    cgroup_name_of_task(&j->core->paths, t, s->cgroup);
     u->own_kernel = microvm_wanted(t->st->spec->spec);
     u->revision = t->st->amended ? t->parts.amended : t->st->spec->revision;
     u->trouble = arena_strdup(&j->arena, t->parts.amend_failed);

@@ -133,6 +133,13 @@ static const struct cgroup_tree *tree_at(const struct cgroup_forest *f, size_t i
     return NULL;
 }
 
+bool cgroup_exists(const char *parent, const char *name) {
+    const struct cgroup_forest *f = cgroup__forest();
+    const struct cgroup_tree *t = tree_at(f, 0);
+    auto_fd int dir = t ? cgroup__open(f, t, parent, name) : -ENOENT;
+    return dir >= 0;
+}
+
 int cgroup_remove_parent(const char *parent, struct err *err) {
     const struct cgroup_forest *f = cgroup__forest();
     if (!cgroup__name_ok(parent)) return err_say(err, -EINVAL, "\"%.64s\" is no cgroup", parent);

@@ -81,6 +81,7 @@ const char *cgroup_mode_name(enum cgroup_mode mode);
  * without processes is replaced; with processes: -EBUSY. */
 must_use int cgroup_make(const char *parent, const char *name, const struct cgroup_limits *limits,
                          struct err *err);
+bool cgroup_exists(const char *parent, const char *name);
 /* Other LIMITS for one that is there; its devices stay. A limit that they do not name stays, too. */
 must_use int cgroup_limit(const char *parent, const char *name, const struct cgroup_limits *limits,
                           struct err *err);

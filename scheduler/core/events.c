@@ -308,7 +308,7 @@ bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out) {
     }
     if (at == e->n) return false;
     struct event *ev = e->order[at];
-    if (*ev->root && !*ev->container) task_container_of(ev->root, ev->container);
+    if (*ev->root && !*ev->container) container_id_of(ev->root, ev->container);
     *number = ev->number;
     orlop__event__init(out);
     out->time_unix_ms = ev->time_ms;

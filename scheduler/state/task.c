@@ -2,8 +2,6 @@
 #include "task.h"
 
 #include <errno.h>
-#define OPENSSL_API_COMPAT 10101 /* digest_of */
-#include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,23 +14,8 @@ static const struct task_more no_more = {
 
 /* --- the container's id ---------------------------------------------------------------------- */
 
-enum { DIGEST_BYTES = (STATE_CONTAINER_MAX - 1) / 2, HEAD_DIGITS = 4 };
+enum { HEAD_DIGITS = 4 };
 static const char digits[] = "0123456789abcdef";
-
-/* For each new task. By EVP it takes five times as long. */
-static void digest_of(const char *root, unsigned char ret[static DIGEST_BYTES]) {
-    SHA256_CTX c;
-    ensure(SHA256_Init(&c) && SHA256_Update(&c, root, strlen(root)) && SHA256_Final(ret, &c));
-}
-
-const char *task_container_of(const char *root, char buf[static STATE_CONTAINER_MAX]) {
-    unsigned char digest[DIGEST_BYTES];
-    digest_of(root, digest);
-    for (size_t i = 0; i < 2 * sizeof digest; i++)
-        buf[i] = digits[digest[i / 2] >> (i % 2 ? 0 : 4) & 15];
-    buf[2 * sizeof digest] = '\0';
-    return buf;
-}
 
 int32_t task_head_of(const char *prefix) {
     int32_t head = 0;
@@ -43,9 +26,7 @@ int32_t task_head_of(const char *prefix) {
 }
 
 static void set_head(struct task *t) {
-    unsigned char digest[DIGEST_BYTES];
-    digest_of(task_root(t), digest);
-    t->container_head = (uint16_t) (digest[0] << 8 | digest[1]);
+    t->container_head = container_id_head(task_root(t));
 }
 
 /* --- as messages ----------------------------------------------------------------------------- */

@@ -14,13 +14,14 @@
 
 #include "agent.pb-c.h"
 #include "proto/arena.h"
+#include "proto/identity/container_id.h"
 #include "proto/limits.h"
 #include "runtime/base/list.h"
 #include "spec.h"
 
 enum {
     STATE_TASK_ID_MAX = 64,
-    STATE_CONTAINER_MAX = 65, /* as Docker's: 64 hexadecimal digits */
+    STATE_CONTAINER_MAX = CONTAINER_ID_MAX,
 };
 
 struct task_address {
@@ -88,11 +89,9 @@ static inline const char *task_root(const struct task *t) {
     return *t->more->root ? t->more->root : t->id;
 }
 
-/* What people's programs know a container by: made of its ROOT, so it stays the same through stop, start and restart. */
-const char *task_container_of(const char *root, char buf[static STATE_CONTAINER_MAX]);
 static inline const char *task_container(const struct task *t,
                                          char buf[static STATE_CONTAINER_MAX]) {
-    return task_container_of(task_root(t), buf);
+    return container_id_of(task_root(t), buf);
 }
 /* `container_head` of the containers that begin with PREFIX; -1: none can. */
 int32_t task_head_of(const char *prefix);

@@ -6,3 +6,12 @@ python3 -c 'import docker' 2>/dev/null || { echo "SKIP: needs python3-docker"; e
 orlop dev --detach --docker-api || fail "dev --docker-api"
 import busybox
 python3 "$test_root/tests/clients/cases.py" "$@" || fail "python3-docker"
+
+# Programs that watch a machine find a container by the id in the name of its cgroup.
+cd "$test_dir" && echo 'services: {a: {image: busybox, command: [sleep, inf], init: true}}' >compose.yaml
+for verb in up restart; do
+    expect_code 0 orlop -p named $verb
+    id=$(orlop -p named ps -q)
+    expect_match "its cgroup after $verb" "-$id\$" "$(node_cgroups -type d -name "*-$id" | head -n 1)"
+    expect "its id" "${first:=$id}" "$id"
+done

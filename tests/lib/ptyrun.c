@@ -42,7 +42,7 @@ static bool read_some(int master, int timeout_ms) {
 
 static bool expect(int master, const char *text) {
     const char *patience = getenv("ORLOP_TEST_PATIENCE");
-    double deadline = now() + EXPECT_SECONDS * (patience ? strtod(patience, NULL) : 1);
+    double deadline = now() + (double) EXPECT_SECONDS * (patience ? strtod(patience, NULL) : 1);
     for (;;) {
         char *at = strstr(seen, text);
         if (at) {

@@ -18,6 +18,7 @@
 #include "agent/network/silent.h"
 #include "agent/network/view.h"
 #include "agent/places.h"
+#include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/volumes.h"
@@ -159,8 +160,23 @@ bool places_hang(struct places *p, const Orlop__TaskSpec *task, char text[static
 
 /* --- cleanup --------------------------------------------------------------------------------- */
 
-int cleanup_attempt(const struct paths *p, const char *sandbox, struct err *err) {
+const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orlop__TaskSpec *task,
+                           char buf[static CGROUP_NAME_MAX]) {
+    (void) p, (void) task;
+    snprintf(buf, CGROUP_NAME_MAX, "%s", sandbox);
+    return buf;
+}
+
+const char *cgroup_name_of_task(const struct paths *p, const struct task *t,
+                                char buf[static CGROUP_NAME_MAX]) {
     (void) p;
+    task_sandbox_name(t->id, t->boot, t->attempt, buf);
+    return buf;
+}
+
+int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
+                    struct err *err) {
+    (void) p, (void) cgroup;
     if (sim_chance(30)) return err_set(err, -EBUSY, "remove the cgroup of %s", sandbox);
     check_cleaned(sandbox);
     return 0;
