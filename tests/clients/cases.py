@@ -205,7 +205,7 @@ def events():
     api.remove_image("told")
     until = time.time()
     told = lambda **filters: [e["Action"] for e in api.events(since=since, until=until, filters=filters, decode=True)]
-    same(list(api.events(since=1, until=until)), list(api.events(since=since - 86400, until=until)))  # since 1970
+    same(*(list(api.events(since=s, until=until, decode=True)) for s in (1, since - 86400)))  # since 1970
     same(told(label="told=yes"), ["create"] + ["start", "die"] * 4 + ["rename", "destroy"])
     same(told(volume="told"), ["create", "destroy"])
     same(told(type="image", image="told"), ["tag", "untag"])
