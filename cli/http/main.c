@@ -4,6 +4,7 @@
  *   --own API                     the worker of the machine's socket (holder.c). Clients come by descriptor 3; 4 is the door.
  *   --for SOCKET [PARENT CGROUP]  that of a container or a certificate. All that it reaches is SOCKET, where it is known for
  *                                 whom it asks (proto/bus/desk.h): it decides nothing. It takes of what CGROUP may have.
+ *   --for-tenant SOCKET           the same for a tenant that has no cgroup here: all others get the processor first
  *   --builder ORLOP               builder.h
  */
 #include <errno.h>
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "builder.h"
@@ -21,7 +23,7 @@
 #include "runtime/confine/join.h"
 #include "worker.h"
 
-enum { LISTENER = 3, DOOR = 4 };
+enum { LISTENER = 3, DOOR = 4, NICEST = 19 };
 
 /* CGROUP: its parent and its name; NULL: none. */
 static int be_worker(const char *api, int door, char *const *cgroup, struct err *err) {
@@ -48,6 +50,8 @@ int main(int argc, char *argv[]) {
         r = be_worker(argv[2], DOOR, NULL, &err);
     } else if ((argc == 3 || argc == 5) && str_eq(argv[1], "--for")) {
         r = be_worker(argv[2], -1, argc == 5 ? argv + 3 : NULL, &err);
+    } else if (argc == 3 && str_eq(argv[1], "--for-tenant")) {
+        r = setpriority(PRIO_PROCESS, 0, NICEST) < 0 ? -errno : be_worker(argv[2], -1, NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--builder")) {
         r = be_builder(argv[2], &err);
     } else {

@@ -40,6 +40,7 @@ struct desk {
     void *ctx;
     struct bus_peer as;
     char *path, *cgroup_parent, *cgroup;
+    bool yields;
     int dir, listener;
     struct sockaddr_un address; /* of that */
     struct bus_listener *asks;  /* NULL: there was no worker yet */
@@ -95,8 +96,12 @@ static void on_worker_ended(uv_poll_t *h, int status, int events) {
 static int spawn(struct desk *d, pid_t *ret, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     auto_free char *asks = mem_printf("%s/" WORKERS_SOCKET, d->path);
-    char *const argv[] = {(char[]){"orlop-http"}, (char[]){"--for"}, asks,
-                          d->cgroup_parent,       d->cgroup,         NULL};
+    char *const argv[] = {(char[]){"orlop-http"},
+                          d->yields ? (char[]){"--for-tenant"} : (char[]){"--for"},
+                          asks,
+                          d->cgroup_parent,
+                          d->cgroup,
+                          NULL};
     const struct program_fd fds[] = {{d->listener, WORKERS_LISTENER}};
     if (!asks) return err_set(err, -ENOMEM, "start %s", argv[0]);
     int r = program_find(argv[0], "../cli/http", path, err);
@@ -186,6 +191,7 @@ int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
                        .path = mem_strdup(c->dir),
                        .cgroup_parent = c->cgroup ? mem_strdup(c->cgroup_parent) : NULL,
                        .cgroup = c->cgroup ? mem_strdup(c->cgroup) : NULL,
+                       .yields = c->yields,
                        .dir = -1,
                        .listener = -1,
                        .handles = 2};

@@ -20,6 +20,7 @@ struct desk_config {
     const char *dir;                    /* root's alone, but for what SOCKET lies in */
     const char *socket;                 /* of clients, below DIR: for whoever gets there */
     const char *cgroup_parent, *cgroup; /* that the worker joins; NULL: none */
+    bool yields; /* without a cgroup: it gets the processor after all others */
     const struct bus_conn_ops
         *ops; /* of what the worker asks; kept. No `down` with CTX after desk_close */
     void *ctx;

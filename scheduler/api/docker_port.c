@@ -99,6 +99,7 @@ static int open_seat(struct docker_port *p, struct seat *t, struct err *err) {
                                   .bus = s->bus,
                                   .dir = dir,
                                   .socket = "docker.sock",
+                                  .yields = *t->tenant != 0,
                                   .ops = &ops,
                                   .ctx = s,
                                   .as = &t->who};
