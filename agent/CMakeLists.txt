@@ -27,8 +27,9 @@ add_library(orlop_agent_forward STATIC logs/cursor.c logs/forward.c logs/message
 target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv)
 
 # The IMAGE_* requests.
-add_library(orlop_agent_images STATIC images/arrival.c images/call.c images/care.c images/fetch.c images/images.c images/import.c images/keep.c images/offer.c images/pull.c images/registry.c images/send.c images/shed.c images/source.c images/use.c)
-target_link_libraries(orlop_agent_images PUBLIC orlop_agent_threads orlop_bus orlop_image orlop_proto PkgConfig::libuv)
+add_library(orlop_agent_images STATIC images/arrival.c images/blank.c images/call.c images/care.c images/fetch.c images/images.c images/import.c images/keep.c images/offer.c images/pull.c images/registry.c images/send.c images/shed.c images/source.c images/use.c)
+target_link_libraries(orlop_agent_images PUBLIC orlop_agent_threads orlop_bus orlop_image orlop_proto PkgConfig::libuv
+  PRIVATE PkgConfig::jansson)
 
 # Devices by the names of the node's CDI files.
 add_library(orlop_agent_cdi STATIC cdi/cdi.c cdi/file.c cdi/yaml.c)

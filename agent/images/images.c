@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "agent/images/blank.h"
 #include "agent/images/internal.h"
 #include "bus.pb-c.h"
 #include "images.pb-c.h"
@@ -13,7 +14,7 @@ struct job {
     struct images_call call;
     uint32_t method;
     char *name;
-    bool force, imported, foreign; /* foreign: a tenant asks */
+    bool force, imported, without_values, foreign; /* foreign: a tenant asks */
 
     struct image_info info, *list;
     size_t n;
@@ -154,6 +155,11 @@ static int inspect(struct job *j, bool with_config) {
         return err_say(&j->call.err, -ENOENT, "there is no image %s", j->name);
     }
     if (r == 0 && !with_config) mem_free(steal_ptr(&j->info.config_json));
+    if (r == 0 && j->without_values && j->info.config_json) {
+        auto_free char *whole = j->info.config_json;
+        j->info.config_json = blank_image_config(whole);
+        if (!j->info.config_json) r = err_set(&j->call.err, -ENOMEM, "config of %s", j->name);
+    }
     if (r == 0 && j->foreign) { /* what others call it is not a tenant's to know */
         strv_fini(&j->info.names);
         r = strv_add(&j->info.names, j->name);
@@ -184,6 +190,7 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     j->method = method;
     j->force = ref && ref->force;
     j->imported = ref && ref->imported;
+    j->without_values = ref && ref->without_values;
     j->foreign = ref && *ref->tenant;
     agent_images__call(&j->call, &ops, a, s);
 }

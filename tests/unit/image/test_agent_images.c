@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/images/blank.h"
 #include "agent/images/internal.h"
 #include "api.pb-c.h"
 #include "archive.h"
@@ -1056,6 +1057,37 @@ static void test_a_tenant_gets_no_layer_by_its_id(void **state) {
     registries_end(g, array_len(g));
 }
 
+static void test_who_may_only_look_sees_no_values_in_a_config(void **state) {
+    struct rig *r = rig_of(state);
+    auto_free char *blank = blank_image_config(
+        "{\"config\":{\"Env\":[\"KEY=hidden\"],\"Entrypoint\":[\"db\",\"hidden\"],"
+        "\"Cmd\":[\"hidden\"],\"Healthcheck\":{\"Test\":[\"CMD\",\"hidden\"]},\"User\":\"ada\"},"
+        "\"container_config\":{\"Cmd\":[\"hidden\"]},\"history\":[{\"created_by\":\"hidden\"}]}");
+    assert_string_equal(
+        blank, "{\"config\":{\"Env\":[\"KEY=\"],\"Entrypoint\":[\"db\",\"\"],\"Cmd\":[\"\"],"
+               "\"Healthcheck\":{\"Test\":[\"CMD\",\"\"]},\"User\":\"ada\"},\"history\":[{}]}");
+    struct archive_image im;
+    struct buf tar;
+    struct call q = {0}, whole = {0}, looked = {0};
+    Orlop__ImageRef m = ORLOP__IMAGE_REF__INIT;
+    archive_image_init(&im, &(struct tar_entry){.type = '0', .name = "a", .mode = 0644}, 1);
+    archive_image_describe(&im, NULL);
+    buf_init(&tar, 1 << 20);
+    archive_image_tar(&im, &tar);
+    m.name = (char[]){"a"};
+    assert_int_equal(import(r, &q, m.name, &tar), 0);
+    assert_int_equal(call(r, &whole, ORLOP__METHOD__IMAGE_INSPECT, &m.base, NULL), 0);
+    m.without_values = true;
+    assert_int_equal(call(r, &looked, ORLOP__METHOD__IMAGE_INSPECT, &m.base, NULL), 0);
+    assert_true(looked.answer.len < whole.answer.len);
+    assert_non_null(memmem(looked.answer.data, looked.answer.len, "=\"]", 3));
+    archive_image_fini(&im);
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+    buf_fini(&whole.answer);
+    buf_fini(&looked.answer);
+}
+
 static void test_remove_respects_use(void **state) {
     struct rig *r = rig_of(state);
     struct buf tar;
@@ -1119,6 +1151,7 @@ int main(void) {
         T(test_a_tenants_image_is_no_larger_as_a_disk),
         T(test_a_tenants_index_gets_no_entry),
         T(test_a_tenant_gets_no_layer_by_its_id),
+        T(test_who_may_only_look_sees_no_values_in_a_config),
         T(test_remove_respects_use),
         T(test_malformed_and_foreign_requests_are_refused),
     };
