@@ -38,6 +38,7 @@ struct volumes_request {
     const Orlop__VolumeRef *remove;
     const Orlop__VolumeCreateRequest *create; /* both NULL: list */
     bool sizes;
+    char asker[TENANT_FULL_MAX]; /* of a list: "<tenant>@", or "" */
     struct volumes_info *list;
     size_t n;
     int status;
@@ -154,6 +155,8 @@ static bool wanted_by_a_task(const struct agent *a, const char *name) {
 static int claim_to_remove(struct agent *a, const Orlop__VolumeRef *m, struct err *err) {
     if (!m || !volumes_name_ok(m->name))
         return err_say(err, -EINVAL, "that is no name of a volume");
+    int r = *m->tenant ? threads_admit(&a->core.threads[CORE_REMOVALS], m->name, err) : 0;
+    if (r < 0) return r;
     if (wanted_by_a_task(a, m->name))
         return err_say(err, -EBUSY, "volume %s is used by a task of this node", m->name);
     return actions_claim_volume(a, m->name)
@@ -191,7 +194,8 @@ static int read_request(struct volumes_request *q, struct agent *a, uint32_t met
         const Orlop__VolumeListRequest *m =
             arena_unpack(&q->arena, &orlop__volume_list_request__descriptor, body, len);
         q->sizes = m && m->sizes && !*m->tenant; /* it would have all others' walked, too */
-        return 0;
+        tenant_full(m ? m->tenant : "", "", q->asker);
+        return threads_admit(&a->core.threads[CORE_LOOKS], q->asker, err);
     }
     q->create = arena_unpack(&q->arena, &orlop__volume_create_request__descriptor, body, len);
     return check_create(a, q->create, err);
@@ -216,7 +220,7 @@ static void volumes_begin(struct agent *a, struct bus_stream *s, uint32_t method
     q->stream = s;
     paths_state(&a->core.paths, "volumes", q->dir);
     bus_stream_accept(s, &volumes_ops, q);
-    const char *name = q->remove ? q->remove->name : q->create ? q->create->name : "";
+    const char *name = q->remove ? q->remove->name : q->create ? q->create->name : q->asker;
     core_queue(&a->core, q->remove ? CORE_REMOVALS : CORE_LOOKS, name, &q->work, run, done);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/core/threads.h"
 
+#include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,6 +54,13 @@ static void go_on(struct threads *t) {
         int r = uv_queue_work(t->loop, j->work, j->run, done);
         ensure(r == 0); /* fails only for a NULL callback */
     }
+}
+
+int threads_admit(const struct threads *t, const char *of, struct err *why) {
+    size_t n = tenant_len(of) ? threads_waiting(t, of) : 0;
+    if (n < THREADS_WAITING_MAX) return 0;
+    return err_say(why, -EAGAIN, "%zu requests of tenant %.*s wait on this node already: ask again",
+                   n, (int) tenant_len(of) - 1, of);
 }
 
 void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_work_t *w,

@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "proto/share.h"
+#include "runtime/base/err.h"
 
 /* Of tenants, and as many of others. */
 enum {
@@ -24,6 +25,8 @@ enum {
     THREADS_ALL =
         2 * (THREADS_TASKS + THREADS_REMOVALS + THREADS_IMAGES + THREADS_LOGS + THREADS_LOOKS)
 };
+
+enum { THREADS_WAITING_MAX = 128 }; /* of one tenant in one kind, for threads_admit */
 
 /* Those of one kind of work. */
 struct threads {
@@ -46,6 +49,9 @@ struct threads_job {
 void threads_make(void);
 
 void threads_init(struct threads *t, uv_loop_t *loop, size_t most);
+
+/* Before work that a request of OF's tenant would add. -EAGAIN: too much of that tenant waits already. */
+must_use int threads_admit(const struct threads *t, const char *of, struct err *why);
 
 /* OF: a full name (proto/tenant.h) of what is worked on; "": of nobody's. W's `data` is taken: it is J. */
 void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_work_t *w,

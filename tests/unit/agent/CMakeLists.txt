@@ -13,7 +13,7 @@ orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/ag
   ${PROJECT_SOURCE_DIR}/agent/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)
 orlop_unit_test(test_agent_kernel_limits SOURCES test_kernel_limits.c LIBS orlop_agent)
 orlop_unit_test(test_agent_asker SOURCES test_asker.c LIBS orlop_agent)
-orlop_unit_test(test_agent_usage SOURCES test_usage.c LIBS orlop_agent)
+orlop_unit_test(test_agent_usage SOURCES test_usage.c streams.c LIBS orlop_agent)
 orlop_unit_test(test_agent_volumes SOURCES test_volumes.c LIBS orlop_agent)
 orlop_unit_test(test_agent_writer SOURCES test_writer.c LIBS orlop_agent)
 orlop_unit_test(test_agent_threads SOURCES test_threads.c LIBS orlop_agent)

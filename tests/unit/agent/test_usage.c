@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What /proc says of processes and networks. */
+/* What /proc says of processes and networks; and how much a tenant may ask of a node at once. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 
+#include "agent/requests.h"
 #include "agent/usage/process.h"
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
 #include "runtime/container/cgroup_ops.h"
+#include "streams.h"
 
 static void test_stat(void **state) {
     (void) state;
@@ -85,10 +90,78 @@ static void test_io(void **state) {
     assert_int_equal(cgroup__sum("", " Read "), 0);
 }
 
+static struct {
+    struct agent agent;
+    uint32_t method;
+    uv_sem_t go_on;
+    size_t refused;
+} node;
+
+static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
+    requests_open(&node.agent, s, node.method, body, len);
+}
+
+static void hang(uv_work_t *w) {
+    (void) w;
+    uv_sem_wait(&node.go_on);
+}
+
+static void hung(uv_work_t *w, int status) {
+    (void) w, (void) status;
+    node.agent.core.jobs--;
+}
+
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) ctx, (void) s;
+    node.refused += err->code == -EAGAIN;
+}
+
+static bool is_idle(void) {
+    return node.agent.core.jobs == 0;
+}
+
+/* One thread works for the tenant, and does not get through. */
+static void flood(uint32_t method, const ProtobufCMessage *tenants,
+                  const ProtobufCMessage *others) {
+    static const struct bus_stream_ops waits = {.closed = on_closed},
+                                       served = {.closed = streams_on_closed};
+    struct core *c = &node.agent.core;
+    struct bus_stream *s;
+    uv_work_t work;
+    memset(&node, 0, sizeof node);
+    node.method = method;
+    assert_int_equal(streams_open(serve), 0);
+    assert_int_equal(uv_sem_init(&node.go_on, 0), 0);
+    node.agent.logs = (void *) &node; /* it is not about to end */
+    c->loop = &streams.loop;
+    snprintf(c->paths.state, sizeof c->paths.state, "%s", streams.dir);
+    core_init_threads(c);
+    core_queue(c, CORE_LOOKS, "acme@shop", &work, hang, hung);
+    for (size_t i = 0; i < THREADS_WAITING_MAX + 3; i++)
+        assert_int_equal(bus_request_pb(streams.conn, method, tenants, &waits, NULL, &s), 0);
+    assert_int_equal(bus_request_pb(streams.conn, method, others, &served, NULL, &s), 0);
+    streams_run_until(streams_closed);
+    uv_sem_post(&node.go_on);
+    streams_run_until(is_idle);
+    assert_int_equal(streams.err.code, 0);
+    assert_int_equal(node.refused, 3);
+    assert_int_equal(streams_close(), 0);
+    uv_sem_destroy(&node.go_on);
+}
+
+static void test_a_tenants_requests_do_not_pile_up(void **state) {
+    const Orlop__Empty others = ORLOP__EMPTY__INIT;
+    Orlop__VolumeListRequest volumes = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    (void) state;
+    volumes.tenant = (char[]){"acme"};
+    flood(ORLOP__METHOD__VOLUME_LIST, &volumes.base, &others.base);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_stat), cmocka_unit_test(test_user), cmocka_unit_test(test_accepted),
-        cmocka_unit_test(test_net),  cmocka_unit_test(test_io),
+        cmocka_unit_test(test_stat),     cmocka_unit_test(test_user),
+        cmocka_unit_test(test_accepted), cmocka_unit_test(test_net),
+        cmocka_unit_test(test_io),       cmocka_unit_test(test_a_tenants_requests_do_not_pile_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
