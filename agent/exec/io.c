@@ -19,7 +19,7 @@
 
 enum {
     REQUEST_BUDGET = 8 << 20, /* many short arguments take much more than their bytes */
-    INPUTS_MAX = 32 << 20,    /* of all sessions; above, the one that keeps most is ended */
+    INPUTS_MAX = 32 << 20,    /* of all sessions; above, the fullest is ended */
     SIGNAL_MAX = 64,
 };
 
@@ -204,19 +204,35 @@ static void on_ready(uv_poll_t *h, int status, int events) {
     if (x->state != EXEC_OVER) session__want(x);
 }
 
-/* Each session's input is bounded by its credit; a few hundred windows would be too much. */
-static void keep_bounded(struct execs *e) {
-    struct session *most = NULL;
+/* What the sessions of APP's tenant keep, or those of none; APP NULL: all. */
+static size_t kept_by(const struct execs *e, const char *app) {
     size_t sum = 0;
     list_each (it, &e->sessions) {
-        struct session *x = list_entry(it, struct session, place.node);
-        if (x->state == EXEC_OVER) continue;
-        sum += x->input.len;
-        if (!most || x->input.len > most->input.len) most = x;
+        const struct session *x = list_entry(it, struct session, place.node);
+        if (x->state != EXEC_OVER && (!app || tenant_same(app, x->place.app))) sum += x->input.len;
     }
-    if (sum > INPUTS_MAX && most)
+    return sum;
+}
+
+/* Of the tenant that keeps most: many that keep a little less each would have the others' ended. */
+static struct session *fullest(const struct execs *e) {
+    struct session *most = NULL;
+    size_t most_of_all = 0;
+    list_each (it, &e->sessions) {
+        struct session *x = list_entry(it, struct session, place.node);
+        size_t all = x->state != EXEC_OVER && x->input.len ? kept_by(e, x->place.app) : 0;
+        if (!all || all < most_of_all) continue;
+        if (!most || all > most_of_all || x->input.len > most->input.len) most = x;
+        most_of_all = all;
+    }
+    return most;
+}
+
+/* Each session's input is bounded by its credit; a few hundred windows would be too much. */
+static void keep_bounded(struct execs *e) {
+    while (kept_by(e, NULL) > INPUTS_MAX)
         session__fail(
-            most, -EBUSY,
+            fullest(e), -EBUSY,
             "the process reads too slowly, as others do: there is no room for more of its input");
 }
 

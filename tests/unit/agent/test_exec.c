@@ -422,6 +422,38 @@ static void test_clients_of_a_tenant_leave_places_to_others(void **state) {
     assert_int_equal(t.code, 7);
 }
 
+static void attach_with_input(char *task, size_t bytes, const struct bus_stream_ops *ops,
+                              struct bus_stream **ret) {
+    static uint8_t zeros[BUS_WINDOW];
+    Orlop__AttachRequest r = ORLOP__ATTACH_REQUEST__INIT;
+    Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
+    r.task = task;
+    m.what_case = ORLOP__EXEC_INPUT__WHAT_DATA;
+    m.data = (ProtobufCBinaryData){bytes, zeros};
+    assert_int_equal(bus_request_pb(streams.conn, ORLOP__METHOD__ATTACH, &r.base, ops, NULL, ret),
+                     0);
+    int e;
+    while ((e = bus_send_pb(*ret, &m.base)) == -EAGAIN) uv_run(&streams.loop, UV_RUN_ONCE);
+    assert_int_equal(e, 0);
+}
+
+static bool is_one_ended(void) {
+    return t.refused > 0 || streams.closed;
+}
+
+/* Each of its sessions keeps less than the other one does. */
+static void test_input_that_a_tenant_leaves_unread_ends_nobody_else(void **state) {
+    (void) state;
+    static const struct bus_stream_ops waiter = {.data = on_waiter, .closed = on_waiter_closed};
+    struct bus_stream *s;
+    t.attaches = true;
+    for (int i = 0; i < EXECS_TENANT_MAX; i++)
+        attach_with_input((char[]){"1.1.2"}, BUS_WINDOW - 4096, &waiter, &s);
+    attach_with_input((char[]){"1.1.1"}, BUS_WINDOW - 64, &exec_client, &streams.stream);
+    streams_run_until(is_one_ended);
+    assert_false(streams.closed);
+}
+
 static void test_copy_without_a_thread_fails_alone(void **state) {
     (void) state;
     struct rlimit stack, huge;
@@ -456,6 +488,7 @@ int main(void) {
         T(test_exec_terminal_has_a_window_and_its_end),
         T(test_exec_in_a_task_that_does_not_run_is_refused),
         T(test_clients_of_a_tenant_leave_places_to_others),
+        T(test_input_that_a_tenant_leaves_unread_ends_nobody_else),
         T(test_copy_without_a_thread_fails_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
