@@ -2,15 +2,18 @@
 /* Two streams joined back to back. Each hop keeps its own credit: a message is consumed on one when
  * it was queued on the other, and what cannot be queued yet waits here, at most a window of it.
  * Credit once given cannot be taken back, so many that are not read must not add up: above
- * BUS_RELAY_BYTES the one that keeps most is ended. */
+ * BUS_RELAY_BYTES the fullest one of the asker for whom most is kept is ended. Not the fullest of all: who
+ * leaves many small ones unread would have the others' ended. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "internal.h"
+#include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 
 enum { RELAY_MAX = BUS_WINDOW + BUS_FRAME_MAX, PREFIX = sizeof(uint32_t), QUEUE_MIN = 4096 };
+enum { ASKER_MAX = 32 };
 
 static size_t waiting(const struct relay_queue *q) {
     return q->bytes.len - q->bytes.at;
@@ -58,21 +61,55 @@ static void fail_both(struct bus_stream *s, int code, const char *text) {
     if (other) stream__fail(other, code, text);
 }
 
-static struct bus_stream *fuller(struct bus_conn *c, struct bus_stream *most) {
-    for (size_t i = 0; i < c->streams.cap; i++)
-        for (struct bus_stream *s = c->streams.buckets[i]; s; s = s->next)
-            if (!most || s->queue.bytes.cap > most->queue.bytes.cap) most = s;
-    return most;
+/* Who has asked for what S keeps: a member, with all its connections, or one connection without a name. */
+static const char *asker_of(const struct bus_stream *s, char buf[static ASKER_MAX]) {
+    const struct bus_conn *c = s->ours && s->relay ? s->relay->conn : s->conn;
+    if (*c->peer.name) return c->peer.name;
+    snprintf(buf, ASKER_MAX, " %p", (const void *) c);
+    return buf;
+}
+
+struct census {
+    struct map kept; /* asker -> bytes */
+    struct bus_stream *most;
+    uintptr_t most_of_all; /* of its asker */
+};
+
+static void add_up(struct census *n, struct bus_stream *s, const char *asker) {
+    uintptr_t all = (uintptr_t) map_get(&n->kept, asker) + s->queue.bytes.cap;
+    (void) !map_set(&n->kept, asker, (void *) all); /* without memory the fullest stream goes */
+}
+
+static void choose(struct census *n, struct bus_stream *s, const char *asker) {
+    uintptr_t all = (uintptr_t) map_get(&n->kept, asker);
+    if (all < n->most_of_all) return;
+    if (!n->most || all > n->most_of_all || s->queue.bytes.cap > n->most->queue.bytes.cap)
+        n->most = s;
+    n->most_of_all = all;
+}
+
+static void each_that_keeps(struct bus *b, struct census *n,
+                            void (*then)(struct census *, struct bus_stream *, const char *)) {
+    char buf[ASKER_MAX];
+    list_each (it, &b->conns) {
+        const struct table *t = &list_entry(it, struct bus_conn, link)->streams;
+        for (size_t i = 0; i < t->cap; i++)
+            for (struct bus_stream *s = t->buckets[i]; s; s = s->next)
+                if (s->queue.bytes.cap) then(n, s, asker_of(s, buf));
+    }
 }
 
 static void keep_bounded(struct bus *b) {
-    struct bus_stream *most = NULL;
-    if (b->relay_bytes <= BUS_RELAY_BYTES) return;
-    list_each (it, &b->conns) most = fuller(list_entry(it, struct bus_conn, link), most);
-    if (most)
+    while (b->relay_bytes > BUS_RELAY_BYTES) {
+        struct census n = {0};
+        each_that_keeps(b, &n, add_up);
+        each_that_keeps(b, &n, choose);
+        map_fini(&n.kept);
+        if (!n.most) return;
         fail_both(
-            most, -EBUSY,
+            n.most, -EBUSY,
             "read too slowly, as others are: there is no room for more that waits to be read");
+    }
 }
 
 void relay__data(struct bus_stream *s, const uint8_t *body, size_t len) {

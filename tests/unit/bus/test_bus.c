@@ -564,6 +564,61 @@ static void test_relays_together_keep_no_more_than_their_bound(void **state) {
     }
 }
 
+enum { SMALL = BUS_WINDOW / 4, SMALL_RELAYS = BUS_RELAY_BYTES / SMALL };
+
+static bool has_sent_or_ended(struct rig *r, void *arg) {
+    const struct rec *rec = arg;
+    (void) r;
+    return !rec->to_send || rec->closed;
+}
+
+static bool has_all(struct rig *r, void *arg) {
+    return r->n_recs == *(size_t *) arg && r->recs[r->n_recs - 1].bytes >= BUS_WINDOW;
+}
+
+/* Its reader takes one window of the N pieces. */
+static void relay_unread(struct rig *r, struct rec *rec, size_t n) {
+    char body[2] = {M_TAKE_HOLD, 0};
+    size_t readers = r->n_recs + 1;
+    *rec = (struct rec){.to_send = n, .size = SMALL / 2};
+    (void) rig_request(r, rec, M_RELAY, body);
+    rec_pump(rec);
+    assert_true(rig_until(r, has_sent_or_ended, rec));
+    if (!rec->closed) assert_true(rig_until(r, has_all, &readers));
+}
+
+static bool is_dialed(struct rig *r, void *arg) {
+    (void) arg;
+    return bus_conn_is_up(r->dialed);
+}
+
+static void wait_for_echo(struct rig *r) {
+    static struct rec echo;
+    echo = (struct rec){.next_in = 'o'};
+    (void) rig_request(r, &echo, M_ECHO, "o");
+    assert_true(rig_until_closed(r, &echo));
+}
+
+static void test_relays_that_one_leaves_unread_end_none_of_another(void **state) {
+    struct rig *r = *state;
+    static struct rec small[SMALL_RELAYS], large;
+    const size_t window = BUS_WINDOW / (SMALL / 2);
+    size_t ended = 0;
+    relay_to_client(r);
+    for (size_t i = 0; i < SMALL_RELAYS; i++) relay_unread(r, &small[i], window + 1);
+    wait_for_echo(r);
+    struct bus_conn *first = r->dialed;
+    assert_true(rig_try_dial(r, NULL));
+    assert_true(rig_until(r, is_dialed, NULL));
+    relay_unread(r, &large, window + 4);
+    wait_for_echo(r);
+    r->dialed = first;
+    wait_for_echo(r);
+    for (size_t i = 0; i < SMALL_RELAYS; i++) ended += small[i].closed;
+    assert_false(large.closed);
+    assert_true(ended > 0);
+}
+
 static void test_relay_broken_connection_ends_both(void **state) {
     struct rig *r = *state;
     relay_to_client(r);
@@ -683,6 +738,7 @@ int main(void) {
         T(test_relay_stops_the_sender_of_a_slow_reader),
         T(test_relays_together_keep_no_more_than_their_bound),
         T(test_relay_broken_connection_ends_both),
+        T(test_relays_that_one_leaves_unread_end_none_of_another),
         cmocka_unit_test(test_failing_allocations_end_streams_and_nothing_else),
         T(test_close_with_everything_under_way),
     };
