@@ -57,6 +57,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     ProtobufCMessage *req = arena_unpack(&arena, m->request, q->body, q->len);
     int r = req ? count_names(req, q->own, &why) : -EBADMSG;
     if (arena.over && q->own) r = arena_error(&arena, "a tenant's request", &why);
+    if (r == 0 && q->looks) blank_ask(req);
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
     if (r == 0)
@@ -140,9 +141,8 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
         r = roles_check(s, peer, need_of(m, true), why);
     }
     if (r < 0) return r;
-    if (m && m->need == NEED_READ && roles_check(s, peer, NEED_WRITE, NULL) < 0 &&
-        (r = blank_mark(a, m->request, q)) < 0)
-        return err_say(why, r, "the request does not decode");
+    /* Not decoded yet: that takes time, which a tenant beyond its share does not have. */
+    q->looks = m && m->need == NEED_READ && roles_check(s, peer, NEED_WRITE, NULL) < 0;
     *ret = m;
     return 0;
 }
@@ -164,7 +164,9 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
     }
     bool names_asker = is_member && cluster_leader_hears_askers(s->cluster);
     if (names_asker) q = asked;
-    if ((names_asker ? asker_wrap(a, peer, q) : scope_pass_on(a, q)) < 0)
+    if (!names_asker && q->looks && blank_mark(a, m->request, q) < 0)
+        bus_fail(stream, -EBADMSG, "the request does not decode");
+    else if ((names_asker ? asker_wrap(a, peer, q) : scope_pass_on(a, q)) < 0)
         bus_fail(stream, -ENOMEM, "no memory");
     else
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);

@@ -6,13 +6,20 @@
 
 static char nothing[] = "";
 
+static const ProtobufCFieldDescriptor *mark_of(const ProtobufCMessageDescriptor *desc) {
+    return protobuf_c_message_descriptor_get_field_by_name(desc, "without_values");
+}
+
+void blank_ask(ProtobufCMessage *m) {
+    const ProtobufCFieldDescriptor *f = mark_of(m->descriptor);
+    if (f) *(protobuf_c_boolean *) (void *) ((char *) m + f->offset) = 1;
+}
+
 int blank_mark(struct arena *a, const ProtobufCMessageDescriptor *desc, struct scope *q) {
-    const ProtobufCFieldDescriptor *f =
-        protobuf_c_message_descriptor_get_field_by_name(desc, "without_values");
-    if (!f) return 0;
+    if (!mark_of(desc)) return 0;
     ProtobufCMessage *m = arena_unpack(a, desc, q->body, q->len);
     if (!m) return -EBADMSG;
-    *(protobuf_c_boolean *) (void *) ((char *) m + f->offset) = 1;
+    blank_ask(m);
     size_t len = protobuf_c_message_get_packed_size(m);
     uint8_t *body = arena_alloc(a, len);
     if (!body) return -ENOMEM;

@@ -12,7 +12,9 @@
 #include "proto/arena.h"
 #include "scope.h"
 
-/* Say so in the request Q of type DESC, if that has the field. -EBADMSG, -ENOMEM. */
+/* Say so in the request M, if that has the field. */
+void blank_ask(ProtobufCMessage *m);
+/* The same for Q of type DESC, which is decoded for that. -EBADMSG, -ENOMEM. */
 must_use int blank_mark(struct arena *a, const ProtobufCMessageDescriptor *desc, struct scope *q);
 
 /* A copy of DEF in A; NULL: no memory. */

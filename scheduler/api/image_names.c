@@ -23,6 +23,7 @@
 #include "scheduler/core/events.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/images.h"
+#include "scheduler/state/tenants.h"
 
 enum { HEARD_BYTES = 16 << 20 }; /* an image's config is in it */
 enum { ID_DIGITS = 12 };
@@ -128,7 +129,10 @@ void image_names_import(struct sched *s, struct bus_stream *stream,
 
 void image_names_pull(struct sched *s, struct bus_stream *stream,
                       const Orlop__ImagePullRequest *r) {
-    pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &r->base, r->name, r->tenant);
+    const Orlop__Tenant *t = tenants_find(&s->state, r->tenant);
+    Orlop__ImagePullRequest out = *r;
+    out.image_bytes = t ? t->disk_bytes : 0;
+    pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name, r->tenant);
 }
 
 void image_names_ask_registry(struct sched *s, struct bus_stream *stream,

@@ -17,6 +17,7 @@
 struct scope {
     char tenant[TENANT_NAME_MAX]; /* "": of none */
     bool own;                     /* one of its people asks; else an administrator does, for it */
+    bool looks;                   /* who asks sees no values: blank.h */
     char
         task[STATE_TASK_ID_MAX]; /* who asks by its docker.sock (socket.h); "": no container does */
     uint32_t method;

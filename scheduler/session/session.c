@@ -5,9 +5,11 @@
 
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 #include "view.h"
 
 enum { UP_BUDGET_BYTES = 32 << 20 }; /* one decoded AgentUp */
+enum { SILENT_MAX = 8 };             /* sessions of one node before their Hello */
 
 /* --- life ------------------------------------------------------------------------------------ */
 
@@ -188,8 +190,24 @@ static void on_end(void *ctx, struct bus_stream *stream) {
     bus_end(stream);
 }
 
+/* Of the plain node that has opened STREAM. Each turn goes through all sessions. */
+static size_t count_silent(const struct agents *a, struct bus_stream *stream) {
+    const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
+    size_t n = 0;
+    if (!agents__is_plain(a, &peer)) return 0;
+    list_each (it, &a->sessions) {
+        const struct session *o = list_entry(it, struct session, link);
+        n += !o->hello && str_eq(bus_conn_peer(bus_stream_conn(o->stream)).name, peer.name);
+    }
+    return n;
+}
+
 void session_new(struct agents *a, struct bus_stream *stream, session_said_cb said) {
     static const struct bus_stream_ops ops = {on_data, on_end, writable, closed};
+    if (count_silent(a, stream) >= SILENT_MAX) {
+        bus_fail(stream, -EBUSY, "this node has %d sessions without a Hello", SILENT_MAX);
+        return;
+    }
     struct session *s = mem_zalloc(sizeof *s);
     if (!s || a->closing) {
         mem_free(s);

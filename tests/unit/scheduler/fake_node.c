@@ -124,6 +124,15 @@ static void on_up(void *ctx, struct bus_conn *c) {
 
 static const struct bus_stream_ops ignored = {0};
 
+static void note_pull(struct fake_node *n, const uint8_t *body, size_t len) {
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    const Orlop__ImagePullRequest *m =
+        arena_unpack(&a, &orlop__image_pull_request__descriptor, body, len);
+    if (m) n->image_bytes = m->image_bytes;
+    arena_fini(&a);
+}
+
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct fake_node *n = ctx;
@@ -131,6 +140,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     const Orlop__Empty done = ORLOP__EMPTY__INIT;
     (void) c;
     n->asked++;
+    if (method == ORLOP__METHOD__IMAGE_PULL) note_pull(n, body, len);
     if (n->mute) {
         bus_stream_accept(s, &ignored, NULL);
         return;

@@ -35,6 +35,7 @@ struct fake_node {
     uint64_t inc, number;
     atomic_bool synced;
     atomic_uint asked, passwords;
+    atomic_ullong image_bytes; /* of the last IMAGE_PULL */
 };
 
 void node_start(struct fake_node *n);

@@ -68,7 +68,7 @@ struct client *members_dial(const struct who *p) {
 }
 
 /* There is one, for those of role "tenant". */
-static char tenant[] = "acme", admin[] = "admin";
+static char tenant[] = "acme", admin[] = "admin", viewer[] = "viewer";
 
 static void make_tenant(struct members *w) {
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
@@ -99,7 +99,7 @@ struct token members_token(struct members *w, char *role) {
     struct token t;
     struct err err = {0};
     uint8_t hash[TOKEN_HASH_LEN];
-    bool of_tenant = str_eq(role, "tenant");
+    bool of_tenant = str_starts(role, "tenant");
     Orlop__RequestId id;
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
     assert_int_equal(token_new(&t, &err), 0);
@@ -107,7 +107,7 @@ struct token members_token(struct members *w, char *role) {
     if (of_tenant) make_tenant(w);
     client_request_id(w->root, &id);
     q.request = &id;
-    q.role = of_tenant ? admin : role;
+    q.role = !of_tenant ? role : str_eq(role, "tenant") ? admin : viewer;
     q.hash = (ProtobufCBinaryData){sizeof hash, hash};
     q.ttl_ms = 3600000;
     make_token(w, &q, of_tenant ? tenant : NULL);

@@ -45,7 +45,7 @@ int members_ask(struct members *w, struct client *c, uint32_t method, const Prot
                 const ProtobufCMessageDescriptor *d, void *ret, struct err *err);
 void members_must(struct members *w, uint32_t method, const ProtobufCMessage *q,
                   const ProtobufCMessageDescriptor *d, void *ret);
-/* ROLE: as `token create` has it; "tenant": of tenant acme, once. */
+/* ROLE: as `token create` has it; "tenant", "tenant-viewer": of tenant acme, once. */
 struct who members_join(struct members *w, char *role, char *name);
 /* Its two steps. The CA that is pinned is the newest, whatever T says. */
 struct token members_token(struct members *w, char *role);

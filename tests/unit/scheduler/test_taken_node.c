@@ -692,6 +692,80 @@ static void test_a_tenants_socket_takes_nothing_of_the_others(void **state) {
     members_forget(&mallory, false);
 }
 
+/* --- shares at the door --- */
+
+static void limit_tenant(struct members *w, uint64_t disk_bytes, uint32_t requests) {
+    Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__Tenant t = ORLOP__TENANT__INIT;
+    Orlop__RequestId id;
+    const void *answer;
+    client_request_id(w->root, &id);
+    t.name = "acme";
+    t.disk_bytes = disk_bytes;
+    t.requests = requests;
+    q.request = &id;
+    q.wanted = &t;
+    members_must(w, ORLOP__METHOD__TENANT_SET, &q.base, &orlop__write_answer__descriptor, &answer);
+}
+
+static void test_a_tenants_pull_is_held_to_its_disk(void **state) {
+    struct members *w = *state;
+    struct who tenant = members_join(w, "tenant", "t");
+    struct client *c = members_dial(&tenant);
+    Orlop__ImagePullRequest pull = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    const void *answer;
+    struct err err;
+    limit_tenant(w, 5 << 20, 0);
+    two.own.says = says_pulled;
+    pull.name = image;
+    pull.image_bytes = UINT64_MAX;
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_PULL, &pull.base,
+                                 &orlop__image_pull_answer__descriptor, &answer, &err),
+                     0);
+    assert_int_equal(two.own.image_bytes, 5 << 20);
+    client_close(c);
+    members_forget(&tenant, false);
+}
+
+/* Else it would have the scheduler decode without end. */
+static void test_a_viewers_request_counts_before_it_is_decoded(void **state) {
+    static const struct bus_stream_ops ops = {.closed = on_followed_closed};
+    static int code;
+    struct members *w = *state;
+    struct who viewer = members_join(w, "tenant-viewer", "v");
+    struct client *c = members_dial(&viewer);
+    struct bus_stream *s;
+    limit_tenant(w, 0, 1);
+    code = -EBADMSG;
+    for (int i = 0; i < 200 && code == -EBADMSG; i++) {
+        code = 0;
+        assert_int_equal(
+            bus_request(client_conn(c), ORLOP__METHOD__TASK_LIST, "\xff", 1, &ops, &code, &s), 0);
+        while (!code) client_turn(c);
+    }
+    assert_int_equal(code, -EAGAIN);
+    client_close(c);
+    members_forget(&viewer, false);
+}
+
+static void test_taken_node_piles_up_no_sessions(void **state) {
+    static const struct bus_stream_ops ops = {.closed = on_followed_closed};
+    static int code;
+    struct members *w = *state;
+    struct who node = members_join(w, "node", "aaa");
+    struct client *c = members_dial(&node);
+    struct bus_stream *s;
+    code = 0;
+    for (int i = 0; i < 20; i++)
+        assert_int_equal(
+            bus_request(client_conn(c), ORLOP__METHOD__SESSION, NULL, 0, &ops, &code, &s), 0);
+    for (int64_t left = MEMBERS_PATIENCE_MS; !code && left > 0; left -= 10)
+        (void) client_wait(c, 10);
+    assert_int_equal(code, -EBUSY);
+    client_close(c);
+    members_forget(&node, false);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
 #define TWO(f) cmocka_unit_test_setup_teardown(f, two_setup, two_teardown)
 
@@ -710,6 +784,9 @@ int main(void) {
         TWO(test_taken_node_enters_no_replica_that_leads_to_another_node),
         TWO(test_a_tenants_socket_takes_nothing_of_the_others),
         TEST(test_a_demoted_machine_is_no_administrator_by_a_socket),
+        TWO(test_a_tenants_pull_is_held_to_its_disk),
+        TEST(test_a_viewers_request_counts_before_it_is_decoded),
+        TEST(test_taken_node_piles_up_no_sessions),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
