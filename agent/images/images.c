@@ -36,6 +36,7 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store,
     list_init(&a->pulls);
     list_init(&a->arrivals);
     list_init(&a->offers);
+    list_init(&a->sendings);
     *ret = a;
     return 0;
 }
@@ -49,6 +50,7 @@ void agent_images__unref(struct agent_images *a) {
     if (--a->refs) return;
     agent_images__forget_fetches(a);
     agent_images__forget_use(a);
+    map_fini(&a->guests_of);
     mem_free(a);
 }
 
@@ -224,7 +226,7 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
     else if (method == ORLOP__METHOD__REGISTRY_LOGIN)
         agent_images__try_login(a, s, m);
     else if (method == ORLOP__METHOD__IMAGE_FETCH)
-        agent_images__send(a, s, ref->name, 0);
+        agent_images__send(a, s, AGENT_IMAGES_BY_SCHEDULER, ref->name, 0);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_OFFER)
         agent_images__offer(a, s, m);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP)

@@ -5,7 +5,8 @@
  *          because it waits for its sender as long as that takes, and so has what asks a registry.
  * Thread   [loop] for everything here; IN_USE is called on the loop, before the work begins.
  * Limits   AGENT_IMAGES_IMPORTS_MAX imports at a time, fetched ones too; AGENT_IMAGES_SENDINGS_MAX
- *          that others fetch; AGENT_IMAGES_PULLS_MAX that ask registries, and as many for tenants, of which one has
+ *          that others fetch, and as many first ones of who has none;
+ *          AGENT_IMAGES_PULLS_MAX that ask registries, and as many for tenants, of which one has
  *          AGENT_IMAGES_TENANT_PULLS_MAX, and the first of them whatever others do: AGENT_IMAGES_TENANTS_MAX tenants,
  *          then who has pulled for AGENT_IMAGES_TURN_MS gives way; bytes under way to an import: a socket's buffer and
  *          the stream's window (credit is given as the import takes them).

@@ -21,7 +21,8 @@ struct agent_images {
     void (*in_use)(void *ctx, struct strv *ret);
     void *ctx;
     unsigned refs; /* the user's, and one for every request under way */
-    unsigned imports, sendings;
+    unsigned imports;
+    struct list sendings;   /* send.c */
     struct list pulls;      /* pull.c; the oldest is first */
     int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, but for tests */
     int64_t collected_ms;   /* 0: never */
@@ -34,6 +35,7 @@ struct agent_images {
     struct bus_listener *listener; /* NULL: nobody was to come yet */
     struct list offers;            /* offer.c */
     unsigned guests;               /* connections that other nodes have made */
+    struct map guests_of;          /* node -> how many of them */
 };
 
 void agent_images__unref(struct agent_images *a);
@@ -97,9 +99,12 @@ void agent_images__keep(struct agent_images *a, struct bus_stream *s, const char
 /* offer.c: IMAGE_OFFER. */
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m);
 
-/* All of DIGEST but its first FROM bytes. */
-void agent_images__send(struct agent_images *a, struct bus_stream *s, const char *digest,
-                        uint64_t from);
+/* Is there a place for one more sending to the node TO? */
+bool agent_images__may_send(const struct agent_images *a, const char *to);
+/* All of DIGEST but its first FROM bytes. TO: who takes it, a node or AGENT_IMAGES_BY_SCHEDULER. */
+#define AGENT_IMAGES_BY_SCHEDULER "(scheduler)"
+void agent_images__send(struct agent_images *a, struct bus_stream *s, const char *to,
+                        const char *digest, uint64_t from);
 void agent_images__save(struct agent_images *a, struct bus_stream *s, char *const *names, size_t n);
 
 void agent_images__push(struct agent_images *a, struct bus_stream *s,

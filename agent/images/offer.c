@@ -45,16 +45,27 @@ static const struct offer *offer_for(const struct agent_images *a, const struct 
     return NULL;
 }
 
+/* The connections of C's node, after one has come or gone. 0 also without memory. */
+static uintptr_t count_guest(struct agent_images *a, const struct bus_conn *c, bool comes) {
+    const struct bus_peer peer = bus_conn_peer(c);
+    uintptr_t n = (uintptr_t) map_get(&a->guests_of, peer.name);
+    n = comes ? n + 1 : n - (n > 0);
+    if (!n) (void) map_del(&a->guests_of, peer.name);
+    return n && map_set(&a->guests_of, peer.name, (void *) n) == 0 ? n : 0;
+}
+
 static void on_up(void *ctx, struct bus_conn *c) {
     struct agent_images *a = ctx;
     a->refs++; /* the bus may end later than its user */
-    if (++a->guests > GUESTS_MAX || !offer_for(a, c, NULL)) bus_conn_close(c);
+    uintptr_t own = count_guest(a, c, true);
+    if (++a->guests > GUESTS_MAX || !own || own > GUESTS_MAX / 2 || !offer_for(a, c, NULL))
+        bus_conn_close(c);
 }
 
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct agent_images *a = ctx;
-    (void) c;
     (void) why;
+    (void) count_guest(a, c, false);
     a->guests--;
     agent_images__unref(a);
 }
@@ -70,7 +81,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
             : NULL;
     const struct offer *o = m ? offer_for(a, c, &m->ticket) : NULL;
     if (o)
-        agent_images__send(a, s, o->digest, m->from);
+        agent_images__send(a, s, o->node, o->digest, m->from);
     else
         bus_fail(s, EPERM, "the scheduler has not said that you come for this");
     arena_fini(&arena);
@@ -105,8 +116,9 @@ static void answer(struct images_call *call) {
     m.port = (uint32_t) bus_listener_port(a->listener);
     if (o->missing && !arrival_find(&a->arrivals, o->digest)) {
         bus_fail(call->stream, ENOENT, "there is no image %s", o->digest);
-    } else if (a->sendings >= AGENT_IMAGES_SENDINGS_MAX) {
-        bus_fail(call->stream, EBUSY, "this node sends %u images already", a->sendings);
+    } else if (!agent_images__may_send(a, o->node)) {
+        bus_fail(call->stream, EBUSY, "this node sends %d images already",
+                 AGENT_IMAGES_SENDINGS_MAX);
     } else {
         list_add_tail(&a->offers, &o->link);
         if (bus_send_pb(call->stream, &m.base) < 0)

@@ -19,6 +19,8 @@
 enum { PIECE = 256 << 10, AHEAD_MS = 20, STALL_MS = 60000 };
 
 struct sending {
+    struct list link;           /* in its owner's sendings */
+    char to[CERT_NAME_MAX + 1]; /* "": people */
     struct agent_images *owner;
     struct bus_stream *stream; /* NULL: closed */
     struct image_export *image;
@@ -39,7 +41,7 @@ struct sending {
 
 static void on_timer_closed(uv_handle_t *h) {
     struct sending *s = container_of((uv_timer_t *) h, struct sending, timer);
-    s->owner->sendings--;
+    list_del(&s->link);
     agent_images__unref(s->owner);
     arrival_unref(s->arrival);
     fd_close(&s->spool);
@@ -179,11 +181,22 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
 static const struct bus_stream_ops ops = {
     .data = agent_images__no_data, .writable = on_writable, .closed = on_closed};
 
+/* Who takes may be as slow as it likes: that keeps no other from its first one. */
+bool agent_images__may_send(const struct agent_images *a, const char *to) {
+    size_t all = 0, own = 0;
+    list_each (it, &a->sendings) {
+        all++;
+        own += str_eq(list_entry(it, struct sending, link)->to, to);
+    }
+    return all < (own ? AGENT_IMAGES_SENDINGS_MAX : 2 * AGENT_IMAGES_SENDINGS_MAX);
+}
+
 /* NULL and a failed stream: there is no room for more. */
-static struct sending *sending_new(struct agent_images *a, struct bus_stream *stream) {
-    struct sending *s = a->sendings < AGENT_IMAGES_SENDINGS_MAX ? mem_zalloc(sizeof *s) : NULL;
+static struct sending *sending_new(struct agent_images *a, struct bus_stream *stream,
+                                   const char *to) {
+    struct sending *s = agent_images__may_send(a, to) ? mem_zalloc(sizeof *s) : NULL;
     if (!s) {
-        bus_fail(stream, EBUSY, "this node sends %u images already", a->sendings);
+        bus_fail(stream, EBUSY, "this node sends %d images already", AGENT_IMAGES_SENDINGS_MAX);
         return NULL;
     }
     s->owner = a;
@@ -191,14 +204,15 @@ static struct sending *sending_new(struct agent_images *a, struct bus_stream *st
     s->spool = -1;
     uv_timer_init(a->loop, &s->timer);
     a->refs++;
-    a->sendings++;
+    snprintf(s->to, sizeof s->to, "%s", to);
+    list_add_tail(&a->sendings, &s->link);
     bus_stream_accept(stream, &ops, s);
     return s;
 }
 
-void agent_images__send(struct agent_images *a, struct bus_stream *stream, const char *digest,
-                        uint64_t from) {
-    struct sending *s = sending_new(a, stream);
+void agent_images__send(struct agent_images *a, struct bus_stream *stream, const char *to,
+                        const char *digest, uint64_t from) {
+    struct sending *s = sending_new(a, stream, to);
     if (!s) return;
     snprintf(s->digest, sizeof s->digest, "%s", digest);
     s->at = from;
@@ -209,7 +223,7 @@ void agent_images__send(struct agent_images *a, struct bus_stream *stream, const
 
 void agent_images__save(struct agent_images *a, struct bus_stream *stream, char *const *names,
                         size_t n) {
-    struct sending *s = sending_new(a, stream);
+    struct sending *s = sending_new(a, stream, "");
     int r = 0;
     if (!s) return;
     for (size_t i = 0; r == 0 && i < n; i++) r = strv_add(&s->names, names[i]);

@@ -288,6 +288,20 @@ static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err)
     if (list_empty(&i->takers) && list_empty(&i->holders.all)) image_free(i); /* nobody has it */
 }
 
+/* A node has one place for an image, or it could take all of them. It gives that up by naming who has failed it. */
+static bool has_place_already(struct spread_image *i, const Orlop__ImageWanted *m) {
+    list_each (it, &i->takers) {
+        struct taker *t = list_entry(it, struct taker, link);
+        if (!str_eq(t->node, m->node)) continue;
+        if (!t->from || !str_eq(t->from->node, m->not_from)) return true;
+        bus_stream_accept(t->stream, &nobody, NULL);
+        bus_cancel(t->stream);
+        taker_free(t);
+        break;
+    }
+    return false;
+}
+
 void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.end = on_whole, .closed = on_gone};
     const Orlop__ImageWanted *m = (const void *) req;
@@ -302,6 +316,10 @@ void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCM
         return;
     }
     struct spread_image *i = image_of(s, m->digest);
+    if (i && has_place_already(i, m)) {
+        bus_fail(stream, -EAGAIN, "image %s is on its way to that node already", i->digest);
+        return;
+    }
     struct taker *t = i ? mem_zalloc(sizeof *t) : NULL;
     if (!t) {
         bus_fail(stream, -EINVAL, "that is no digest of an image");

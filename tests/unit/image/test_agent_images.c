@@ -700,6 +700,38 @@ static void test_an_index_means_no_other_machines_image(void **state) {
     mem_free(g);
 }
 
+static void on_unread(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) ctx, (void) body, (void) len;
+    bus_stream_hold(s);
+}
+
+static void test_who_takes_slowly_keeps_no_other_from_an_image(void **state) {
+    static const struct bus_stream_ops slow = {.data = on_unread};
+    struct rig *r = rig_of(state);
+    struct buf tar;
+    struct call q = {0}, more = {0}, saved = {0};
+    struct image_info here;
+    struct bus_stream *s;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    Orlop__ImageSaveRequest save = ORLOP__IMAGE_SAVE_REQUEST__INIT;
+    char *name = (char[]){"app"};
+    rootfs(&tar, 2 * BUS_WINDOW);
+    assert_int_equal(import(r, &q, name, &tar), 0);
+    assert_int_equal(image_inspect(r->store.store, name, &here, NULL), 0);
+    ref.name = here.digest;
+    for (int i = 0; i < AGENT_IMAGES_SENDINGS_MAX; i++)
+        assert_int_equal(
+            bus_request_pb(r->dialed, ORLOP__METHOD__IMAGE_FETCH, &ref.base, &slow, NULL, &s), 0);
+    assert_int_equal(call(r, &more, ORLOP__METHOD__IMAGE_FETCH, &ref.base, NULL), -EBUSY);
+    save.names = &name;
+    save.n_names = 1;
+    assert_int_equal(call(r, &saved, ORLOP__METHOD__IMAGE_SAVE, &save.base, NULL), 0);
+    image_info_fini(&here);
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+    buf_fini(&saved.answer);
+}
+
 static void test_import_of_rubbish_fails_while_it_comes(void **state) {
     struct rig *r = rig_of(state);
     struct buf junk;
@@ -1140,6 +1172,7 @@ int main(void) {
         T(test_pull_mends_a_damaged_image),
         T(test_resolve_and_pull_ask_the_registry),
         T(test_an_index_means_no_other_machines_image),
+        T(test_who_takes_slowly_keeps_no_other_from_an_image),
         T(test_import_of_rubbish_fails_while_it_comes),
         T(test_import_name_that_is_none_fails_before_the_data),
         T(test_import_sender_gone_before_end_leaves_nothing),

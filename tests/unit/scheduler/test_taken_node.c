@@ -16,6 +16,7 @@
 #include "agent.pb-c.h"
 #include "cli/cli.h"
 #include "fake_node.h"
+#include "images.pb-c.h"
 #include "members.h"
 #include "proto/bus/bus.h"
 #include "runtime/base/mem.h"
@@ -766,6 +767,35 @@ static void test_taken_node_piles_up_no_sessions(void **state) {
     members_forget(&node, false);
 }
 
+static bool says_nothing(struct bus_stream *s, uint32_t method) {
+    static const struct bus_stream_ops ignored = {0};
+    (void) method;
+    bus_stream_accept(s, &ignored, NULL);
+    return true;
+}
+
+/* The other node says nothing, so the first question stays open. */
+static void test_taken_node_has_one_place_for_an_image(void **state) {
+    static const struct bus_stream_ops ops = {.closed = on_followed_closed};
+    static int first, second;
+    struct members *w = *state;
+    struct client *c = members_dial(&two.who);
+    Orlop__ImageWanted m = ORLOP__IMAGE_WANTED__INIT;
+    struct bus_stream *s;
+    (void) run_on(w, "shop", two.taken.name, NULL);
+    two.own.says = says_nothing;
+    first = second = 0;
+    m.digest = good;
+    m.node = two.taken.name;
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(bus_request_pb(client_conn(c), ORLOP__IMAGES_METHOD__IMAGE_SOURCE, &m.base,
+                                        &ops, i ? &second : &first, &s),
+                         0);
+    while (!second) client_turn(c);
+    assert_int_equal(second, -EAGAIN);
+    client_close(c);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
 #define TWO(f) cmocka_unit_test_setup_teardown(f, two_setup, two_teardown)
 
@@ -787,6 +817,7 @@ int main(void) {
         TWO(test_a_tenants_pull_is_held_to_its_disk),
         TEST(test_a_viewers_request_counts_before_it_is_decoded),
         TEST(test_taken_node_piles_up_no_sessions),
+        TWO(test_taken_node_has_one_place_for_an_image),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
