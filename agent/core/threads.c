@@ -57,7 +57,7 @@ static void go_on(struct threads *t) {
 }
 
 int threads_admit(const struct threads *t, const char *of, struct err *why) {
-    size_t n = tenant_len(of) ? threads_waiting(t, of) : 0;
+    size_t n = threads_waiting(t, of);
     if (n < THREADS_WAITING_MAX) return 0;
     return err_say(why, -EAGAIN, "%zu requests of tenant %.*s wait on this node already: ask again",
                    n, (int) tenant_len(of) - 1, of);
