@@ -782,7 +782,7 @@ static void test_taken_node_has_one_place_for_an_image(void **state) {
     struct client *c = members_dial(&two.who);
     Orlop__ImageWanted m = ORLOP__IMAGE_WANTED__INIT;
     struct bus_stream *s;
-    (void) run_on(w, "shop", two.taken.name, NULL);
+    (void) run_on(w, "shop", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT);
     two.own.says = says_nothing;
     first = second = 0;
     m.digest = good;
