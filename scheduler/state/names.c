@@ -119,13 +119,18 @@ static void list_services(struct listing *l, const struct app *a) {
         list_name(l, a->spec->app->services[i]->name);
 }
 
-static void list_containers(struct listing *l, const struct state *s, const char *app) {
-    void *value;
+static void list_replicas(struct listing *l, const struct service *svc) {
     char name[STATE_NAME_MAX];
-    for (size_t i = 0; !l->cut && map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (!t->newer && tenant_same(app, t->service->app->name))
-            list_name(l, state_task_name(t, name));
+    for (uint32_t slot = 0; !l->cut && slot < svc->n_slots; slot++)
+        if (state_newest(svc, slot)) list_name(l, state_task_name(state_newest(svc, slot), name));
+}
+
+static void list_containers(struct listing *l, const struct state *s, const char *app) {
+    void *value, *svc;
+    for (size_t i = 0; !l->cut && map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        for (size_t k = 0; tenant_same(app, a->name) && map_next(&a->services, &k, NULL, &svc);)
+            list_replicas(l, svc);
     }
 }
 
