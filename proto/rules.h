@@ -30,6 +30,7 @@
  *          what may do everything by its docker.sock keeps to these; a tenant has few jobs, and lowers no limit in place
  *          one entry makes and assigns many tasks; a network is as large as its app needs it
  *          services have schedules, or scale by themselves
+ *          one-offs do not come back with an app whose removal is taken back
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -66,6 +67,7 @@ enum {
     RULES_ONE_KEY = 7,
     RULES_MANAGERS = 7,
     RULES_MANY_TASKS = 7,
+    RULES_ONEOFFS_STAY_GONE = 7,
     RULES_LARGE_NETWORKS = 7,
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_NEWEST = RULES_RENAME,

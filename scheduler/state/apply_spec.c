@@ -259,6 +259,17 @@ static int drop_services(struct state *s, struct app *a) {
     return 0;
 }
 
+/* A removal is taken back: wanted again, they would run a second time. */
+static int drop_oneoffs(struct state *s, struct app *a) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        if (svc->oneoff && !svc->removed) r = apply__drop_oneoff(s, svc);
+    }
+    return r;
+}
+
 /* Changed services take those along that ask for it by depends_on.restart; forced ones are
  * replaced. */
 static void replace_more(struct state *s, struct app *a, const struct taken *taken,
@@ -289,6 +300,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
         apply__take_scales(s, a, old);
         int r = state__push_history(a, old);
         if (!r) r = apply__take_jobs(s, a, old);
+        if (!r && a->removing && s->rules >= RULES_ONEOFFS_STAY_GONE) r = drop_oneoffs(s, a);
         if (r < 0) return r;
     }
     int r = take_networks(s, a, why);
