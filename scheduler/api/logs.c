@@ -17,6 +17,7 @@
 #include "handlers.h"
 #include "proto/check.h"
 #include "proto/tenant.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/session/agents.h"
@@ -32,6 +33,7 @@ struct known { /* a task that is, or was, read */
     char name[STATE_NAME_MAX];
     int64_t last_ns;         /* of its newest line */
     unsigned n_last, n_read; /* lines of that time; of those, still to come once more */
+    bool owed;               /* its node was away at first: its tail is still to come */
     struct source *source;
 };
 
@@ -64,6 +66,7 @@ struct logs {
     struct map absent;  /* nodes that are down, and that the client was told of */
     struct list sources;
     uv_timer_t timer;
+    int64_t began_ns;
     bool timer_closed, first;
     struct err failed; /* the last node's error, when not following */
 };
@@ -475,14 +478,40 @@ static struct known *know(struct logs *l, const struct task *t) {
     return k;
 }
 
+/* N cannot be asked now, and a later turn looks again: it must not take these for new ones. */
+static int put_off(struct logs *l, const struct node *n) {
+    note_absent(l, n);
+    if (!l->first || l->req->tail <= 0) return 0;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (rule_forgotten(t) || !wanted(l, t)) continue;
+        struct known *k = know(l, t);
+        if (!k) return -ENOMEM;
+        k->owed = true;
+    }
+    return 0;
+}
+
+/* Those that were there at first by their tail, new ones whole, others from where they broke off. */
+static void choose_lines(const struct logs *l, const struct known *only, Orlop__LogsRequest *r) {
+    if (l->first || (only && !only->last_ns)) return;
+    if (only)
+        r->since_unix_ns = only->last_ns;
+    else if (r->tail == 0 && r->since_unix_ns < l->began_ns)
+        r->since_unix_ns = l->began_ns;
+    r->tail = -1;
+}
+
+/* Its stream begins elsewhere than the others'. */
+static bool is_apart(const struct known *k) {
+    return k->last_ns || k->owed;
+}
+
 /* Open a stream to N for the tasks there that nobody reads yet. */
 static int open_source(struct logs *l, const struct node *n, struct known *only) {
     static const struct bus_stream_ops ops = {source_data, source_end, NULL, source_closed};
     struct bus_conn *conn = agents_conn(l->sched->agents, n->name);
-    if (!conn) {
-        note_absent(l, n);
-        return 0; /* a later turn looks again */
-    }
+    if (!conn) return put_off(l, n);
     auto_free char **ids = mem_array(map_len(&l->sched->state.tasks) + 1, sizeof *ids);
     struct source *src = mem_zalloc(sizeof *src);
     if (!ids || !src) {
@@ -496,14 +525,13 @@ static int open_source(struct logs *l, const struct node *n, struct known *only)
     r.n_services = r.n_read = 0;
     r.tasks = ids;
     r.n_tasks = 0;
-    if (!l->first) r.tail = -1; /* new ones whole; old ones from where they broke off */
+    choose_lines(l, only, &r);
     list_each (it, &n->tasks) {
         struct task *t = list_entry(it, struct task, node_link);
         if (rule_forgotten(t)) continue; /* the node would refuse the others' with it */
         struct known *k = wanted(l, t) ? know(l, t) : NULL;
         if (!k || k->source || (only && k != only)) continue;
-        if (!only && k->last_ns) continue; /* each with a `since` of its own, below */
-        if (only) r.since_unix_ns = k->last_ns;
+        if (!only && is_apart(k)) continue; /* each by itself, below */
         k->n_read = k->n_last;
         k->source = src;
         ids[r.n_tasks++] = t->id;
@@ -518,8 +546,8 @@ static int open_source(struct logs *l, const struct node *n, struct known *only)
     for (size_t i = 0; map_next(&l->tasks, &i, NULL, &value);)
         if (((struct known *) value)->source == src) ((struct known *) value)->source = NULL;
     mem_free(src);
-    if (e == -ENOTCONN) note_absent(l, n);
-    return e == -ENOENT || e == -ENOTCONN ? 0 : e;
+    if (e == -ENOTCONN) return put_off(l, n);
+    return e == -ENOENT ? 0 : e;
 }
 
 static int open_sources(struct logs *l) {
@@ -532,8 +560,8 @@ static int open_sources(struct logs *l) {
         r = open_source(l, value, NULL);
     }
     for (size_t i = 0; !r && map_next(&l->tasks, &i, &id, &value);) {
-        const struct known *broken = value;
-        const struct task *t = broken->source || !broken->last_ns ? NULL : state_task(s, id);
+        const struct known *k = value;
+        const struct task *t = l->first || k->source || !is_apart(k) ? NULL : state_task(s, id);
         if (t && t->node) r = open_source(l, t->node, value);
     }
     l->first = false;
@@ -594,6 +622,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     l->sched = s;
     l->client = stream;
     l->first = true;
+    l->began_ns = clock_unix_ns();
     l->waiter.turn = turn;
     l->waiter.app = l->req->app;
     list_init(&l->sources);

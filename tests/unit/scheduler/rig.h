@@ -54,8 +54,9 @@ struct rig {
     char *image;    /* the digest of whatever image it is asked for; NULL: it has none */
     char token[64]; /* of the login that came with the last task */
     uint64_t asked_logs, asked_exec;
-    unsigned logs_break; /* so many streams of logs break off after one line */
-    char *logs_of;       /* not NULL: the task that its lines say they are of */
+    uint64_t asked_whole; /* of ASKED_LOGS: with neither a tail nor a time */
+    unsigned logs_break;  /* so many streams of logs break off after one line */
+    char *logs_of;        /* not NULL: the task that its lines say they are of */
     char exec_task[64];
 };
 

@@ -293,6 +293,33 @@ static void test_logs_of_a_node_that_is_away_are_said_to_be_missing(void **state
     arena_fini(&a);
 }
 
+static bool both_ask_for_both(struct rig *r) {
+    return r->asked_logs >= 4;
+}
+
+static void test_a_tail_holds_for_a_node_that_comes_later(void **state) {
+    struct rig *r = *state;
+    struct err err;
+    uint64_t revision = 0;
+    struct bus_stream *s[2];
+    Orlop__LogsRequest l = ORLOP__LOGS_REQUEST__INIT;
+    rig_dial_agent(r);
+    shop_apply(r, "1", 0, &err, &revision);
+    assert_true(shop_wait(r, true, 2));
+    shop_lose_node(r);
+    l.app = "shop";
+    l.follow = true;
+    for (l.tail = 0; l.tail < 2; l.tail++)
+        assert_int_equal(
+            bus_request_pb(r->client, ORLOP__METHOD__LOGS, &l.base, &reader_ops, r, &s[l.tail]), 0);
+    ask_for_nodes(r);
+    rig_dial_agent(r);
+    assert_true(rig_until(r, both_ask_for_both));
+    assert_int_equal(r->asked_whole, 0);
+    for (size_t i = 0; i < array_len(s); i++) bus_cancel(s[i]);
+    ask_for_nodes(r);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, shop_setup, shop_teardown)
     const struct CMUnitTest tests[] = {
@@ -302,6 +329,7 @@ int main(void) {
         T(test_readers_of_tenants_leave_room),
         T(test_logs_go_on_where_a_node_broke_off),
         T(test_logs_of_a_node_that_is_away_are_said_to_be_missing),
+        T(test_a_tail_holds_for_a_node_that_comes_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
