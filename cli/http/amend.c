@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Other limits, another restart policy or other networks for a container by itself: its app is read, changed and written
  * again "in place", so that it keeps its id and its files. Of one that runs the client is answered when its node has
- * done so. */
+ * done so; limits that the node refuses are taken back, as they would keep it from starting again. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -23,6 +23,8 @@ struct amending {
     const Orlop__AppApplyAnswer *applied;
     const Orlop__NetworkListAnswer *networks;
     const Orlop__TaskUsageAnswer *usage;
+    Orlop__App *before;  /* of an update */
+    const char *refused; /* by the node: BEFORE is being written again */
     const void *bridge;
     struct err no_bridge;
     int64_t deadline_ms;
@@ -31,7 +33,10 @@ struct amending {
 };
 
 static void answer(struct call *c) {
-    if (((struct amending *) c->data)->network)
+    const struct amending *x = c->data;
+    if (x->refused)
+        call_refuse(c, 500, "%s; it has the limits of before", x->refused);
+    else if (x->network)
         call_answer_text(c, 200, "text/plain", "");
     else
         call_answer(c, 200, json_pack("{s:[]}", "Warnings"));
@@ -49,12 +54,16 @@ static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct cal
 }
 
 static void ask_node(struct call *c);
+static void write_app(struct call *c, Orlop__App *app, uint64_t revision);
 
 static void hear_node(struct call *c) {
-    const struct amending *x = c->data;
+    struct amending *x = c->data;
     const Orlop__TaskUsage *u = x->usage->n_tasks ? x->usage->tasks[0] : NULL;
     bool done = u && u->revision >= x->applied->revision;
-    if (done && *u->trouble)
+    if (done && *u->trouble && x->before && !x->refused) {
+        x->refused = call_text(c, u->trouble);
+        write_app(c, x->before, x->applied->revision);
+    } else if (done && *u->trouble)
         call_refuse(c, 500, "%s; its next start tries again", u->trouble);
     else if (done)
         answer(c);
@@ -79,19 +88,25 @@ static void ask_node(struct call *c) {
     call_then(c, hear_node);
 }
 
-static void write_app(struct call *c) {
+/* In the place of REVISION. */
+static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
     struct amending *x = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id;
     call_request_id(c, &id);
     q.request = &id;
-    q.app = x->spec->app;
+    q.app = app;
     q.create = q.in_place = q.has_revision = true;
-    q.revision = x->spec->revision;
+    q.revision = revision;
     x->deadline_ms = clock_mono_ms() + HOLD_MS;
     call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
              &x->applied);
     call_then(c, ask_node);
+}
+
+static void write_changed(struct call *c) {
+    const struct amending *x = c->data;
+    write_app(c, x->spec->app, x->spec->revision);
 }
 
 static void change_app(struct call *c) {
@@ -99,6 +114,7 @@ static void change_app(struct call *c) {
     struct err err = {0};
     Orlop__App *app = x->spec->app;
     const char *network = x->network ? docker_network_named(x->networks, x->network) : NULL;
+    if (!network) x->before = need(arena_copy(&c->arena, &app->base));
     int r = !network ? docker_amend_limits(app, c->body, &c->arena, &err)
             : x->connects
                 ? docker_amend_connect(app, network, json_object_get(c->body, "EndpointConfig"),
@@ -110,7 +126,7 @@ static void change_app(struct call *c) {
     }
     if (x->connects)
         docker_make_bridge(c, app, &x->bridge, &x->no_bridge); /* or the write says so */
-    call_then(c, write_app);
+    call_then(c, write_changed);
 }
 
 /* One that has just ended still holds its addresses for a moment. */

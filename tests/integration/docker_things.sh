@@ -81,6 +81,10 @@ expect "it has not started by that" exited "$(docker inspect -f '{{.State.Status
 quiet docker start web
 expect "docker update" "$id 67108864 on-failure" "$(docker inspect -f '{{.Id}} {{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}}' web)"
 expect_match "and so the kernel has it" "/ 64MiB" "$(docker stats --no-stream --format '{{.MemUsage}}' web)"
+expect_code 1 docker update --memory 96m --cpuset-cpus 1000 web
+expect_match "limits that the node refuses" "limits of before" "$out"
+expect "are not kept" "67108864 ." "$(docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.CpusetCpus}}.' web)"
+expect_match "nor any of them in the kernel" "/ 64MiB" "$(docker stats --no-stream --format '{{.MemUsage}}' web)"
 expect "its files, and its one address" "written 10.99.0.9/24" "$(docker exec web sh -c "cat /file; ip -o -4 addr show scope global | awk '{print \$4}'" | xargs)"
 quiet docker create --name fresh --label keep=no -v named:/named busybox nslookup other
 quiet docker network connect side fresh
