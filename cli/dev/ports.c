@@ -4,7 +4,10 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <netinet/tcp.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +20,7 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 
-enum { TABLE_MAX = 8 << 20, LISTENING = 0x0a, BACKLOG = 128, RELAYS_MAX = 1024, FAMILIES = 2 };
+enum { ANSWER_MAX = 8 << 10, BACKLOG = 128, RELAYS_MAX = 1024, FAMILIES = 2 };
 
 struct port {
     struct list node;
@@ -32,41 +35,61 @@ struct port {
 
 /* --- what the machines listen on -------------------------------------------------------------- */
 
-/* "0100007F" or four such words: an address as it lies in memory, in words of this machine. */
-static bool is_reachable(const char *hex) {
-    uint32_t w[4] = {0};
-    int n =
-        sscanf(hex, "%8" SCNx32 "%8" SCNx32 "%8" SCNx32 "%8" SCNx32, &w[0], &w[1], &w[2], &w[3]);
-    if (n == 1) return w[0] == htonl(INADDR_ANY) || w[0] == htonl(INADDR_LOOPBACK);
-    return n == 4 && !w[0] && !w[1] && !w[2] && !w[3];
+static bool is_reachable(const struct inet_diag_msg *m) {
+    const __be32 *w = m->id.idiag_src;
+    if (m->idiag_family == AF_INET6) return !w[0] && !w[1] && !w[2] && !w[3];
+    return w[0] == htonl(INADDR_ANY) || w[0] == htonl(INADDR_LOOPBACK);
 }
 
-void ports_parse(const char *text, void (*each)(void *ctx, uint16_t port), void *ctx) {
-    for (const char *line = text; line; line = strchr(line, '\n')) {
-        if (*line == '\n') line++;
-        char address[33];
-        unsigned port, state;
-        if (sscanf(line, " %*u: %32[0-9A-F]:%4x %*[0-9A-F]:%*x %x", address, &port, &state) != 3)
-            continue;
-        if (state == LISTENING && port && is_reachable(address)) each(ctx, (uint16_t) port);
+/* One part of the kernel's answer. 1: more follow. */
+static int read_part(int diag, void (*each)(void *ctx, uint16_t port), void *ctx) {
+    _Alignas(struct nlmsghdr) char part[ANSWER_MAX];
+    ssize_t n = recv(diag, part, sizeof part, 0);
+    if (n < 0) return -errno;
+    for (size_t at = 0; at + NLMSG_LENGTH(sizeof(int)) <= (size_t) n;) {
+        const struct nlmsghdr *h = (const void *) (part + at);
+        const struct inet_diag_msg *m = (const void *) (h + 1);
+        if (h->nlmsg_type != SOCK_DIAG_BY_FAMILY) return *(const int *) (h + 1); /* 0, or -errno */
+        if (h->nlmsg_len < NLMSG_LENGTH(sizeof *m) || at + h->nlmsg_len > (size_t) n)
+            return -EBADMSG;
+        if (is_reachable(m)) each(ctx, ntohs(m->id.idiag_sport));
+        at += NLMSG_ALIGN(h->nlmsg_len);
     }
+    return 1;
+}
+
+/* Not by /proc/PID/net/tcp: that walks all connections of the host, and those of our clients would wait for it. */
+int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port), void *ctx) {
+    const struct {
+        struct nlmsghdr head;
+        struct inet_diag_req_v2 want;
+    } q = {{.nlmsg_len = sizeof q,
+            .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+            .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+           {.sdiag_family = (uint8_t) family,
+            .sdiag_protocol = IPPROTO_TCP,
+            .idiag_states = 1U << TCP_LISTEN}};
+    int r = send(diag, &q, sizeof q, 0) < 0 ? -errno : 1;
+    while (r > 0) r = read_part(diag, each, ctx);
+    return r;
 }
 
 /* --- sockets in other namespaces -------------------------------------------------------------- */
 
 static int socket_in(const struct ports *p, int namespace, int family) {
     if (setns(namespace, CLONE_NEWNET) < 0) return -errno;
-    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = family == AF_NETLINK ? socket(family, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG)
+                                  : socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int r = fd < 0 ? -errno : fd;
     ensure(setns(p->here, CLONE_NEWNET) == 0); /* else all others would be made there */
     return r;
 }
 
-static int socket_at(const struct ports *p, const struct machine *m) {
+static int socket_at(const struct ports *p, const struct machine *m, int family) {
     char path[64];
     snprintf(path, sizeof path, "/proc/%d/ns/net", (int) machine_init(m));
     auto_fd int ns = open(path, O_RDONLY | O_CLOEXEC);
-    return ns < 0 ? -errno : socket_in(p, ns, AF_INET);
+    return ns < 0 ? -errno : socket_in(p, ns, family);
 }
 
 static int listen_on_host(const struct ports *p, uint16_t number, int family) {
@@ -95,7 +118,7 @@ static int reach(struct port *port) {
     struct ports *p = port->ports;
     for (unsigned i = 0; i < p->n; i++) {
         unsigned k = p->turn++ % p->n;
-        int fd = port->machines & 1U << k ? socket_at(p, &p->machines[k]) : -1;
+        int fd = port->machines & 1U << k ? socket_at(p, &p->machines[k], AF_INET) : -1;
         if (fd >= 0) return fd;
     }
     return -ENOTCONN;
@@ -182,16 +205,14 @@ static void on_port(void *ctx, uint16_t number) {
 }
 
 static void look_at(struct ports *p, unsigned k) {
-    static const char *const tables[] = {"tcp", "tcp6"};
     struct seen s = {p, 1U << k};
-    pid_t init = machine_init(&p->machines[k]);
-    for (size_t i = 0; init > 0 && i < array_len(tables); i++) {
-        char path[64];
-        auto_free char *text = NULL;
-        snprintf(path, sizeof path, "/proc/%d/net/%s", (int) init, tables[i]);
-        if (fd_read_file(AT_FDCWD, path, TABLE_MAX, &text, NULL) == 0)
-            ports_parse(text, on_port, &s);
-    }
+    if (machine_init(&p->machines[k]) <= 0) return;
+    auto_fd int diag = socket_at(p, &p->machines[k], AF_NETLINK);
+    int r = diag < 0 ? diag : ports_listening(diag, AF_INET, on_port, &s);
+    if (r == 0) (void) ports_listening(diag, AF_INET6, on_port, &s); /* it may have none */
+    if (r < 0 && r != p->failed)
+        log_warn("ports.look", "machine=%s err=\"%s\"", p->machines[k].name, err_text(r));
+    if (r < 0) p->failed = r;
 }
 
 void ports_look(struct ports *p) {

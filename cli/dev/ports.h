@@ -21,6 +21,7 @@ struct ports {
     int host, here; /* network namespaces */
     const struct machine *machines;
     unsigned n, relays, turn;
+    int failed; /* why a look has failed last; said once */
 };
 
 /* MACHINES stay the caller's. HOST: the namespace for the listeners, HERE: this process's. */
@@ -29,7 +30,7 @@ void ports_init(struct ports *p, uv_loop_t *loop, int host, int here,
 /* Look which there are now. */
 void ports_look(struct ports *p);
 
-/* The TCP ports of a /proc/PID/net/tcp or tcp6 that anybody on that machine's loopback reaches. */
-void ports_parse(const char *text, void (*each)(void *ctx, uint16_t port), void *ctx);
+/* The TCP ports of FAMILY that anybody on loopback reaches, where DIAG was made: a socket of NETLINK_SOCK_DIAG. */
+int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port), void *ctx);
 
 #endif
