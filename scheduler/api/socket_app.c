@@ -156,10 +156,16 @@ static int inspect(const struct asker *k, void *req) {
     return set_text(k, &r->task, by_container ? task_container(t, id) : t->id);
 }
 
+/* It is told which files have changed in those that it may enter. */
 static int show_usage(const struct asker *k, void *req) {
-    const Orlop__TaskUsageRequest *r = req;
-    for (size_t i = 0; i < r->n_tasks; i++)
-        if (!is_own(k, state_task(k->state, r->tasks[i]))) return absent(k, r->tasks[i]);
+    Orlop__TaskUsageRequest *r = req;
+    for (size_t i = 0; i < r->n_tasks; i++) {
+        const struct task *t = state_task(k->state, r->tasks[i]);
+        if (!is_own(k, t)) return absent(k, r->tasks[i]);
+        int e = r->changes ? check_inside(k, t->spec->app, t->def->def, k->why) : 0;
+        if (e < 0) return e;
+    }
+    if (r->changes) r->without_values = false;
     return r->n_tasks ? 0 : absent(k, ""); /* none: all there are */
 }
 

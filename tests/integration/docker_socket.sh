@@ -97,6 +97,7 @@ assert "sibling" in app.run("site-whoami-1", "env")[1]
 assert "leads to the node" in app.run("site-whoami-1", "true", Privileged=True)[1]
 assert "leads out of it" in app.run("site-admin-1", "true")[1]
 same(app.ask("GET", "/containers/site-admin-1/archive?path=/etc")[0], 403)
+same([app.ask("GET", f"/containers/site-{name}-1/changes")[0] for name in ("whoami", "admin")], [200, 403])
 same([app.ask("POST", f"/containers/site-whoami-1/{verb}")[0] for verb in ("pause", "unpause")], [204, 204])
 
 # all
