@@ -279,6 +279,17 @@ static int64_t watched_s(const struct describe *d, const struct service *svc) {
     return until == INT64_MAX ? 0 : (until - d->now_ms + 999) / 1000;
 }
 
+static void say_pace(const struct service *svc, unsigned outdated, struct err *why) {
+    uint32_t most = update_config(svc)->parallelism;
+    if (outdated == 1)
+        err_say(why, -EAGAIN, "1 replica of an older revision is replaced");
+    else if (most == 1)
+        err_say(why, -EAGAIN, "%u replicas of an older revision are replaced one by one", outdated);
+    else
+        err_say(why, -EAGAIN, "%u replicas of an older revision are replaced, %u at a time",
+                outdated, most && most < outdated ? most : outdated);
+}
+
 static const char *detail_of(struct describe *d, const struct service *svc, struct census *c) {
     struct err why = {0};
     char deaf[TOLD_TEXT_MAX];
@@ -300,11 +311,7 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
         err_say(&why, -EAGAIN,
                 "a new replica runs, and is watched for %lld s before the old one leaves",
                 (long long) watched);
-    if (!why.code && c->outdated)
-        err_say(&why, -EAGAIN,
-                c->outdated == 1 ? "%u replica of an older revision is replaced"
-                                 : "%u replicas of an older revision are replaced one by one",
-                c->outdated);
+    if (!why.code && c->outdated) say_pace(svc, c->outdated, &why);
     return arena_strdup(&d->arena, why.text);
 }
 
