@@ -7,6 +7,7 @@
 #include "route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/jobs.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "told.h"
@@ -32,6 +33,10 @@ static int resolve(const struct state *s, const Orlop__ExecRequest *r, const str
     if (*ret && r->slot && (*ret)->slot != r->slot)
         return err_say(err, -ENOENT, "%s is one container: it has no replica %u", name, r->slot);
     if (*ret && (*ret)->status.state == ORLOP__TASK_STATE__RUNNING) return 0;
+    struct schedule schedule;
+    if (svc && jobs_schedule(svc, &schedule))
+        return err_say(err, -ENOENT, "%s is a job: name one of its runs, as `orlop ps` lists them",
+                       name);
     if (svc && r->slot)
         return err_say(err, -ENOENT, "%s-%s-%u is not running", tenant_bare(r->app), name, r->slot);
     return err_say(err, -ENOENT,

@@ -47,6 +47,9 @@ expect_match "logs of a past run" 'no luck' "$(orlop logs app-rare-run-2)"
 expect_code 0 orlop job run -d long
 wait_until 30 is long running || fail "long: $(orlop why long)"
 expect_match "ps" 'app-long-run-1 .* long +Up' "$(orlop ps)"
+expect_code 5 orlop exec long true
+expect_match "exec" 'long is a job: name one of its runs' "$out"
+expect_code 0 orlop exec app-long-run-1 true
 expect_code 1 orlop job run long
 expect_match "overlap" 'app-long-run-1 has not ended' "$out"
 
