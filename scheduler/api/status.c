@@ -52,6 +52,7 @@ static uint64_t replaced_by(const struct service *svc, uint64_t written) {
 static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *s = describe_service(&l->d, svc, tasks);
     if (s) s->replaced_by = replaced_by(svc, l->asker.written);
+    if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;
     l->m.services[l->m.n_services++] = s;
     return s != NULL;
 }

@@ -135,7 +135,8 @@ expect_code 7 orlop -p made wait cat # who comes late is told, too
 orlop -p made down >/dev/null 2>&1 || fail "down made"
 
 run -d web sleep inf >/dev/null || fail "run -d"
-orlop down >/dev/null 2>&1 || fail "down"
+expect_code 0 orlop down
+expect_match "down calls a one-off as ps does" 'o-web-run-[0-9a-f]+: (stopping|removed)' "$out"
 expect "nothing is left" "" "$(names -a)"
 node_stop
 echo "one-offs: all as expected"
