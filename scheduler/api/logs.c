@@ -34,6 +34,7 @@ struct known { /* a task that is, or was, read */
     int64_t last_ns;         /* of its newest line */
     unsigned n_last, n_read; /* lines of that time; of those, still to come once more */
     bool owed;               /* its node was away at first: its tail is still to come */
+    bool ended;              /* its stream has, in good order: there is no more */
     struct source *source;
 };
 
@@ -87,6 +88,13 @@ static void free_batch(struct source *src, struct batch *b) {
 }
 
 static void free_source(struct source *src) {
+    void *value;
+    for (size_t i = 0; map_next(&src->logs->tasks, &i, NULL, &value);) {
+        struct known *k = value;
+        if (k->source != src) continue;
+        k->source = NULL; /* the next one may have its address */
+        k->ended = true;
+    }
     list_each_safe (it, &src->batches) free_batch(src, list_entry(it, struct batch, link));
     list_del(&src->link);
     mem_free(src);
@@ -530,7 +538,7 @@ static int open_source(struct logs *l, const struct node *n, struct known *only)
         struct task *t = list_entry(it, struct task, node_link);
         if (rule_forgotten(t)) continue; /* the node would refuse the others' with it */
         struct known *k = wanted(l, t) ? know(l, t) : NULL;
-        if (!k || k->source || (only && k != only)) continue;
+        if (!k || k->source || k->ended || (only && k != only)) continue;
         if (!only && is_apart(k)) continue; /* each by itself, below */
         k->n_read = k->n_last;
         k->source = src;
@@ -561,7 +569,8 @@ static int open_sources(struct logs *l) {
     }
     for (size_t i = 0; !r && map_next(&l->tasks, &i, &id, &value);) {
         const struct known *k = value;
-        const struct task *t = l->first || k->source || !is_apart(k) ? NULL : state_task(s, id);
+        bool due = !l->first && !k->source && !k->ended && is_apart(k);
+        const struct task *t = due ? state_task(s, id) : NULL;
         if (t && t->node) r = open_source(l, t->node, value);
     }
     l->first = false;

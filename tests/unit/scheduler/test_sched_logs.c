@@ -315,7 +315,9 @@ static void test_a_tail_holds_for_a_node_that_comes_later(void **state) {
     ask_for_nodes(r);
     rig_dial_agent(r);
     assert_true(rig_until(r, both_ask_for_both));
+    for (int i = 0; i < 5; i++) shop_apply(r, "1", 0, &err, &revision); /* turns */
     assert_int_equal(r->asked_whole, 0);
+    assert_int_equal(r->asked_logs, 4); /* what has ended is not read again */
     for (size_t i = 0; i < array_len(s); i++) bus_cancel(s[i]);
     ask_for_nodes(r);
 }
