@@ -139,6 +139,11 @@ static int say_taken(const struct ports *x, const Orlop__Port *port, const struc
     if (*own->tenant && !str_eq(by->app->tenant, own->tenant)) /* whose is not for it to know */
         return err_say(why, -EADDRINUSE, "port %s%s%u/%s is taken: choose another one",
                        port->host_ip, colon, port->published, protocol);
+    const char *name =
+        by->holder->container_name; /* a rename leaves service and app as they were */
+    if (*name && !str_eq(name, by->holder->name) && !by->holder->oneoff)
+        return err_say(why, -EADDRINUSE, "port %s%s%u/%s is published by container %s of app %s",
+                       port->host_ip, colon, port->published, protocol, name, by->app->name);
     return err_say(why, -EADDRINUSE, "port %s%s%u/%s is published by service %s of app %s",
                    port->host_ip, colon, port->published, protocol, by->holder->name,
                    by->app->name);
