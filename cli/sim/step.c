@@ -83,7 +83,8 @@ static int nodes(struct line *l, struct step *ret) {
         r = take_size(l, name, value, &n->cpu_millis, &n->memory_bytes);
         if (r > 0) r = add_label(l, name, value, n);
     }
-    return r;
+    if (r || (n->cpu_millis && n->memory_bytes >= 1 << 20)) return r;
+    return err_say(l->why, -EINVAL, "a node has a processor and memory: cpus=2 memory=4g");
 }
 
 static int up(struct line *l, struct step *ret) {

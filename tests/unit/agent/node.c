@@ -63,6 +63,7 @@ static void send_set(struct node *n, bool full, Orlop__Wanted *w) {
     m.what_case = ORLOP__AGENT_DOWN__WHAT_WANTED;
     m.wanted = w;
     if (full || n->synced) send_down(n, &m);
+    w->from = w->to = NULL;
 }
 
 static void send_full(struct node *n) {
