@@ -195,6 +195,9 @@ static int read_request(struct volumes_request *q, struct agent *a, uint32_t met
             arena_unpack(&q->arena, &orlop__volume_list_request__descriptor, body, len);
         q->sizes = m && m->sizes && !*m->tenant; /* it would have all others' walked, too */
         tenant_full(m ? m->tenant : "", "", q->asker);
+        if (q->sizes && !usage_has_room(&a->core, "", true))
+            return err_say(err, -EAGAIN,
+                           "too many sizes are asked of this node at once: ask again");
         return threads_admit(&a->core.threads[CORE_LOOKS], q->asker, err);
     }
     q->create = arena_unpack(&q->arena, &orlop__volume_create_request__descriptor, body, len);
@@ -221,7 +224,8 @@ static void volumes_begin(struct agent *a, struct bus_stream *s, uint32_t method
     paths_state(&a->core.paths, "volumes", q->dir);
     bus_stream_accept(s, &volumes_ops, q);
     const char *name = q->remove ? q->remove->name : q->create ? q->create->name : q->asker;
-    core_queue(&a->core, q->remove ? CORE_REMOVALS : CORE_LOOKS, name, &q->work, run, done);
+    enum core_work kind = q->remove ? CORE_REMOVALS : q->sizes ? CORE_WALKS : CORE_LOOKS;
+    core_queue(&a->core, kind, name, &q->work, run, done);
 }
 
 /* ---- logs, exec ---- */

@@ -27,7 +27,7 @@
  *          it may scale down; what has outlived its successor is replaced, too, when its node is down
  *          services have priorities and preferences, and the cluster may pack and overcommit;
  *          a member keeps one key; `node.role == manager` means the schedulers' machines
- *          what may do everything by its docker.sock keeps to these; a tenant has few jobs, and lowers no limit in place
+ *          what may do everything by its docker.sock keeps to these; a tenant has few jobs, and changes nothing in place that runs
  *          one entry makes and assigns many tasks; a network is as large as its app needs it
  *          services have schedules, or scale by themselves
  *          one-offs do not come back with an app whose removal is taken back

@@ -145,7 +145,8 @@ void core_queue(struct core *c, enum core_work kind, const char *of, uv_work_t *
 void core_init_threads(struct core *c) {
     static const size_t places[] = {[CORE_TASKS] = THREADS_TASKS,
                                     [CORE_REMOVALS] = THREADS_REMOVALS,
-                                    [CORE_LOOKS] = THREADS_LOOKS};
+                                    [CORE_LOOKS] = THREADS_LOOKS,
+                                    [CORE_WALKS] = THREADS_WALKS};
     for (size_t i = 0; i < CORE_WORKS; i++) threads_init(&c->threads[i], c->loop, places[i]);
 }
 

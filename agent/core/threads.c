@@ -58,7 +58,7 @@ static void go_on(struct threads *t) {
 
 int threads_admit(const struct threads *t, const char *of, struct err *why) {
     size_t n = threads_waiting(t, of);
-    if (n < THREADS_WAITING_MAX) return 0;
+    if (n < THREADS_WAITING_MAX || !tenant_len(of)) return 0;
     return err_say(why, -EAGAIN, "%zu requests of tenant %.*s wait on this node already: ask again",
                    n, (int) tenant_len(of) - 1, of);
 }
@@ -74,7 +74,6 @@ void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_
 
 size_t threads_waiting(const struct threads *t, const char *of) {
     size_t n = 0;
-    if (!tenant_len(of)) return 0;
     list_each (it, &t->waiting)
         n += tenant_same(list_entry(it, struct threads_job, node)->share.app, of);
     return n;

@@ -22,8 +22,9 @@ enum {
     THREADS_IMAGES = 2,   /* requests for images, and their bytes: the store may be busy */
     THREADS_LOGS = 2,     /* logs that are opened, from their ends backwards */
     THREADS_LOOKS = 2,    /* what runs, and what there is */
-    THREADS_ALL =
-        2 * (THREADS_TASKS + THREADS_REMOVALS + THREADS_IMAGES + THREADS_LOGS + THREADS_LOOKS)
+    THREADS_WALKS = 2,    /* sizes and changes of files: as long as there are files */
+    THREADS_ALL = 2 * (THREADS_TASKS + THREADS_REMOVALS + THREADS_IMAGES + THREADS_LOGS +
+                       THREADS_LOOKS + THREADS_WALKS)
 };
 
 enum { THREADS_WAITING_MAX = 128 }; /* of one tenant in one kind, for threads_admit */
@@ -56,7 +57,7 @@ must_use int threads_admit(const struct threads *t, const char *of, struct err *
 /* OF: a full name (proto/tenant.h) of what is worked on; "": of nobody's. W's `data` is taken: it is J. */
 void threads_queue(struct threads *t, struct threads_job *j, const char *of, uv_work_t *w,
                    uv_work_cb run, uv_after_work_cb after);
-/* How many jobs of the tenant of OF have no thread yet; 0 for who is of none. */
+/* How many jobs of the tenant of OF have no thread yet; who are of none count together. */
 size_t threads_waiting(const struct threads *t, const char *of);
 
 #endif

@@ -84,9 +84,11 @@ static void *copy_all(struct arena *a, void *list, size_t n) {
     return to;
 }
 
-/* AppApplyRequest.in_place. Jobs may have the spec of before, so what is new is put beside it. */
+/* AppApplyRequest.in_place. Jobs may have the spec of before, so what is new is put beside it.
+ * Only administrators ask for it, and it is on the disk already: a budget would refuse this start and each later one. */
 static int amend(struct store_tables *t, struct astore_task *k, const Orlop__TaskSpec *to) {
     struct arena *a = &k->arena;
+    a->budget = a->used + TASK_BUDGET;
     Orlop__TaskSpec *spec = arena_alloc(a, sizeof *spec);
     Orlop__Service *s = arena_alloc(a, sizeof *s);
     if (!spec || !s) return -ENOMEM;

@@ -35,6 +35,7 @@ struct job {
     uv_work_t work;
     struct core *core;         /* NULL: it is done */
     struct bus_stream *stream; /* NULL: closed meanwhile */
+    atomic_bool unwanted;      /* the same, for the pool */
     struct arena arena;
     bool processes, accepted, without_values, sizes, changes;
     struct image_store *images;
@@ -76,7 +77,7 @@ static void add_process(pid_t pid, void *arg) {
 
 struct changes {
     const Orlop__Service *spec;
-    struct strv all;
+    struct strv all, layers;
     size_t bytes;
     uint32_t unlisted;
 };
@@ -106,16 +107,19 @@ static void add_change(void *ctx, char kind, const char *path) {
     c->bytes += strlen(path) + 4 * sizeof(char *);
     auto_free char *text = c->bytes < USAGE_BYTES / 2 ? mem_printf("%c%s", kind, path) : NULL;
     if (!text || strv_add(&c->all, text) < 0) c->unlisted++;
+    if (c->bytes >= USAGE_BYTES / 2) strv_fini(&c->layers); /* the rest is only counted */
 }
 
 static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsage *u) {
     char dir[PREPARE_PATH_MAX], upper[PREPARE_PATH_MAX + 16];
-    struct strv layers = {0};
     struct changes c = {.spec = s->mounted};
-    struct written w = {.layers = &layers, .each = j->changes ? add_change : NULL, .ctx = &c};
+    struct written w = {.layers = &c.layers,
+                        .unwanted = &j->unwanted,
+                        .each = j->changes ? add_change : NULL,
+                        .ctx = &c};
     snprintf(upper, sizeof upper, "%s/" PREPARE_ROOT,
              prepare_task_dir(&j->core->paths, u->task, dir));
-    if (j->changes && image_layers(j->images, s->mounted->image_digest, &layers, NULL) < 0)
+    if (j->changes && image_layers(j->images, s->mounted->image_digest, &c.layers, NULL) < 0)
         c.unlisted++;
     written_look(upper, &w);
     drop_bare_etc(&c.all);
@@ -126,7 +130,7 @@ static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsag
         u->n_changes++;
     if (j->changes) u->unlisted += c.unlisted + w.unseen + (uint32_t) (c.all.n - u->n_changes);
     strv_fini(&c.all);
-    strv_fini(&layers);
+    strv_fini(&c.layers);
 }
 
 static void read_one(struct job *j, const char *parent, const struct sandbox *s,
@@ -182,6 +186,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     (void) err;
     j->stream = NULL;
+    j->unwanted = true;
     if (!j->core) free_job(j);
 }
 
@@ -261,8 +266,9 @@ static const char *whose(const struct job *j) {
 }
 
 bool usage_has_room(const struct core *c, const char *app, bool files) {
-    return threads_waiting(&c->threads[CORE_LOOKS], app) <
-           (files ? USAGE_FILES_WAITING_MAX : USAGE_WAITING_MAX);
+    size_t waiting = threads_waiting(&c->threads[files ? CORE_WALKS : CORE_LOOKS], app);
+    if (!tenant_len(app)) return !files || waiting < THREADS_WAITING_MAX;
+    return waiting < (files ? USAGE_FILES_WAITING_MAX : USAGE_WAITING_MAX);
 }
 
 void usage_answer(struct core *c, struct image_store *images, struct bus_stream *s,
@@ -282,12 +288,12 @@ void usage_answer(struct core *c, struct image_store *images, struct bus_stream 
     if (r < 0) {
         bus_fail(s, -r, "%s",
                  r == -ENOMEM   ? "no memory"
-                 : r == -EAGAIN ? "too much is asked at once of a tenant's containers: ask again"
+                 : r == -EAGAIN ? "too much is asked at once of this node's containers: ask again"
                  : r == -EACCES ? "files are not for who may only look"
                                 : "the request does not decode");
         free_job(j);
         return;
     }
     bus_stream_accept(s, &ops, j);
-    core_queue(c, CORE_LOOKS, app, &j->work, run, done);
+    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_LOOKS, app, &j->work, run, done);
 }

@@ -60,7 +60,7 @@ static void walk(struct walk *k, int parent, const char *name, size_t len, unsig
         k->w->unseen += dir != -ENOENT;
         return;
     }
-    for (struct dirent *e; (e = readdir(d));)
+    for (struct dirent *e; !(k->w->unwanted && *k->w->unwanted) && (e = readdir(d));)
         if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
             visit(k, dir, e->d_name, len, depth);
     (void) closedir(d);

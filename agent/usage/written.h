@@ -7,6 +7,7 @@
 #ifndef ORLOP_AGENT_USAGE_WRITTEN_H
 #define ORLOP_AGENT_USAGE_WRITTEN_H
 
+#include <stdatomic.h>
 #include <stdint.h>
 
 #include "runtime/base/str.h"
@@ -18,7 +19,8 @@ struct written {
     /* KIND: 'A' it is new, 'C' changed, 'D' gone. A folder comes before what is in it. NULL: nobody wants to know. */
     void (*each)(void *ctx, char kind, const char *path);
     void *ctx;
-    uint64_t bytes; /* of its files */
+    const atomic_bool *unwanted; /* it ends when that is so; may be NULL */
+    uint64_t bytes;              /* of its files */
     uint32_t unseen;
 };
 

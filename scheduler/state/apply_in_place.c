@@ -119,24 +119,6 @@ static bool runs_on(const struct task *t) {
            t->want == ORLOP__WANT__WANT_RUN && rule_current(t);
 }
 
-/* 0 is no limit. */
-static bool is_lower(uint64_t before, uint64_t after) {
-    return after && (!before || after < before);
-}
-
-static uint64_t with_swap(const Orlop__Resources *r) {
-    return r->memory_swap_bytes ? (uint64_t) r->memory_swap_bytes : 2 * r->memory_limit_bytes;
-}
-
-static bool lowers_limits(const Orlop__Service *before, const Orlop__Service *after) {
-    static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
-    const Orlop__Resources *a = before->resources ? before->resources : &none,
-                           *b = after->resources ? after->resources : &none;
-    return is_lower(a->cpu_limit_millis, b->cpu_limit_millis) ||
-           is_lower(a->memory_limit_bytes, b->memory_limit_bytes) ||
-           is_lower(with_swap(a), with_swap(b));
-}
-
 static int check_running(const struct state *s, const struct task *t, const struct spec *p,
                          struct err *why) {
     const struct spec_service *def = spec_find(p, t->service->name);
@@ -145,10 +127,9 @@ static int check_running(const struct state *s, const struct task *t, const stru
     if (!def || p->app->n_services != 1 || rule_replicas(t->service) != 1 ||
         microvm_wanted(def->def))
         return err_say(why, -EBUSY, "%s is changed only while it is stopped", t->service->name);
-    /* The quota would count them at once; the kernel refuses a limit below what is in use, and the node may be away. */
-    if (*p->app->tenant && lowers_limits(t->def->def, def->def))
-        return err_say(why, -EBUSY,
-                       "%s is a tenant's, and gets lower limits only while it is stopped",
+    /* The quota would count lower limits at once, though the kernel may refuse them. And its node keeps each change. */
+    if (*p->app->tenant)
+        return err_say(why, -EBUSY, "%s is a tenant's, and is changed only while it is stopped",
                        t->service->name);
     for (size_t i = 0; !r && i < p->app->n_networks; i++)
         if (!p->app->networks[i]->external)

@@ -411,6 +411,24 @@ static void test_store_log_is_rewritten_and_stays_small(void **state) {
     astore_free(s);
 }
 
+/* Together more than a task may be made of. */
+static void test_store_takes_any_number_of_changes_in_place(void **state) {
+    static char large[4 << 20];
+    struct astore *s = open_store("boot-1");
+    struct wanted m;
+    (void) state;
+    memset(large, 'x', sizeof large - 1);
+    set_inc(s, 1);
+    for (uint64_t i = 0; i < 18; i++) {
+        make_wanted(&m, s, i, i + 1);
+        m.spec[0].revision = i + 1;
+        m.service.network_mode = large;
+        take(s, &m);
+    }
+    astore_free(s);
+    astore_free(open_store("boot-1"));
+}
+
 static void test_store_failed_write_is_staged_again(void **state) {
     (void) state;
     struct astore *s = open_store("a");
@@ -467,6 +485,7 @@ int main(void) {
         T(test_store_check_refuses_old_foreign_and_gapped_sets),
         T(test_store_end_and_attempts_survive),
         T(test_store_log_is_rewritten_and_stays_small),
+        T(test_store_takes_any_number_of_changes_in_place),
         T(test_store_failed_write_is_staged_again),
         T(test_store_nth_allocation_fails_cleanly),
     };

@@ -11,7 +11,7 @@
 #include "agent/core/core.h"
 #include "agent/usage/usage.h"
 
-enum { PATIENCE_MS = 120000, /* so that a failure ends */ HUNG_MAX = 16 };
+enum { PATIENCE_MS = 120000, /* so that a failure ends */ HUNG_MAX = 2 * THREADS_WAITING_MAX };
 
 static struct {
     struct core core;
@@ -111,13 +111,24 @@ static void test_a_tenant_leaves_room(void **state) {
 
 static void test_a_tenants_questions_do_not_pile_up(void **state) {
     (void) state;
-    queue_hung(CORE_LOOKS, "acme@shop", USAGE_FILES_WAITING_MAX); /* one has its thread */
+    queue_hung(CORE_WALKS, "acme@shop", USAGE_FILES_WAITING_MAX); /* one has its thread */
     assert_true(usage_has_room(&w.core, "acme@blog", true));
-    queue_hung(CORE_LOOKS, "acme@shop", 1);
+    queue_hung(CORE_WALKS, "acme@shop", 1);
     assert_false(usage_has_room(&w.core, "acme@blog", true));
     assert_true(usage_has_room(&w.core, "acme@blog", false));
     assert_true(usage_has_room(&w.core, "other@shop", true));
-    queue_quick(CORE_LOOKS, "other@shop");
+    queue_quick(CORE_WALKS, "other@shop");
+    queue_quick(CORE_LOOKS, "acme@shop");
+    assert_quick();
+}
+
+/* A viewer's, who is of no tenant. */
+static void test_walks_do_not_pile_up(void **state) {
+    (void) state;
+    queue_hung(CORE_WALKS, "", THREADS_WALKS + THREADS_WAITING_MAX);
+    assert_false(usage_has_room(&w.core, "shop", true));
+    assert_true(usage_has_room(&w.core, "shop", false));
+    queue_quick(CORE_LOOKS, "");
     assert_quick();
 }
 
@@ -125,8 +136,8 @@ static void test_a_tenants_questions_do_not_pile_up(void **state) {
 
 int main(void) {
     threads_make();
-    const struct CMUnitTest tests[] = {T(test_no_kind_of_work_waits_for_another),
-                                       T(test_a_tenant_leaves_room),
-                                       T(test_a_tenants_questions_do_not_pile_up)};
+    const struct CMUnitTest tests[] = {
+        T(test_no_kind_of_work_waits_for_another), T(test_a_tenant_leaves_room),
+        T(test_a_tenants_questions_do_not_pile_up), T(test_walks_do_not_pile_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -566,8 +566,8 @@ static struct err change_in_place(struct fixture *f, struct shop *s) {
     return tenancy_apply_one(f, &e);
 }
 
-/* It would keep what it has, while its quota counts less. */
-static void test_what_runs_gets_no_lower_limits_in_place(void **state) {
+/* It would keep what it has, while its quota counts less; and each change would take of the agent's memory. */
+static void test_what_runs_is_not_changed_in_place(void **state) {
     struct fixture *f = *state;
     struct shop s;
     assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
@@ -578,16 +578,14 @@ static void test_what_runs_gets_no_lower_limits_in_place(void **state) {
     struct task *t = tenancy_run_task(f, "acme@shop", 1);
     t->generation = t->service->generation;
     const Orlop__Resources before = s.resources;
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < 4; i++) {
         if (i == 0) s.resources.cpu_limit_millis--;
         if (i == 1) s.resources.memory_limit_bytes /= 2;
         if (i == 2) s.resources.memory_swap_bytes = (int64_t) s.resources.memory_limit_bytes;
-        assert_non_null(
-            strstr(change_in_place(f, &s).text, "lower limits only while it is stopped"));
+        if (i == 3) s.resources.memory_limit_bytes *= 2;
+        assert_non_null(strstr(change_in_place(f, &s).text, "changed only while it is stopped"));
         s.resources = before;
     }
-    s.resources.memory_limit_bytes *= 2;
-    assert_int_equal(change_in_place(f, &s).code, 0);
 }
 
 int main(void) {
@@ -627,7 +625,7 @@ int main(void) {
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_has_no_more_volumes_than_are_remembered,
                                         tenancy_setup, tenancy_teardown),
-        cmocka_unit_test_setup_teardown(test_what_runs_gets_no_lower_limits_in_place, tenancy_setup,
+        cmocka_unit_test_setup_teardown(test_what_runs_is_not_changed_in_place, tenancy_setup,
                                         tenancy_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
