@@ -26,7 +26,8 @@ static void test_vip_spreads_over_all_serving_tasks(void **state) {
 static void test_vip_to_itself_comes_from_the_gateway(void **state) {
     (void) state;
     bool itself = false;
-    for (int i = 0; i < 40; i++) {
+    /* One of nine: where the fast path has chosen the asker, the rules choose again. */
+    for (int i = 0; i < 40 || (!itself && i < 400); i++) {
         uint32_t from = 0;
         auto_fd int fd = world_connect(w.task[A1], SOCK_STREAM, VIP_WEB, 80);
         assert_true(fd >= 0);
