@@ -130,12 +130,18 @@ bool ignore_matches(const struct strv *patterns, const char *path) {
     return out;
 }
 
+/* The "/" behind this part of a pattern may be escaped, or one of a class. */
+static bool may_go_on(const char *part) {
+    const char *class = strrchr(part, '[');
+    return strchr(part, '\\') || (class && !strchr(class, ']'));
+}
+
 /* Both go from the front; "**" may be any number of folders. */
 static bool leads_below(const char *pattern, const char *dir) {
     for (;;) {
         size_t p = strcspn(pattern, "/"), d = strcspn(dir, "/");
         auto_free char *part = need(mem_strndup(pattern, p)), *name = need(mem_strndup(dir, d));
-        if (strstr(part, "**")) return true;
+        if (strstr(part, "**") || (pattern[p] && may_go_on(part))) return true;
         if (!glob_matches(part, name)) return false;
         if (!dir[d]) return pattern[p] != 0;
         if (!pattern[p]) return false; /* it means the folder as a whole, and was asked */

@@ -358,6 +358,8 @@ static void test_ignored_folders_may_have_more(void **state) {
         {"*\n!src/x", "src", true},     {"*\n!src/x", "lib", false},
         {"*\n!**/*.ts", "lib/a", true}, {"*\n!src/x", "src/x", false},
         {"*\n!src/*/y", "src/a", true}, {"node_modules", "node_modules", false},
+        {"*\n!a\\/x", "a", true},       {"*\n!a[/b]/x", "ab", true},
+        {"*\n![ab]/x", "c", false},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
