@@ -8,6 +8,7 @@
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "dump.h"
+#include "proto/unsure.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -28,6 +29,7 @@ struct ask {
     const ProtobufCMessageDescriptor *desc;
     void **ret;
     bool may_miss;   /* it is no error that there is none */
+    bool unsure;     /* an earlier try may have been done */
     struct err *why; /* NULL: a refusal ends the call */
     struct buf got;
 };
@@ -61,6 +63,7 @@ static void go_on(struct call *c) {
 static void settle(struct ask *a, const struct err *err) {
     struct call *c = a->call;
     struct err why = *err;
+    if (a->unsure) unsure_say(&why);
     if (a->why) *a->why = why;
     if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss)) {
         why.code = 0;
@@ -100,6 +103,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
         settle(a, err);
         return;
     }
+    a->unsure = a->unsure || unsure_is(err);
     a->orlop->coming -= a->got.len; /* it is starting */
     buf_reset(&a->got);
     (void) uv_timer_start(&a->timer, on_again, AGAIN_MS, 0);

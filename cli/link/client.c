@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "proto/unsure.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
@@ -287,14 +288,24 @@ static bool is_passing(const struct client *c, uint32_t method, int code) {
     return lost && is_repeatable(method);
 }
 
+static bool is_write(const ProtobufCMessage *request) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "request");
+    return f && f->descriptor == &orlop__request_id__descriptor;
+}
+
 int client_try(struct client *c, uint32_t method, const ProtobufCMessage *request,
                const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
                struct err *err) {
     int64_t deadline = 0; /* from the first failure: an answer may be held for long before */
-    for (;;) {
+    for (bool unsure = false;;) {
         int r = ask_once(c, method, request, desc, a, ret, err);
         if (!deadline) deadline = clock_mono_ms() + c->patience_ms;
-        if (!is_passing(c, method, r) || clock_mono_ms() >= deadline) return r;
+        if (!is_passing(c, method, r) || clock_mono_ms() >= deadline) {
+            if (r < 0 && unsure) unsure_say(err);
+            return r;
+        }
+        unsure = unsure || (is_write(request) && unsure_is(err));
         r = client_wait(c, RETRY_MS);
         if (r < 0) return err_say(err, r, "interrupted");
     }

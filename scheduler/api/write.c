@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/unsure.h"
 #include "runtime/base/mem.h"
 #include "scheduler/core/times.h"
 #include "scheduler/state/apply.h"
@@ -71,7 +72,7 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     else if (w->stream && status == -ENOSPC)
         bus_fail(w->stream, status, "the disk with the scheduler's log is full: nothing was done");
     else if (w->stream) /* it is done once, whoever is asked again */
-        bus_fail(w->stream, -EAGAIN, "it is not known whether this was done: ask again");
+        bus_fail(w->stream, -EAGAIN, UNSURE_TEXT);
     write_free(w);
 }
 

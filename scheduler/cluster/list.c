@@ -5,6 +5,7 @@
 #include "book.h"
 #include "cluster.h"
 #include "internal.h"
+#include "proto/unsure.h"
 #include "runtime/base/mem.h"
 
 enum { ANSWER_BYTES = 1 << 20 };
@@ -75,7 +76,7 @@ static void removal_applied(void *ctx, int status, uint64_t idx) {
     v.idx = idx;
     m.version = &v;
     if (r->stream && status < 0)
-        bus_fail(r->stream, -EAGAIN, "it is not known whether this was done: ask again");
+        bus_fail(r->stream, -EAGAIN, UNSURE_TEXT);
     else if (r->stream && state_member(&r->sched->state, r->id))
         bus_fail(r->stream, -EBUSY, "it is the only scheduler: let another one join first");
     else if (r->stream)

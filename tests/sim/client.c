@@ -11,6 +11,7 @@
 #include "check.h"
 #include "proto/arena.h"
 #include "proto/bus/bus.h"
+#include "proto/unsure.h"
 #include "runtime/base/mem.h"
 #include "sim.h"
 #include "tests/lib/manifest_text.h"
@@ -26,6 +27,7 @@ static struct {
     uint8_t *body; /* of the write under way; NULL: none */
     size_t len;
     bool asked;
+    bool unsure; /* of an earlier try */
 } client;
 
 static uint8_t client_id[16] = {7};
@@ -61,15 +63,17 @@ static void closed(void *ctx, struct bus_stream *s, const struct err *err) {
     if (got) result.code = 0;
     sim_trace("the answer: %d %s", result.code, result.text);
     if (unknown(result.code)) {
+        client.unsure = client.unsure || result.code != -EAGAIN || unsure_is(&result);
         again();
         return;
     }
+    if (client.unsure) unsure_say(&result);
     sim_say("the user's write %llu: %s", (unsigned long long) client.number,
             result.code ? result.text : "done");
-    check_answered(client_id, client.number, &result);
+    if (!result.code || !client.unsure) check_answered(client_id, client.number, &result);
     mem_free(client.body);
     client.body = NULL;
-    client.asked = false;
+    client.asked = client.unsure = false;
 }
 
 static struct bus_conn *next_up(void) {

@@ -11,6 +11,7 @@
 #include "bus.pb-c.h"
 #include "proto/arena.h"
 #include "proto/bus/bus.h"
+#include "proto/unsure.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -23,6 +24,7 @@ struct fake {
     atomic_bool isolated;
     bool applied;
     unsigned wiped; /* looks at that app */
+    unsigned full;  /* tries of that one */
     size_t big_sent;
     atomic_ullong imported, sum;
     char restored[64];
@@ -151,6 +153,9 @@ static void apply(struct fake *f, struct bus_stream *s, const uint8_t *body, siz
         bus_fail(s, EINVAL, "the image is not pinned");
     else if (strcmp(q->app->name, "wiped") == 0 && f->wiped < 3)
         bus_fail(s, EBUSY, "it is still being removed");
+    else if (strcmp(q->app->name, "full") == 0 && ++f->full <= 3)
+        bus_fail(s, f->full == 2 ? EAGAIN : ENOSPC,
+                 f->full == 2 ? UNSURE_TEXT : "nothing was done");
     else
         bus_answer_pb(s, &a.base);
     orlop__app_apply_request__free_unpacked(q, NULL);

@@ -293,6 +293,17 @@ static void test_up_of_what_fails_says_why(void **state) {
     assert_int_equal(fake_recreated(r->fake), 1);
 }
 
+static void test_a_refusal_of_a_second_try_says_nothing_of_the_first(void **state) {
+    struct rig *r = *state;
+    write_file(r, "compose.yaml", "name: full\nservices: {web: {image: x}}\n");
+    assert_int_not_equal(verb(r, "up -d"), 0);
+    assert_non_null(strstr(r->err, "nothing was done"));
+    assert_null(strstr(r->err, "not known"));
+    assert_int_not_equal(verb(r, "up -d"), 0);
+    assert_non_null(strstr(r->err, "it is not known whether an earlier try was done; the last one "
+                                   "failed: nothing was done"));
+}
+
 static void test_up_wait_sees_what_fails_at_once(void **state) {
     struct rig *r = *state;
     write_file(r, "compose.yaml", "name: brief\nservices: {web: {image: x}}\n");
@@ -714,6 +725,7 @@ int main(void) {
         T(test_an_empty_secret_is_a_mistake),
         T(test_a_context_that_is_removed_is_not_in_use),
         T(test_up_of_what_fails_says_why),
+        T(test_a_refusal_of_a_second_try_says_nothing_of_the_first),
         T(test_up_wait_sees_what_fails_at_once),
         T(test_up_recreates_what_is_named_not_what_it_depends_on),
         T(test_up_without_the_image_names_the_place),
