@@ -49,7 +49,7 @@ static void within_wanted(const struct change *c) {
     }
     if (!rule_beside(svc, c->task->slot, c->task)) return;
     const struct task *serves = rule_beside(svc, c->task->slot, c->task);
-    if (rule_displaced(serves)) return;
+    if (rule_displaced(serves) || rule_abandoned(serves)) return;
     if (!update_starts_first(serves) || doubled > update_budget(&check_truth, svc, NULL))
         sim_violated("I22", "task %s created beside another: %u of %s are", c->task->id, doubled,
                      svc->name);
