@@ -29,7 +29,7 @@ function(orlop_fuzz_target name source)
     return()
   endif()
   add_executable(${name} ${source})
-  target_link_libraries(${name} PRIVATE orlop_options ${ARGN} -fsanitize=fuzzer)
+  target_link_libraries(${name} PRIVATE orlop_options ${ARGN} fuzz_chance -fsanitize=fuzzer)
   add_test(NAME fuzz/${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${PROJECT_BINARY_DIR} ${name}
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(fuzz/${name} PROPERTIES LABELS fuzz TIMEOUT 3600)

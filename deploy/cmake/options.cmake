@@ -1,6 +1,7 @@
 # Warning, hardening and sanitizer flags, each an interface target. tests/check/hardening reads the
 # built ELFs and proves that they arrived.
 option(ORLOP_WERROR "Warnings are errors (CI)" OFF)
+option(ORLOP_FUZZ_NUMBERS "Fuzzers learn from compared numbers; no run is like another then" OFF)
 option(ORLOP_DEBUG_INFO "For debuggers, in release builds" ON)
 set(ORLOP_SANITIZE "" CACHE STRING "'' | address | thread")
 
@@ -50,6 +51,9 @@ elseif(ORLOP_SANITIZE STREQUAL "address")
   endif()
   target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer
     -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
+  # Compared numbers and the depth of the stack have addresses in them, which differ from run to run.
+  target_compile_options(orlop_generated_options INTERFACE
+    $<$<NOT:$<BOOL:${ORLOP_FUZZ_NUMBERS}>>:-fno-sanitize-coverage=trace-cmp,stack-depth>)
   target_compile_definitions(orlop_generated_options INTERFACE __SANITIZE_ADDRESS__=1) # as GCC says it
   target_link_options(orlop_generated_options INTERFACE -fsanitize=address,undefined)
 else()

@@ -1,3 +1,8 @@
+if(ORLOP_SANITIZE STREQUAL "address")
+  add_library(fuzz_chance OBJECT chance.c) # without a sanitizer, which calls it before it has begun
+  target_link_options(fuzz_chance INTERFACE -Wl,--wrap=getauxval,--wrap=getrandom)
+endif()
+
 # One line a target; built under the preset asan only.
 orlop_fuzz_target(fuzz_bus_conn fuzz_bus_conn.c orlop_bus orlop_proto)
 orlop_fuzz_target(fuzz_bus_frame fuzz_bus_frame.c orlop_bus orlop_proto)
