@@ -22,14 +22,19 @@ void rec__act(struct rec *r, enum rec_action_kind kind, struct task *t, int arg)
     r->out->v[r->out->n++] = (struct rec_action){kind, t, arg};
 }
 
+/* For each text of a status: the scheduler refuses a message with one that is no UTF-8, and this node's session with it. */
+static void make_tellable(char *text) {
+    if (str_is_utf8(text, strlen(text))) return;
+    for (char *p = text; *p; p++) /* a path of any bytes, or a character that was cut */
+        if ((unsigned char) *p >= 0x80) *p = '?';
+}
+
 void rec__say(struct task *t, const char *fmt, ...) {
     va_list ap;
     va_start(ap, fmt);
     vsnprintf(t->reason, sizeof t->reason, fmt, ap);
     va_end(ap);
-    if (str_is_utf8(t->reason, strlen(t->reason))) return;
-    for (char *p = t->reason; *p; p++) /* a path of any bytes, or a character that was cut */
-        if ((unsigned char) *p >= 0x80) *p = '?';
+    make_tellable(t->reason);
 }
 
 /* ---- events ---- */
@@ -101,6 +106,7 @@ static void on_prepared(struct rec *r, struct task *t, const struct rec_event *e
     t->pending &= ~(unsigned) TASK_PENDING_PREPARE;
     t->run.made = MADE_PREPARED;
     if (ev->text) snprintf(t->command, sizeof t->command, "%s", ev->text);
+    make_tellable(t->command);
     if (t->state != TASK_PREPARING) {
         rec__discard(r, t);
         return;
@@ -177,6 +183,7 @@ static void on_health(struct rec *r, struct task *t, const struct rec_event *ev)
     t->run.health = ev->health;
     if (t->run.health == ORLOP__HEALTH__HEALTH_HEALTHY) t->was_healthy = false;
     snprintf(t->run.health_output, sizeof t->run.health_output, "%s", ev->text ? ev->text : "");
+    make_tellable(t->run.health_output);
     if (!changed) return;
     rec__act(r, REC_NOTE, t, 0);
     rec__act(r, REC_STATUS, t, 0);

@@ -328,6 +328,23 @@ static void test_health_is_probed_and_told(void **state) {
     assert_string_equal(node_status_of(&n, "1.6.0")->health_output, "it is broken");
 }
 
+/* One status that does not decode would end the session, and every later one. */
+static void test_a_character_that_is_cut_is_told_all_the_same(void **state) {
+    (void) state;
+    char name[256] = "a", *test[] = {(char[]){"CMD"}, name};
+    for (size_t i = 1; i < 200; i += 2) memcpy(name + i, "\u00e9", 2);
+    Orlop__TaskSpec *t = node_task(&n, "1.6.0", "web", "sleep 1000");
+    Orlop__Healthcheck h = ORLOP__HEALTHCHECK__INIT;
+    h.test = test;
+    h.n_test = 2;
+    h.interval_ms = 10;
+    h.retries = 1;
+    t->spec->healthcheck = &h;
+    node_want(&n, t);
+    assert_true(node_until(&n, is_unhealthy, NULL));
+    assert_non_null(strstr(node_status_of(&n, "1.6.0")->health_output, "not found"));
+}
+
 static void note_as_healthy(const char *task) {
     char dir[PATHS_FULL_MAX];
     struct err err = {0};
@@ -569,6 +586,7 @@ int main(void) {
         T(test_halt_and_start_again_without_a_scheduler),
         T(test_reboot_starts_what_should_run),
         T(test_health_is_probed_and_told),
+        T(test_a_character_that_is_cut_is_told_all_the_same),
         T(test_health_after_a_reboot_does_not_wait_for_the_first_probe),
         T(test_health_check_may_print_much),
         T(test_largest_service_that_is_admitted_starts),
