@@ -26,13 +26,23 @@ static int pack(const char *path, int top, int out) {
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : say_left_out(left_out);
 }
 
-static int unpack(const char *path, bool owners, int in) {
+static int unpack(const char *from, const char *path, bool owners, int in) {
+    char name[TREE_NAME_MAX];
     struct err err = {0};
     size_t left_out;
-    const struct tree_unpack how = {.in = in, .root = -1, .to = path, .owners = owners};
+    const struct tree_unpack how = {
+        .in = in, .root = -1, .to = path, .name = tree_name_of(from, name), .owners = owners};
     int r = tree_unpack(&how, &left_out, &err);
     if (r == -ENODATA) return EXIT_FAILED; /* the other end has said why */
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : say_left_out(left_out);
+}
+
+static int pass(const char *from, int in, int out) {
+    char name[TREE_NAME_MAX];
+    struct err err = {0};
+    int r = tree_pass(in, out, tree_name_of(from, name), &err);
+    if (r == -ENODATA || r == -EPIPE) return EXIT_FAILED; /* that end has said why */
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : EXIT_OK;
 }
 
 /* *RET_CHILD: in the child, its end of the pipe; else -1. */
@@ -59,9 +69,15 @@ int transfer_read(const char *path, bool follow, struct transfer *ret) {
     return r;
 }
 
-int transfer_write(const char *path, bool owners, struct transfer *ret) {
+int transfer_write(const char *from, const char *path, bool owners, struct transfer *ret) {
     int in, r = begin(false, ret, &in);
-    if (!r && in >= 0) _exit(unpack(path, owners, in));
+    if (!r && in >= 0) _exit(unpack(from, path, owners, in));
+    return r;
+}
+
+int transfer_pass(const char *from, int in, struct transfer *ret) {
+    int out, r = begin(true, ret, &out);
+    if (!r && out >= 0) _exit(pass(from, in, out));
     return r;
 }
 

@@ -20,8 +20,11 @@ struct transfer {
 
 /* A file of ours as a tar: read it from *RET. 0 or an exit code. */
 must_use int transfer_read(const char *path, bool follow, struct transfer *ret);
-/* A tar becomes PATH, or gets into it when that is a folder. OWNERS: as the tar says; else all is ours. */
-must_use int transfer_write(const char *path, bool owners, struct transfer *ret);
+/* The tar of a container's FROM becomes PATH, or gets into it when that is a folder. OWNERS: as the tar says; else all
+ * is ours. */
+must_use int transfer_write(const char *from, const char *path, bool owners, struct transfer *ret);
+/* The same tar comes by IN, which is borrowed: read it from *RET, as far as it has nothing but FROM. */
+must_use int transfer_pass(const char *from, int in, struct transfer *ret);
 /* After the last byte. An exit code; the reason was printed. */
 int transfer_end(struct transfer *t);
 

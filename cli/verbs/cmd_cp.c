@@ -77,7 +77,7 @@ static int from_container(struct cli *cli, const struct cp *x, const char *from,
     if (str_eq(to, "-") && isatty(STDOUT_FILENO))
         return cli_fail(EXIT_USAGE, "a tar is nothing for a terminal: '> FILE'");
     if (str_eq(to, "-")) return copy(cli, x, from, false, STDOUT_FILENO);
-    int r = transfer_write(to, x->owners, &t);
+    int r = transfer_write(remote_path(from), to, x->owners, &t);
     return r ? r : between(cli, x, from, false, &t);
 }
 
@@ -99,7 +99,12 @@ static int across(struct cli *cli, const struct cp *x, const char *from, const c
         _exit(copy(cli, x, from, false, ends[1]));
     }
     fd_close(&ends[1]);
-    return between(cli, x, to, true, &t);
+    struct transfer checked;
+    int r = transfer_pass(remote_path(from), t.fd, &checked);
+    fd_close(&t.fd);
+    if (!r) r = between(cli, x, to, true, &checked);
+    int other = transfer_end(&t);
+    return r ? r : other;
 }
 
 int cmd_cp(struct cli *cli, int argc, char **argv) {

@@ -31,15 +31,19 @@ void tree_tell_left_out(size_t n, int fd);
 struct tree_unpack {
     int in;   /* the tar, to its end; borrowed */
     int root; /* of a container, where TO is; -1: TO is ours, and no symlink below it is followed */
-    const char *to;  /* a folder that is there gets what comes; else it becomes that */
-    bool into;       /* it must be a folder that is there */
-    bool changes;    /* DIR/.wh.NAME takes NAME away, with all that is in it */
-    bool owners;     /* as the tar says, with the setuid bits; else they are the caller's */
+    const char *to;   /* a folder that is there gets what comes; else it becomes that */
+    const char *name; /* what was asked for, by tree_name_of: all else is refused; NULL, ".": any */
+    bool into;        /* it must be a folder that is there */
+    bool changes;     /* DIR/.wh.NAME takes NAME away, with all that is in it */
+    bool owners;      /* as the tar says, with the setuid bits; else they are the caller's */
     bool disks_only; /* nothing is made in a tmpfs: its pages would count for the caller's cgroup */
 };
 
 /* -ENODATA: not all of it came, or nothing. */
 must_use int tree_unpack(const struct tree_unpack *u, size_t *ret_left_out, struct err *err);
+
+/* The tar goes from IN to OUT, both borrowed, as far as it has nothing beside NAME, which is as tree_unpack's. */
+must_use int tree_pass(int in, int out, const char *name, struct err *err);
 
 /* What PATH is called in a tar: "/a/b" and "/a/b/" are b; what ends in "/." or is the root itself is ".", which means
  * what is in it. The result is BUF, or constant. */

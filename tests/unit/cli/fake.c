@@ -14,6 +14,7 @@
 #include "proto/unsure.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "runtime/tree/tar.h"
 
 struct fake {
     uv_loop_t loop;
@@ -459,6 +460,29 @@ static void restore_end(void *ctx, struct bus_stream *s) {
 static const struct bus_stream_ops restore_ops = {.data = restore_data, .end = restore_end};
 static const struct bus_stream_ops import_ops = {.data = import_data, .end = import_end};
 
+/* Whatever is asked for: an empty file called "planted". */
+static void on_copy(struct bus_stream *s) {
+    static const struct bus_stream_ops nobody = {0};
+    static const struct tar_member planted = {.type = '0', .path = "planted", .mode = 0644};
+    static const char end[2 * TAR_BLOCK];
+    Orlop__ExecOutput m = ORLOP__EXEC_OUTPUT__INIT;
+    Orlop__ExecExit exit = ORLOP__EXEC_EXIT__INIT;
+    struct buf tar;
+    buf_init(&tar, 4 * TAR_BLOCK);
+    ensure(tar_put(&tar, &planted) == 0 && buf_add(&tar, end, sizeof end) == 0);
+    bus_stream_accept(s, &nobody, NULL);
+    m.what_case = ORLOP__EXEC_OUTPUT__WHAT_STARTED;
+    m.started = true;
+    ensure(bus_send_pb(s, &m.base) == 0);
+    m.what_case = ORLOP__EXEC_OUTPUT__WHAT_OUT;
+    m.out = (ProtobufCBinaryData){tar.len, (uint8_t *) tar.data};
+    ensure(bus_send_pb(s, &m.base) == 0);
+    m.what_case = ORLOP__EXEC_OUTPUT__WHAT_EXIT;
+    m.exit = &exit;
+    bus_answer_pb(s, &m.base);
+    buf_fini(&tar);
+}
+
 static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const uint8_t *body,
                    size_t len) {
     Orlop__WriteAnswer written = ORLOP__WRITE_ANSWER__INIT;
@@ -518,6 +542,9 @@ static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const 
     case ORLOP__METHOD__EXEC:
         exec_open(f, s, body, len);
         break;
+    case ORLOP__METHOD__COPY:
+        on_copy(s);
+        return;
     case ORLOP__METHOD__IMAGE_IMPORT:
         f->imported = f->sum = 0;
         bus_stream_accept(s, &import_ops, f);

@@ -709,6 +709,15 @@ static void test_import_packs_a_directory(void **state) {
     assert_int_equal(fake_imported(r->fake) % 512, 0);
 }
 
+static void test_cp_takes_no_other_file_than_was_asked_for(void **state) {
+    struct rig *r = *state;
+    assert_int_equal(verb(r, "cp web:/var/log/app.log ."), 1);
+    assert_non_null(strstr(r->err, "'planted' has come, which was not asked for"));
+    assert_int_equal(access("planted", F_OK), -1);
+    assert_int_equal(verb(r, "cp web:/planted ."), 0);
+    assert_int_equal(access("planted", F_OK), 0);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -750,6 +759,7 @@ int main(void) {
         T(test_closed_output_is_no_error),
         T(test_import_sends_every_byte_of_a_file),
         T(test_import_packs_a_directory),
+        T(test_cp_takes_no_other_file_than_was_asked_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,10 +46,12 @@ static void holds(const char *path, const char *text) {
 }
 
 static bool changes;
+static const char *asked;
 
 static int unpack(int in, int root, const char *to, struct err *err) {
     size_t left_out;
-    const struct tree_unpack how = {.in = in, .root = root, .to = to, .changes = changes};
+    const struct tree_unpack how = {
+        .in = in, .root = root, .to = to, .name = asked, .changes = changes};
     return tree_unpack(&how, &left_out, err);
 }
 
@@ -153,6 +155,54 @@ static void test_never_leaves(void **state) {
     member(&b, '0', "/etc/own", "", "below");
     assert_int_equal(take(&b, -1, "in", &err), 0);
     holds("in/etc/own", "below");
+    buf_fini(&b);
+}
+
+/* The file "tar" through tree_pass, and what has passed into the folder "passed". */
+static int pass(struct err *err) {
+    struct err cut = {0};
+    auto_fd int in = open("tar", O_RDONLY | O_CLOEXEC);
+    auto_fd int out = open("out", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const char *name = steal_ptr(&asked);
+    int r = tree_pass(in, out, name, err);
+    assert_int_equal(lseek(out, 0, SEEK_SET), 0);
+    assert_int_equal(unpack(out, -1, "passed", &cut), r < 0 ? -ENODATA : 0);
+    asked = name;
+    return r;
+}
+
+static void test_takes_nothing_beside_what_was_asked_for(void **state) {
+    static const struct {
+        char type;
+        const char *path, *link;
+    } others[] = {{'0', ".profile", ""}, {'0', "./.profile", ""}, {'0', "logs2/a", ""},
+                  {'2', "log", "x"},     {'5', ".", ""},          {'1', "logs/own", ".profile"}};
+    char path[256] = "logs/";
+    struct buf b;
+    struct err err = {0};
+    (void) state;
+    buf_init(&b, 1 << 20);
+    assert_int_equal(mkdir("in", 0755) | mkdir("passed", 0755), 0);
+    put("in/.profile", "safe");
+    put("passed/.profile", "safe");
+    asked = "logs";
+    for (size_t i = 0; i < array_len(others); i++) {
+        member(&b, '0', "logs/a", "", "wanted");
+        member(&b, others[i].type, others[i].path, others[i].link, "");
+        assert_int_equal(take(&b, -1, "in", &err), -EBADMSG);
+        assert_non_null(strstr(err.text, "not asked for"));
+        assert_int_equal(pass(&err), -EBADMSG);
+    }
+    memset(path + strlen(path), 'n', 200); /* with a header of its own */
+    member(&b, '0', path, "", "long");
+    member(&b, '1', "logs/b", path, "");
+    assert_int_equal(take(&b, -1, "in", &err), 0);
+    assert_int_equal(pass(&err), 0);
+    asked = NULL;
+    holds("in/logs/b", "long");
+    holds("passed/logs/b", "long");
+    holds("in/.profile", "safe");
+    holds("passed/.profile", "safe");
     buf_fini(&b);
 }
 
@@ -303,6 +353,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_goes_where_cp_puts_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_never_leaves, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_takes_nothing_beside_what_was_asked_for, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_makes_folders_that_are_not_named, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_stays_in_the_root, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_hard_links, set_up, tear_down),
