@@ -26,7 +26,7 @@ static json_t *config_of(const json_t *doc) {
                              *const others[] = {"Env",    "Cmd",     "Entrypoint", "ExposedPorts",
                                                 "Labels", "Volumes", "Healthcheck"};
     const json_t *from = json_object_get(doc, "config");
-    json_t *config = from ? json_deep_copy(from) : json_object();
+    json_t *config = json_is_object(from) ? json_deep_copy(from) : json_object();
     need(config);
     for (size_t i = 0; i < array_len(texts); i++)
         take(config, texts[i], from, texts[i], json_string(""));

@@ -49,9 +49,12 @@ int main(int argc, char *argv[]) {
     if (argc == 3 && str_eq(argv[1], "--own")) {
         r = be_worker(argv[2], DOOR, NULL, &err);
     } else if ((argc == 3 || argc == 5) && str_eq(argv[1], "--for")) {
-        r = be_worker(argv[2], -1, argc == 5 ? argv + 3 : NULL, &err);
+        r = worker_bound(WORKER_MIB, &err);
+        if (r == 0) r = be_worker(argv[2], -1, argc == 5 ? argv + 3 : NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--for-tenant")) {
-        r = setpriority(PRIO_PROCESS, 0, NICEST) < 0 ? -errno : be_worker(argv[2], -1, NULL, &err);
+        r = setpriority(PRIO_PROCESS, 0, NICEST) < 0 ? -errno
+                                                     : worker_bound(WORKER_TENANT_MIB, &err);
+        if (r == 0) r = be_worker(argv[2], -1, NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--builder")) {
         r = be_builder(argv[2], &err);
     } else {

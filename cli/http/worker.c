@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <malloc.h>
+#include <pthread.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "docker.h"
@@ -25,6 +27,27 @@ struct worker {
     unsigned quiet_ms;
     bool lost;
 };
+
+#if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
+enum { HAS_SHADOW = true }; /* which is larger than any limit */
+#else
+enum { HAS_SHADOW = false };
+#endif
+
+/* A body takes up to eighty times its size as JSON, and many are kept: no limit of each bounds them all. Stacks count,
+ * too, and the bus has a thread for each processor. */
+int worker_bound(size_t mib, struct err *err) {
+    enum { STACK_BYTES = 256 << 10 };
+    const struct rlimit most = {mib << 20, mib << 20};
+    pthread_attr_t threads;
+    if (HAS_SHADOW) return 0;
+    (void) pthread_attr_init(&threads); /* cannot fail, nor can the next */
+    (void) pthread_attr_setstacksize(&threads, STACK_BYTES);
+    int r = -pthread_setattr_default_np(&threads);
+    (void) pthread_attr_destroy(&threads);
+    if (r == 0 && setrlimit(RLIMIT_DATA, &most) < 0 && errno != EPERM) r = -errno; /* it has less */
+    return r < 0 ? err_set(err, r, "limit its memory") : 0;
+}
 
 int worker_confine(const char *api, struct err *err) {
     const struct confinement c = {

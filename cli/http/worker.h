@@ -8,9 +8,15 @@
 #ifndef ORLOP_CLI_HTTP_WORKER_H
 #define ORLOP_CLI_HTTP_WORKER_H
 
+#include <stddef.h>
+
 #include "runtime/base/err.h"
 
-enum { WORKER_IDLE_S = 60 };
+enum { WORKER_IDLE_S = 60, WORKER_MIB = 1024, WORKER_TENANT_MIB = 256 };
+
+/* It ends when it would need more memory than MIB, and cannot take that back once it is confined. Before there is a
+ * second thread. */
+must_use int worker_bound(size_t mib, struct err *err);
 
 /* Give up all rights but to connect to the socket API. To be called before there is a second thread; goes on in a child. */
 must_use int worker_confine(const char *api, struct err *err);

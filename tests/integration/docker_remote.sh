@@ -62,6 +62,10 @@ expect_match "a viewer" '"PASSWORD="' "$(ask viewer /containers/ours-box-1/json)
 expect_match "a viewer changes nothing" " 403$" "$(ask viewer /containers/ours-box-1/pause -X POST)"
 expect_match "a tenant finds no other" " 404$" "$(ask acme /containers/ours-box-1/json)"
 expect "who gets the processor last" 19 "$(ps -o ni= -p "$(pgrep -nf "^orlop-http --for-tenant $test_dir/")" | xargs)"
+if ! grep -qa '__[at]san_init' "$ORLOP_BUILD/cli/http/orlop-http"; then # a sanitizer's shadow is larger than any limit
+    expect "the memory of a tenant's worker" $((256 << 20)) \
+        "$(prlimit --data -o HARD --noheadings --raw -p "$(pgrep -nf "^orlop-http --for-tenant $test_dir/")")"
+fi
 expect_match "a tenant's info" '"Containers":1,' "$(ask acme /info)"
 expect "by a name" "OK 200" "$(host=orlop.example ask viewer /_ping --resolve orlop.example:2376:127.0.0.1)"
 expect_match "without a certificate" "only who has joined.* 403$" \
