@@ -239,6 +239,26 @@ static int list_one(struct image_store *s, const char *hex, struct image_info *r
     return add_names(s, hex, &ret->names);
 }
 
+/* What tenants pull has no name, and they choose what is in it: the list has to fit into one message all the same. */
+static int shorten(struct image_info *i, size_t *room) {
+    enum { LABELS_BYTES = 16 << 10, LAYER_BYTES = IMAGE_DIGEST_MAX + sizeof(char *) };
+    struct strv kept = {0};
+    size_t own = LABELS_BYTES;
+    int r = 0;
+    if (i->layers.n * LAYER_BYTES > *room) strv_fini(&i->layers);
+    *room -= i->layers.n * LAYER_BYTES;
+    for (size_t k = 0; r == 0 && k < i->labels.n; k++) {
+        size_t bytes = strlen(i->labels.v[k]) + sizeof(char *);
+        if (bytes > own || bytes > *room) continue;
+        own -= bytes;
+        *room -= bytes;
+        r = strv_add(&kept, i->labels.v[k]);
+    }
+    strv_fini(&i->labels);
+    i->labels = kept;
+    return r;
+}
+
 static bool seen(const struct image_index *x, size_t i) {
     for (size_t k = 0; k < i; k++)
         if (str_eq(x->v[k].hex, x->v[i].hex)) return true;
@@ -247,7 +267,7 @@ static bool seen(const struct image_index *x, size_t i) {
 
 int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, struct err *err) {
     struct image_index x = {0};
-    size_t n = 0;
+    size_t n = 0, room = 1 << 20; /* for labels and layers of those without a name */
     pthread_mutex_lock(&s->mutex);
     int r = image__index_copy(&s->index, &x);
     pthread_mutex_unlock(&s->mutex);
@@ -257,7 +277,9 @@ int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, st
     for (size_t i = 0; r == 0 && i < x.n; i++) {
         if (seen(&x, i)) continue;
         r = list_one(s, x.v[i].hex, &list[n]);
-        n += r == 0;
+        if (r < 0) break;
+        if (!list[n].names.n) r = shorten(&list[n], &room);
+        n++;
     }
     image__index_fini(&x);
     if (r < 0) {

@@ -107,6 +107,7 @@ int archive_fd(const struct buf *b) {
 
 void archive_image_init(struct archive_image *im, const struct tar_entry *entries, size_t n) {
     im->arch = image__arch();
+    im->labels = NULL;
     buf_init(&im->layer, 64 << 20);
     buf_init(&im->config, 8 << 20);
     buf_init(&im->manifest, 8 << 20);
@@ -120,9 +121,10 @@ void archive_image_describe(struct archive_image *im, const char *name) {
     ensure(image__hash_bytes(im->layer.data, im->layer.len, im->layer_hex) == 0);
     buf_printf(&im->config,
                "{\"architecture\":\"%s\",\"os\":\"linux\",\"created\":\"2024-02-03T04:05:06Z\","
-               "\"config\":{\"Cmd\":[\"/bin/run\"],\"Env\":[\"A=b\"]},"
+               "\"config\":{\"Cmd\":[\"/bin/run\"],\"Env\":[\"A=b\"]%s%s%s},"
                "\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:%s\"]}}",
-               im->arch, im->diff_hex);
+               im->arch, im->labels ? ",\"Labels\":{" : "", im->labels ? im->labels : "",
+               im->labels ? "}" : "", im->diff_hex);
     ensure(image__hash_bytes(im->config.data, im->config.len, im->config_hex) == 0);
     buf_printf(&im->manifest,
                "{\"schemaVersion\":2,\"config\":{\"mediaType\":\"%s\",\"digest\":\"sha256:%s\","

@@ -34,7 +34,8 @@ int archive_fd(const struct buf *b); /* a memfd at its start */
 struct archive_image {
     struct buf layer, config, manifest, index;
     char layer_hex[65], diff_hex[65], config_hex[65], manifest_hex[65];
-    const char *arch; /* of its config: this machine's, unless a test says otherwise */
+    const char *arch;   /* of its config: this machine's, unless a test says otherwise */
+    const char *labels; /* members of a JSON object; NULL: it has none */
 };
 void archive_image_init(struct archive_image *im, const struct tar_entry *entries, size_t n);
 void archive_image_describe(struct archive_image *im,

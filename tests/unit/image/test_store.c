@@ -43,6 +43,8 @@ static struct test_store *store_of(void **state) {
     return *state;
 }
 
+static const char *labels; /* of those that are put */
+
 /* An image of one file with this text; its digest. */
 static void put(struct test_store *t, const char *name, const char *text,
                 char ret[static IMAGE_DIGEST_MAX]) {
@@ -51,6 +53,7 @@ static void put(struct test_store *t, const char *name, const char *text,
     struct image_info info = {0};
     struct err err = {0};
     archive_image_init(&im, &(struct tar_entry){'0', "file", .data = text}, 1);
+    im.labels = labels;
     archive_image_describe(&im, NULL);
     buf_init(&tar, 1 << 20);
     archive_image_tar(&im, &tar);
@@ -465,11 +468,33 @@ static void test_index_that_is_no_file_is_not_opened(void **state) {
     }
 }
 
+static void test_large_labels_are_listed_of_images_with_a_name_alone(void **state) {
+    struct test_store *t = store_of(state);
+    char digest[IMAGE_DIGEST_MAX];
+    struct image_info *list = NULL;
+    size_t n = 0;
+    auto_free char *text = mem_printf("\"large\":\"%20000s\",\"small\":\"1\"", "");
+    labels = text;
+    put(t, "app", "1", digest);
+    put(t, "app", "2", digest); /* the first has no name any more */
+    labels = NULL;
+    assert_int_equal(image_list(t->store, &list, &n, NULL), 0);
+    assert_int_equal(n, 2);
+    for (size_t i = 0; i < n; i++) {
+        assert_int_equal(list[i].labels.n, str_eq(list[i].digest, digest) ? 2 : 1);
+        assert_true(strv_has(&list[i].labels, "small=1"));
+        assert_int_equal(list[i].layers.n, 1);
+        image_info_fini(&list[i]);
+    }
+    mem_free(list);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_resolve_by_name_digest_and_prefix),
         T(test_import_under_a_taken_name_moves_it),
+        T(test_large_labels_are_listed_of_images_with_a_name_alone),
         T(test_remove_takes_what_nothing_names),
         T(test_remove_never_takes_what_a_task_uses),
         T(test_removed_image_gets_no_name),
