@@ -346,7 +346,7 @@ static void share_chains(struct buf *out, const struct net__state *loaded,
                        " %c%u meta mark set meta %cifgroup . meta mark map @owners\n"
                        "add rule inet " TABLE
                        " %c%u add @conns { meta mark ct count over %u } goto over\n"
-                       "add rule inet " TABLE " %c%u meta mark set 0\n",
+                       "add rule inet " TABLE " %c%u meta mark set 0 goto counted\n",
                        *way, last, *way, last, *way, last, *way, last, NET__SHARE_PARTS, *way, last,
                        *way, *way, last, last, *way, last);
     }

@@ -340,6 +340,21 @@ static void retry(struct buf *out, const struct net_config *cfg) {
                cfg->no_timeouts ? "" : "    ct timeout set \"unanswered\"\n");
 }
 
+/* A tenant's connection that has ended counts no more, but would keep its place in the kernel's only table for two
+ * minutes: some thousand a second would leave none for others. A connection has one set of timeouts, so those that were
+ * led to a task have that of `retry` again. */
+static void end_soon(struct buf *out, const struct net_config *cfg) {
+#define ENDED "protocol tcp; l3proto ip; policy = { time_wait : 2, close : 2"
+    if (!cfg->no_timeouts)
+        buf_puts(out, "  ct timeout ended { " ENDED " }; }\n"
+                      "  ct timeout ended_or_unanswered { " ENDED ", syn_sent : 1 }; }\n");
+    buf_printf(out, "  chain counted {\n%s  }\n",
+               cfg->no_timeouts
+                   ? ""
+                   : "    ct status dnat ct timeout set \"ended_or_unanswered\" return\n"
+                     "    ct timeout set \"ended\"\n");
+}
+
 /* Each question for a name is a connection, which would be remembered for half a minute: a program that asks 300 times
  * a second would have its tenant's share for that alone. */
 static void ask_name(struct buf *out, const struct net_config *cfg) {
@@ -482,6 +497,7 @@ void net__rules_chains(struct buf *out, const struct net_config *cfg, const stru
     buf_puts(out, far(own, far_maps));
     guard(out, own, &own_judge);
     retry(out, cfg);
+    end_soon(out, cfg);
     ask_name(out, cfg);
     nat(out, own, vips);
     to_host(out, own, refusal);

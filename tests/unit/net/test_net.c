@@ -2,13 +2,17 @@
 /* Where packets go, and from whom they seem to come. */
 #include "net_rig.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/net/netlink.h"
 
 /* --- VIPs --- */
 
@@ -304,6 +308,60 @@ static void test_a_tenants_networks_share_what_they_may_hold(void **state) {
     for (int i = 0; i < 2; i++) w.view->networks.v[i]->tenant = none;
 }
 
+struct remembered {
+    uint32_t s;
+    bool tcp;
+};
+
+static int note_attribute(const struct nlattr *a, void *ud) {
+    struct remembered *r = ud;
+    if (mnl_attr_get_type(a) == CTA_TIMEOUT) r->s = ntohl(mnl_attr_get_u32(a));
+    if (mnl_attr_get_type(a) == CTA_PROTOINFO) r->tcp = true;
+    return MNL_CB_OK;
+}
+
+static int note_timeout(const struct nlmsghdr *h, void *longest) {
+    struct remembered r = {0};
+    if (mnl_attr_parse(h, sizeof(struct nfgenmsg), note_attribute, &r) < 0) return -EBADMSG;
+    if (r.tcp && r.s > *(uint32_t *) longest) *(uint32_t *) longest = r.s;
+    return 0;
+}
+
+/* Seconds until the host has forgotten all connections by TCP. */
+static uint32_t remembered_s(void) {
+    _Alignas(struct nlmsghdr) char buf[256];
+    struct netlink n;
+    struct nfgenmsg *m;
+    uint32_t longest = 0;
+    assert_int_equal(netlink_open(&n, NETLINK_NETFILTER, NULL), 0);
+    struct nlmsghdr *h =
+        netlink_begin(buf, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, 0, sizeof *m, &m);
+    m->nfgen_family = AF_INET;
+    assert_int_equal(netlink_dump(&n, h, note_timeout, &longest), 0);
+    netlink_close(&n);
+    return longest;
+}
+
+/* They do not count any more, and the kernel has one table for all. */
+static void test_a_tenants_ended_connections_are_soon_forgotten(void **state) {
+    (void) state;
+    char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
+    int ends[2];
+    w.view->networks.v[0]->tenant = acme;
+    w.view->networks.v[0]->connections = 32;
+    apply(w.view);
+    w.view->networks.v[0]->tenant = none;
+    assert_int_equal(hold_one(A1, ends), 0);
+    assert_true(remembered_s() > 120);
+    fd_close(&ends[0]);
+    assert_true(world_await(ends[1]));
+    assert_int_equal(shutdown(ends[1], SHUT_WR), 0);
+    for (int i = 0; i < WORLD_PATIENCE_MS / 100 && remembered_s() > 2; i++)
+        (void) poll(NULL, 0, 100);
+    assert_true(remembered_s() <= 2);
+    fd_close(&ends[1]);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_vip_spreads_over_all_serving_tasks),
@@ -323,6 +381,7 @@ int main(void) {
         T(test_a_dead_asker_is_forgotten),
         T(test_udp_leaves_a_gone_task_when_forgotten),
         T(test_a_tenants_networks_share_what_they_may_hold),
+        T(test_a_tenants_ended_connections_are_soon_forgotten),
     };
     return run_net_tests(tests, array_len(tests));
 }
