@@ -12,6 +12,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "manifest.pb-c.h"
@@ -38,33 +39,52 @@ static bool conflicts(const char *have, const char *want) {
            str_ends(have, want);
 }
 
-#define SOMEBODY UINT64_MAX
-
 bool portholder_meets(const char *at, const char *host_ip) {
     char address[PORTS_AT_MAX];
     address_text(host_ip, address);
     return conflicts(at, address);
 }
 
-/* Inode of a listening socket on PORT in TABLE, and AT which address; 0 = none; SOMEBODY: there are too many
- * sockets to look at. */
-static uint64_t find_inode(const char *table, unsigned state, const char *address, uint32_t port,
-                           char at[static PORTS_AT_MAX]) {
+static bool add(struct portholder_table *t, const struct portholder_socket *s) {
+    struct portholder_socket *more = mem_resize(t->v, t->n + 1, sizeof *more);
+    if (!more) return false;
+    t->v = more;
+    t->v[t->n++] = *s;
+    return true;
+}
+
+/* Those of FILE that are in STATE. False: there are too many sockets to look at. */
+static bool read_table(struct portholder_table *t, const char *file, unsigned state) {
     auto_free char *text = NULL;
-    int r = fd_read_file(AT_FDCWD, table, TABLE_MAX, &text, NULL);
-    *at = 0;
-    if (r < 0) return r == -ENOENT ? 0 : SOMEBODY; /* without IPv6 it has no table */
+    int r = fd_read_file(AT_FDCWD, file, TABLE_MAX, &text, NULL);
+    if (r < 0) return r == -ENOENT; /* without IPv6 it has no table */
     char *save = NULL;
     for (char *line = strtok_r(text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
-        unsigned local_port, st;
-        uint64_t inode;
+        struct portholder_socket s = {0};
+        unsigned st;
         int n = sscanf(line, " %*u: %32[0-9A-F]:%x %*[0-9A-F]:%*x %x %*s %*s %*s %*u %*u %" SCNu64,
-                       at, &local_port, &st, &inode);
-        if (n == 4 && local_port == port && st == state && inode && conflicts(at, address))
-            return inode;
+                       s.at, &s.port, &st, &s.inode);
+        if (n == 4 && st == state && s.inode && !add(t, &s)) return false;
     }
-    *at = 0;
-    return 0;
+    return true;
+}
+
+static struct portholder_table *table_of(struct portholders *all, bool tcp) {
+    struct portholder_table *t = tcp ? &all->tcp : &all->udp;
+    unsigned state = tcp ? TCP_LISTENING : UDP_UNCONNECTED;
+    if (!t->read)
+        t->whole = read_table(t, tcp ? "/proc/net/tcp" : "/proc/net/udp", state) &&
+                   read_table(t, tcp ? "/proc/net/tcp6" : "/proc/net/udp6", state);
+    t->read = true;
+    return t;
+}
+
+/* Those of containers are passed over: they may have millions of descriptors. */
+static bool is_in_network(const char *pid, const struct stat *ours) {
+    char path[64];
+    struct stat its;
+    snprintf(path, sizeof path, "/proc/%.20s/ns/net", pid);
+    return stat(path, &its) == 0 && its.st_ino == ours->st_ino;
 }
 
 static bool has_socket(const char *pid, const char *want) {
@@ -97,27 +117,40 @@ static void describe(const char *pid, char ret[static PORTS_HOLDER_MAX]) {
 static void find_process(uint64_t inode, char ret[static PORTS_HOLDER_MAX]) {
     char want[64];
     snprintf(want, sizeof want, "socket:[%" PRIu64 "]", inode);
-    DIR *d = opendir("/proc");
+    struct stat ours;
+    DIR *d = stat("/proc/self/ns/net", &ours) == 0 ? opendir("/proc") : NULL;
     if (!d) return;
     struct dirent *e;
     while ((e = readdir(d)) != NULL) {
-        if (!isdigit((unsigned char) *e->d_name) || !has_socket(e->d_name, want)) continue;
+        if (!isdigit((unsigned char) *e->d_name) || !is_in_network(e->d_name, &ours) ||
+            !has_socket(e->d_name, want))
+            continue;
         describe(e->d_name, ret);
         break;
     }
     closedir(d);
 }
 
-bool portholder_find(uint32_t protocol, const char *host_ip, uint32_t port,
+bool portholder_find(struct portholders *all, uint32_t protocol, const char *host_ip, uint32_t port,
                      char ret[static PORTS_HOLDER_MAX], char at[static PORTS_AT_MAX]) {
     char address[PORTS_AT_MAX];
+    struct portholder_table *t = table_of(all, protocol == IPPROTO_TCP);
     address_text(host_ip, address);
-    bool tcp = protocol == IPPROTO_TCP;
-    unsigned state = tcp ? TCP_LISTENING : UDP_UNCONNECTED;
-    *ret = 0;
-    uint64_t inode = find_inode(tcp ? "/proc/net/tcp" : "/proc/net/udp", state, address, port, at);
-    if (!inode)
-        inode = find_inode(tcp ? "/proc/net/tcp6" : "/proc/net/udp6", state, address, port, at);
-    if (inode && inode != SOMEBODY) find_process(inode, ret);
-    return inode != 0;
+    *ret = *at = 0;
+    for (size_t i = 0; i < t->n; i++) {
+        struct portholder_socket *s = &t->v[i];
+        if (s->port != port || !conflicts(s->at, address)) continue;
+        if (!s->searched) find_process(s->inode, s->holder);
+        s->searched = true;
+        memcpy(ret, s->holder, sizeof s->holder);
+        memcpy(at, s->at, sizeof s->at);
+        return true;
+    }
+    return !t->whole;
+}
+
+void portholders_fini(struct portholders *all) {
+    mem_free(all->tcp.v);
+    mem_free(all->udp.v);
+    *all = (struct portholders){0};
 }

@@ -155,11 +155,13 @@ static void leave_out(struct ports *p) {
 
 static void search(uv_work_t *w) {
     struct ports *p = container_of(w, struct ports, search);
+    struct portholders all = {0};
     save_kept(p);
     for (size_t i = 0; i < p->n_found; i++)
         p->found[i].listens =
-            portholder_find(p->found[i].protocol, p->found[i].host_ip, p->found[i].number,
+            portholder_find(&all, p->found[i].protocol, p->found[i].host_ip, p->found[i].number,
                             p->found[i].holder, p->found[i].at);
+    portholders_fini(&all);
 }
 
 static void take_refusals(struct ports *p, const Orlop__ProxyReply *r) {

@@ -249,12 +249,17 @@ static void test_holder_of_a_port_is_named(void **state) {
     assert_int_equal(getsockname(s, (struct sockaddr *) &a, &len), 0);
     char want[PORTS_HOLDER_MAX], got[PORTS_HOLDER_MAX], at[PORTS_AT_MAX];
     snprintf(want, sizeof want, "(pid %d)", (int) getpid());
-    portholder_find(IPPROTO_TCP, "127.0.0.1", ntohs(a.sin_port), got, at);
+    struct portholders all = {0};
+    portholder_find(&all, IPPROTO_TCP, "127.0.0.1", ntohs(a.sin_port), got, at);
     assert_true(str_ends(got, want));
     assert_true(portholder_meets(at, "127.0.0.1") && portholder_meets(at, ""));
     assert_false(portholder_meets(at, "127.0.0.2"));
-    portholder_find(IPPROTO_UDP, "", ntohs(a.sin_port), got, at);
+    portholder_find(&all, IPPROTO_UDP, "", ntohs(a.sin_port), got, at);
     assert_false(str_ends(got, want)); /* somebody else may have that one */
+    fd_close(&s);                      /* the next port costs no other look */
+    assert_true(portholder_find(&all, IPPROTO_TCP, "", ntohs(a.sin_port), got, at));
+    assert_true(str_ends(got, want));
+    portholders_fini(&all);
 }
 
 static int listen_at(uint32_t address, uint16_t port) {
@@ -285,8 +290,10 @@ static void test_holder_is_who_has_the_address(void **state) {
         pid_t pid;
     } cases[] = {{"127.0.0.2", other}, {"127.0.0.3", getpid()}, {"127.0.0.4", 0}};
     char said[array_len(cases)][PORTS_HOLDER_MAX];
+    struct portholders all = {0};
     for (size_t i = 0; i < array_len(cases); i++)
-        portholder_find(IPPROTO_TCP, cases[i].address, (uint32_t) port, said[i], at);
+        portholder_find(&all, IPPROTO_TCP, cases[i].address, (uint32_t) port, said[i], at);
+    portholders_fini(&all);
     kill(other, SIGKILL);
     waitpid(other, NULL, 0);
     if (own < 0) skip(); /* somebody else has it there */
