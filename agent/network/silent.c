@@ -14,10 +14,14 @@
 
 struct silent_watch {
     struct core *core;
-    struct task *task;
+    struct task *task; /* NULL: not watched any more */
     struct task_ports ports;
     uint64_t pause_ms;
     uv_timer_t timer;
+    bool looking; /* the pool has PORTS, and what follows */
+    uv_work_t work;
+    int pid;
+    struct err err;
 };
 
 static size_t find(const uint32_t *v, uint32_t n, uint32_t port) {
@@ -51,36 +55,40 @@ static void on_listener(const struct listener *l, void *arg) {
 
 /* A process that has ended meanwhile is told of by the keeper, and its attempt is over then: what was
  * seen in the namespace of another that has its number now goes with it. */
-static int look(struct silent_watch *w, const struct task *t, struct err *err) {
+static void look(uv_work_t *work) {
+    struct silent_watch *w = container_of(work, struct silent_watch, work);
     char path[64];
     struct task_ports now = w->ports;
     memset(now.heard, 0, sizeof now.heard);
     now.n_heard = 0;
-    snprintf(path, sizeof path, "/proc/%d/ns/net", t->run.pid);
+    snprintf(path, sizeof path, "/proc/%d/ns/net", w->pid);
     auto_fd int netns = open(path, O_RDONLY | O_CLOEXEC);
-    if (netns < 0) return 0;
-    int r = listeners_look(netns, on_listener, &now, err);
-    if (r < 0) return r;
-    if (!now.n_silent) now = (struct task_ports){0};
-    w->ports = now;
-    return 0;
+    if (netns < 0 || listeners_look(netns, on_listener, &now, &w->err) < 0) return;
+    w->ports = now.n_silent ? now : (struct task_ports){0};
 }
 
 static void on_timer_closed(uv_handle_t *h) {
     mem_free(container_of((uv_timer_t *) h, struct silent_watch, timer));
 }
 
-static void on_timer(uv_timer_t *timer) {
-    struct silent_watch *w = container_of(timer, struct silent_watch, timer);
+static void on_timer(uv_timer_t *timer);
+
+static void looked(uv_work_t *work, int status) {
+    struct silent_watch *w = container_of(work, struct silent_watch, work);
     struct task *t = w->task;
-    struct err err = {0};
-    ensure(t->state == TASK_RUNNING); /* else it is not watched */
-    int r = look(w, t, &err);
+    int r = w->err.code;
+    (void) status;
+    w->core->jobs--;
+    w->looking = false;
+    if (!t) {
+        uv_close((uv_handle_t *) &w->timer, on_timer_closed);
+        return;
+    }
     /* Who is not known to be silent gets requests, and takes its predecessor's place: so not for what passes. */
     bool passes = r == -ENOMEM || r == -EMFILE || r == -ENFILE || r == -ENOBUFS || r == -ETIMEDOUT;
     if (r < 0 && !passes) {
         log_warn("task.ports", "task=%s err=\"%s\" next=\"not known who listens\"", t->id,
-                 err.text);
+                 w->err.text);
         w->ports = (struct task_ports){0};
     }
     struct rec_event ev = {
@@ -92,6 +100,15 @@ static void on_timer(uv_timer_t *timer) {
         silent_unwatch(t);
     }
     core_event(w->core, &ev);
+}
+
+static void on_timer(uv_timer_t *timer) {
+    struct silent_watch *w = container_of(timer, struct silent_watch, timer);
+    ensure(w->task->state == TASK_RUNNING); /* else it is not watched */
+    w->pid = w->task->run.pid;
+    w->err = (struct err){0};
+    w->looking = true;
+    core_queue(w->core, CORE_LOOKS, w->task->st->spec->app, &w->work, look, looked);
 }
 
 void silent_watch(struct core *core, struct task *t) {
@@ -107,5 +124,6 @@ void silent_watch(struct core *core, struct task *t) {
 
 void silent_unwatch(struct task *t) {
     struct silent_watch *w = steal_ptr(&t->parts.silent);
-    if (w) uv_close((uv_handle_t *) &w->timer, on_timer_closed);
+    if (w) w->task = NULL;
+    if (w && !w->looking) uv_close((uv_handle_t *) &w->timer, on_timer_closed);
 }

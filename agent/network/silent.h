@@ -4,8 +4,8 @@
  * Role     from the start of an attempt looks who listens in its network namespace, until each TCP port
  *          that its service publishes has been listened on: -> REC_EV_PORTS. Whoever shares that
  *          namespace may be the one. Holds no policy.
- * Thread   [loop]
- * Limits   the pause between two looks doubles from SILENT_FIRST_MS to SILENT_PAUSE_MAX_MS; 0.1 ms each.
+ * Thread   [loop]. It looks in the pool: that takes as long as the containers of the node have listeners.
+ * Limits   the pause between two looks doubles from SILENT_FIRST_MS to SILENT_PAUSE_MAX_MS.
  */
 #ifndef ORLOP_AGENT_NETWORK_SILENT_H
 #define ORLOP_AGENT_NETWORK_SILENT_H

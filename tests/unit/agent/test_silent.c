@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <unistd.h>
 
 #include "agent/network/silent.h"
 
@@ -33,10 +34,53 @@ static void test_hear_remembers_as_many_ports_as_a_status_names(void **state) {
     assert_int_equal(p.n_silent, 0);
 }
 
+static uv_sem_t go_on;
+
+static void hang(uv_work_t *w) {
+    (void) w;
+    uv_sem_wait(&go_on);
+}
+
+static void nothing(uv_work_t *w, int status) {
+    (void) w;
+    (void) status;
+}
+
+/* A tenant may have a million listeners, and heartbeats and leases must not wait for a look at them. */
+static void test_a_look_waits_for_its_tenants_thread(void **state) {
+    (void) state;
+    static struct core core;
+    static struct task t = {.state = TASK_RUNNING};
+    char app[] = "acme@shop";
+    Orlop__Port port = ORLOP__PORT__INIT, *ports = &port;
+    Orlop__Service service = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT;
+    uv_loop_t loop;
+    uv_work_t before;
+    port.protocol = ORLOP__PORT__PROTOCOL__TCP;
+    port.target = 80;
+    service.ports = &ports;
+    service.n_ports = 1;
+    spec.app = app;
+    spec.spec = &service;
+    t.st = &(struct astore_task){.spec = &spec};
+    t.run.pid = getpid();
+    assert_int_equal(uv_loop_init(&loop) | uv_sem_init(&go_on, 0), 0);
+    core.loop = &loop;
+    core_init_threads(&core);
+    core_queue(&core, CORE_LOOKS, app, &before, hang, nothing);
+    silent_watch(&core, &t);
+    while (!threads_waiting(&core.threads[CORE_LOOKS], app)) (void) uv_run(&loop, UV_RUN_ONCE);
+    silent_unwatch(&t); /* this core takes no event */
+    uv_sem_post(&go_on);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT) | uv_loop_close(&loop), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_hear_takes_what_others_reach_from_the_silent_ports),
         cmocka_unit_test(test_hear_remembers_as_many_ports_as_a_status_names),
+        cmocka_unit_test(test_a_look_waits_for_its_tenants_thread),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
