@@ -33,6 +33,7 @@ enum {
     PROXY_UDP_IDLE_MS = 60000,
     PROXY_UDP_BATCH = 32, /* datagrams per socket and turn */
     PROXY_SWEEP_MS = 5000,
+    PROXY_TENANTS = 1024, /* numbers that they go by */
     PROXY_PEERS_MAX = 8,
     PROXY_QUEUE_MAX = 1 << 20,
     PROXY_PACKET_BYTES = 192 * 1024,
@@ -52,10 +53,26 @@ struct port_socket {
     bool v6;
 };
 
+/* What tenants have of the connections, or of the sessions. */
+struct proxy_shares {
+    uint16_t all, of[PROXY_TENANTS];
+};
+
+/* Together they have half of MOST, and one of them half of what is free of that. 0 is no tenant. */
+static inline bool proxy__has_share(const struct proxy_shares *s, uint32_t tenant, size_t most) {
+    return !tenant || (size_t) s->of[tenant] + s->all < most / 2;
+}
+
+static inline void proxy__count(struct proxy_shares *s, uint32_t tenant, int more) {
+    if (!tenant) return;
+    s->of[tenant] = (uint16_t) (s->of[tenant] + more);
+    s->all = (uint16_t) (s->all + more);
+}
+
 struct port {
     struct proxy *proxy;
     char key[80]; /* "PROTOCOL HOST_IP PORT" */
-    uint32_t protocol;
+    uint32_t protocol, tenant;
     bool wanted; /* named by the list that is being applied */
     struct port_socket sockets[2];
     struct sockaddr_in *targets;
@@ -84,6 +101,7 @@ struct proxy {
     struct list sessions; /* least recently active first */
     struct list buckets[PROXY_SESSION_BUCKETS];
     size_t n_sessions;
+    struct proxy_shares tcp_shares, udp_shares;
     struct budget budget;
     int64_t now_ms, next_sweep_ms;
     uint64_t random;

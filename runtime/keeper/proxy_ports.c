@@ -97,6 +97,7 @@ static int set_targets(struct port *port, const Orlop__ProxyPort *w) {
     mem_free(port->targets);
     port->targets = t;
     port->n_targets = w->n_targets;
+    port->tenant = w->tenant % PROXY_TENANTS;
     proxy__udp_retarget(port);
     return 0;
 }

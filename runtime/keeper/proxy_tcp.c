@@ -49,6 +49,7 @@ struct connection {
     struct sockaddr_in target;
     int64_t dialed_ms;
     unsigned dials;
+    uint32_t tenant; /* for whom it counts */
     int64_t active_ms;
     struct loop_garbage garbage;
 };
@@ -60,7 +61,8 @@ static struct side *other(struct side *s) {
 /* One port may have half of what is free, so that no flood of one keeps the others from theirs. */
 static bool has_room(const struct port *port) {
     const struct proxy *p = port->proxy;
-    return port->n_connections < p->connections_max - p->n_connections;
+    return port->n_connections < p->connections_max - p->n_connections &&
+           proxy__has_share(&p->tcp_shares, port->tenant, p->connections_max);
 }
 
 static void listen_events(struct port *port, uint32_t events) {
@@ -107,6 +109,7 @@ static void bury(struct connection *c) {
     list_del(&c->in_dialing);
     leave_port(c);
     p->n_connections--;
+    proxy__count(&p->tcp_shares, c->tenant, -1);
     loop_free_later(&p->loop, &c->garbage, c);
     use_room(p);
 }
@@ -320,6 +323,8 @@ static void connect_through(struct proxy *p, struct port *port, int client_fd) {
     list_add_tail(&port->connections, &c->in_port);
     port->n_connections++;
     p->n_connections++;
+    c->tenant = port->tenant;
+    proxy__count(&p->tcp_shares, c->tenant, 1);
     tune(client);
     int r = join(c, 0, &client);
     if (r == 0) r = join(c, 1, &server);

@@ -28,6 +28,7 @@ struct session {
     struct in_addr local4;
     struct in6_addr local6;
     int64_t active_ms;
+    uint32_t tenant; /* for whom it counts */
     struct loop_garbage garbage;
 };
 
@@ -38,6 +39,7 @@ static void drop(struct session *s) {
     list_del(&s->in_bucket);
     list_del(&s->by_age);
     p->n_sessions--;
+    proxy__count(&p->udp_shares, s->tenant, -1);
     loop_free_later(&p->loop, &s->garbage, s);
 }
 
@@ -144,10 +146,22 @@ static struct session *find(struct port_socket *at, const union address *a, sock
     return NULL;
 }
 
+/* At the cost of nobody else: TENANT's own oldest goes. False: it has none. */
+static bool make_share(struct proxy *p, uint32_t tenant) {
+    if (proxy__has_share(&p->udp_shares, tenant, PROXY_SESSIONS_MAX)) return true;
+    list_each (it, &p->sessions) {
+        struct session *s = list_entry(it, struct session, by_age);
+        if (s->tenant != tenant) continue;
+        drop(s);
+        return true;
+    }
+    return false;
+}
+
 static struct session *open_session(struct port_socket *at, const union address *a, socklen_t len) {
     struct proxy *p = at->port->proxy;
     const struct sockaddr_in *target = proxy__pick(p, at->port);
-    if (!target) return NULL;
+    if (!target || !make_share(p, at->port->tenant)) return NULL;
     if (p->n_sessions >= PROXY_SESSIONS_MAX)
         drop(list_entry(p->sessions.next, struct session, by_age));
     auto_fd int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -168,6 +182,8 @@ static struct session *open_session(struct port_socket *at, const union address 
     list_add_tail(bucket(p, at, a, len), &s->in_bucket);
     list_add_tail(&p->sessions, &s->by_age);
     p->n_sessions++;
+    s->tenant = at->port->tenant;
+    proxy__count(&p->udp_shares, s->tenant, 1);
     return s;
 }
 

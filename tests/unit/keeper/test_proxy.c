@@ -39,7 +39,8 @@ static struct {
     pid_t pid;
     struct keeper_client *client;
     uint64_t id;
-    size_t unreachable; /* so many targets more for each port, that have no route */
+    size_t unreachable;  /* so many targets more for each port, that have no route */
+    uint32_t tenants[8]; /* of the ports of the next lists */
 } env;
 
 static int own_network(void) {
@@ -109,6 +110,7 @@ static size_t apply(const struct want *w, size_t n, int *ret_error) {
         ports[i].protocol = w[i].protocol;
         ports[i].host_ip = strdup(w[i].host_ip);
         ports[i].port = w[i].port;
+        ports[i].tenant = env.tenants[i];
         ports[i].n_targets = w[i].target_port ? 1 + env.unreachable : 0;
         ports[i].targets = tp[i];
         pp[i] = &ports[i];
@@ -241,6 +243,65 @@ static void test_a_flood_of_one_port_leaves_room_for_others(void **state) {
     close(accept(server, NULL, NULL));
     close(server);
     close(other);
+}
+
+/* Each port would take half of what the one before has left. */
+static void test_a_flood_of_a_tenants_ports_leaves_room_for_others(void **state) {
+    (void) state;
+    if (!env.possible) skip();
+    enum { FLOODED = 6 };
+    uint16_t flooded = 0, quiet = 0;
+    int c[FLOODED][ROOM], mine[2], task[2];
+    int server = serve(SOCK_STREAM, &flooded), other = serve(SOCK_STREAM, &quiet);
+    struct want w[FLOODED + 2];
+    for (uint32_t i = 0; i < array_len(w); i++) {
+        w[i] = (struct want){IPPROTO_TCP, "", PUBLISHED + i, i < FLOODED ? flooded : quiet};
+        env.tenants[i] = i < FLOODED ? 7 : i - FLOODED; /* then of none, and of another */
+    }
+    assert_int_equal(apply(w, array_len(w), NULL), 0);
+    for (size_t i = 0; i < FLOODED; i++) {
+        for (size_t k = 0; k < ROOM; k++)
+            assert_true((c[i][k] = dial4(SOCK_STREAM, (uint16_t) w[i].port)) > 0);
+        assert_int_equal(apply(w, array_len(w), NULL), 0); /* the proxy has had a turn */
+    }
+    for (size_t i = 0; i < 2; i++) {
+        mine[i] = dial4(SOCK_STREAM, (uint16_t) w[FLOODED + i].port);
+        assert_int_equal(poll(&(struct pollfd){.fd = other, .events = POLLIN}, 1, WAIT_MS), 1);
+        task[i] = accept(other, NULL, NULL);
+    }
+    memset(env.tenants, 0, sizeof env.tenants);
+    assert_int_equal(apply(w, 0, NULL), 0);
+    close(server);
+    close(other);
+    for (size_t i = 0; i < 2; i++) assert_int_equal(close(mine[i]) | close(task[i]), 0);
+    for (size_t i = 0; i < FLOODED * ROOM; i++) close(c[i / ROOM][i % ROOM]);
+}
+
+static void test_a_tenants_datagrams_end_no_session_of_others(void **state) {
+    (void) state;
+    if (!env.possible) skip();
+    enum { SESSIONS = 1024 };
+    uint16_t flooded = 0, quiet = 0;
+    struct sockaddr_in from = {0};
+    socklen_t n = sizeof from;
+    char byte;
+    auto_fd int server = serve(SOCK_DGRAM, &flooded), other = serve(SOCK_DGRAM, &quiet);
+    struct want w[] = {{IPPROTO_UDP, "", PUBLISHED, flooded},
+                       {IPPROTO_UDP, "", PUBLISHED + 1, quiet}};
+    env.tenants[0] = 7;
+    assert_int_equal(apply(w, 2, NULL), 0);
+    env.tenants[0] = 0;
+    auto_fd int mine = dial4(SOCK_DGRAM, PUBLISHED + 1);
+    say(mine, "?");
+    assert_int_equal(recvfrom(other, &byte, 1, 0, (struct sockaddr *) &from, &n), 1);
+    for (size_t i = 0; i < SESSIONS + SESSIONS / 8; i++) { /* some have the port of another */
+        auto_fd int c = dial4(SOCK_DGRAM, PUBLISHED);
+        say(c, "!");
+        expect(server, "!");
+    }
+    assert_int_equal(sendto(other, "late", 4, 0, (struct sockaddr *) &from, n), 4);
+    expect(mine, "late");
+    assert_int_equal(apply(w, 0, NULL), 0);
 }
 
 /* The kernel would keep each of them for a minute, and has 28,000. */
@@ -478,6 +539,8 @@ int main(void) {
         cmocka_unit_test(test_tcp_goes_both_ways_with_half_close),
         cmocka_unit_test(test_tcp_connection_outlives_its_port_and_the_agent),
         cmocka_unit_test(test_a_flood_of_one_port_leaves_room_for_others),
+        cmocka_unit_test(test_a_flood_of_a_tenants_ports_leaves_room_for_others),
+        cmocka_unit_test(test_a_tenants_datagrams_end_no_session_of_others),
         cmocka_unit_test(test_port_in_use_is_refused_by_name),
         cmocka_unit_test(test_no_target_ends_the_connection),
         cmocka_unit_test(test_targets_without_a_route_are_passed_over),
