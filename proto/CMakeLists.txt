@@ -18,7 +18,7 @@ target_link_libraries(orlop_settings PUBLIC orlop_options orlop_base orlop_pb_ke
 add_dependencies(orlop_settings orlop_pb)
 
 add_library(orlop_proto STATIC check.c check_bounds.c check_files.c check_hooks.c check_join.c check_logging.c check_network.c
-  check_resources.c check_seccomp.c check_service.c check_tenant.c check_volume.c constraint.c endpoints.c logging.c pools.c template.c value.c)
+  check_resources.c check_seccomp.c check_service.c check_tenant.c check_volume.c constraint.c endpoints.c logging.c mend.c pools.c template.c value.c)
 target_link_libraries(orlop_proto PUBLIC orlop_arena orlop_pb orlop_pb_keeper orlop_settings
   PkgConfig::libprotobuf_c)
 

@@ -14,6 +14,7 @@
 
 #include "bus.pb-c.h"
 #include "internal.h"
+#include "proto/mend.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -191,6 +192,10 @@ int bus_send(struct bus_stream *s, const void *body, size_t len) {
     return stream__send(s, body, len);
 }
 
+static void pack(const ProtobufCMessage *m, uint8_t *to) {
+    (void) mend_texts(m->descriptor, to, protobuf_c_message_pack(m, to));
+}
+
 int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     ensure(!s->relayed);
     size_t len = protobuf_c_message_get_packed_size(m);
@@ -198,7 +203,7 @@ int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     if (r < 0) return r;
     uint8_t *p = put_data(s, len, false);
     if (!p) return -ENOMEM;
-    protobuf_c_message_pack(m, p);
+    pack(m, p);
     return 0;
 }
 
@@ -256,7 +261,7 @@ void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
         bus_fail(s, -ENOMEM, "no memory for the answer");
         return;
     }
-    protobuf_c_message_pack(m, p);
+    pack(m, p);
     bus_end(s);
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/identity/seal.h"
+#include "proto/mend.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -50,6 +51,7 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
     size_t len;
     auto_free uint8_t *data = pb_pack(&b.base, &len);
     if (!data) return -ENOMEM;
+    (void) mend_texts(b.base.descriptor, data, len);
     int r = sched__seal(s, &data, &len);
     if (r < 0) return r;
     return is_vital(entries[0]) ? store_propose_vital(s->store, data, len, cb, ctx)

@@ -13,6 +13,7 @@
 #include "placing.h"
 #include "preemption.h"
 #include "proto/check.h"
+#include "proto/mend.h"
 #include "rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -391,6 +392,17 @@ static void cap_indices(ProtobufCMessage *m, uint64_t idx) {
     }
 }
 
+/* Releases up to 0.2.0 have written texts that were cut within a character. */
+static Orlop__Snapshot *unpack(struct arena *a, const uint8_t *data, size_t len) {
+    const ProtobufCMessageDescriptor *desc = &orlop__snapshot__descriptor;
+    Orlop__Snapshot *m = arena_unpack(a, desc, data, len);
+    if (m || a->exhausted) return m;
+    arena_fini(a);
+    auto_free uint8_t *copy = mem_dup(data, len);
+    a->exhausted = !copy;
+    return copy && mend_texts(desc, copy, len) ? arena_unpack(a, desc, copy, len) : NULL;
+}
+
 int snapshot_decode(struct state *s, const uint8_t *data, size_t len, struct err *err) {
     return snapshot_decode_as_of(s, UINT64_MAX, data, len, err);
 }
@@ -399,7 +411,7 @@ int snapshot_decode_as_of(struct state *s, uint64_t idx, const uint8_t *data, si
                           struct err *err) {
     struct arena a;
     arena_init(&a, SNAPSHOT_BUDGET(len));
-    Orlop__Snapshot *m = arena_unpack(&a, &orlop__snapshot__descriptor, data, len);
+    Orlop__Snapshot *m = unpack(&a, data, len);
     int r;
     if (!m && a.exhausted && !a.over)
         r = -ENOMEM; /* others may have had it */

@@ -12,6 +12,7 @@
 #include "members.h"
 #include "placing.h"
 #include "preemption.h"
+#include "proto/mend.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scale.h"
@@ -380,6 +381,7 @@ int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
     if (!r) r = images_put(&a, s, &m);
     if (!r) *ret = pb_pack(&m.base, ret_len);
     if (!r && !*ret) r = -ENOMEM;
+    if (!r) (void) mend_texts(m.base.descriptor, *ret, *ret_len);
     arena_fini(&a);
     return r;
 }
