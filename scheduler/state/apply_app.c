@@ -559,15 +559,17 @@ static int delete_volumes(struct state *s, const struct app *a, struct buf *kept
     return r < 0 || buf_error(kept) == -ENOMEM ? -ENOMEM : 0;
 }
 
-/* Those that others are joined to stay, likewise. */
+/* Those that others are joined to stay, likewise. A one-off, or an update that goes back, may have joined since the removal
+ * was asked for: no network outlives its app as that app's, by whatever rules. */
 static int delete_networks(struct state *s, struct app *a, struct buf *kept) {
     list_each_safe (it, &a->networks) {
         struct network *n = list_entry(it, struct network, app_link);
-        const struct app *user = a->leave_networks && !n->retired ? net_user(s, n, a) : NULL;
+        bool left = (a->leave_networks || n->n_users) && !n->retired;
+        const struct app *user = left ? net_user(s, n, a) : NULL;
         if (user)
             buf_printf(kept, "%snetwork %s is kept: app %s is joined to it", kept->len ? "; " : "",
                        n->name, tenant_bare(user->name));
-        int r = user ? net_leave(s, n) : net_retire(s, n);
+        int r = user || n->n_users ? net_leave(s, n) : net_retire(s, n);
         if (r < 0) return r;
     }
     return buf_error(kept) == -ENOMEM ? -ENOMEM : 0;

@@ -202,7 +202,10 @@ int apply__take_in_place(struct state *s, struct app *a) {
     if (s->rules < RULES_IN_PLACE) return 0;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
+        net_unreserve(s,
+                      svc); /* an update that has failed had the addresses of the revision before */
         update_end(svc);
+        if (!svc->removed) r = net_reserve(s, svc);
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
             if (!r && !t->newer) r = take_task(s, t, a->spec);

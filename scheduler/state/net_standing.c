@@ -145,7 +145,11 @@ static void move(struct state *s, struct network *n, struct list *to) {
 }
 
 int net_leave(struct state *s, struct network *n) {
-    int r = net_define(n, net_definition(n), tenant_bare(n->app->name));
+    Orlop__Network bare = ORLOP__NETWORK__INIT; /* of one that no revision has any more */
+    bare.key = n->key;
+    bare.name = n->name;
+    int r = n->retired ? net_define(n, &bare, "")
+                       : net_define(n, net_definition(n), tenant_bare(n->app->name));
     n->app = NULL;
     move(s, n, &s->standing);
     return r;

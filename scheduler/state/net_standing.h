@@ -33,7 +33,8 @@ bool net_is_used(const struct network *n, const struct app *a);
 /* An app, not BUT (may be NULL), that uses N; NULL = none. */
 const struct app *net_user(const struct state *s, const struct network *n, const struct app *but);
 
-/* Its app goes, others are joined: N stays for them, and for the app when it comes back. */
+/* Its app goes, others are joined: N stays for them, and for the app when it comes back. One that is retired goes with
+ * the last of them. */
 must_use int net_leave(struct state *s, struct network *n);
 /* The network that an app of A's name has left and that DEF means again; NULL = none. */
 struct network *net_left(const struct state *s, const Orlop__App *a, const Orlop__Network *def);
