@@ -41,6 +41,8 @@ static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, str
     if (*m->subpath && !is_subpath(m->subpath))
         return err_say(err, -EINVAL, "mount %s: subpath \"%.200s\" is no relative path", m->target,
                        m->subpath);
+    if (*m->image_digest && m->kind != ORLOP__MOUNT__KIND__IMAGE && !refs->kept)
+        return err_say(err, -EINVAL, "mount %s is no image, and has the digest of one", m->target);
     switch (m->kind) {
     case ORLOP__MOUNT__KIND__VOLUME:
         if (*m->source && !map_get(&refs->volumes, m->source))

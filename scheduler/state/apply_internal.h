@@ -19,6 +19,7 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
                     struct err *why);
 int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *why);
 /* What refuses them, by itself: asked before the log has them, too. */
+int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, struct err *why);
 int apply__may_remove(const struct state *s, const Orlop__AppRemoveRequest *r, struct err *why);
 int apply__may_restart(const struct state *s, const Orlop__AppRestartRequest *r, struct err *why);
 int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why);

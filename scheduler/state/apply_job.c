@@ -79,6 +79,17 @@ static int start_run(struct state *s, struct service *job, int64_t for_s,
     return e;
 }
 
+/* A run has a copy of its job and of what that needs: a tenant's is held to its shares as `orlop run` is. */
+static int admit_copy(const struct state *s, const struct service *job, struct err *why) {
+    struct arena arena;
+    Orlop__AppRunRequest r;
+    arena_init(&arena, SPEC_BUDGET_BYTES);
+    int e = job_app_make(job, 0, &arena, &r);
+    if (!e) e = apply__admits_oneoff(s, &r, why);
+    arena_fini(&arena);
+    return e;
+}
+
 int apply__admits_job_run(const struct state *s, const Orlop__JobRunRequest *r, struct err *why) {
     struct service *job;
     struct runs all;
@@ -88,7 +99,7 @@ int apply__admits_job_run(const struct state *s, const Orlop__JobRunRequest *r, 
     const struct runs own = jobs_runs_of(&all, job->name);
     e = jobs_may_run(jobs_schedule(job, NULL), &own, s->now_ms, why);
     mem_free(all.v);
-    return e;
+    return e || !*job->app->spec->app->tenant ? e : admit_copy(s, job, why);
 }
 
 int apply__job_run(struct state *s, const Orlop__JobRunRequest *r, struct buf *answer,

@@ -9,6 +9,7 @@
 #include "contents.h"
 #include "net.h"
 #include "proto/check.h"
+#include "proto/value.h"
 #include "quota.h"
 #include "quota_bytes.h"
 #include "quota_disk.h"
@@ -88,25 +89,38 @@ static int prepare(const struct state *s, const Orlop__AppRunRequest *r, const O
     return make_spec(s, a, r, def, ret, why);
 }
 
-int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r, struct err *why) {
+int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, struct err *why) {
     const Orlop__Service *def = oneoff_of(r);
-    if (!def) return err_say(why, -EINVAL, "the request has no container to run");
-    if (def->oneoff->run)
-        return err_say(why, -EINVAL, "the runs of jobs are made by the scheduler");
-    struct arena arena;
-    arena_init(&arena, SPEC_BUDGET_BYTES);
-    Orlop__App app = *r->app;
-    int e = contents_fill(s, &arena, &app, why);
-    if (!e) e = check_app(&app, why);
-    arena_fini(&arena);
     struct app *a;
     struct spec *p;
-    if (!e) e = prepare(s, r, def, &a, &p, why);
+    int e = prepare(s, r, def, &a, &p, why);
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, def->name, r->logins, r->n_logins};
     e = apply__admit_room(s, &q, false, why);
     spec_unref(p);
     return e;
+}
+
+/* Quotas count it as one container, and the service that it is of goes into the names of volumes. */
+static int check_oneoff(const Orlop__Service *def, struct err *why) {
+    if (!def) return err_say(why, -EINVAL, "the request has no container to run");
+    if (def->oneoff->run)
+        return err_say(why, -EINVAL, "the runs of jobs are made by the scheduler");
+    if (def->mode != ORLOP__SERVICE__MODE__REPLICATED)
+        return err_say(why, -EINVAL, "a one-off is one container: it has no other mode");
+    return value_service(def->oneoff->service, why);
+}
+
+int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r, struct err *why) {
+    int e = check_oneoff(oneoff_of(r), why);
+    if (e < 0) return e;
+    struct arena arena;
+    arena_init(&arena, SPEC_BUDGET_BYTES);
+    Orlop__App app = *r->app;
+    e = contents_fill(s, &arena, &app, why);
+    if (!e) e = check_app(&app, why);
+    arena_fini(&arena);
+    return e ? e : apply__admits_oneoff(s, r, why);
 }
 
 int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *why) {

@@ -133,7 +133,9 @@ static int add_digests(const struct spec *p, struct map *ret) {
         const Orlop__Service *d = p->app->services[i];
         r = map_set(ret, d->image_digest, d->image_digest);
         for (size_t k = 0; k < d->n_mounts && !r; k++)
-            r = map_set(ret, d->mounts[k]->image_digest, d->mounts[k]->image_digest);
+            if (d->mounts[k]->kind ==
+                ORLOP__MOUNT__KIND__IMAGE) /* of others nobody has asked whose it is */
+                r = map_set(ret, d->mounts[k]->image_digest, d->mounts[k]->image_digest);
     }
     return r;
 }
