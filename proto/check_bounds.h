@@ -43,6 +43,10 @@ enum {
     CHECK_TENANT_DEFINITION =
         16 << 10, /* packed: a network, a volume, a secret or config without its data */
     CHECK_TENANT_USES = 64 << 20, /* bytes of all these, for each service that has them */
+    CHECK_TENANT_DEPENDENCIES =
+        4096, /* of all its services: some walks take one pass for each level */
+    CHECK_TENANT_CONSTRAINTS = 32,     /* of one of them: each is read for each replica */
+    CHECK_TENANT_PLACEMENT = 64 << 10, /* packed, of all of them: it is read for each node */
     CHECK_LOGINS_MAX = 64,
     CHECK_LOGIN_BYTES = 16 << 10, /* tokens are long */
 };

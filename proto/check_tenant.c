@@ -34,6 +34,24 @@ static int check_contents(const Orlop__App *a, const char *what, Orlop__Content 
     return r;
 }
 
+static int check_planning(const Orlop__App *a, struct err *err) {
+    size_t dependencies = 0, constraints = 0, bytes = 0;
+    for (size_t i = 0; i < a->n_services; i++) {
+        const Orlop__Service *s = a->services[i];
+        dependencies += s->n_depends_on;
+        bytes += packed(s->placement) + packed(s->choice);
+        if (s->placement && s->placement->n_constraints > constraints)
+            constraints = s->placement->n_constraints;
+    }
+    int r = check_count(a, "dependencies", dependencies, CHECK_TENANT_DEPENDENCIES, err);
+    if (!r)
+        r = check_count(a, "constraints of one service", constraints, CHECK_TENANT_CONSTRAINTS,
+                        err);
+    return r ? r
+             : check_count(a, "bytes of constraints and preferences", bytes, CHECK_TENANT_PLACEMENT,
+                           err);
+}
+
 int check__tenants_definitions(const Orlop__App *a, struct err *err) {
     size_t mentions = 0, templates = 0;
     if (!*a->tenant) return 0;
@@ -48,6 +66,7 @@ int check__tenants_definitions(const Orlop__App *a, struct err *err) {
         const Orlop__Service *s = a->services[i];
         mentions += s->n_networks + s->n_mounts + s->n_secrets + s->n_configs;
     }
+    if (!r) r = check_planning(a, err);
     if (!r) r = check_contents(a, "secret", a->secrets, a->n_secrets, err);
     if (!r) r = check_contents(a, "config", a->configs, a->n_configs, err);
     if (!r)

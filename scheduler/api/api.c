@@ -41,7 +41,7 @@ static size_t budget_of(const struct method *m, const struct scope *q) {
     bool has_app = m->number == ORLOP__METHOD__APP_APPLY || m->number == ORLOP__METHOD__APP_RUN ||
                    m->number == ORLOP__METHOD__DRY_RUN;
     if (m->need == NEED_NOTHING) return API_STRANGER_BYTES;
-    return q->own && !has_app ? API_TENANT_BYTES : API_BUDGET_BYTES;
+    return (q->own || q->looks || *q->task) && !has_app ? API_TENANT_BYTES : API_BUDGET_BYTES;
 }
 
 static void answer_request(struct sched *s, struct bus_stream *stream, const struct method *m,

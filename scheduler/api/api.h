@@ -21,7 +21,8 @@ enum {
     API_TENANT_NAMES_MAX =
         1000, /* of services and containers: as many services as an app may have */
     API_TENANT_BYTES =
-        4 << 20, /* decoded, of a request without an app in it: some are kept for long */
+        4
+        << 20, /* decoded, of a request without an app in it, of viewers and containers too: some are kept for long */
     API_STRANGER_BYTES = 64 << 10, /* names and a key */
     API_LOGS_MAX = 256,
     API_LOGS_BYTES = 32 << 20,

@@ -2,6 +2,7 @@
 #include "scope.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
@@ -96,6 +97,8 @@ static int fill(const char *tenant, ProtobufCMessage *req, struct arena *a, stru
     char **whose = text(req, "tenant"), **app = text(req, "app");
     if (*tenant && !whose && !app && !is_nobodys(req)) /* it would reach what is another's */
         return err_say(why, -EPERM, "this is of the whole cluster, not of tenant %s", tenant);
+    if (app && strlen(*app) >= TENANT_FULL_MAX) /* who waits for news of it is kept with it */
+        return err_say(why, -ENOENT, "there is no app of so long a name");
     if (whose && !(*whose = arena_strdup(a, tenant))) return -ENOMEM;
     if (app && *tenant && !(*app = arena_strdup(a, tenant_full(tenant, *app, full))))
         return -ENOMEM;

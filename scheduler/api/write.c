@@ -7,6 +7,7 @@
 #include "proto/unsure.h"
 #include "runtime/base/mem.h"
 #include "scheduler/core/times.h"
+#include "scheduler/plan/plan.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/tenants.h"
 
@@ -17,7 +18,8 @@ struct write_call {
     uint64_t number;
     bool proposed;
     write_amend amend;
-    char app[TENANT_FULL_MAX]; /* that is applied; "": it is another write */
+    char whose[TENANT_FULL_MAX]; /* "<tenant>@" */
+    char app[TENANT_FULL_MAX];   /* that is applied; "": it is another write */
 };
 
 static void write_free(struct write_call *w) {
@@ -54,19 +56,13 @@ static bool done(const struct write_call *w) {
     return c && c->number == w->number;
 }
 
-/* Right behind its entry. One that changes nothing, or is refused, has taken its time as well. */
-static void count_time(const struct write_call *w) {
-    const struct client *c = state_client(&w->sched->state, w->client);
-    char of[TENANT_FULL_MAX];
-    if (c)
-        times_take(w->sched, tenant_full(c->tenant, "", of), TIMES_REQUESTS, w->sched->applied_ns);
-}
-
 static void write_applied(void *ctx, int status, uint64_t idx) {
     struct write_call *w = ctx;
     (void) idx;
     w->proposed = false;
-    if (status == 0) count_time(w);
+    times_arrived(w->sched, w->whose);
+    /* Right behind its entry. One that changes nothing, or is refused, has taken its time as well. */
+    if (status == 0) times_take(w->sched, w->whose, TIMES_REQUESTS, w->sched->applied_ns);
     if (w->stream && (status == 0 || done(w)))
         answer(w);
     else if (w->stream && status == -ENOSPC)
@@ -76,10 +72,29 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     write_free(w);
 }
 
+static int propose(struct write_call *w, Orlop__Entry__WhatCase what, const ProtobufCMessage *req,
+                   struct err *why) {
+    struct sched *s = w->sched;
+    char buf[TENANT_NAME_MAX];
+    Orlop__Entry e = ORLOP__ENTRY__INIT, *list[] = {&e};
+    e.what_case = what;
+    e.app_apply = (void *) (uintptr_t) req; /* all members of the union are pointers to messages */
+    const char *tenant = apply_tenant_of(&e, buf);
+    if (!times_depart(s, tenant_full(tenant, "", w->whose)))
+        return err_say(why, -EAGAIN, "%d changes of tenant %s are on their way already: ask again",
+                       TIMES_CHANGES_MAX, tenant);
+    int r = apply_admits(&s->state, what, req, why);
+    if (!r && (r = sched_propose(s, list, 1, write_applied, w)) < 0)
+        (void) err_say(why, r, "the scheduler cannot take this now: nothing was done");
+    w->proposed = r == 0;
+    if (r < 0) times_arrived(s, w->whose);
+    return r;
+}
+
 static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
                   const ProtobufCMessage *req, const Orlop__RequestId *id, write_amend amend) {
     static const struct bus_stream_ops ops = {.closed = write_closed};
-    if (!id || id->client.len != 16 || id->number == 0) {
+    if (!id || id->client.len != 16 || id->number == 0 || plan_is_client(id->client.data)) {
         bus_fail(stream, -EINVAL, "the request has no id of its client");
         return;
     }
@@ -98,16 +113,8 @@ static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__What
         return;
     }
     struct err why = {0};
-    int r = apply_admits(&s->state, what, req, &why);
-    if (r < 0) {
-        bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory" : why.text);
-        return;
-    }
-    w->proposed = true;
-    r = sched_propose_one(s, what, (void *) (uintptr_t) req, write_applied, w);
-    if (r == 0) return;
-    w->proposed = false;
-    bus_fail(stream, r, "the scheduler cannot take this now: nothing was done");
+    int r = propose(w, what, req, &why);
+    if (r < 0) bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory" : why.text);
 }
 
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,

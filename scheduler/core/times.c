@@ -13,19 +13,22 @@ enum { TELL_MS = 60000, PARTS = 8 };
 struct row {
     struct shares_time of[TIMES__COUNT];
     int64_t told_ms;
+    unsigned changes; /* on their way to the log */
 };
 
 int64_t times_cpu_ns(void) {
     return clock__ns(CLOCK_THREAD_CPUTIME_ID);
 }
 
+static const char *name_of(const char *of, char buf[static TENANT_NAME_MAX]) {
+    snprintf(buf, TENANT_NAME_MAX, "%.*s", (int) tenant_len(of) - 1, of);
+    return buf;
+}
+
 /* NULL: its time has no limit. */
 static const Orlop__Tenant *tenant_of(const struct sched *s, const char *of) {
     char name[TENANT_NAME_MAX];
-    size_t len = tenant_len(of);
-    if (!len) return NULL;
-    snprintf(name, sizeof name, "%.*s", (int) len - 1, of);
-    const Orlop__Tenant *t = tenants_find(&s->state, name);
+    const Orlop__Tenant *t = tenant_len(of) ? tenants_find(&s->state, name_of(of, name)) : NULL;
     return t && t->requests != UINT32_MAX ? t : NULL;
 }
 
@@ -77,6 +80,21 @@ void times_take(struct sched *s, const char *of, enum times_kind kind, int64_t s
     if (shares_time_wait_ms(&s->tenants_time, now) && equal > cost) cost = equal;
     shares_time_take(&s->tenants_time, of_all, now);
     shares_time_take(&r->of[kind], cost, now);
+}
+
+bool times_depart(struct sched *s, const char *of) {
+    const Orlop__Tenant *t = tenant_of(s, of);
+    struct row *r = t ? row_of(s, t->name) : NULL;
+    if (r && r->changes == TIMES_CHANGES_MAX) return false;
+    if (r) r->changes++;
+    return true;
+}
+
+/* Its limit may have come or gone meanwhile, and so may the tenant. */
+void times_arrived(struct sched *s, const char *of) {
+    char name[TENANT_NAME_MAX];
+    struct row *r = tenant_len(of) ? map_get(&s->tenants_times, name_of(of, name)) : NULL;
+    if (r && r->changes) r->changes--;
 }
 
 void times_begin(struct times_work *w, const char *of) {

@@ -26,6 +26,12 @@ enum times_kind {
 int64_t times_wait_ms(struct sched *s, const char *of, enum times_kind kind);
 void times_take(struct sched *s, const char *of, enum times_kind kind, int64_t spent_ns);
 
+/* What a change takes is known when it has been applied, and all that are on their way are applied in one go: so they are few.
+ * False: there are as many. After true, times_arrived. */
+enum { TIMES_CHANGES_MAX = 8 };
+must_use bool times_depart(struct sched *s, const char *of);
+void times_arrived(struct sched *s, const char *of);
+
 /* Around a piece of work, which may free OF. */
 struct times_work {
     char of[TENANT_NAME_MAX + 1];

@@ -3,6 +3,7 @@
 #include "plan.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "runtime/base/mem.h"
 #include "scheduler/state/rules.h"
@@ -10,14 +11,14 @@
 enum { ARENA_BUDGET_BYTES = 256 << 20 }; /* 10,000 tasks on 64 networks */
 
 void plan_init(struct plan *p, const struct state *s, int64_t now_ms, uint64_t acked_idx) {
-    *p = (struct plan){
-        .s = s, .now_ms = now_ms, .acked_idx = acked_idx, .wake_ms = INT64_MAX, .moving = SIZE_MAX};
+    *p = (struct plan){.s = s, .now_ms = now_ms, .acked_idx = acked_idx, .wake_ms = INT64_MAX};
     arena_init(&p->arena, ARENA_BUDGET_BYTES);
 }
 
 void plan_fini(struct plan *p) {
     loads_fini(&p->loads);
     index_fini(&p->preempting.victims);
+    index_fini(&p->moving);
     index_fini(&p->cursors);
     index_fini(&p->picked);
     index_fini(&p->owned);
@@ -116,8 +117,13 @@ void plan__remove_oneoff(struct plan *p, const struct service *svc) {
 }
 
 /* The log has it as a client's: ours is the one that begins and ends with zeros. */
+static uint8_t us[16] = {[7] = 1};
+
+bool plan_is_client(const uint8_t id[static 16]) {
+    return memcmp(id, us, sizeof us) == 0;
+}
+
 void plan__remove_app(struct plan *p, const struct app *a) {
-    static uint8_t us[16] = {[7] = 1};
     size_t place = p->n;
     Orlop__AppRemoveRequest *e =
         plan__add(p, ORLOP__ENTRY__WHAT_APP_REMOVE, &orlop__app_remove_request__descriptor);

@@ -21,7 +21,8 @@ enum {
     PLAN_DRAIN_MS = 2000,    /* from TaskDrain to TaskStop at the latest */
     PLAN_ONEOFF_MS = 600000, /* `run --rm`: who reads its last words removes it before */
     PLAN_ENDED_MS = 2000,    /* App.remove_ended: who waits for its end hears how it was */
-    PLAN_MOVES_MAX = 8,      /* containers that change their node at a time */
+    PLAN_MOVES_MAX =
+        8, /* containers that change their node at a time, of each tenant and of none */
     PLAN_ROOM_MS = 1000,     /* to look again whether another node can take it */
     PLAN_PLACE_MS = 5000,    /* an update that fits on no node has failed after this */
     PLAN_DEPENDS_MS = 30000, /* what has run waits no longer for its dependencies, elsewhere */
@@ -51,7 +52,7 @@ struct plan {
     int64_t wake_ms; /* plan again then, though nothing has changed; INT64_MAX = never */
     struct loads loads;
     struct preempting preempting;
-    size_t moving; /* containers that change their node, SIZE_MAX: not counted yet */
+    struct index moving; /* containers that change their node, by tenant; empty: not counted yet */
     struct index cursors, picked, owned, given; /* address.h */
     int error;                                  /* -ENOMEM */
 };
@@ -66,6 +67,8 @@ static inline bool plan_is_over(const struct plan *p) {
 bool plan_knows_rules(const struct state *s);
 /* These rules, from then on. Before the apps. */
 void plan_rules(struct plan *p);
+/* ID is that of the planner's own writes: who used it with a high number would have them all refused. */
+bool plan_is_client(const uint8_t id[static 16]);
 /* Add the entries for A. 0 or -ENOMEM. */
 must_use int plan_app(struct plan *p, const struct app *a);
 

@@ -15,6 +15,11 @@
  */
 #include "roll.h"
 
+#include <errno.h>
+
+#include "proto/tenant.h"
+#include "runtime/base/str.h"
+
 #include "assign.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
@@ -61,25 +66,39 @@ static const struct task *victim(const struct work *w, const struct slot *x) {
     return rule_displaced(t) && !plan__has_room(w->p, t) ? NULL : t;
 }
 
+/* Each tenant has its own: a successor that never gets ready keeps its place for ever. */
+static uint64_t mover_of(const struct task *t) {
+    const char *app = t->service->app->name;
+    return str_hash(app, tenant_len(app));
+}
+
+static uintptr_t moves_beside(const struct plan *p, const struct task *t) {
+    return (uintptr_t) index_get(&p->moving, mover_of(t));
+}
+
+static void count_move(struct plan *p, const struct task *t) {
+    if (index_set(&p->moving, mover_of(t), (void *) (moves_beside(p, t) + 1)) < 0)
+        p->error = -ENOMEM;
+}
+
 /* Containers that change their node just now, all over the cluster. */
-static size_t count_moves(const struct state *s) {
-    size_t n = 0;
+static void count_moves(struct plan *p) {
     void *value;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
+    for (size_t i = 0; map_next(&p->s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        n += t->newer && rule_lives(t->service->newest[t->slot]) && rule_displaced(t);
+        if (t->newer && rule_lives(t->service->newest[t->slot]) && rule_displaced(t))
+            count_move(p, t);
     }
-    return n;
 }
 
 static void move(struct work *w, const struct task *t, const struct task *newest) {
     struct plan *p = w->p;
-    if (p->moving == SIZE_MAX) p->moving = count_moves(p->s);
-    if (p->moving >= PLAN_MOVES_MAX) {
+    if (!p->moving.n) count_moves(p);
+    if (moves_beside(p, t) >= PLAN_MOVES_MAX) {
         plan__wake(p, p->now_ms + PLAN_ROOM_MS);
         return;
     }
-    p->moving++;
+    count_move(p, t);
     plan__elsewhere(p, t, newest);
 }
 

@@ -108,8 +108,7 @@ static int default_answer(const struct state *s, struct buf *answer) {
     return data ? buf_add(answer, data, len) : -ENOMEM;
 }
 
-/* The tenant that the write E is for; "": none. */
-static const char *tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_MAX]) {
+const char *apply_tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_MAX]) {
     const char *app = "";
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_APPLY) return e->app_apply->tenant;
     if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return e->content_create->tenant;
@@ -204,7 +203,7 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
     if (r == -ENOMEM) goto out;
     if (r == 0 && !answer.len) r = default_answer(s, &answer);
     if (r == 0) r = buf_error(&answer);
-    const char *tenant = s->rules >= RULES_SHARES_HOLD ? tenant_of(e, buf) : "";
+    const char *tenant = s->rules >= RULES_SHARES_HOLD ? apply_tenant_of(e, buf) : "";
     if (r == -ENOMEM || remember(s, key, tenant, id->number, &answer, why) < 0) r = -ENOMEM;
 out:
     buf_fini(&answer);

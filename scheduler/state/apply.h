@@ -33,6 +33,9 @@ must_use int apply_admits_scale(const struct state *s, const Orlop__AppScaleRequ
 must_use int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r,
                               struct err *why);
 
+/* The tenant that the write E is for; "": none. */
+const char *apply_tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_MAX]);
+
 /* Of one committed proposal's bytes; what does not decode is a no-op. */
 enum { APPLY_BUDGET_BYTES = 160 << 20, APPLY_ENTRIES_MAX = 65536 };
 must_use int apply_bytes(struct state *s, uint64_t idx, const uint8_t *data, size_t len);

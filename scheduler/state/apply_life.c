@@ -25,14 +25,18 @@ struct life {
     bool touched;        /* the container changes */
 };
 
+static struct task *oldest(const struct service *svc, uint32_t slot) {
+    struct task *t = state_newest(svc, slot);
+    while (t && t->older) t = t->older;
+    return t;
+}
+
 /* What the container is to people: while its newest task has failed to replace it, the one that goes on. */
 static struct task *container(const struct state *s, const struct service *svc, uint32_t slot) {
     struct task *newest = rule_newest(s, svc, slot);
     if (!newest || !rule_final(newest)) return newest;
-    list_each (it, &svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot == slot && rule_lives(t)) return t;
-    }
+    for (struct task *t = oldest(svc, slot); t; t = t->newer)
+        if (rule_lives(t)) return t;
     return newest;
 }
 
@@ -70,10 +74,8 @@ static int order_kill(struct task *t) {
 }
 
 static int order_stop(struct life *l) {
-    struct task *t = state_newest(l->svc, l->slot);
     int r = 0;
-    while (t && t->older) t = t->older;
-    for (; t && !r; t = t->newer)
+    for (struct task *t = oldest(l->svc, l->slot); t && !r; t = t->newer)
         if (!rule_final(t)) r = order_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
     return r;
 }
@@ -119,13 +121,17 @@ static int restart(struct life *l) {
     return 0;
 }
 
+static struct task *next_unended(struct task *t) {
+    while (t && rule_final(t)) t = t->newer;
+    return t;
+}
+
 static int kill_now(struct life *l) {
     if (rule_final(l->newest) || !l->newest->node) return 0;
     rest(l);
     told(l, "killed by `orlop kill`");
-    list_each_safe (it, &l->svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot != l->slot || rule_final(t)) continue;
+    for (struct task *t = next_unended(oldest(l->svc, l->slot)), *next; t; t = next) {
+        next = next_unended(t->newer); /* those that have ended may be forgotten meanwhile */
         int r = order_kill(t);
         if (!r) r = apply__stop_task(l->s, t);
         if (r < 0) return r;
@@ -172,10 +178,7 @@ static int set_paused(struct life *l, bool paused) {
 
 static int remove_ended(struct life *l) {
     if (!rule_final(l->newest)) return 0;
-    list_each (it, &l->svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot == l->slot) t->forget = true;
-    }
+    for (struct task *t = oldest(l->svc, l->slot); t; t = t->newer) t->forget = true;
     rest(l);
     told(l, "removed by `orlop rm`");
     return 0;

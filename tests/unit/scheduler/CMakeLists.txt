@@ -11,7 +11,7 @@ orlop_unit_test(test_preemption SOURCES test_preemption.c LIBS orlop_scheduler_t
 orlop_unit_test(test_packing SOURCES test_packing.c LIBS orlop_test_state)
 orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_bounds SOURCES test_bounds.c LIBS orlop_scheduler_testlib)
-foreach(name test_tenants test_quota test_shares)
+foreach(name test_tenants test_quota test_shares test_crafted)
   orlop_unit_test(${name} SOURCES ${name}.c LIBS orlop_scheduler_testlib)
 endforeach()
 orlop_unit_test(test_scaling SOURCES test_scaling.c LIBS orlop_scheduler_testlib)
@@ -38,7 +38,7 @@ orlop_unit_test(test_session SOURCES test_session.c ${PROJECT_SOURCE_DIR}/schedu
   LIBS orlop_scheduler_core orlop_identity PkgConfig::libuv)
 add_executable(orlop_scheduler_program scheduler_program.c)
 target_link_libraries(orlop_scheduler_program PRIVATE orlop_options orlop_scheduler)
-foreach(name test_sched test_sched_logs test_sched_nodes)
+foreach(name test_sched test_sched_crafted test_sched_logs test_sched_nodes)
   orlop_unit_test(${name} SOURCES ${name}.c rig.c shop.c
     LIBS orlop_scheduler_testlib orlop_scheduler orlop_bus PkgConfig::libuv)
   target_compile_definitions(${name} PRIVATE
@@ -47,8 +47,8 @@ foreach(name test_sched test_sched_logs test_sched_nodes)
 endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
-set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_turns.c rig.c test_identities.c
-  shop.c test_sched.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_crafted.c test_turns.c rig.c test_identities.c
+  shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)
 foreach(name test_lockout test_taken_node)

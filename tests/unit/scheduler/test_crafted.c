@@ -1,0 +1,340 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What a tenant can send that no `orlop` would: the state stays whole and readable, and others are not held up. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/check.h"
+#include "runtime/base/mem.h"
+#include "scheduler/plan/foresee.h"
+#include "scheduler/plan/plan.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/images.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/snapshot.h"
+#include "tenancy.h"
+#include "tests/lib/made.h"
+
+static int setup(void **state) {
+    tenancy_setup(state);
+    struct fixture *f = *state;
+    f->client[0] = 2; /* made.h is another client */
+    return tenancy_set(f, tenancy_tenant("acme"), true).code;
+}
+
+/* As the API does it. */
+static struct err ask(struct fixture *f, Orlop__Entry__WhatCase what, void *request) {
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    struct err why = {0};
+    e.what_case = what;
+    e.app_apply = request;
+    return apply_admits(&f->state, what, request, &why) < 0 ? why : tenancy_apply_one(f, &e);
+}
+
+static int read_snapshot(const uint8_t *data, size_t len) {
+    struct state copy;
+    state_init(&copy);
+    int r = snapshot_decode(&copy, data, len, &(struct err){0});
+    state_fini(&copy);
+    return r;
+}
+
+static void assert_restores(const struct state *s) {
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    assert_int_equal(snapshot_encode(s, &data, &len), 0);
+    assert_int_equal(read_snapshot(data, len), 0);
+}
+
+/* The update of acme's web to what S says has failed, and is paused. */
+static void fail_update(struct fixture *f, struct shop *s, char *why) {
+    Orlop__EntryUpdateStep step = ORLOP__ENTRY_UPDATE_STEP__INIT;
+    assert_string_equal(tenancy_up(f, s).text, "");
+    step.app = "acme@shop";
+    step.service = "web";
+    step.mod = state_service(&f->state, step.app, step.service)->mod;
+    step.phase = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
+    step.no_place = why;
+    assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_UPDATE_STEP, &step).text, "");
+}
+
+static void test_a_character_that_is_cut_spoils_no_snapshot(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    struct arena a;
+    char why[400];
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tenancy_run_task(f, "acme@shop", 1);
+    s.web.image = "image:2";
+    snprintf(why, sizeof why, "%298s!\xc3\xa9", ""); /* 300 bytes of it are kept */
+    fail_update(f, &s, why);
+    assert_int_equal(snapshot_encode(&f->state, &data, &len), 0);
+    arena_init(&a, 1 << 20);
+    assert_non_null(arena_unpack(&a, &orlop__snapshot__descriptor, data, len));
+    arena_fini(&a);
+
+    uint8_t *cut = memmem(data, len, "  !?", 4);
+    assert_non_null(cut);
+    cut[3] = 0xc3; /* as an older release has written it */
+    assert_int_equal(read_snapshot(data, len), 0);
+}
+
+/* A tenant may run the images that its apps have, and is asked for its right to those alone that are run or mounted. */
+static void test_a_digest_beside_a_volume_gives_no_image(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    struct map images = {0};
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    tenancy_shop_init(&s, "acme");
+    s.mount.image_digest = "sha256:anothers";
+    assert_non_null(strstr(tenancy_up(f, &s).text, "mount /data is no image"));
+    r.request = tenancy_request(f); /* an older release has let it into the log */
+    r.app = &s.app;
+    e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
+    e.app_apply = &r;
+    assert_int_equal(tenancy_apply_one(f, &e).code, 0);
+    assert_int_equal(images_of_app(state_app(&f->state, "acme@shop"), &images), 0);
+    assert_null(map_get(&images, s.mount.image_digest));
+    map_fini(&images);
+}
+
+/* --- one-offs -------------------------------------------------------------------------------- */
+
+static void make_oneoff(struct shop *s, Orlop__OneOff *of) {
+    orlop__one_off__init(of);
+    of->service = "web";
+    s->web.name = s->web.container_name = "once";
+    s->web.replicas = 1;
+    s->web.oneoff = of;
+}
+
+static struct err run(struct fixture *f, struct shop *s) {
+    Orlop__AppRunRequest r = ORLOP__APP_RUN_REQUEST__INIT;
+    r.request = tenancy_request(f);
+    r.app = &s->app;
+    r.service = "acme@once";
+    return ask(f, ORLOP__ENTRY__WHAT_APP_RUN, &r);
+}
+
+static void test_a_oneoff_is_one_container_of_a_service(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    Orlop__OneOff of;
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    make_oneoff(&s, &of);
+    s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
+    assert_string_equal(run(f, &s).text, "a one-off is one container: it has no other mode");
+    s.web.mode = ORLOP__SERVICE__MODE__REPLICATED;
+    s.volume.name = "of-{{.Service.Name}}";
+    of.service = "caf\xc3\xa9/node";
+    assert_int_equal(run(f, &s).code, -EINVAL);
+    of.service = "web";
+    assert_int_equal(run(f, &s).code, 0);
+}
+
+static void remove_app(struct fixture *f, char *app) {
+    Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
+    r.request = tenancy_request(f);
+    r.app = app;
+    assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &r).text, "");
+}
+
+static void delete_app(struct fixture *f, char *app) {
+    Orlop__EntryAppDelete e = ORLOP__ENTRY_APP_DELETE__INIT;
+    e.app = app;
+    assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_DELETE, &e).text, "");
+}
+
+/* The shop is being removed, and then a one-off of another app joins its network. */
+static struct network *join_late(struct fixture *f) {
+    struct shop s, other;
+    Orlop__OneOff of;
+    tenancy_shop_init(&s, "acme");
+    tenancy_shop_init(&other, "acme");
+    other.app.name = "other";
+    other.network.name = "other_default";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(tenancy_up(f, &other).code, 0);
+    remove_app(f, "acme@shop");
+    make_oneoff(&other, &of);
+    other.network.name = "shop_default";
+    assert_string_equal(run(f, &other).text, "");
+    return state_network_named(&f->state, "acme", "shop_default");
+}
+
+static void test_a_network_that_is_joined_late_outlives_its_app(void **state) {
+    struct fixture *f = *state;
+    const struct network *n = join_late(f);
+    delete_app(f, "acme@shop");
+    assert_null(n->app);
+    assert_string_equal(n->left_by, "shop");
+    assert_restores(&f->state);
+}
+
+static void test_a_retired_one_goes_with_its_last_user(void **state) {
+    struct fixture *f = *state;
+    struct network *n = join_late(f);
+    assert_int_equal(net_retire(&f->state, n), 0);
+    delete_app(f, "acme@shop");
+    assert_null(n->app);
+    assert_restores(&f->state);
+    remove_app(f, "acme@other");
+    delete_app(f, "acme@other");
+    assert_int_equal(f->state.networks.n, 0);
+}
+
+/* The network would point to the service after that is gone. */
+static void test_a_change_in_place_gives_up_the_address_of_before(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    tenancy_shop_init(&s, "acme");
+    s.web.replicas = 1;
+    s.network.subnet = "10.80.0.0/24";
+    s.joined.ipv4_address = "10.80.0.10";
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    struct task *t = tenancy_run_task(f, "acme@shop", 1);
+    s.joined.ipv4_address = "10.80.0.11";
+    fail_update(f, &s, "no room");
+    t->status.state = ORLOP__TASK_STATE__SHUTDOWN; /* stopped */
+    t->holds = false;
+    t->service->n_resting += slots_add(&t->service->resting, 1);
+    r.request = tenancy_request(f);
+    r.app = &s.app;
+    r.tenant = "acme";
+    r.in_place = true;
+    s.app.remove_ended = true; /* another revision, and the same service */
+    assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_APPLY, &r).text, "");
+    const struct network *n = state_network_named(&f->state, "acme", "shop_default");
+    assert_null(index_get(&n->reserved, 0x0a50000a));
+    assert_ptr_equal(index_get(&n->reserved, 0x0a50000b), t->service);
+}
+
+/* --- what it costs --------------------------------------------------------------------------- */
+
+static void test_runs_by_hand_have_a_share_of_the_memory(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    Orlop__Schedule when = ORLOP__SCHEDULE__INIT;
+    Orlop__JobRunRequest r = ORLOP__JOB_RUN_REQUEST__INIT;
+    tenancy_shop_init(&s, "acme");
+    when.text = "@daily";
+    when.keep = 1;
+    when.overlap = ORLOP__SCHEDULE__OVERLAP__ALLOW;
+    s.web.schedule = &when;
+    s.web.replicas = 0;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    r.app = "acme@shop";
+    r.service = "web";
+    r.request = tenancy_request(f);
+    assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_JOB_RUN, &r).text, "");
+    state_app(&f->state, r.app)->spec->arena.used = 160 << 20; /* said, not taken */
+    r.request = tenancy_request(f);
+    assert_non_null(strstr(ask(f, ORLOP__ENTRY__WHAT_JOB_RUN, &r).text, "schedulers' memory"));
+}
+
+static void test_constraints_are_few_and_short(void **state) {
+    static char text[CHECK_TENANT_PLACEMENT + 16];
+    char *list[CHECK_TENANT_CONSTRAINTS + 1];
+    Orlop__Placement how = ORLOP__PLACEMENT__INIT;
+    struct fixture *f = *state;
+    struct shop s;
+    for (size_t i = 0; i < array_len(list); i++) list[i] = "node.id != a";
+    tenancy_shop_init(&s, "acme");
+    s.web.placement = &how;
+    how.constraints = list;
+    how.n_constraints = array_len(list);
+    assert_non_null(strstr(tenancy_up(f, &s).text, "33 constraints of one service"));
+    how.n_constraints--;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    snprintf(list[0] = text, sizeof text, "node.id != %*s", CHECK_TENANT_PLACEMENT, "a");
+    assert_non_null(strstr(tenancy_up(f, &s).text, "bytes of constraints and preferences"));
+    s.app.tenant = "";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+static void test_dependencies_are_few(void **state) {
+    enum { SERVICES = 92 }; /* each depends on all before it: 4,186 */
+    static Orlop__Service all[SERVICES], *services[SERVICES];
+    static Orlop__Dependency on[SERVICES], *list[SERVICES];
+    static char names[SERVICES][8];
+    struct fixture *f = *state;
+    struct shop s;
+    for (size_t i = 0; i < SERVICES; i++) {
+        orlop__service__init(services[i] = &all[i]);
+        orlop__dependency__init(list[i] = &on[i]);
+        snprintf(names[i], sizeof names[i], "s%zu", i);
+        all[i].name = on[i].service = names[i];
+        all[i].image = "image:1";
+        all[i].depends_on = list;
+        all[i].n_depends_on = i;
+        on[i].condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+    }
+    tenancy_shop_init(&s, "acme");
+    s.app.services = services;
+    s.app.n_services = SERVICES;
+    assert_non_null(strstr(tenancy_up(f, &s).text, "4186 dependencies in one app; at most 4096"));
+    s.app.n_services--;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+}
+
+static void plan_thrice(struct state *s, const char *app) {
+    struct map none = {0};
+    for (int i = 0; i < 3; i++) assert_true(foresee_plan(s, app, s->now_ms, &none, NULL) >= 0);
+}
+
+/* Its successors never run. */
+static void test_who_does_not_get_ready_holds_up_nobodys_drain(void **state) {
+    static char *const tenants[] = {"acme", ""}, *const apps[] = {"acme@shop", "shop"};
+    enum { REPLICAS = PLAN_MOVES_MAX + 1 };
+    struct fixture *f = *state;
+    Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
+    Orlop__UpdateConfig all_at_once = ORLOP__UPDATE_CONFIG__INIT;
+    struct shop s;
+    made_node(&f->state, "n1", &inv, NULL, 0);
+    for (size_t i = 0; i < array_len(apps); i++) {
+        tenancy_shop_init(&s, tenants[i]);
+        s.web.n_mounts = 0;
+        s.web.replicas = REPLICAS;
+        s.web.update = &all_at_once;
+        assert_string_equal(tenancy_up(f, &s).text, "");
+        plan_thrice(&f->state, apps[i]);
+        assert_true(foresee_report(&f->state, apps[i], f->state.now_ms) > 0);
+    }
+    made_node(&f->state, "n2", &inv, NULL, 0);
+    state_node(&f->state, "n1")->mode = ORLOP__NODE_MODE__NODE_DRAINING;
+    derived_forget(&f->state);
+    for (size_t i = 0; i < array_len(apps); i++) {
+        plan_thrice(&f->state, apps[i]);
+        assert_int_equal(state_app(&f->state, apps[i])->n_tasks, REPLICAS + PLAN_MOVES_MAX);
+    }
+}
+
+int main(void) {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, tenancy_teardown)
+    const struct CMUnitTest tests[] = {
+        T(test_a_character_that_is_cut_spoils_no_snapshot),
+        T(test_a_digest_beside_a_volume_gives_no_image),
+        T(test_a_oneoff_is_one_container_of_a_service),
+        T(test_a_network_that_is_joined_late_outlives_its_app),
+        T(test_a_retired_one_goes_with_its_last_user),
+        T(test_a_change_in_place_gives_up_the_address_of_before),
+        T(test_runs_by_hand_have_a_share_of_the_memory),
+        T(test_constraints_are_few_and_short),
+        T(test_dependencies_are_few),
+        T(test_who_does_not_get_ready_holds_up_nobodys_drain),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
