@@ -4,7 +4,7 @@
  * Role     load, interpolate, merge, extend, include, normalise, validate, convert. Every key is
  *          either used or refused with file:line:column: nothing is ignored in silence.
  * Thread   one caller. Reads files and the environment given; nothing else.
- * See      compose-spec (spec.md); cli/compose/README.md has the table of keys
+ * See      compose-spec (spec.md); deploy/manual/reference/keys.md
  */
 #ifndef ORLOP_COMPOSE_H
 #define ORLOP_COMPOSE_H

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The schema as a table for people: each key, and what Orlop does with it. */
+/* The schema as a table for people: each key of which there is more to say than "yes". */
 #include <stdio.h>
 #include <string.h>
 
@@ -47,15 +47,19 @@ static const struct cf_key *nth_key(const struct cf_table *t, size_t n) {
     return &t->keys[n];
 }
 
+static void print_row(FILE *out, const struct cf_key *k, const char *path) {
+    fprintf(out, "| `%s` | %s | ", path, uses[k->use]);
+    if (k->use == CF_PARTLY) print_done(out, k->done);
+    fprintf(out, "%s |\n", k->why ? k->why : "");
+}
+
 static void print_table(FILE *out, const struct cf_table *t, const char *path) {
     char below[KEY_PATH];
     for (size_t i = 0; i < t->n; i++) {
         const struct cf_key *k = nth_key(t, i);
         if (!k->use) continue; /* part of something that is refused as a whole */
         snprintf(below, sizeof below, "%s%s%s", path, *path ? "." : "", k->name);
-        fprintf(out, "| `%s` | %s | ", below, uses[k->use]);
-        if (k->use == CF_PARTLY) print_done(out, k->done);
-        fprintf(out, "%s |\n", k->why ? k->why : "");
+        if (k->use != CF_DOES || k->why) print_row(out, k, below);
         if (k->use == CF_DOES || k->use == CF_PARTLY) print_below(out, k, below);
     }
 }

@@ -4,7 +4,7 @@
  * Role     a row says what a key may hold, how two files' values are merged, how it becomes
  *          canonical, and what Orlop does with it. Everything else of this folder walks the tree
  *          along these rows.
- * See      README.md, whose table of keys is made from this one
+ * See      README.md; the manual's table of keys is made from this one
  */
 #ifndef ORLOP_CLI_COMPOSE_SCHEMA_H
 #define ORLOP_CLI_COMPOSE_SCHEMA_H

@@ -1,16 +1,49 @@
 #!/bin/bash
-# Sentences of the manual that repeat a number of proto/defaults.h have the one that is there.
+# Sentences of the manual that repeat a default or a limit have the number that is in the code.
 set -u
 bad=0
-value() { sed -n "s/^ *DEFAULT_$1 = \([^,]*\),.*/\1/p" proto/defaults.h; }
+# value NAME [SHIFT]: of the enum in one of these files, with commas between thousands.
+value() {
+    local text
+    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/{defaults,limits,check_bounds}.h scheduler/state/state.h scheduler/cluster/backup.c \
+        runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h)
+    [ -n "$text" ] || { echo "(there is no $1)"; return; }
+    sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
+}
+mib() { echo "$(value "$1" '(1 << 20)') MiB"; }
+seconds() { echo "$(value "$1" 1000) s"; }
+port() { value "$1" | tr -d ,; }
 says() {
-    grep -qF -- "$2" "$1" && return
-    echo "$1 does not say \"$2\": see proto/defaults.h"
+    grep -qF -- "$2" "deploy/manual/$1.md" && return
+    echo "deploy/manual/$1.md does not say \"$2\", as the code has it"
     bad=1
 }
-says README.md "$(value LOG_FILES) files of $(($(value LOG_BYTES) >> 20)) MiB"
-says cli/compose/README.md "without it $(value PIDS_PERCENT) % of the machine's"
-says cli/compose/README.md "$(($(value MONITOR_MS) / 1000)) s unless it says otherwise"
-says deploy/README.md "$(value TENANT_REQUESTS) requests a second"
-says deploy/README.md "$(value TENANT_CONNECTIONS) connections"
+says compose "$(value DEFAULT_LOG_FILES) files of $(mib DEFAULT_LOG_BYTES)"
+says compose "up to $(seconds DEFAULT_DRAIN_MS) to end"
+says apps "keeps $(value STATE_HISTORY) older revisions"
+says trouble "each stop takes $(seconds DEFAULT_STOP_GRACE_MS)"
+says trouble "emptied above $(mib ROLE_LOG_MAX)"
+says cluster "| $(port DEFAULT_PORT)/tcp | schedulers"
+says cluster "| $(port DEFAULT_IMAGES_PORT)/tcp | all nodes | images"
+says cluster "| $(port DEFAULT_OVERLAY_PORT)/udp | all nodes | traffic"
+says cluster "| $(port DEFAULT_WIREGUARD_PORT)/udp | all nodes | the same, encrypted"
+says reference/keys "without it $(value DEFAULT_PIDS_PERCENT) % of the machine's"
+says reference/keys "$(seconds DEFAULT_MONITOR_MS) unless it says otherwise"
+says reference/limits "$(value CHECK_SERVICES_MAX) services, $(value LIMIT_REPLICAS) containers, $(mib CHECK_APP_BYTES)"
+says reference/limits "$(value CHECK_CONTENT_BYTES 1024) KiB; all of an app $(mib CHECK_CONTENTS_BYTES)"
+says reference/limits "$(value LIMIT_SERVICE_MOUNTS) mounts, with its secrets and configs; $(value LIMIT_NETWORKS) networks"
+says reference/limits "$(value LIMIT_PORTS) for an app"
+says reference/limits "$(value STATE_NODES_MAX) nodes, $(value STATE_MEMBERS_MAX) schedulers"
+says reference/limits "a backup | $(mib BACKUP_MAX)"
+says reference/limits "a Compose file | $(mib CF_FILE_BYTES)"
+says reference/limits "more than $(mib STREAM_RATE) a second"
+says reference/micro-vms "$(value DEFAULT_MICROVM_MIB) MiB without one"
+says reference/placement "0 to $(value LIMIT_PRIORITY)"
+says reference/placement "up to $(value LIMIT_LEANINGS) each"
+says reference/quotas "$(value DEFAULT_TENANT_REQUESTS) requests a second"
+says reference/quotas "$(value DEFAULT_TENANT_CONNECTIONS) connections"
+says reference/quotas "above $(value LIMIT_TENANT_PIDS) (the default is $(value DEFAULT_TENANT_PIDS))"
+says reference/quotas "limited to $(value DEFAULT_TENANT_DISK_MIB 1024) GiB"
+says reference/quotas "$(value CHECK_TENANT_VOLUMES) volumes, $(value CHECK_TENANT_TEMPLATES) of them"
+says reference/quotas "get $(value DEFAULT_ALL_PIDS_PERCENT) % of the processes"
 exit $bad

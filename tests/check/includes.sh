@@ -1,5 +1,5 @@
 #!/bin/bash
-# The direction of dependencies (top-level README), read off the #include lines.
+# The direction of dependencies (CONTRIBUTING.md), read off the #include lines.
 set -u
 bad=0
 # forbid FOLDER PATTERN: no file of FOLDER includes a header whose path matches PATTERN

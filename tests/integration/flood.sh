@@ -40,7 +40,7 @@ jobs+=($!)
 
 pss_kib() { awk '/^Pss:/ {print $2}' "/proc/$(holder "$1")/smaps_rollup"; }
 pss() { local r; for r in anchor keeper proxy agent scheduler; do printf '%s=%s ' $r "$(pss_kib $r)"; done; }
-# bounded WHEN: what README.md promises, KiB
+# bounded WHEN: what the manual promises (reference/limits.md), KiB
 bounded() {
     local r limit
     echo "PSS $1 (KiB): $(pss)"

@@ -3,7 +3,8 @@ orlop_unit_test(test_cli_args SOURCES test_cli_args.c LIBS orlop_cli)
 orlop_unit_test(test_cli_dev SOURCES test_cli_dev.c LIBS orlop_cli)
 orlop_unit_test(test_cli_docker SOURCES test_cli_docker.c LIBS orlop_cli)
 target_compile_definitions(test_cli_docker PRIVATE
-  NAMES_FILE="${CMAKE_CURRENT_SOURCE_DIR}/docker_compose_5.txt" README_FILE="${PROJECT_SOURCE_DIR}/cli/README.md")
+  NAMES_FILE="${CMAKE_CURRENT_SOURCE_DIR}/docker_compose_5.txt"
+  PAGE_FILE="${PROJECT_SOURCE_DIR}/deploy/manual/reference/scripts.md")
 orlop_unit_test(test_cli_docker_words SOURCES test_cli_docker_words.c LIBS orlop_cli)
 orlop_unit_test(test_cli_duration SOURCES test_cli_duration.c LIBS orlop_cli)
 orlop_unit_test(test_cli_images SOURCES test_cli_images.c LIBS orlop_cli)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Every verb and option of Docker Compose is known here: done, or refused with a reason. What is done with each
- * stands in cli/README.md, as this test writes it with UPDATE=1. */
+ * stands in the manual (reference/scripts.md), as this test writes it with UPDATE=1. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -98,26 +98,25 @@ static void read_file(const char *path, char **ret) {
 }
 
 static void test_every_option_of_docker_compose_is_known(void **state) {
-    auto_free char *names = NULL, *readme = NULL;
+    auto_free char *names = NULL, *page = NULL;
     char *save = NULL;
     struct buf table, whole;
     (void) state;
     read_file(NAMES_FILE, &names);
-    read_file(README_FILE, &readme);
+    read_file(PAGE_FILE, &page);
     buf_init(&table, FILE_MAX);
     buf_init(&whole, FILE_MAX);
     buf_puts(&table, "| verb | options | refused, and why |\n|---|---|---|\n");
     for (char *line = strtok_r(names, "\n", &save); line; line = strtok_r(NULL, "\n", &save))
         if (*line != '#') add_line(line, &table);
-    char *from = strstr(readme, begin), *to = strstr(readme, end);
+    char *from = strstr(page, begin), *to = strstr(page, end);
     assert_true(from && to && from < to);
     from += strlen(begin);
-    buf_printf(&whole, "%.*s%s%s", (int) (from - readme), readme, buf_str(&table), to);
+    buf_printf(&whole, "%.*s%s%s", (int) (from - page), page, buf_str(&table), to);
     if (getenv("UPDATE"))
-        assert_int_equal(fd_replace_file(AT_FDCWD, README_FILE, buf_str(&whole), whole.len, 0644),
-                         0);
-    else if (!str_eq(buf_str(&whole), readme))
-        fail_msg("the table in cli/README.md is old: run this test with UPDATE=1");
+        assert_int_equal(fd_replace_file(AT_FDCWD, PAGE_FILE, buf_str(&whole), whole.len, 0644), 0);
+    else if (!str_eq(buf_str(&whole), page))
+        fail_msg("the table in scripts.md is old: run this test with UPDATE=1");
     buf_fini(&table);
     buf_fini(&whole);
 }

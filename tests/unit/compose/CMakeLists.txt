@@ -9,7 +9,7 @@ target_compile_definitions(test_compose_data PRIVATE
 
 orlop_unit_test(test_compose SOURCES test_compose.c LIBS orlop_compose)
 target_compile_definitions(test_compose PRIVATE TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/data"
-  README="${PROJECT_SOURCE_DIR}/cli/compose/README.md")
+  KEYS_PAGE="${PROJECT_SOURCE_DIR}/deploy/manual/reference/keys.md")
 
 orlop_unit_test(test_keys SOURCES test_keys.c LIBS orlop_compose)
 target_compile_definitions(test_keys PRIVATE KEYS_DIR="${CMAKE_CURRENT_SOURCE_DIR}/keys")

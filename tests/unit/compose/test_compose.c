@@ -738,15 +738,15 @@ static void test_schema_every_key_is_used_or_refused(void **state) {
     assert_true(cf_service_table.n >= 92);
 }
 
-static void test_readme_has_the_table_of_keys(void **state) {
+static void test_manual_has_the_table_of_keys(void **state) {
     (void) state;
     struct memory m;
     compose_print_keys(open_memory(&m));
     fclose(m.f);
-    char *readme = read_golden(README);
-    assert_non_null(readme);
-    if (!strstr(readme, m.text)) fail_msg("README.md: put in what `compose_config --keys` prints");
-    free(readme);
+    char *page = read_golden(KEYS_PAGE);
+    assert_non_null(page);
+    if (!strstr(page, m.text)) fail_msg("keys.md: put in what `compose_config --keys` prints");
+    free(page);
     free(m.text);
 }
 
@@ -770,7 +770,7 @@ int main(void) {
         cmocka_unit_test(test_paths_are_cleaned_lexically),
         cmocka_unit_test(test_project_name_by_option_must_be_good),
         cmocka_unit_test(test_schema_every_key_is_used_or_refused),
-        cmocka_unit_test(test_readme_has_the_table_of_keys),
+        cmocka_unit_test(test_manual_has_the_table_of_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
