@@ -5,8 +5,13 @@ add_subdirectory(compose)
 file(GLOB sources CONFIGURE_DEPENDS *.c build/*.c containers/*.c dev/*.c docker/*.c images/*.c link/*.c screen/*.c sim/*.c up/*.c
   verbs/*.c watch/*.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
-add_library(orlop_cli STATIC ${sources})
-set_property(SOURCE verbs/cmd_version.c verbs/manual.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
+# The manual is built in, for `orlop help`.
+set(manual ${PROJECT_SOURCE_DIR}/deploy/manual)
+file(GLOB_RECURSE pages CONFIGURE_DEPENDS ${manual}/*.md)
+add_custom_command(OUTPUT topics.c DEPENDS ${pages} verbs/topics.cmake
+  COMMAND ${CMAKE_COMMAND} -DMANUAL=${manual} -DOUTPUT=topics.c -P ${CMAKE_CURRENT_SOURCE_DIR}/verbs/topics.cmake VERBATIM)
+add_library(orlop_cli STATIC ${sources} topics.c)
+set_property(SOURCE verbs/cmd_version.c verbs/man.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_cli PUBLIC orlop_options orlop_base orlop_tree orlop_proto orlop_pb_sim orlop_bus orlop_compose
   PkgConfig::libuv PkgConfig::jansson)
 

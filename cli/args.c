@@ -71,20 +71,35 @@ static void add_common(struct parser *p, struct cli *cli, bool project, bool dry
     add(p, (struct opt){'h', "help", NULL, OPT_FLAG, &p->help, "this text"});
 }
 
-static void print_opt(const struct opt *o) {
+static void print_opt(FILE *out, const struct opt *o) {
     char left[96];
     char letter[5] = {'-', o->letter, o->name ? ',' : ' ', ' ', 0};
     int n = snprintf(left, sizeof left, "  %s%s%s%s%s", o->letter ? letter : "    ",
                      o->name ? "--" : "", o->name ? o->name : "", o->value ? " " : "",
                      o->value ? o->value : "");
-    printf(n < HELP_COLUMN ? "%-*s%s\n" : "%-*s\n                                %s\n", HELP_COLUMN,
-           left, o->help);
+    fprintf(out, n < HELP_COLUMN ? "%-*s%s\n" : "%-*s\n                                %s\n",
+            HELP_COLUMN, left, o->help);
+}
+
+void args_print_options(FILE *out, const struct opt *opts, int n) {
+    fputs("\noptions:\n", out);
+    for (int i = 0; i < n; i++)
+        if (args_is_shown(&opts[i])) print_opt(out, &opts[i]);
+}
+
+void args_print_examples(FILE *out, const char *examples) {
+    if (examples) fputs("\nexamples:\n", out);
+    for (const char *line = examples; !str_empty(line); line += *line == '\n') {
+        int len = (int) strcspn(line, "\n");
+        fprintf(out, "  %.*s\n", len, line);
+        line += len;
+    }
 }
 
 static void print_help(const struct parser *p) {
-    printf("usage: orlop %s\n\n%s\n\noptions:\n", p->usage->line, p->usage->summary);
-    for (int i = 0; i < p->n; i++)
-        if (args_is_shown(&p->opts[i])) print_opt(&p->opts[i]);
+    printf("usage: orlop %s\n\n%s\n", p->usage->line, p->usage->summary);
+    args_print_options(stdout, p->opts, p->n);
+    args_print_examples(stdout, p->usage->examples);
 }
 
 static const struct opt *by_name(const struct parser *p, const char *name, size_t len) {
@@ -243,7 +258,7 @@ int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret) 
         .line = "[OPTIONS] VERB ...", .max = -1, .stop_at_operand = true};
     struct parser p = {.usage = &u};
     bool version = false;
-    add(&p, (struct opt){'v', "version", NULL, OPT_FLAG, &version, NULL});
+    add(&p, (struct opt){'v', "version", NULL, OPT_FLAG, &version, "show the version"});
     add_common(&p, cli, true, true);
     const char *ansi = NULL, *progress = NULL, *parallel = NULL;
     bool old_names = false;

@@ -9,6 +9,7 @@
 #define ORLOP_CLI_ARGS_H
 
 #include <stdbool.h>
+#include <stdio.h>
 
 #include "cli.h"
 
@@ -33,7 +34,8 @@ struct opt {
 struct usage {
     const char *line; /* "up [OPTIONS] [SERVICE...]" */
     const char *summary;
-    int min, max; /* operands; max -1: any number */
+    const char *examples; /* a command a line; NULL: none */
+    int min, max;         /* operands; max -1: any number */
     bool stop_at_operand;
     bool dry_run;             /* it can say what it would do, or changes nothing anyway */
     const struct opt *others; /* Docker's, refused or without effect; like OPTS below. NULL: none */
@@ -58,6 +60,9 @@ static inline bool args_takes_value(const struct opt *o) {
 static inline bool args_is_shown(const struct opt *o) {
     return o->help && o->kind != OPT_REFUSED;
 }
+/* Parts of a help, each with its heading. EXAMPLES may be NULL. */
+void args_print_options(FILE *out, const struct opt *opts, int n);
+void args_print_examples(FILE *out, const char *examples);
 /* Used by main for what stands before the verb. */
 must_use int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret);
 /* Prints what is wrong and the usage line. Returns EXIT_USAGE. */

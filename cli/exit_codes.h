@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/exit_codes.h - what `orlop` exits with. `exec` exits with the code of the process that it
- * ran: 127 when there is no such program, 126 when it cannot be executed, 128+n when signal n ended
- * it. A verb that ^C ended exits with 130. */
+/* cli/exit_codes.h - what `orlop` exits with. People read it, with the exceptions, in
+ * deploy/manual/reference/exit-codes.md, of which the help is made; check/manual compares the two. */
 #ifndef ORLOP_CLI_EXIT_CODES_H
 #define ORLOP_CLI_EXIT_CODES_H
 

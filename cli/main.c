@@ -16,38 +16,7 @@
 #include "runtime/base/program.h"
 #include "scheduler/main.h"
 #include "scheduler/sim/simulator.h"
-
-static const char intro[] =
-    "usage: orlop [OPTIONS] VERB ...\n"
-    "\n"
-    "Deploys the services of a Compose file onto one machine or a cluster.\n"
-    "\n"
-    "verbs:\n";
-
-static const char outro[] =
-    "\n"
-    "options:\n"
-    "  -f, --file FILE               Compose file (default: compose.yaml here or above)\n"
-    "  -p, --project-name NAME       name of the app\n"
-    "      --profile NAME, --env-file FILE, --project-directory DIR\n"
-    "      --dry-run                 only say what would change, and where\n"
-    "      --ansi auto|never|always, --progress auto|tty|plain|quiet\n"
-    "      --context NAME            a cluster elsewhere (ORLOP_CONTEXT; see 'orlop context')\n"
-    "      --tenant NAME             act for a tenant (ORLOP_TENANT; see 'orlop tenant')\n"
-    "      --run-dir DIR             sockets (ORLOP_RUN_DIR; default /run/orlop)\n"
-    "      --state-dir DIR           state (ORLOP_STATE_DIR; default /var/lib/orlop)\n"
-    "\n"
-    "exit codes: 0 done, 1 failed, 2 wrong usage, 3 wrong Compose file, 4 Orlop is not running,\n"
-    "5 not found, 6 the app cannot become ready, 7 not permitted; exec: that of the command.\n"
-    "\n"
-    "'orlop VERB --help' tells more.\n";
-
-static void print_help(FILE *out) {
-    fputs(intro, out);
-    for (const struct verb *v = cli_verbs; v->name; v++)
-        fprintf(out, "  %-10s %s\n", v->name, v->summary);
-    fputs(outro, out);
-}
+#include "verbs/help.h"
 
 /* Docker's verbs that people try, and what does it here. */
 static const struct {
@@ -76,7 +45,7 @@ static int no_verb(const char *name) {
 
 static int run_verb(struct cli *cli, const struct args *a) {
     if (a->n == 0) {
-        print_help(stderr);
+        help_print(cli, stderr);
         return EXIT_USAGE;
     }
     for (const struct verb *v = cli_verbs; v->name; v++)
@@ -121,7 +90,7 @@ static int run_cli(int argc, char **argv) {
     if (is_docker_compose(argv[0]))
         r = cmd_compose(&cli, argc, argv);
     else if ((r = args_parse_global(&cli, argc, argv, &args)) == ARGS_HELP)
-        print_help(stdout);
+        help_print(&cli, stdout);
     else if (r == 0)
         r = run_verb(&cli, &args);
     mem_free(args.operands);

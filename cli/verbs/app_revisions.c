@@ -23,11 +23,12 @@ static const struct usage history_usage = {
 static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
     .summary =
-        "Apply an older revision as a new one: the one that served before updates failed, else "
-        "the\n"
-        "newest that differs in more than numbers of replicas, or the one that --to names. With\n"
-        "SERVICEs: only what it says of those. Waits until it runs. Volumes and what is in them\n"
-        "stay as they are.",
+        "Go back to an older revision, and wait until it runs. That is the one that --to\n"
+        "names; else the one that served before updates failed; else the newest that differs\n"
+        "in more than numbers of containers. With SERVICEs: only these. Volumes and their\n"
+        "data stay as they are.",
+    .examples = "orlop app rollback shop\n"
+                "orlop app rollback shop api --to 3",
     .max = -1};
 
 /* REVISION 0: the newest. 0 or an exit code. */

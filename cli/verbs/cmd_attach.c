@@ -11,9 +11,8 @@
 
 static const struct usage usage = {
     .line = "attach [OPTIONS] SERVICE|CONTAINER",
-    .summary =
-        "Be where the container's own process reads and writes. Exits with its code, or when you "
-        "leave.",
+    .summary = "Connect to the input and output of a container's main process. Exits with that\n"
+               "process's code, or when you detach.",
     .min = 1,
     .max = 1,
 };
@@ -89,9 +88,9 @@ int cmd_attach(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         {0, "index", "NUM", OPT_NUMBER, &x.index,
          "this replica, from 1 (default: the first that runs)"},
-        {0, "no-stdin", NULL, OPT_FLAG, &x.no_stdin, "only look"},
+        {0, "no-stdin", NULL, OPT_FLAG, &x.no_stdin, "show its output only"},
         {0, "sig-proxy", NULL, OPT_FLAG, &x.proxy,
-         "pass signals on (the default; =false: they end this end)"},
+         "pass signals on (the default); =false: they end orlop instead"},
         {0, "detach-keys", "KEYS", OPT_TEXT, &x.keys, "leave by these (default: ctrl-p,ctrl-q)"},
         {0},
     };

@@ -16,11 +16,12 @@
 
 static const struct usage usage = {
     .line = "backup [OPTIONS] FILE",
-    .summary =
-        "Write all that the schedulers know to FILE (-: the standard output): apps with their "
-        "revisions,\nsecrets, networks, nodes, and the key of the cluster's CA. What containers "
-        "have written is not in it.\nWithout an option it is not encrypted: keep it as safe as the "
-        "secrets in it.",
+    .summary = "Save the cluster's state to FILE (-: the standard output): apps with their\n"
+               "revisions, secrets, networks, nodes, tenants, and the key of the cluster's CA.\n"
+               "Images and the data in volumes are not in it.\n"
+               "Without an option it is not encrypted, and whoever reads it can become an\n"
+               "administrator. See 'orlop help backup'.",
+    .examples = "orlop backup --encrypt state.backup",
     .min = 1,
     .max = 1};
 

@@ -32,6 +32,8 @@ static const struct usage usage = {
         "as 'docker build -t NAME -f DOCKERFILE DIR' does. Buildah does it, on this machine; its "
         "cache\n"
         "makes the next time quick ('orlop image prune --builds' removes it).",
+    .examples = "orlop build            # the services of ./compose.yaml\n"
+                "orlop build -t site .  # ./Dockerfile",
     .max = -1,
     .others = others};
 

@@ -4,14 +4,14 @@
 
 #include "cli/args.h"
 #include "complete.h"
-#include "manual.h"
+#include "man.h"
 #include "runtime/base/mem.h"
 
 static const struct usage usage = {
     .line = "completion bash|zsh|fish|man [DIR]",
     .summary =
         "Print what completes orlop's commands in a shell, with the names of services and apps:\n"
-        "'source <(orlop completion bash)'. 'man' writes the manual pages into DIR.",
+        "'source <(orlop completion bash)'. 'man' writes the man pages into DIR.",
     .min = 1,
     .max = -1,
     .stop_at_operand = true,
@@ -72,7 +72,7 @@ static int print_words(struct cli *cli, const struct args *a) {
 static int run(struct cli *cli, const struct args *a) {
     const char *what = a->operands[0];
     if (str_eq(what, "words")) return print_words(cli, a);
-    if (str_eq(what, "man") && a->n == 2) return manual_write(cli, a->operands[1]);
+    if (str_eq(what, "man") && a->n == 2) return man_write(cli, a->operands[1]);
     if (str_eq(what, "man")) return args_wrong(&usage, "into which folder?");
     if (a->n > 1) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
     const char *script = str_eq(what, "bash")   ? bash

@@ -4,15 +4,11 @@
 
 #include "cli/args.h"
 #include "cli/mode.h"
+#include "help.h"
 #include "runtime/base/mem.h"
 
 static int help(FILE *out, enum exit_code code) {
-    fputs(
-        "usage: orlop compose [OPTIONS] VERB ...\n\n"
-        "Takes what 'docker compose' takes, and prints what it prints: for scripts. An executable\n"
-        "'docker-compose' that is a link to orlop does the same. Options and verbs are those of\n"
-        "'orlop --help'.\n",
-        out);
+    fprintf(out, "usage: orlop compose [OPTIONS] VERB ...\n\n%s\n", help_compose);
     return (int) code;
 }
 

@@ -16,9 +16,10 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "config [OPTIONS] [SERVICE...]",
-    .summary =
-        "Check a Compose file and print what it means: merged, interpolated, defaults filled in.\n"
-        "Of the services named, and of what they depend on; without names of all.",
+    .summary = "Check a Compose file and print what it means: merged, with variables and defaults\n"
+               "filled in. With SERVICEs: only these, and what they depend on.",
+    .examples = "orlop config --quiet                # only check\n"
+                "orlop config --schema >schema.json  # for your editor",
     .max = -1,
 };
 

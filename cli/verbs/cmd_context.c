@@ -385,14 +385,15 @@ static int context_rm(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {{"create", "use a cluster from here", context_create},
-                                    {"use", "choose one", context_use},
-                                    {"ls", "list them", context_ls},
-                                    {"show", "print the one in use", context_show},
-                                    {"rm", "forget them", context_rm},
-                                    {"export", "make one of the program 'docker'", context_export},
-                                    {"import", "take one from there", context_import},
-                                    {0}};
+static const struct verb verbs[] = {
+    {"create", "use a cluster from here", context_create},
+    {"use", "choose the cluster that commands go to", context_use},
+    {"ls", "list contexts", context_ls},
+    {"show", "print the one in use", context_show},
+    {"rm", "forget contexts", context_rm},
+    {"export", "make a context for the program 'docker'", context_export},
+    {"import", "copy a context from the program 'docker'", context_import},
+    {0}};
 
 int cmd_context(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

@@ -18,8 +18,11 @@ static const struct usage usage = {
     .line = "cp [OPTIONS] SERVICE|CONTAINER:PATH PATH|-|SERVICE|CONTAINER:PATH\n"
             "       orlop cp [OPTIONS] PATH|- SERVICE|CONTAINER:PATH",
     .summary =
-        "Copy files from a container, running or not, or to one. '-' is a tar on the standard\n"
-        "output or input. What is written here is yours, what is written there is root's.",
+        "Copy files from or to a container, running or not. '-' is a tar on the standard\n"
+        "output or input. Files copied here belong to you, those copied there to root, unless\n"
+        "--archive is given.",
+    .examples = "orlop cp web:/etc/nginx/nginx.conf .\n"
+                "orlop cp db:/data - >data.tar",
     .min = 2,
     .max = 2,
 };
@@ -111,7 +114,7 @@ int cmd_cp(struct cli *cli, int argc, char **argv) {
     struct cp x = {0};
     struct args args;
     const struct opt opts[] = {
-        {'a', "archive", NULL, OPT_FLAG, &x.owners, "with owners, as far as you may"},
+        {'a', "archive", NULL, OPT_FLAG, &x.owners, "keep the owners of files, as far as you may"},
         {'L', "follow-link", NULL, OPT_FLAG, &x.follow, "a symlink that is named means its target"},
         {0, "index", "NUM", OPT_NUMBER, &x.index, "of this replica, from 1"},
         {0, "all", NULL, OPT_REFUSED, NULL, "name one container after the other"},

@@ -28,9 +28,11 @@ enum {
 
 static const struct usage usage = {
     .line = "dev [OPTIONS]",
-    .summary = "Run Orlop on this machine: scheduler, agent and what they need, without "
-               "configuration. Stays in\n"
-               "the foreground, where ^C stops everything, unless --detach.",
+    .summary = "Run Orlop on this machine, without systemd and without configuration. It stays in\n"
+               "the foreground, where ^C stops it and all containers, unless --detach is given.",
+    .examples = "orlop dev --detach\n"
+                "orlop dev --nodes 3 --detach  # a cluster to try out\n"
+                "orlop dev --stop",
 };
 
 struct dev {
@@ -286,13 +288,13 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
          "wait at most so long for the end (120)"},
         {0, "nodes", "N", OPT_NUMBER, &d.cluster.nodes,
          "a cluster of N nodes on this machine, to try it out; --stop removes all of it"},
-        {0, "kill", "NODE", OPT_TEXT, &d.cluster.kill, "a power cut of one of these nodes"},
-        {0, "revive", "NODE", OPT_TEXT, &d.cluster.revive, "power for it again"},
+        {0, "kill", "NODE", OPT_TEXT, &d.cluster.kill, "cut the power of one of these nodes"},
+        {0, "revive", "NODE", OPT_TEXT, &d.cluster.revive, "switch it on again"},
         POOLS_OPTIONS(d.pools),
         {0, "microvm-emulation", NULL, OPT_FLAG, &d.emulation,
-         "run micro-VMs without KVM, too: slowly, and no wall for those whom nobody trusts"},
+         "run micro-VMs without KVM, for tests only: it does not protect the node"},
         {0, "docker-api", NULL, OPT_FLAG, &d.docker,
-         "serve Docker's API at RUN/docker.sock, for programs that look at containers"},
+         "serve Docker's API at /run/orlop/docker.sock (see --run-dir)"},
         {0, "as", "ROLE", OPT_TEXT, &d.cluster.as, NULL},
         {0},
     };

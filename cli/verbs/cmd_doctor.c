@@ -17,9 +17,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "doctor [OPTIONS]",
-    .summary =
-        "Say what this machine lacks for Orlop, and the command that mends it. Changes nothing.\n"
-        "Exits with 1 when containers cannot run.",
+    .summary = "Check this machine. Say what it lacks for Orlop, and which command repairs that.\n"
+               "Changes nothing. Exits with 1 when containers cannot run.",
 };
 
 struct report {

@@ -16,9 +16,12 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "down [OPTIONS] [SERVICE...]",
-    .summary = "Stop the services of an app, those that depend on others first, and remove "
-               "everything of it but\n"
-               "its named volumes. Of services named only the containers.",
+    .summary =
+        "Stop an app and remove it. Its named volumes stay, unless --volumes is given.\n"
+        "Services that depend on others stop first. With SERVICEs, only their containers are\n"
+        "removed.",
+    .examples = "orlop down\n"
+                "orlop down -p shop -v  # by its name, with its data",
     .max = -1,
 };
 
@@ -249,7 +252,7 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
         {'d', "detach", NULL, OPT_FLAG, &d.detach, "return once it is written"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &d.wait_s, "wait at most so long"},
         {0, "remove-orphans", NULL, OPT_FLAG, &orphans,
-         "end what the file does not have, too; 'orlop compose down' alone leaves it without"},
+         "also end services that the file does not have (the default, but not of 'orlop compose')"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

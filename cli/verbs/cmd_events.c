@@ -22,7 +22,10 @@ enum { LINE_MAX_BYTES = 64 << 10, KEY_MAX = 512 };
 static const struct usage usage = {
     .dry_run = true,
     .line = "events [OPTIONS] [SERVICE...]",
-    .summary = "Show what happens to the apps (to one with -p or -f), as it happens.",
+    .summary =
+        "Show what happens to the apps (to one with -p or -f), until ^C. 'orlop help events'\n"
+        "lists the kinds.",
+    .examples = "orlop events --since 10m --no-follow",
     .max = -1,
 };
 

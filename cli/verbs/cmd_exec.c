@@ -14,6 +14,8 @@
 static const struct usage usage = {
     .line = "exec [OPTIONS] SERVICE|CONTAINER COMMAND [ARG...]",
     .summary = "Run a command in a running container. Exits with the command's code.",
+    .examples = "orlop exec -it web sh\n"
+                "orlop exec -T db pg_dump -U postgres >dump.sql",
     .min = 2,
     .max = -1,
     .stop_at_operand = true,

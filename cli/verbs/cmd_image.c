@@ -29,6 +29,8 @@ static const struct usage import_usage = {.line = "image import [OPTIONS] FILE|D
                                               "system (directory or tar). '-' reads a tar from the "
                                               "standard input. NAME names it; without one\n"
                                               "the name in the archive is used.",
+                                          .examples = "docker save web | orlop image import -\n"
+                                                      "orlop image import rootfs.tar base",
                                           .min = 1,
                                           .max = 2};
 static const struct usage inspect_usage = {
@@ -199,8 +201,8 @@ static const struct verb verbs[] = {
     {"build", "build an image of a Dockerfile", cmd_build},
     {"pull", "get images from their registries", cmd_pull},
     {"push", "send images to their registries", cmd_push},
-    {"import", "take an image in", image_import},
-    {"load", "take in what 'save' has written", cmd_image_load},
+    {"import", "import an image from an archive or a folder", image_import},
+    {"load", "import what 'save' or 'docker save' has written", cmd_image_load},
     {"save", "write images into a tar", cmd_image_save},
     {"tag", "give an image another name", cmd_image_tag},
     {"inspect", "show everything about an image", image_inspect},

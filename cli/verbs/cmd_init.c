@@ -19,10 +19,13 @@
 
 enum { TOKENS_MS = 24 * 3600 * 1000, ROUTES_MAX = 1 << 20 };
 
-static const struct usage usage = {.line = "init [OPTIONS]",
-                                   .summary = "Let other machines join this one. It becomes the "
-                                              "first scheduler of a cluster; what it runs\n"
-                                              "goes on. Prints the commands to run on the others."};
+static const struct usage usage = {
+    .line = "init [OPTIONS]",
+    .summary =
+        "Make this node the first scheduler of a cluster. Its apps keep running. Prints the\n"
+        "commands to run on the other machines. See 'orlop help cluster'.",
+    .examples = "orlop init\n"
+                "orlop init --address 192.0.2.1"};
 
 /* --- the own address ------------------------------------------------------------------------- */
 

@@ -24,9 +24,9 @@ enum { ANSWER_MS = 10000, RESTART_S = 30 };
 
 static const struct usage usage = {
     .line = "join [OPTIONS] ADDRESS --token TOKEN",
-    .summary =
-        "Make this machine a part of the cluster whose scheduler is at ADDRESS. 'orlop init' and\n"
-        "'orlop token create' there print the whole command.",
+    .summary = "Add this machine to the cluster that has a scheduler at ADDRESS. It must have no\n"
+               "apps of its own. 'orlop init' and 'orlop token create' there print the whole\n"
+               "command.",
     .min = 1,
     .max = 1};
 
@@ -185,10 +185,10 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         {0, "token", "TOKEN", OPT_TEXT, &j.token,
          "as 'orlop init' or 'orlop token create' printed it"},
-        {0, "name", "NAME", OPT_TEXT, &j.name, "of this node (its host's)"},
+        {0, "name", "NAME", OPT_TEXT, &j.name, "of this node (default: the host name)"},
         {0, "address", "HOST[:PORT]", OPT_TEXT, &j.address,
          "by which other machines reach this one, if it schedules"},
-        {0, "again", NULL, OPT_FLAG, &j.again, "although it is, or was, of a cluster already"},
+        {0, "again", NULL, OPT_FLAG, &j.again, "although it is, or was, in a cluster already"},
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

@@ -13,6 +13,8 @@ static const struct usage usage = {
     .dry_run = true,
     .line = "logs [OPTIONS] [SERVICE|CONTAINER...]",
     .summary = "Show what the containers of an app print.",
+    .examples = "orlop logs -f --tail 20 web\n"
+                "orlop logs --since 10m shop-api-1",
     .max = -1,
 };
 

@@ -15,8 +15,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "ls [OPTIONS]",
-    .summary =
-        "List the apps that run, with their Compose files. 'orlop app ls' says how they are.",
+    .summary = "List the running apps and their Compose files. 'orlop app ls' shows their state.",
 };
 
 enum { STATUS_MAX = 4096 };

@@ -153,7 +153,7 @@ static int network_create(struct cli *cli, int argc, char **argv) {
         {0, "subnet", "CIDR", OPT_LIST, &k.subnets, "default: one of the cluster's pool"},
         {0, "gateway", "ADDRESS", OPT_LIST, &k.gateways, "default: the subnet's first one"},
         {0, "ip-range", "CIDR", OPT_LIST, &k.ranges, "a part of the subnet: addresses are from it"},
-        {0, "aux-address", "NAME=ADDRESS", OPT_LIST, &k.aux, "no task gets it"},
+        {0, "aux-address", "NAME=ADDRESS", OPT_LIST, &k.aux, "no container gets this address"},
         {0, "internal", NULL, OPT_FLAG, &k.internal, "without a way out"},
         {0, "label", "KEY=VALUE", OPT_LIST, &k.labels, "for people; may be given again"},
         {'o', "opt", "KEY=VALUE", OPT_LIST, &k.options, "of Docker's drivers; most are refused"},

@@ -25,6 +25,7 @@ static const struct usage label_usage = {
     .summary =
         "Give a node labels, or take them away (KEY-). `deploy.placement.constraints` may ask "
         "for\nnode.labels.KEY; 'orlop node inspect' shows them. What runs stays where it is.",
+    .examples = "orlop node label web2 disk=ssd",
     .min = 2,
     .max = -1};
 
@@ -196,7 +197,7 @@ static const struct verb verbs[] = {
     {"activate", "let a node have containers again", node_activate},
     {"rebalance", "move containers to nodes that have joined", node_rebalance},
     {"placement", "spread or pack containers; overcommit", node_placement},
-    {"demote", "a node is no scheduler any more", node_demote},
+    {"demote", "make a scheduler a plain node", node_demote},
     {"rm", "forget a node that does not come back", node_rm},
     {0}};
 

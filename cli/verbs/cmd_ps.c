@@ -17,10 +17,10 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "ps [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary =
-        "List the containers of an app; of all apps where there is no Compose file. Those that "
-        "were\n"
-        "replaced are history: 'orlop task ls -a'.",
+    .summary = "List the containers of an app; of all apps where there is no Compose file.\n"
+               "Containers that were replaced are in 'orlop task ls -a'.",
+    .examples = "orlop ps -a  # also those that have ended\n"
+                "orlop ps --format '{{.Name}} {{.Node}}'",
     .max = -1,
 };
 

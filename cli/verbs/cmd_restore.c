@@ -17,10 +17,10 @@ enum { CHUNK = 256 << 10, FILE_MAX = 513 << 20, KEYS_FILE_MAX = 64 << 10 };
 static const struct usage usage = {
     .line = "restore [OPTIONS] FILE",
     .summary =
-        "Make all as the backup FILE says: apps run again as they did then, and what has come "
-        "since goes.\nThe schedulers of the cluster stay who they are. An encrypted one is checked "
-        "whole "
-        "before anything is done.",
+        "Restore the cluster's state from the backup FILE. Apps run again as they did then,\n"
+        "and newer ones are removed. The schedulers stay the same. An encrypted file is\n"
+        "checked whole before anything is done.",
+    .examples = "orlop restore --force state.backup",
     .min = 1,
     .max = 1};
 

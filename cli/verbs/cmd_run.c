@@ -19,9 +19,9 @@
 static const struct usage usage = {
     .line = "run [OPTIONS] SERVICE [COMMAND] [ARG...]",
     .summary =
-        "Run a command in a new container of a service, beside its replicas. Exits with the\n"
-        "command's code. What the service depends on is started first; its ports are not "
-        "published.",
+        "Run a command in a new container of a service. Exits with the command's code. What\n"
+        "the service depends on is started first. Its ports are not published.",
+    .examples = "orlop run --rm web sh",
     .min = 1,
     .max = -1,
     .stop_at_operand = true,

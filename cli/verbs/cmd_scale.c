@@ -13,8 +13,9 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "scale [OPTIONS] SERVICE=NUM...",
-    .summary = "Change how many replicas services have, until the next 'orlop up'. Waits until "
+    .summary = "Change how many containers services have, until the next 'orlop up'. Waits until\n"
                "they are ready.",
+    .examples = "orlop scale web=4 api=2",
     .min = 1,
     .max = -1,
 };

@@ -17,6 +17,7 @@ static const struct usage create_usage = {
     .line = "secret create [OPTIONS] NAME [FILE|-]",
     .summary = "Keep a secret for apps that name it as `external: true`. Its content is FILE's, or "
                "comes\nfrom the standard input. It is never shown again, and never changes.",
+    .examples = "orlop secret create db_password ./password.txt",
     .min = 1,
     .max = 2};
 static const struct usage ls_usage = {.line = "secret ls [OPTIONS]",

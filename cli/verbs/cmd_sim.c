@@ -28,9 +28,10 @@ static const struct usage usage = {
         "  down APP\n"
         "  lose WHICH, drain WHICH                          a node, LABEL=VALUE, or a constraint\n"
         "  pack, spread                                     how nodes are used from then on\n"
-        "Without a step: up. The exit code is 6 when something has no place in the end.\n"
-        "  orlop sim --from-cluster 'lose rack=3'\n"
-        "  orlop sim 'nodes 20 cpus=4' up 'scale shop x10'",
+        "Without a step: up. The exit code is 6 when something has no place in the end.",
+    .examples = "orlop sim --nodes 3\n"
+                "orlop sim --from-cluster 'lose rack=3'\n"
+                "orlop sim 'nodes 20 cpus=4' up 'scale shop x10'",
     .max = -1};
 
 struct wish {

@@ -13,9 +13,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "stats [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary =
-        "Show what the containers of an app take, again each second until ^C; of all apps where\n"
-        "there is no Compose file. 100% is one CPU.",
+    .summary = "Show the CPU and memory use of an app's containers, each second until ^C; of all\n"
+               "apps where there is no Compose file. 100% is one CPU.",
     .max = -1,
 };
 

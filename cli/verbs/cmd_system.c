@@ -122,7 +122,7 @@ static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
 }
 
 static const struct verb verbs[] = {
-    {"df", "show what takes the disk", system_df},
+    {"df", "show disk use", system_df},
     {"dial-stdio", "be docker.sock, for Docker's clients that come by ssh", system_dial_stdio},
     {0}};
 

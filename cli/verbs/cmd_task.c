@@ -13,7 +13,8 @@
 static const struct usage ls_usage = {
     .line = "task ls [OPTIONS]",
     .summary =
-        "List the tasks of all apps (of one with -p), each with the node that it is placed on."};
+        "List the tasks of all apps (of one with -p), with their nodes. A task is a container\n"
+        "from one start by the scheduler to its end."};
 static const struct usage inspect_usage = {
     .line = "task inspect [OPTIONS] TASK",
     .summary = "Show everything about a task, as JSON. TASK is an id or a name like shop-api-1.",

@@ -13,18 +13,14 @@
 #include "tenant_offers.h"
 #include "verbs.h"
 
-#define RULES                                                                                      \
-    "Its apps have names, networks, volumes and secrets of their own, and nothing that leads to "  \
-    "a "                                                                                           \
-    "node:\nno privileges, host namespaces, devices or bind mounts. Limits are for all its apps "  \
-    "together; 0 is none.\n"
-
 static const struct usage create_usage = {
     .line = "tenant create [OPTIONS] NAME",
     .summary =
-        "Let somebody use this cluster without trusting them or the other tenants.\n" RULES
-        "'orlop token create --tenant NAME' lets its people in; you act for it with --tenant "
-        "NAME.",
+        "Let somebody use this cluster whom you do not trust. A tenant's apps have their own\n"
+        "names, networks, volumes and secrets. They get no privileges, devices, bind mounts\n"
+        "or namespaces of a node. Quotas are for all its apps together; 0 means no limit.\n"
+        "'orlop token create --tenant NAME' lets its people in. See 'orlop help tenants'.",
+    .examples = "orlop tenant create acme --cpus 4 --memory 8g --tasks 20",
     .min = 1,
     .max = 1};
 static const struct usage update_usage = {
@@ -145,21 +141,21 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
         {0, "isolation", "CLASS", OPT_TEXT, &w.isolation,
          "microvm: each container has a kernel of its own (default where nodes can); container; "
          "any"},
-        {0, "cpus", "N", OPT_TEXT, &w.cpus, "of the limits of its services, times replicas"},
-        {0, "memory", "SIZE", OPT_TEXT, &w.memory, "the same: 512m, 4g"},
+        {0, "cpus", "N", OPT_TEXT, &w.cpus, "the sum of its containers' CPU limits"},
+        {0, "memory", "SIZE", OPT_TEXT, &w.memory, "the sum of their memory limits: 512m, 4g"},
         {0, "disk", "SIZE", OPT_TEXT, &w.disk,
          "what they may write: each root and volume has a limit, 1g unless its file says another"},
-        {0, "tasks", "N", OPT_TEXT, &w.tasks, "replicas"},
-        {0, "volumes", "N", OPT_TEXT, &w.volumes, "named ones and others"},
-        {0, "ports", "N", OPT_TEXT, &w.ports, "published ones"},
+        {0, "tasks", "N", OPT_TEXT, &w.tasks, "how many containers"},
+        {0, "volumes", "N", OPT_TEXT, &w.volumes, "how many volumes, named or not"},
+        {0, "ports", "N", OPT_TEXT, &w.ports, "how many published ports"},
         {0, "requests", "N", OPT_TEXT, &w.requests,
-         "of its people a second (100); one that changes something counts for 10"},
+         "requests a second to the schedulers (100); a change counts for 10"},
         {0, "connections", "N", OPT_TEXT, &w.connections,
-         "that its containers hold on a node, with what is connected to them (8192)"},
+         "open connections of and to its containers on one node (8192)"},
         {0, "bandwidth", "SIZE", OPT_TEXT, &w.bandwidth,
-         "a second that each container sends, and gets: 10m; for those that start from now on"},
+         "bytes a second that each new container sends, and gets: 10m"},
         {0, "disk-rate", "SIZE", OPT_TEXT, &w.disk_rate,
-         "a second that each container reads, and writes, of the node's disk; likewise"},
+         "bytes a second that each new container reads, and writes, on disk"},
         {0}};
     int r = args_parse(cli, u, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

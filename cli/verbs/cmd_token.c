@@ -20,10 +20,11 @@
 static const struct usage create_usage = {
     .line = "token create [OPTIONS]",
     .summary =
-        "Make a token and print it. Who has it may come in with its role: 'orlop join' with "
-        "node or\n"
-        "scheduler, 'orlop context create' with admin or viewer: with --tenant of that tenant "
-        "alone.\nIt is shown this once."};
+        "Make a token and print it, this once. A token of the role node or scheduler is for\n"
+        "'orlop join'. One of the role admin or viewer is for 'orlop context create'; with\n"
+        "--tenant it is for that tenant only.",
+    .examples = "orlop token create --role scheduler\n"
+                "orlop token create --tenant acme --role viewer"};
 static const struct usage ls_usage = {
     .line = "token ls [OPTIONS]", .summary = "List the tokens that were made, not their secrets."};
 static const struct usage rm_usage = {.line = "token rm ID...",

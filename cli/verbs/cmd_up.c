@@ -26,11 +26,15 @@ static const struct usage usage = {
     .dry_run = true,
     .line = "up [OPTIONS] [SERVICE...]",
     .summary =
-        "Deploy the app of a Compose file: what changed is replaced, what has failed is tried "
-        "again,\n"
-        "the rest is left alone. Waits until every service is ready, or says why one cannot be.\n"
-        "^C ends the waiting, not the app. Of services named, profiles are active by that.\n"
-        "A replica that is replaced leaves behind what lay outside of its volumes.",
+        "Deploy the app of a Compose file. What changed is replaced, what has failed is tried\n"
+        "again, and the rest is left alone. Waits until every service is ready, or says why\n"
+        "one cannot be. ^C ends the waiting, not the app.\n"
+        "Naming a service turns its profiles on. A container that is replaced loses its files\n"
+        "outside of volumes.",
+    .examples = "orlop up              # ./compose.yaml\n"
+                "orlop up --dry-run    # only show the plan\n"
+                "orlop up --build web  # one service, with a new image\n"
+                "orlop up -f compose.yaml -f prod.yaml -p shop",
     .max = -1,
     .others = others,
 };
@@ -158,7 +162,7 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
         {0, "follow", NULL, OPT_FLAG, &up.follow, "then show what the containers print, until ^C"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &up.timeout_s, "wait at most so long"},
         {0, "scale", "SERVICE=NUM", OPT_LIST, &up.scale,
-         "replicas of a service; may be given again"},
+         "how many containers a service has; may be given again"},
         {0, "build", NULL, OPT_FLAG, &up.images.build, "build images although they are there"},
         {0, "no-build", NULL, OPT_FLAG, &up.images.no_build,
          "build none, also when one is missing"},
@@ -180,7 +184,7 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
         {0, "abort-on-container-failure", NULL, OPT_FLAG, &up.any_failure,
          "the same, when one ends with an error"},
         {0, "exit-code-from", "SERVICE", OPT_TEXT, &up.attached.code_from,
-         "the same as the first of these, and exit with the code of SERVICE"},
+         "as --abort-on-container-exit, and exit with the code of SERVICE"},
         {0, "attach", "SERVICE", OPT_LIST, &up.attach,
          "show what SERVICE prints until all have ended; ^C stops them; may be given again"},
         {0, "no-attach", "SERVICE", OPT_LIST, &up.no_attach, "the same for all but SERVICE"},
@@ -195,7 +199,7 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
          "their lines without names"},
         {0, "no-color", NULL, OPT_FLAG, &up.attached.how.no_color, "their names without colours"},
         {0, "remove-orphans", NULL, OPT_FLAG, &up.remove_orphans,
-         "end services that the file does not have; 'orlop compose up' alone leaves them without"},
+         "end services that the file does not have (the default, but not of 'orlop compose')"},
         {'V', "renew-anon-volumes", NULL, OPT_FLAG, &up.renew_volumes,
          "what is replaced does not hand its anonymous volumes on"},
         {'w', "watch", NULL, OPT_FLAG, &up.watch,

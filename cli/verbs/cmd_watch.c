@@ -25,9 +25,9 @@
 static const struct usage usage = {
     .line = "watch [OPTIONS] [SERVICE...]",
     .summary =
-        "Bring what changes in the folders of 'develop.watch' into the containers, until ^C: "
-        "copied,\n"
-        "with a restart or a command after it, or by a new image. The image needs nothing for it.",
+        "Watch the folders of 'develop.watch' until ^C. Changed files are copied into the\n"
+        "containers, with a restart or a command after that, or the image is built again. The\n"
+        "image needs no tools for it.",
     .max = -1,
 };
 

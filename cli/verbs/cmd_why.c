@@ -13,8 +13,11 @@ static const struct usage usage = {
     .dry_run = true,
     .line = "why [OPTIONS] [SERVICE|CONTAINER]",
     .summary =
-        "Explain, cause before effect, why a service or container does not run (or that it does).\n"
-        "CONTAINER is a name like shop-api-1 or a task's id. Without an argument: the whole app.",
+        "Explain why a service or container does not run, or say that it does. The cause\n"
+        "comes before the effect. CONTAINER is a name like shop-api-1, or an id. Without an\n"
+        "argument: the whole app.",
+    .examples = "orlop why\n"
+                "orlop why -p shop api",
     .max = 1,
 };
 

@@ -7,6 +7,7 @@
 #include "cli/link/open.h"
 #include "cli/project.h"
 #include "complete.h"
+#include "help.h"
 #include "runtime/base/mem.h"
 #include "verbs.h"
 
@@ -119,13 +120,19 @@ static void add_images(struct cli *cli, struct strv *ret) {
 
 /* ---------------------------------------------------------------------------------------------- */
 
+static void add_topics(struct cli *cli, struct strv *ret) {
+    (void) cli;
+    for (const struct help_topic *t = help_topics; t->name; t++)
+        ensure(strv_add(ret, t->name) == 0);
+}
+
 static const struct {
     const char *what;
     void (*add)(struct cli *cli, struct strv *ret);
 } names[] = {
     {"APP", add_apps},         {"CONTAINER", add_containers}, {"IMAGE", add_images},
     {"NETWORK", add_networks}, {"NODE", add_nodes},           {"PROFILE", add_profiles},
-    {"SERVICE", add_services}, {"VOLUME", add_volumes},
+    {"SERVICE", add_services}, {"TOPIC", add_topics},         {"VOLUME", add_volumes},
 };
 
 static bool is_file(const char *what) {

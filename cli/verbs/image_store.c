@@ -109,10 +109,8 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
 
 /* ---- tag ---- */
 
-static const struct usage tag_usage = {.line = "image tag IMAGE NAME",
-                                       .summary = "NAME means IMAGE, too, from now on.",
-                                       .min = 2,
-                                       .max = 2};
+static const struct usage tag_usage = {
+    .line = "image tag IMAGE NAME", .summary = "Give IMAGE one more name.", .min = 2, .max = 2};
 
 int cmd_image_tag(struct cli *cli, int argc, char **argv) {
     struct args args;

@@ -29,18 +29,19 @@ static const struct usage cordon_usage = {.line = "node cordon NODE...",
                                           .max = -1};
 static const struct usage drain_usage = {
     .line = "node drain [OPTIONS] NODE...",
-    .summary = "Move all containers away from a node, each once its successor answers, and wait "
-               "until it is empty.",
+    .summary =
+        "Move all containers away from a node, and wait until it is empty. Each leaves when\n"
+        "its successor answers. 'orlop node activate' undoes it.",
     .min = 1,
     .max = -1};
 static const struct usage demote_usage = {
     .line = "node demote NODE...",
-    .summary = "A node is no scheduler any more; what runs there stays.",
+    .summary = "Make a scheduler a plain node. Its containers keep running.",
     .min = 1,
     .max = -1};
 static const struct usage rm_usage = {
     .line = "node rm [OPTIONS] NODE...",
-    .summary = "Forget a node that does not come back. Its certificate is worth nothing any more.",
+    .summary = "Forget a node that does not come back. Its certificate ends.",
     .min = 1,
     .max = -1};
 static const struct usage rebalance_usage = {

@@ -7,6 +7,7 @@ target_compile_definitions(test_cli_docker PRIVATE
   PAGE_FILE="${PROJECT_SOURCE_DIR}/deploy/manual/reference/scripts.md")
 orlop_unit_test(test_cli_docker_words SOURCES test_cli_docker_words.c LIBS orlop_cli)
 orlop_unit_test(test_cli_duration SOURCES test_cli_duration.c LIBS orlop_cli)
+orlop_unit_test(test_cli_help SOURCES test_cli_help.c LIBS orlop_cli)
 orlop_unit_test(test_cli_images SOURCES test_cli_images.c LIBS orlop_cli)
 orlop_unit_test(test_cli_life SOURCES test_cli_life.c LIBS orlop_cli)
 orlop_unit_test(test_cli_attached SOURCES test_cli_attached.c LIBS orlop_cli)

@@ -14,7 +14,7 @@
 
 #include "cli/args.h"
 #include "cli/verbs/complete.h"
-#include "cli/verbs/manual.h"
+#include "cli/verbs/man.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 
@@ -119,7 +119,7 @@ static void test_whole(void **state) {
     struct cli cli = {0};
     (void) state;
     assert_non_null(mkdtemp(s.dir));
-    assert_int_equal(manual_write(&cli, s.dir), 0);
+    assert_int_equal(man_write(&cli, s.dir), 0);
     s.reader = (struct cli_reader){on_verb, on_group, &s};
     s.cli.reader = &s.reader;
     on_group(&s, cli_verbs);

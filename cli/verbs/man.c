@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "manual.h"
+#include "man.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -8,9 +8,11 @@
 #include <sys/stat.h>
 
 #include "cli/args.h"
+#include "cli/screen/page.h"
+#include "help.h"
 #include "runtime/base/mem.h"
 
-struct manual {
+struct man {
     struct cli *cli;
     struct cli_reader reader;
     const char *dir;
@@ -36,7 +38,7 @@ static void section(FILE *f, const char *name) {
     fprintf(f, ".SH %s\n", name);
 }
 
-static FILE *begin(struct manual *m) {
+static FILE *begin(struct man *m) {
     auto_free char *path = need(mem_printf("%s/%s.1", m->dir, m->name));
     FILE *f = fopen(path, "we");
     if (!f) {
@@ -46,6 +48,7 @@ static FILE *begin(struct manual *m) {
     char title[sizeof m->name];
     for (size_t i = 0; i < sizeof title; i++) title[i] = (char) toupper((unsigned char) m->name[i]);
     fprintf(f, ".TH %s 1 \"\" \"Orlop " ORLOP_VERSION "\" \"User Commands\"\n", title);
+    fputs(".nh\n.ad l\n", f); /* names of options and variables stay whole */
     section(f, "NAME");
     put(f, m->name);
     fputs(" \\- ", f);
@@ -54,9 +57,12 @@ static FILE *begin(struct manual *m) {
     return f;
 }
 
-static void end(struct manual *m, FILE *f) {
+static void end(struct man *m, FILE *f) {
     section(f, "SEE ALSO");
-    fputs(str_eq(m->name, "orlop") ? ".BR docker\\-compose (1)\n" : ".BR orlop (1)\n", f);
+    fputs(str_eq(m->name, "orlop")
+              ? ".BR docker\\-compose (1)\n"
+              : ".BR orlop (1)\nhas the exit codes and the environment variables.\n",
+          f);
     bool wrong = ferror(f);
     if (fclose(f) != 0 || wrong) m->failed = cli_fail(EXIT_FAILED, "cannot write %s.1", m->name);
 }
@@ -80,34 +86,53 @@ static void put_options(FILE *f, const struct opt *opts, int n) {
         if (args_is_shown(&opts[i])) put_option(f, &opts[i]);
 }
 
-static void put_codes(FILE *f) {
-    section(f, "EXIT STATUS");
-    fputs("0 done, 1 failed, 2 wrong usage, 3 wrong Compose file, 4 Orlop is not running, 5 not "
-          "found, 6 the\n"
-          "app cannot become ready, 7 not permitted; of commands in containers: their own.\n",
-          f);
+static void put_text(FILE *f, const char *name, const char *text) {
+    section(f, name);
+    put(f, text);
+    fputc('\n', f);
+}
+
+static void put_examples(FILE *f, const char *examples) {
+    if (!examples) return;
+    section(f, "EXAMPLES");
+    fputs(".nf\n", f);
+    put(f, examples);
+    fputs("\n.fi\n", f);
+}
+
+static void put_part(void *f, const struct page_part *part) {
+    if (part->kind == PAGE_TITLE || part->kind == PAGE_HEAD) return;
+    fputs(part->kind == PAGE_HEADING ? ".SS " : *part->lead ? ".TP\n" : ".PP\n", f);
+    put(f, part->lead);
+    if (*part->lead) fputc('\n', f);
+    put(f, part->text);
+    fputc('\n', f);
+}
+
+/* A page of the manual, as a section. */
+static void put_topic(FILE *f, const char *name, const char *topic) {
+    section(f, name);
+    page_read(need(help_topic(topic))->markdown, put_part, f);
 }
 
 /* --- pages ------------------------------------------------------------------------------------ */
 
 static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
-    struct manual *m = ctx;
+    struct man *m = ctx;
     FILE *f = begin(m);
     if (!f) return;
     section(f, "SYNOPSIS");
     fputs(".B orlop\n", f);
     put(f, u->line);
     fputc('\n', f);
-    section(f, "DESCRIPTION");
-    put(f, u->summary ? u->summary : m->about);
-    fputc('\n', f);
+    put_text(f, "DESCRIPTION", u->summary ? u->summary : m->about);
     put_options(f, opts, n);
-    put_codes(f);
+    put_examples(f, u->examples);
     end(m, f);
 }
 
-static void each(struct manual *m, const struct verb *verbs) {
-    struct manual one = *m;
+static void each(struct man *m, const struct verb *verbs) {
+    struct man one = *m;
     for (const struct verb *v = verbs; v->name; v++) {
         char name[32];
         snprintf(name, sizeof name, "%s", v->name);
@@ -121,9 +146,10 @@ static void each(struct manual *m, const struct verb *verbs) {
     }
 }
 
-static void put_verbs(struct manual *m, FILE *f, const struct verb *verbs) {
+static void put_verbs(struct man *m, FILE *f, const struct verb *verbs) {
     section(f, "COMMANDS");
     for (const struct verb *v = verbs; v->name; v++) {
+        if (verbs == cli_verbs && help_heading(v)) fprintf(f, ".SS %s\n", help_heading(v));
         fputs(".TP\n.BR ", f);
         put(f, m->name);
         fputs("\\-", f);
@@ -136,37 +162,44 @@ static void put_verbs(struct manual *m, FILE *f, const struct verb *verbs) {
 
 /* `orlop compose` has all verbs once more, which have their pages. */
 static void on_group(void *ctx, const struct verb *verbs) {
-    struct manual *m = ctx;
+    struct man *m = ctx;
     FILE *f = begin(m);
     if (!f) return;
     section(f, "SYNOPSIS");
     for (const char *p = m->name; *p; p++) fputc(*p == '-' ? ' ' : *p, f);
     fputs(" VERB [OPTIONS]\n", f);
-    if (verbs != cli_verbs) put_verbs(m, f, verbs);
+    if (verbs == cli_verbs)
+        put_text(f, "DESCRIPTION", help_compose);
+    else
+        put_verbs(m, f, verbs);
     end(m, f);
     if (verbs != cli_verbs) each(m, verbs);
 }
 
 /* The first page: what stands before a verb, and all verbs. */
 static void on_global(void *ctx, const struct usage *u, const struct opt *opts, int n) {
-    struct manual *m = ctx;
+    struct man *m = ctx;
     FILE *f = begin(m);
     if (!f) return;
     section(f, "SYNOPSIS");
     fputs(".B orlop\n", f);
     put(f, u->line);
     fputc('\n', f);
+    put_text(f, "DESCRIPTION", help_about);
+    fputs(".PP\n.B orlop help\nlists the pages of its manual.\n", f);
     put_verbs(m, f, cli_verbs);
     put_options(f, opts, n);
-    put_codes(f);
+    put_topic(f, "EXIT STATUS", "exit-codes");
+    put_topic(f, "ENVIRONMENT", "environment");
+    put_examples(f, help_examples);
     end(m, f);
 }
 
-int manual_write(struct cli *cli, const char *dir) {
-    struct manual m = {.cli = cli,
-                       .dir = dir,
-                       .name = "orlop",
-                       .about = "deploy the services of Compose files on a machine or a cluster"};
+int man_write(struct cli *cli, const char *dir) {
+    struct man m = {.cli = cli,
+                    .dir = dir,
+                    .name = "orlop",
+                    .about = "deploy the services of Compose files on a machine or a cluster"};
     struct args none;
     char name[] = "orlop", *argv[] = {name, NULL};
     if (mkdir(dir, 0755) < 0 && errno != EEXIST)
