@@ -10,7 +10,7 @@ orlop_check(includes)
 orlop_check(banned)
 orlop_check(format)
 orlop_check(defaults)
-orlop_check(manual)
+orlop_check(manual $<TARGET_FILE:orlop>)
 orlop_check(output $<TARGET_FILE:orlop>)
 # The public files beside the tree, where they are there.
 add_test(NAME check/compose_schema COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_schema $<TARGET_FILE:compose_config>

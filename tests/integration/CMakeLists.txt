@@ -22,6 +22,7 @@ orlop_integration_test(docker_swarm)
 orlop_integration_test(docker_things)
 orlop_integration_test(jobs)
 orlop_integration_test(autoscale)
+orlop_integration_test(manual)
 orlop_integration_test(microvm)
 orlop_integration_test(build)
 orlop_integration_test(build_files)
@@ -36,7 +37,7 @@ orlop_integration_test(tenants)
 orlop_integration_test(tenants_vm)
 orlop_integration_test(what_if)
 # One of these at a time: they have several machines.
-foreach(name IN ITEMS shop cluster_machines cluster_network cluster_ipv6 cluster_sealed cluster_dev cluster_nodes cluster_images cluster_spread cluster_schedulers
+foreach(name IN ITEMS shop manual cluster_machines cluster_network cluster_ipv6 cluster_sealed cluster_dev cluster_nodes cluster_images cluster_spread cluster_schedulers
     cluster_app cluster_heal cluster_leader cluster_drain cluster_upgrade cluster_storm cluster_join cluster_address cluster_ca cluster_lease cluster_copy cluster_follow cluster_verbs)
   set_tests_properties(integration/${name} PROPERTIES PROCESSORS 2)
 endforeach()
