@@ -28,7 +28,7 @@
  *          services have priorities and preferences, and the cluster may pack and overcommit;
  *          a member keeps one key; `node.role == manager` means the schedulers' machines
  *          what may do everything by its docker.sock keeps to these; a tenant has few jobs, and changes nothing in place that runs
- *          one entry makes and assigns many tasks; a network is as large as its app needs it
+ *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
  *          services have schedules, or scale by themselves
  *          one-offs do not come back with an app whose removal is taken back
  */
@@ -69,6 +69,8 @@ enum {
     RULES_MANY_TASKS = 7,
     RULES_ONEOFFS_STAY_GONE = 7,
     RULES_LARGE_NETWORKS = 7,
+    RULES_NETWORKS_GROW = 7,
+    RULES_MANY_NODES = 7,
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_NEWEST = RULES_RENAME,
 };

@@ -61,8 +61,8 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
 }
 
 static int add_nodes(struct simulation *m, const Orlop__SimNodes *n, struct err *why) {
-    if (map_len(&m->state.nodes) + n->count > STATE_NODES_MAX)
-        return err_say(why, -EINVAL, "a cluster has at most %d nodes", STATE_NODES_MAX);
+    if (map_len(&m->state.nodes) + n->count > state_nodes_max(&m->state))
+        return err_say(why, -EINVAL, "a cluster has at most %u nodes", state_nodes_max(&m->state));
     int r = 0;
     for (uint32_t i = 0; !r && i < n->count; i++) r = add_node(m, n, i, why);
     return r;

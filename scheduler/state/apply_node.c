@@ -48,8 +48,8 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     bool fresh = !n || memcmp(n->store, e->store.data, 16) != 0;
     if (n && fresh && n->up)
         return err_say(why, -EEXIST, "node %s is up with another store", e->node);
-    if (!n && map_len(&s->nodes) >= STATE_NODES_MAX)
-        return err_say(why, -ENOSPC, "there are %d nodes, which is the limit", STATE_NODES_MAX);
+    if (!n && map_len(&s->nodes) >= state_nodes_max(s))
+        return err_say(why, -ENOSPC, "there are %u nodes, which is the limit", state_nodes_max(s));
     int r = n ? 0 : state__add_node(s, e->node, &n);
     if (!r && fresh) r = lose_all(s, n);
     if (!r) r = state__take_inventory(n, e->inventory);

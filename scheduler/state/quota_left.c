@@ -21,6 +21,7 @@ static void widen(struct places *p, const Orlop__Service *d, uint32_t last) {
 /* As the newest revision says, also while an older one serves in its place; and as NEXT will. */
 static struct places places_of(const struct service *svc, const Orlop__App *next) {
     struct places p = {0};
+    uint32_t last_node = state_nodes_max(svc->app->state);
     bool is_wanted = !svc->removed && !svc->app->removing && !rule_oneoff_over(svc);
     const struct spec_service *w = is_wanted ? spec_find(state_newest_spec(svc), svc->name) : NULL;
     if (w) widen(&p, w->def, rule_replicas(svc));
@@ -29,7 +30,7 @@ static struct places places_of(const struct service *svc, const Orlop__App *next
         bool global =
             d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
         if (str_eq(d->name, svc->name))
-            widen(&p, d, global && d->replicas ? LIMIT_REPLICAS : d->replicas);
+            widen(&p, d, global && d->replicas ? last_node : d->replicas);
     }
     return p;
 }

@@ -144,7 +144,7 @@ static int get_service(struct state *s, const Orlop__SnapshotService *m, struct 
     svc->fresh_from = m->fresh_from;
     svc->removed = m->removed;
     for (size_t i = 0; i < m->n_resting; i++) {
-        if (!m->resting[i] || m->resting[i] > LIMIT_REPLICAS)
+        if (!m->resting[i] || m->resting[i] > SLOTS_MAX)
             return BAD(err, "a slot of service %s is damaged", svc->name);
         svc->n_resting += slots_add(&svc->resting, m->resting[i]);
     }
@@ -167,7 +167,7 @@ static int take_number(struct state *s, struct node *n, const Orlop__SnapshotNod
 
 static int get_node(struct state *s, const Orlop__SnapshotNode *m, struct err *err) {
     if (!check_is_name(m->name, CHECK_NAME_MAX) || m->store.len != 16 || !m->inventory ||
-        state_node(s, m->name))
+        state_node(s, m->name) || map_len(&s->nodes) >= state_nodes_max(s))
         return BAD(err, "node %.80s is damaged", m->name);
     struct node *n;
     int r = state__add_node(s, m->name, &n);
@@ -217,7 +217,7 @@ static int check_task(const struct state *s, const Orlop__SnapshotTask *m, struc
     Orlop__TaskStatus *st = m->status;
     if (!check_is_task_id(m->task) || (*m->root && !check_is_task_id(m->root)) ||
         state_task(s, m->task) || !st || check_statuses(&st, 1, NULL) < 0 || m->slot == 0 ||
-        m->slot > LIMIT_REPLICAS || m->n_addresses > UINT8_MAX || m->want < ORLOP__WANT__WANT_RUN ||
+        m->slot > SLOTS_MAX || m->n_addresses > UINT8_MAX || m->want < ORLOP__WANT__WANT_RUN ||
         m->want > ORLOP__WANT__WANT_STOP || (*m->node && !state_node(s, m->node)))
         return BAD(err, "task %.80s is damaged", m->task);
     bool final = rule_state_is_final(st->state), pending = st->state == ORLOP__TASK_STATE__PENDING;

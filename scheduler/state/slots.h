@@ -8,7 +8,8 @@
 
 #include "proto/limits.h"
 
-enum { SLOTS_MAX = LIMIT_REPLICAS };
+enum { SLOTS_MAX = 15000 }; /* of replicas; and of a global service, which has one for each node */
+_Static_assert(SLOTS_MAX >= (int) LIMIT_REPLICAS, "each replica has a slot");
 
 struct slots {
     uint8_t bits[SLOTS_MAX / 8 + 1];

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "placing.h"
+#include "proto/rules.h"
 #include "proto/tenant.h"
 #include "runtime/base/str.h"
 
@@ -25,6 +26,10 @@ void state_init(struct state *s) {
 void state_observe(struct state *s, state_observer fn, void *ctx) {
     s->observer = fn;
     s->observer_ctx = ctx;
+}
+
+uint32_t state_nodes_max(const struct state *s) {
+    return s->rules < RULES_MANY_NODES ? STATE_NODES_MAX_BEFORE : STATE_NODES_MAX;
 }
 
 struct app *state_app(const struct state *s, const char *name) {

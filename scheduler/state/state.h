@@ -43,7 +43,8 @@ enum {
     STATE_VOLUMES_GONE_MAX = 256,          /* of each tenant, and of none */
     STATE_TENANTS_VOLUMES_GONE_MAX = 1024, /* of all tenants */
     STATE_LABELS_MAX = 256,                /* per node */
-    STATE_NODES_MAX = 10000,               /* their numbers are slots of global services */
+    STATE_NODES_MAX = SLOTS_MAX,           /* their numbers are slots of global services */
+    STATE_NODES_MAX_BEFORE = 10000,        /* RULES_MANY_NODES */
     STATE_HOMES_MAX = 65536,
     STATE_IMAGES_MAX = 4096,   /* names of images */
     STATE_CONTENTS_MAX = 1000, /* secrets and configs in the store */
@@ -286,6 +287,12 @@ struct placing {
     uint32_t cpu_percent, memory_percent;
 };
 
+/* What the entries before this one have counted, for a row of them that replace tasks of one service: rules_may.h. */
+struct leeway {
+    const struct service *svc;
+    uint64_t beside, away; /* so many more may surely be made beside one that serves; be drained */
+};
+
 struct state {
     uint64_t inc, applied_idx;
     bool restored;  /* from a backup, once: nodes may know a higher INC */
@@ -310,6 +317,7 @@ struct state {
     uint32_t next_network, next_vip, next_node;
     uint64_t next_service;
     uint32_t next_task;       /* within the entry that is being applied */
+    struct leeway leeway;     /* within its batch */
     struct list volumes_gone; /* struct tomb, TOMB_VOLUME */
     size_t n_volumes_gone;
     struct map contents; /* contents.h */
@@ -329,6 +337,9 @@ struct state {
 void state_init(struct state *s);
 void state_fini(struct state *s); /* tables.c, which knows how each row is freed */
 void state_observe(struct state *s, state_observer fn, void *ctx);
+
+/* How many nodes there may be, which is their highest number, too. */
+uint32_t state_nodes_max(const struct state *s);
 
 struct app *state_app(const struct state *s, const char *name);
 struct service *state_service(const struct state *s, const char *app, const char *service);

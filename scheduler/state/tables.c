@@ -170,7 +170,7 @@ void state__add_fact(struct service *svc, const char *hash) {
 /* In a circle: that of a node that was removed comes last. */
 static uint32_t free_number(struct state *s) {
     uint32_t number;
-    do number = s->next_node++ % STATE_NODES_MAX + 1;
+    do number = s->next_node++ % state_nodes_max(s) + 1;
     while (state_node_numbered(s, number));
     return number;
 }

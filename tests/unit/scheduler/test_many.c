@@ -120,6 +120,27 @@ static void test_each_of_many_is_held_to_its_conditions(void **state) {
     state_fini(&s);
 }
 
+/* --- nodes ----------------------------------------------------------------------------------- */
+
+static void test_a_global_service_has_a_slot_on_the_last_node(void **state) {
+    Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
+    struct state s;
+    (void) state;
+    make_cluster(&s, RULES_MANY_NODES - 1);
+    s.next_node = STATE_NODES_MAX - 1;
+    made_node(&s, "old", &inv, NULL, 0);
+    assert_int_equal(state_node(&s, "old")->number, STATE_NODES_MAX - STATE_NODES_MAX_BEFORE);
+    s.rules = RULES_MANY_NODES;
+    s.next_node = STATE_NODES_MAX - 1;
+    made_node(&s, "last", &inv, NULL, 0);
+    want(&s, "a", 1, "mode=global");
+    settle(&s);
+    assert_ptr_equal(web(&s, 15000)->node, state_node(&s, "last"));
+    invariants_check(&s);
+    invariants_snapshot(&s);
+    state_fini(&s);
+}
+
 /* --- networks -------------------------------------------------------------------------------- */
 
 static const struct network *network_of(const struct state *s, const char *app) {
@@ -345,6 +366,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_entry_does_what_many_did),
         cmocka_unit_test(test_each_of_many_is_held_to_its_conditions),
+        cmocka_unit_test(test_a_global_service_has_a_slot_on_the_last_node),
         cmocka_unit_test(test_a_new_network_holds_its_app),
         cmocka_unit_test(test_changes_add_up_to_all_endpoints),
         cmocka_unit_test(test_a_change_costs_a_few_bytes),
