@@ -41,8 +41,18 @@ static int opened(struct sched *s, const uint8_t **data, size_t *len, uint8_t **
 
 /* --- plans ----------------------------------------------------------------------------------- */
 
+static bool has_plans(const struct sched *s) {
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app_work *w = value;
+        if (w->dirty || w->wake_ms != INT64_MAX) return true;
+    }
+    return false;
+}
+
+/* It asks every node, and each answer of one is a turn: so only when a plan may want to know. */
 static void look_at_acks(struct sched *s) {
-    uint64_t acked = agents_acked_idx(s->agents);
+    uint64_t acked = has_plans(s) ? agents_acked_idx(s->agents) : s->acked_idx;
     if (acked == s->acked_idx) return;
     s->acked_idx = acked;
     void *value;
@@ -119,7 +129,6 @@ static void plan(struct sched *s) {
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("no memory for a plan");
     int64_t now = sched_now_ms(s), began_ns = times_cpu_ns();
-    s->acked_idx = agents_acked_idx(s->agents);
     plan_init(p, &s->state, now, s->acked_idx);
     plan_rules(p);
     turns_plan(s, p);
@@ -145,8 +154,8 @@ static void on_turn(uv_timer_t *t) {
     struct sched *s = t->data;
     if (s->closing) return;
     agents_push(s->agents);
-    look_at_acks(s);
     turns_look(s);
+    if (!s->planning) look_at_acks(s);
     plan(s);
 }
 

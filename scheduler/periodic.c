@@ -72,7 +72,7 @@ static void plan(struct periodic *x) {
     struct sched *s = x->measure.sched;
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("no memory for a plan");
-    plan_init(p, &s->state, sched_now_ms(s), s->acked_idx);
+    plan_init(p, &s->state, sched_now_ms(s), agents_acked_idx(s->agents));
     periodic_plan(x, p);
     if (p->n) x->proposing = sched_propose(s, p->entries, p->n, proposed, x) == 0;
     plan_fini(p);

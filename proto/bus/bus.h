@@ -115,6 +115,7 @@ must_use int bus_dial(struct bus *b, const char *url, const struct bus_conn_ops 
                       struct bus_conn **ret, struct err *err);
 void bus_conn_close(struct bus_conn *c);
 bool bus_conn_is_up(const struct bus_conn *c);
+size_t bus_conn_queued(const struct bus_conn *c); /* bytes that the kernel has not taken yet */
 struct bus_peer bus_conn_peer(const struct bus_conn *c);
 /* End the connections that were made to us with a certificate of NAME. */
 void bus_hang_up(struct bus *b, const char *name);

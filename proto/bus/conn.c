@@ -339,6 +339,10 @@ bool bus_conn_is_up(const struct bus_conn *c) {
     return c->state == CONN_UP;
 }
 
+size_t bus_conn_queued(const struct bus_conn *c) {
+    return c->state == CONN_UP ? wire_queued(c->wire) : 0;
+}
+
 struct bus_peer bus_conn_peer(const struct bus_conn *c) {
     return c->peer;
 }

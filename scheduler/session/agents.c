@@ -6,6 +6,7 @@
 
 #include "dispatch.h"
 #include "hello.h"
+#include "rounds.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -162,8 +163,9 @@ int agents_new(struct sched *sched, struct agents **ret) {
     a->sched = sched;
     list_init(&a->sessions);
     a->began_ms = clock_mono_ms();
-    a->tick.data = a;
+    a->tick.data = a->rounds.data = a;
     int r = uv_timer_init(sched->loop, &a->tick);
+    if (!r) r = uv_timer_init(sched->loop, &a->rounds);
     if (!r) r = arm_tick(a);
     *ret = a;
     return r;
@@ -174,6 +176,7 @@ void agents_close(struct agents *a) {
     list_each_safe (it, &a->sessions)
         session_fail(list_entry(it, struct session, link), -ESHUTDOWN, "the scheduler ends");
     uv_close((uv_handle_t *) &a->tick, NULL);
+    uv_close((uv_handle_t *) &a->rounds, NULL);
 }
 
 void agents_free(struct agents *a) {
@@ -212,8 +215,14 @@ void agents_tell_members(struct agents *a) {
     list_each_safe (it, &a->sessions) session_tell_members(list_entry(it, struct session, link));
 }
 
+/* By a turn: a set without content counts as applied, for which plans may wait. */
+static void on_rounds(uv_timer_t *t) {
+    sched__soon(((struct agents *) t->data)->sched);
+}
+
 void agents_push(struct agents *a) {
-    list_each_safe (it, &a->sessions) session_push(list_entry(it, struct session, link));
+    if (rounds_serve(a, clock_mono_ms()))
+        ensure(uv_timer_start(&a->rounds, on_rounds, ROUNDS_AGAIN_MS, 0) == 0);
 }
 
 static uint64_t acked_of(const struct agents *a, const char *node) {

@@ -35,7 +35,7 @@ void agents_follow(struct agents *a);
 void agents_know_members(struct agents *a, agents_members_cb members, void *ctx);
 /* That has changed. */
 void agents_tell_members(struct agents *a);
-/* Send what has changed since. */
+/* Send what has changed since, to those whose turn it is (rounds.h). */
 void agents_push(struct agents *a);
 
 /* Every node that is not down has applied this; UINT64_MAX: no node is up. */

@@ -12,12 +12,12 @@
 #include "status.h"
 #include "up.h"
 
-enum { OUT_SOFT_MAX = 64 }; /* messages waiting: above it heartbeats stay unanswered */
 enum { CROWDED_MAX = 64, CROWDED_AGAIN_MS = 30000 }; /* an agent names so many, once a minute */
 
 void session_applied(struct session *s, const Orlop__Applied *a) {
     if (s->stage != SESSION_SYNCED) return;
     if (a->idx > s->acked_idx && a->idx <= s->sent_idx) s->acked_idx = a->idx;
+    if (s->acked_idx >= s->sent_idx) s->n_ahead = 0;
     session_propose_up(s);
     sched_acks_changed(s->agents->sched);
 }
@@ -92,11 +92,12 @@ static void answer_heartbeat(void *ctx, int status) {
     const struct sched *sched = s->agents->sched;
     const struct node *n = session_over(s) ? NULL : state_node(&sched->state, s->agent->name);
     if (status == 0 && n && (n->up || n->returning_idx) && sched->ready &&
-        !s->agent->down_proposed && s->n_out <= OUT_SOFT_MAX) {
+        !s->agent->down_proposed) {
         Orlop__HeartbeatAnswer a = ORLOP__HEARTBEAT_ANSWER__INIT;
         Orlop__AgentDown m = ORLOP__AGENT_DOWN__INIT;
         a.n = b->n;
-        a.last_idx = s->sent_idx;
+        /* It overtakes what waits here, which the agent must not take for lost. */
+        a.last_idx = list_empty(&s->out) ? s->sent_idx : s->acked_idx;
         a.fence = map_len(&sched->state.nodes) > 1; /* else nobody else would run its tasks */
         a.unleased = (!n->up && s->acked_idx < s->sync_idx) ||
                      !agents__keeps_lease(s->agent, clock_mono_ms()); /* I14 */
@@ -121,6 +122,10 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     if (h->idx == s->sent_idx && h->idx > s->acked_idx) { /* its Applied was lost */
         s->acked_idx = h->idx;
         sched_acks_changed(s->agents->sched);
+    }
+    if (s->n_ahead) { /* what it cannot apply may be put right by the next set */
+        s->n_ahead = 0;
+        sched__soon(s->agents->sched);
     }
     session_propose_up(s);
     if (h->leased) propose_leased(s);

@@ -28,7 +28,7 @@ void session_dispatch(struct session *s, const Orlop__AgentUp *m) {
     case ORLOP__AGENT_UP__WHAT_RESYNC:
         if (!session_affords(s, AGENTS_SHARE_VIEWS, 0)) break;
         s->want_full = true;
-        session_push(s);
+        sched__soon(s->agents->sched);
         break;
     case ORLOP__AGENT_UP__WHAT_HELLO:
     case ORLOP__AGENT_UP__WHAT__NOT_SET:

@@ -82,11 +82,12 @@ struct agents {
     struct sched *sched;
     agents_members_cb members; /* NULL: nobody knows of any */
     void *members_ctx;
-    struct map by_node; /* name -> struct agent */
-    struct list sessions;
+    struct map by_node;   /* name -> struct agent */
+    struct list sessions; /* who had a set last is last */
     struct view_shared views;
     uint64_t counter;
     uv_timer_t tick;
+    uv_timer_t rounds; /* some wait for their set */
     int64_t began_ms, tick_due_ms;
     int64_t held_ms; /* since when too many are silent; 0: they are not */
     bool closing;

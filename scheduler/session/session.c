@@ -25,6 +25,7 @@ void session_unref(struct session *s) {
     if (--s->refs) return;
     session_batch_fini(&s->pending);
     view_free_parts(&s->out);
+    mem_free(s->answer);
     view_sent_fini(&s->sent);
     arena_fini(&s->hello_arena);
     mem_free(s);
@@ -73,18 +74,20 @@ bool session_over(const struct session *s) {
 
 /* --- sending --------------------------------------------------------------------------------- */
 
+/* True: P has gone, and is freed. */
+static bool hand_over(struct session *s, struct view_part *p) {
+    int r = session_over(s) ? -EAGAIN : bus_send(s->stream, p->data, p->len);
+    if (r < 0 && r != -EAGAIN) session_fail(s, r, "a message to the node cannot be sent");
+    if (r < 0) return false;
+    list_del(&p->link);
+    mem_free(p);
+    return true;
+}
+
 static void pump(struct session *s) {
-    while (!session_over(s) && !list_empty(&s->out)) {
-        struct view_part *p = list_entry(s->out.next, struct view_part, link);
-        int r = bus_send(s->stream, p->data, p->len);
-        if (r == -EAGAIN) return;
-        if (r < 0) {
-            session_fail(s, r, "a message to the node cannot be sent");
-            return;
-        }
-        list_del(&p->link);
-        mem_free(p);
-        s->n_out--;
+    if (s->answer && !hand_over(s, s->answer)) return;
+    s->answer = NULL;
+    while (!list_empty(&s->out) && hand_over(s, list_entry(s->out.next, struct view_part, link))) {
     }
 }
 
@@ -92,7 +95,7 @@ static void writable(void *ctx, struct bus_stream *stream) {
     (void) stream;
     struct session *s = ctx;
     pump(s);
-    session_push(s);
+    sched__soon(s->agents->sched); /* for its next set */
 }
 
 void session_send(struct session *s, Orlop__AgentDown *m) {
@@ -104,11 +107,15 @@ void session_send(struct session *s, Orlop__AgentDown *m) {
         session_fail(s, -ENOMEM, "no memory for a message to the node");
         return;
     }
-    p->link = (struct list){0};
+    list_init(&p->link);
     p->len = len;
     orlop__agent_down__pack(m, p->data);
-    list_add_tail(&s->out, &p->link);
-    s->n_out++;
+    if (m->what_case == ORLOP__AGENT_DOWN__WHAT_ANSWER) {
+        mem_free(s->answer);
+        s->answer = p;
+    } else {
+        list_add_tail(&s->out, &p->link);
+    }
     pump(s);
 }
 
@@ -125,19 +132,26 @@ void session_tell_members(struct session *s) {
     arena_fini(&a);
 }
 
-/* What has changed for this node since the last set, once the last one is on its way. */
+enum view_news session_news(struct session *s) {
+    const struct state *st = &s->agents->sched->state;
+    if (session_over(s) || s->stage != SESSION_SYNCED || !list_empty(&s->out))
+        return VIEW_NEWS_NONE;
+    if (s->want_full) return VIEW_NEWS_OWN;
+    if (s->checked_idx == st->applied_idx) return VIEW_NEWS_NONE;
+    if (s->news_idx == st->applied_idx) return s->news;
+    const struct node *n = state_node(st, s->agent->name);
+    s->news = n ? view_news(st, n, s->checked_idx) : VIEW_NEWS_OWN; /* that it was removed */
+    s->news_idx = st->applied_idx;
+    if (s->news == VIEW_NEWS_NONE) s->checked_idx = st->applied_idx;
+    return s->news;
+}
+
 void session_push(struct session *s) {
-    struct sched *sched = s->agents->sched;
-    const struct state *st = &sched->state;
-    if (session_over(s) || s->stage != SESSION_SYNCED || s->n_out) return;
-    if (!s->want_full && s->checked_idx == st->applied_idx) return;
+    const struct state *st = &s->agents->sched->state;
+    ensure(session_news(s) != VIEW_NEWS_NONE);
     const struct node *n = state_node(st, s->agent->name);
     if (!n) {
         session_fail(s, -EACCES, "this node was removed from the cluster");
-        return;
-    }
-    if (!s->want_full && !view_has_news(st, n, s->checked_idx)) {
-        s->checked_idx = st->applied_idx;
         return;
     }
     struct view_request r = {st,           n,        s->number,        s->want_full, s->sent_idx,
@@ -156,7 +170,7 @@ void session_push(struct session *s) {
     s->checked_idx = st->applied_idx;
     if (!any) return;
     s->sent_idx = st->applied_idx;
-    list_each (it, &s->out) s->n_out++;
+    s->n_ahead++;
     pump(s);
 }
 

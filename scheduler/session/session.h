@@ -54,15 +54,21 @@ struct session {
     int64_t synced_ms;
     bool want_full, up_proposed;
     struct view_sent sent;
-    struct list out; /* struct view_part: packed AgentDown messages */
-    size_t n_out;
+    struct list out;          /* struct view_part: packed AgentDown messages */
+    struct view_part *answer; /* to the newest heartbeat: it goes before them */
+    enum view_news news;      /* behind checked_idx, as of news_idx */
+    uint64_t news_idx;
+    unsigned n_ahead; /* sets since it had applied all, or since its last heartbeat: rounds.h */
+    int64_t pushed_ms;
 
     struct session_batch pending;
     bool batch_in_flight;
 };
 
 void session_new(struct agents *a, struct bus_stream *stream, session_said_cb said);
-void session_push(struct session *s);
+/* What its next set would have. Nothing, while the last one is not on its way. */
+enum view_news session_news(struct session *s);
+void session_push(struct session *s);         /* that set, now */
 void session_tell_members(struct session *s); /* who the schedulers are */
 /* End it: ERROR to the agent, which comes back. */
 void session_fail(struct session *s, int code, const char *why);

@@ -46,10 +46,9 @@ static void sync_applied(void *ctx, int status, uint64_t idx) {
         s->stage = SESSION_SYNCED;
         s->sync_idx = idx;
         s->synced_ms = clock_mono_ms();
-        s->want_full = true;
+        s->want_full = true; /* in the turn that follows each entry */
         if (s->hello->acked && s->hello->acked->inc == s->agents->sched->state.inc)
             s->acked_idx = s->hello->acked->idx;
-        session_push(s);
         send_committed(s, c->batch.list, c->batch.n);
     }
     session_flush(s);

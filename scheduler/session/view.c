@@ -460,13 +460,14 @@ static void add_gone(struct build *b) {
 #define LAST_IS_NEWER(list, type, link, member, since)                                             \
     (!list_empty(list) && list_entry((list)->prev, type, link)->member > (since))
 
-bool view_has_news(const struct state *s, const struct node *node, uint64_t since) {
-    return s->networks_ver > since || since < s->tombs_since ||
-           LAST_IS_NEWER(&s->services_changed, struct service, changed, ver, since) ||
-           LAST_IS_NEWER(&s->nodes_changed, struct node, changed, ver, since) ||
-           LAST_IS_NEWER(&node->tasks, struct task, node_link, ver, since) ||
-           LAST_IS_NEWER(&s->tombs, struct tomb, link, idx, since) ||
-           LAST_IS_NEWER(&s->volumes_gone, struct tomb, link, idx, since);
+enum view_news view_news(const struct state *s, const struct node *node, uint64_t since) {
+    if (LAST_IS_NEWER(&node->tasks, struct task, node_link, ver, since)) return VIEW_NEWS_OWN;
+    bool any = s->networks_ver > since || since < s->tombs_since ||
+               LAST_IS_NEWER(&s->services_changed, struct service, changed, ver, since) ||
+               LAST_IS_NEWER(&s->nodes_changed, struct node, changed, ver, since) ||
+               LAST_IS_NEWER(&s->tombs, struct tomb, link, idx, since) ||
+               LAST_IS_NEWER(&s->volumes_gone, struct tomb, link, idx, since);
+    return any ? VIEW_NEWS_OTHERS : VIEW_NEWS_NONE;
 }
 
 int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {

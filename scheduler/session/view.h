@@ -43,9 +43,14 @@ struct view_request {
     struct view_shared *shared;
 };
 
-/* Whether there may be anything for NODE behind SINCE: what thousands of sessions ask after each
- * entry. */
-bool view_has_news(const struct state *s, const struct node *node, uint64_t since);
+enum view_news {
+    VIEW_NEWS_NONE,
+    VIEW_NEWS_OTHERS, /* what every node hears */
+    VIEW_NEWS_OWN,    /* of its tasks */
+};
+
+/* What there may be for NODE behind SINCE: what thousands of sessions ask after each entry. */
+enum view_news view_news(const struct state *s, const struct node *node, uint64_t since);
 
 /* Appends struct view_part to PARTS (initialised list). *ret_any: a delta without content makes no
  * part. -ENOMEM; -ESTALE: deletions since FROM are forgotten, send a full set. */

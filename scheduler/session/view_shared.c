@@ -133,7 +133,9 @@ int view_shared_endpoints(struct view_shared *v, const struct service *svc, uint
     struct log *l = log_of(v, state_view_id(svc, network));
     if (!l) return -ENOMEM;
     l->full_set = v->full_sets;
-    int r = l->idx == svc->app->state->applied_idx ? 0 : catch_up(v, l, svc, network);
+    bool has_all = l->idx == svc->app->state->applied_idx ||
+                   (l->number && l->idx >= svc->ver && *place >> PLACE_BITS == l->number);
+    int r = has_all ? 0 : catch_up(v, l, svc, network);
     out->keeps_endpoints = *place >> PLACE_BITS == l->number;
     if (!r && !out->keeps_endpoints && !l->all.len) r = make_all(l, svc, network);
     if (r < 0) return r;

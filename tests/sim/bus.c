@@ -402,6 +402,11 @@ bool bus_conn_is_up(const struct bus_conn *c) {
     return c->link != NULL;
 }
 
+size_t bus_conn_queued(const struct bus_conn *c) {
+    (void) c;
+    return 0; /* a link takes everything */
+}
+
 void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     bus_fail(a, -ENOSYS, "nothing is relayed here");
     bus_fail(b, -ENOSYS, "nothing is relayed here");

@@ -19,18 +19,24 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/session/dispatch.h"
 #include "scheduler/session/hello.h"
+#include "scheduler/session/rounds.h"
 #include "scheduler/session/session.h"
 #include "scheduler/session/view.h"
 #include "scheduler/state/apply.h"
 
 struct bus_conn {
     struct bus_peer peer;
+    size_t queued;
 };
 struct bus_stream {
     struct bus_conn conn;
     const struct bus_stream_ops *ops;
     void *ctx;
     int failed;
+    bool full;               /* it has no credit */
+    unsigned sets, answers;  /* that it was sent */
+    unsigned sets_at_answer; /* when the last one came */
+    uint64_t last_idx;       /* as that has it */
 };
 
 static struct {
@@ -46,6 +52,12 @@ static struct {
     Orlop__Inventory says; /* of the next Hello */
     sched_cb synced;       /* the same */
     void *synced_ctx;
+    bool confirms;
+    void (*confirmed)(void *ctx, int status);
+    void *confirmed_ctx;
+    enum view_news news;    /* for each node */
+    const struct node *own; /* but this one has news of its own */
+    size_t set_bytes;       /* that stay in the queue of its connection */
 } f;
 
 static void apply_one(Orlop__Entry__WhatCase what, void *body);
@@ -66,8 +78,23 @@ void bus_stream_urgent(struct bus_stream *s) {
     (void) s;
 }
 int bus_send(struct bus_stream *s, const void *body, size_t len) {
-    (void) s, (void) body, (void) len;
+    if (s->full) return -EAGAIN;
+    if (!len) { /* as view_build below makes them */
+        s->sets++;
+        s->conn.queued += f.set_bytes;
+        return 0;
+    }
+    Orlop__AgentDown *m = orlop__agent_down__unpack(NULL, len, body);
+    if (m->what_case == ORLOP__AGENT_DOWN__WHAT_ANSWER) {
+        s->answers++;
+        s->sets_at_answer = s->sets;
+        s->last_idx = m->answer->last_idx;
+    }
+    orlop__agent_down__free_unpacked(m, NULL);
     return 0;
+}
+size_t bus_conn_queued(const struct bus_conn *c) {
+    return c->queued;
 }
 void bus_end(struct bus_stream *s) {
     (void) s;
@@ -105,9 +132,14 @@ void events_note(struct events *e, const struct change *c) {
 void sched_acks_changed(struct sched *s) {
     (void) s;
 }
+void sched__soon(struct sched *s) {
+    (void) s;
+}
 int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx) {
-    (void) s, (void) cb, (void) ctx;
-    return -EAGAIN;
+    (void) s;
+    f.confirmed = cb;
+    f.confirmed_ctx = ctx;
+    return f.confirms ? 0 : -EAGAIN;
 }
 struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
     (void) c;
@@ -119,19 +151,22 @@ void address_check(struct session *s) {
 void address_claim(struct session *s) {
     (void) s;
 }
-bool view_has_news(const struct state *s, const struct node *n, uint64_t since) {
-    (void) s, (void) n, (void) since;
-    return false;
+enum view_news view_news(const struct state *s, const struct node *n, uint64_t since) {
+    (void) s, (void) since;
+    return n == f.own ? VIEW_NEWS_OWN : f.news;
 }
 int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {
-    (void) r, (void) parts, (void) ret_any;
+    struct view_part *p = f.news ? mem_zalloc(sizeof *p) : NULL;
+    (void) r;
+    if (p) list_add_tail(parts, &p->link);
+    *ret_any = p != NULL;
     return 0;
 }
 void view_shared_fini(struct view_shared *v) {
     (void) v;
 }
 void view_free_parts(struct list *parts) {
-    (void) parts;
+    list_each_safe (it, parts) mem_free(list_entry(it, struct view_part, link));
 }
 
 /* --- */
@@ -336,15 +371,15 @@ static void say(struct bus_stream *s, Orlop__AgentUp__WhatCase what, void *body)
     s->ops->data(s->ctx, s, data, len);
 }
 
-/* Node n1, which is up, has a new session S. It reports a task that is not its own. */
-static void begin_session(struct bus_stream *s) {
+/* NODE, which is up, has a new session S. It reports a task that is not its own. */
+static void begin_session_of(struct bus_stream *s, char *node) {
     Orlop__TaskStatus other = ORLOP__TASK_STATUS__INIT, *list[] = {&other};
     Orlop__Report report = ORLOP__REPORT__INIT;
-    if (!f.sched.ready) sync_node("n1");
-    state_node(&f.sched.state, "n1")->up = f.sched.ready = true;
-    state_node(&f.sched.state, "n1")->returning_idx = 0;
+    if (!state_node(&f.sched.state, node)) sync_node(node);
+    state_node(&f.sched.state, node)->up = f.sched.ready = true;
+    state_node(&f.sched.state, node)->returning_idx = 0;
     *s = (struct bus_stream){0};
-    hello(s, "n1", NULL);
+    hello(s, node, NULL);
     other.task = "1.2.3";
     other.state = ORLOP__TASK_STATE__RUNNING;
     report.tasks = list;
@@ -353,8 +388,13 @@ static void begin_session(struct bus_stream *s) {
     assert_int_equal(s->failed, 0);
 }
 
+static void begin_session(struct bus_stream *s) {
+    begin_session_of(s, "n1");
+}
+
 static void sync_is_applied(void) {
     f.synced(f.synced_ctx, 0, f.sched.state.applied_idx);
+    agents_push(f.agents);
 }
 
 /* The next look at the leases, AGENTS_VIEW_LAG_MS later, with n1 just heard. */
@@ -456,6 +496,117 @@ static void test_a_plain_node_has_a_share_of_bytes_and_requests(void **state) {
     }
 }
 
+/* --- sets take turns --- */
+
+enum { MANY = 2 * ROUNDS_SETS };
+static struct bus_stream many[MANY];
+
+/* N nodes that have all there is; from now on each entry is news for them. */
+static void begin_sessions(size_t n) {
+    char name[32];
+    for (size_t i = 0; i < n; i++) {
+        snprintf(name, sizeof name, "n%zu", i);
+        begin_session_of(&many[i], name);
+        sync_is_applied();
+    }
+    f.news = VIEW_NEWS_OTHERS;
+}
+
+static void end_sessions(size_t n) {
+    for (size_t i = 0; i < n; i++) close_stream(&many[i]);
+}
+
+static void pass_entries(unsigned n) {
+    for (unsigned i = 0; i < n; i++) {
+        f.sched.state.applied_idx++;
+        agents_push(f.agents);
+    }
+}
+
+static void say_applied(struct bus_stream *s) {
+    Orlop__Applied m = ORLOP__APPLIED__INIT;
+    m.idx = ((struct session *) s->ctx)->sent_idx;
+    say(s, ORLOP__AGENT_UP__WHAT_APPLIED, &m);
+}
+
+static void say_heartbeat(struct bus_stream *s) {
+    Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
+    say(s, ORLOP__AGENT_UP__WHAT_HEARTBEAT, &h);
+    if (f.confirms) f.confirmed(f.confirmed_ctx, 0);
+}
+
+static unsigned count_sets(void) {
+    unsigned n = 0;
+    for (size_t i = 0; i < MANY; i++) n += many[i].sets;
+    return n;
+}
+
+static void test_a_node_gets_no_more_sets_than_it_applies(void **state) {
+    (void) state;
+    begin_sessions(1);
+    pass_entries(100);
+    assert_int_equal(many[0].sets, 1);
+    say_applied(&many[0]);
+    assert_int_equal(agents_acked_idx(f.agents), f.sched.state.applied_idx - 99);
+    agents_push(f.agents);
+    assert_int_equal(many[0].sets, 2);
+    assert_int_equal(((struct session *) many[0].ctx)->sent_idx, f.sched.state.applied_idx);
+    f.own = state_node(&f.sched.state, "n0");
+    pass_entries(100);
+    assert_int_equal(many[0].sets, 1 + ROUNDS_AHEAD);
+    f.own = NULL;
+    say_heartbeat(&many[0]); /* it lives, and cannot apply them */
+    pass_entries(100);
+    assert_int_equal(many[0].sets, 2 + ROUNDS_AHEAD);
+    end_sessions(1);
+}
+
+static void test_nodes_take_turns_and_own_news_is_first(void **state) {
+    (void) state;
+    begin_sessions(MANY);
+    f.own = state_node(&f.sched.state, "n127");
+    pass_entries(1);
+    assert_int_equal(count_sets(), ROUNDS_SETS);
+    assert_int_equal(many[MANY - 1].sets, 1);
+    assert_true(uv_is_active((uv_handle_t *) &f.agents->rounds));
+    f.own = NULL;
+    for (size_t i = 0; i < MANY; i++) say_applied(&many[i]);
+    pass_entries(1);
+    for (size_t i = 0; i < MANY; i++) assert_int_equal(many[i].sets, 1);
+    end_sessions(MANY);
+}
+
+static void test_sets_wait_until_those_before_have_left(void **state) {
+    (void) state;
+    begin_sessions(MANY);
+    f.set_bytes = ROUNDS_UNSENT_BYTES / 4;
+    f.sched.state.applied_idx++;
+    assert_true(rounds_serve(f.agents, 0) && rounds_serve(f.agents, 1));
+    assert_int_equal(count_sets(), 4);
+    many[0].conn.queued = 0;
+    assert_true(rounds_serve(f.agents, 1));
+    assert_int_equal(count_sets(), 5);
+    assert_true(rounds_serve(f.agents, 1 + ROUNDS_UNSENT_MS)); /* these do not read */
+    assert_int_equal(count_sets(), 9);
+    end_sessions(MANY);
+}
+
+static void test_the_answer_to_a_heartbeat_overtakes_sets(void **state) {
+    struct bus_stream *s = &many[0];
+    (void) state;
+    begin_sessions(1);
+    f.confirms = s->full = true;
+    pass_entries(1);
+    for (int i = 0; i < 100; i++) say_heartbeat(s);
+    s->full = false;
+    s->ops->writable(s->ctx, s);
+    assert_true(s->answers == 1 && s->sets_at_answer == 0 && s->sets == 1);
+    assert_true(s->last_idx < f.sched.state.applied_idx); /* else it would ask for a full set */
+    say_heartbeat(s);
+    assert_int_equal(s->last_idx, f.sched.state.applied_idx);
+    end_sessions(1);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void) {
@@ -468,6 +619,10 @@ int main(void) {
         TEST(test_a_node_fills_neither_log_nor_events),
         TEST(test_a_plain_node_has_a_share_of_hellos),
         TEST(test_a_plain_node_has_a_share_of_bytes_and_requests),
+        TEST(test_a_node_gets_no_more_sets_than_it_applies),
+        TEST(test_nodes_take_turns_and_own_news_is_first),
+        TEST(test_sets_wait_until_those_before_have_left),
+        TEST(test_the_answer_to_a_heartbeat_overtakes_sets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

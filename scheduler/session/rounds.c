@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rounds.h"
+
+#include "session.h"
+
+struct turn {
+    int64_t now_ms;
+    size_t sets, unsent_bytes;
+    struct list served;
+};
+
+static size_t unsent_bytes(const struct session *s, int64_t now_ms) {
+    bool counts = s->n_ahead && s->stream && now_ms - s->pushed_ms < ROUNDS_UNSENT_MS;
+    return counts ? bus_conn_queued(bus_stream_conn(s->stream)) : 0;
+}
+
+static bool is_due(struct session *s, enum view_news least) {
+    if (s->n_ahead >= ROUNDS_AHEAD && !s->want_full) return false;
+    enum view_news news = session_news(s);
+    return news >= least && (news == VIEW_NEWS_OWN || !s->n_ahead);
+}
+
+/* Those with LEAST, until one PART of what a turn may do is done. True: there are more of them. */
+static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t part) {
+    list_each_safe (it, &a->sessions) {
+        struct session *s = list_entry(it, struct session, link);
+        if (!is_due(s, least)) continue;
+        if (t->sets >= ROUNDS_SETS / part || t->unsent_bytes >= ROUNDS_UNSENT_BYTES / part)
+            return true;
+        list_del(it);
+        list_add_tail(&t->served, it);
+        t->sets++;
+        s->pushed_ms = t->now_ms;
+        session_push(s);
+        t->unsent_bytes += unsent_bytes(s, t->now_ms);
+    }
+    return false;
+}
+
+bool rounds_serve(struct agents *a, int64_t now_ms) {
+    struct turn t = {.now_ms = now_ms};
+    list_init(&t.served);
+    list_each (it, &a->sessions)
+        t.unsent_bytes += unsent_bytes(list_entry(it, struct session, link), now_ms);
+    (void) serve(a, &t, VIEW_NEWS_OWN, 2); /* the other half is for all: nobody waits for ever */
+    bool more = serve(a, &t, VIEW_NEWS_OTHERS, 1);
+    list_move_all(&a->sessions, &t.served);
+    return more;
+}
