@@ -14,6 +14,7 @@
 #include "preemption.h"
 #include "proto/rules.h"
 #include "quota_net.h"
+#include "rules_may.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "shares.h"
@@ -345,17 +346,27 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
     return err_say(why, -ENOTSUP, "an entry of a newer version");
 }
 
+static bool replaces(const Orlop__Entry *e) {
+    return e->what_case == ORLOP__ENTRY__WHAT_TASK_CREATE ||
+           e->what_case == ORLOP__ENTRY__WHAT_TASK_DRAIN;
+}
+
 int apply_batch(struct state *s, uint64_t idx, const Orlop__EntryBatch *batch,
                 struct err *results) {
     ensure(idx > s->applied_idx);
     s->applied_idx = idx;
     s->next_task = 0;
     if (batch->time_unix_ms > s->now_ms) s->now_ms = batch->time_unix_ms; /* never backwards */
+    s->leeway = (struct leeway){0};
     net_expire(s);
     for (size_t i = 0; i < batch->n_entries; i++) {
         struct err why = {0};
         int r = one(s, batch->entries[i], &why);
         if (r == -ENOMEM) return r;
+        if (replaces(batch->entries[i]))
+            rule_use_leeway(&s->leeway);
+        else
+            s->leeway = (struct leeway){0};
         if (results) results[i] = why;
         if (results && r < 0 && !why.code) results[i].code = r;
     }

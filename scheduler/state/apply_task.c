@@ -112,7 +112,7 @@ static int service_for(const struct state *s, const char *app, const char *name,
 
 static int create(struct state *s, struct service *svc, uint32_t slot, const char *replaces,
                   struct err *why) {
-    int r = rule_may_create(s, svc, slot, replaces, why);
+    int r = rule_may_create(s, svc, slot, replaces, &s->leeway, why);
     if (r < 0) return r;
     struct task *old = rule_newest(s, svc, slot);
     uint32_t tries = old && rule_current(old) && rule_replaceable(old) ? old->tries + 1 : 0;
@@ -218,7 +218,7 @@ void apply__drain_task(struct state *s, struct task *t) {
 int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct err *why) {
     struct task *t;
     int r = find_for(s, e->task, e->mod, &t, why);
-    if (!r) r = rule_may_drain(s, t, e->alone, why);
+    if (!r) r = rule_may_drain(s, t, e->alone, &s->leeway, why);
     if (!r) apply__drain_task(s, t);
     return r;
 }

@@ -36,18 +36,35 @@ static uint32_t doubled(const struct service *svc) {
     return n;
 }
 
+/* An entry changes one slot: it takes one of what the update has to SPARE, and one more if that slot had failed. */
+static uint64_t entries_within(uint64_t spare) {
+    return spare / 2;
+}
+
+static void look_at(struct leeway *l, const struct service *svc) {
+    if (l->svc != svc) *l = (struct leeway){.svc = svc};
+}
+
+void rule_use_leeway(struct leeway *l) {
+    l->beside -= l->beside > 0;
+    l->away -= l->away > 0;
+}
+
 /* Start first: a second task in the slot of SERVES, which goes on until that one stands. */
 static int may_create_beside(const struct state *s, const struct task *serves,
-                             const struct task *newest, struct err *why) {
+                             const struct task *newest, struct leeway *l, struct err *why) {
     const struct service *svc = serves->service;
     bool alone = newest == serves || rule_out(newest);
     if (!alone || rule_settled(serves) || !rule_ready(serves) || !update_starts_first(serves))
         return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", serves->slot, svc->name,
                        serves->id);
-    if (doubled(svc) >= update_budget(s, svc, newest == serves ? NULL : newest))
+    if (l->beside) return 0;
+    uint64_t are = doubled(svc), most = update_budget(s, svc, newest == serves ? NULL : newest);
+    if (are >= most)
         return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
     if (s->now_ms < rule_update_at_ms(svc))
         return err_say(why, -EAGAIN, "the update of %s pauses", svc->name);
+    l->beside = entries_within(most - are);
     return 0;
 }
 
@@ -60,7 +77,8 @@ struct task *rule_kept_is_abandoned(const struct task *newest) {
 }
 
 int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
-                    const char *replaces, struct err *why) {
+                    const char *replaces, struct leeway *l, struct err *why) {
+    look_at(l, svc);
     if (!rule_wants(svc, slot))
         return err_say(why, -ECANCELED, "slot %u of %s is not wanted", slot, svc->name);
     const struct task *t = rule_newest(s, svc, slot);
@@ -70,7 +88,7 @@ int rule_may_create(const struct state *s, const struct service *svc, uint32_t s
     const struct task *older = rule_beside(svc, slot, t);
     if (rule_abandoned(t) && !(older && rule_settled(older))) return 0;
     const struct task *serves = rule_beside(svc, slot, NULL);
-    int r = serves ? may_create_beside(s, serves, t, why) : 0;
+    int r = serves ? may_create_beside(s, serves, t, l, why) : 0;
     if (r < 0) return r;
     if (!serves && !rule_out(t))
         return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", slot, svc->name, t->id);
@@ -97,9 +115,8 @@ bool rule_is_left(const struct task *t) {
 }
 
 /* Stop first, as many slots at a time as the update says (one): never more of the service away at
- * once. What does not serve anyway costs nothing. */
-static bool within_budget(const struct state *s, const struct task *victim) {
-    if (!rule_ready(victim)) return true;
+ * once. How many more than VICTIM may go; negative: not even that one. */
+static int64_t spare_beside(const struct state *s, const struct task *victim) {
     uint32_t ready = 0;
     struct slots seen = {0};
     const struct wish wish = rule_wish(victim->service);
@@ -109,23 +126,30 @@ static bool within_budget(const struct state *s, const struct task *victim) {
             slots_add(&seen, t->slot))
             ready++;
     }
-    return ready + update_budget(s, victim->service, NULL) >= rule_active(victim->service);
+    return (int64_t) (ready + update_budget(s, victim->service, NULL)) -
+           rule_active(victim->service);
 }
 
-static int may_replace(const struct state *s, const struct task *t, bool alone, struct err *why) {
+static int may_replace(const struct state *s, const struct task *t, bool alone, struct leeway *l,
+                       struct err *why) {
     if (rule_settled(t)) return err_say(why, -ECANCELED, "task %s is wanted", t->id);
     if (rule_is_left(t))
         return err_say(why, -ECANCELED, "the update of %s is paused", t->service->name);
     if (rule_ready(t) && !alone && update_starts_first(t))
         return err_say(why, -EBUSY, "task %s serves until its replacement does", t->id);
-    if (!within_budget(s, t))
+    if (!rule_ready(t) || l->away) return 0; /* what does not serve anyway costs nothing */
+    int64_t spare = spare_beside(s, t);
+    if (spare < 0)
         return err_say(why, -EBUSY, "another replica of %s is not ready", t->service->name);
-    if (rule_ready(t) && s->now_ms < rule_update_at_ms(t->service))
+    if (s->now_ms < rule_update_at_ms(t->service))
         return err_say(why, -EAGAIN, "the update of %s pauses", t->service->name);
+    l->away = entries_within((uint64_t) spare);
     return 0;
 }
 
-int rule_may_drain(const struct state *s, const struct task *t, bool alone, struct err *why) {
+int rule_may_drain(const struct state *s, const struct task *t, bool alone, struct leeway *l,
+                   struct err *why) {
+    look_at(l, t->service);
     if (!rule_lives(t) || !t->node)
         return err_say(why, -ECANCELED, "task %s is not running, or leaves already", t->id);
     if (!rule_wants(t->service, t->slot)) return 0;
@@ -133,7 +157,7 @@ int rule_may_drain(const struct state *s, const struct task *t, bool alone, stru
     bool older = newest != t;
     const struct task *o =
         older && rule_has_slot(newest) ? newest : rule_beside(t->service, t->slot, t);
-    if (!o || (alone && !o->node)) return may_replace(s, t, alone, why);
+    if (!o || (alone && !o->node)) return may_replace(s, t, alone, l, why);
     const struct task *stays = rule_stays(older ? t : o, older ? o : t, s->now_ms, NULL);
     return stays == o ? 0 : err_say(why, -EBUSY, "task %s is to stay for now", t->id);
 }

@@ -23,11 +23,14 @@ bool rule_is_left(const struct task *t);
 /* When the next replica may be replaced: the update's pause after the last one began. */
 int64_t rule_update_at_ms(const struct service *svc);
 
+/* What an update allows is counted over all tasks of the service. L spares most of a row of entries that: the answers are the
+ * same as with zeros in it, which it must have unless nothing but what these two have allowed was done since. */
 must_use int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
-                             const char *replaces, struct err *why);
+                             const char *replaces, struct leeway *l, struct err *why);
 /* ALONE: no node has room for its successor beside it. */
 must_use int rule_may_drain(const struct state *s, const struct task *t, bool alone,
-                            struct err *why);
+                            struct leeway *l, struct err *why);
+void rule_use_leeway(struct leeway *l); /* after each such entry */
 must_use int rule_may_stop(const struct state *s, const struct task *t, struct err *why);
 
 #endif

@@ -301,6 +301,45 @@ static void test_a_change_costs_a_few_bytes(void **state) {
     state_fini(&s);
 }
 
+/* How many of a row of entries, one for each slot, were done. */
+static unsigned replace_all(struct state *s, bool beside) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    const struct service *svc = state_service(s, "a", "web");
+    uint32_t replicas = rule_replicas(svc);
+    unsigned done = 0;
+    struct err why;
+    plan_init(p, s, s->now_ms, UINT64_MAX);
+    for (uint32_t slot = 1; slot <= replicas; slot++)
+        if (beside)
+            plan__create(p, svc, slot, web(s, slot));
+        else
+            plan__drain_alone(p, web(s, slot));
+    assert_int_equal(made_apply_all(s, p->entries, p->n, &why), -EBUSY);
+    plan_fini(p);
+    for (uint32_t slot = 1; slot <= replicas; slot++)
+        done += web(s, slot)->older || web(s, slot)->want != ORLOP__WANT__WANT_RUN;
+    return done;
+}
+
+/* Though it is not counted anew for each of them. */
+static void test_a_row_of_entries_keeps_to_what_an_update_allows(void **state) {
+    char more[64];
+    (void) state;
+    for (unsigned round = 0; round < 2 * 12; round++) {
+        struct state s;
+        unsigned parallel = 1 + round / 2;
+        make_cluster(&s, RULES_NEWEST);
+        want(&s, "a", 20, "image=web:1");
+        settle(&s);
+        for (uint32_t slot = 1; slot <= 20; slot++)
+            report(&s, web(&s, slot), ORLOP__TASK_STATE__RUNNING);
+        snprintf(more, sizeof more, "image=web:2 parallel=%u", parallel);
+        want(&s, "a", 20, more);
+        assert_int_equal(replace_all(&s, round % 2), parallel);
+        state_fini(&s);
+    }
+}
+
 static void test_what_are_no_changes_is_refused(void **state) {
     static const struct {
         const char *bytes;
@@ -370,6 +409,7 @@ int main(void) {
         cmocka_unit_test(test_a_new_network_holds_its_app),
         cmocka_unit_test(test_changes_add_up_to_all_endpoints),
         cmocka_unit_test(test_a_change_costs_a_few_bytes),
+        cmocka_unit_test(test_a_row_of_entries_keeps_to_what_an_update_allows),
         cmocka_unit_test(test_what_are_no_changes_is_refused),
         cmocka_unit_test(test_the_ring_keeps_the_newest_in_order),
     };
