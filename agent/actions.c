@@ -17,6 +17,7 @@
 #include "agent/logs/logs.h"
 #include "agent/network/connections.h"
 #include "agent/network/ports.h"
+#include "agent/network/relink.h"
 #include "agent/network/silent.h"
 #include "agent/network/view.h"
 #include "agent/places.h"
@@ -587,6 +588,7 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
     case REC_WATCH:
         watch(a, t);
         amend_task(a, t);
+        relink_widen(&a->core, a->view, t);
         return;
     case REC_PROBE:
         if (t->state == TASK_RUNNING) health_watch(a->health, t);

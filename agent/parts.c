@@ -160,6 +160,7 @@ static void view_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
     afirewall_view(a->firewall);
     amend_all(a);
+    relink_widen_all(&a->core, a->view);
     if (aview_has_looked(a->view)) core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
     if (a->session) asession_applied(a->session, idx);
 }

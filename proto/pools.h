@@ -13,6 +13,8 @@
 #include "agent.pb-c.h"
 #include "runtime/base/reach.h"
 
+enum { POOLS_SUBNET_PREFIX = 22 }; /* of a network that has not grown */
+
 struct pools {
     uint32_t networks, networks_len; /* 10.80.0.0/12; host byte order */
     uint32_t vips, vips_len;

@@ -10,8 +10,10 @@
 
 #include "agent/core/process.h"
 #include "agent/network/view.h"
+#include "agent/network/wanted.h"
 #include "agent/prepare/prepare_task.h"
 #include "proto/microvm.h"
+#include "proto/value.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -40,13 +42,16 @@ static size_t keep_missing(Orlop__SandboxLink **links, size_t n) {
     return missing;
 }
 
-static int attach_inside(int netns, Orlop__SandboxLink **links, size_t n, struct err *err) {
+/* WIDEN: they are there. */
+static int attach_inside(int netns, Orlop__SandboxLink **links, size_t n, bool widen,
+                         struct err *err) {
     struct attach_host host;
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     if (own < 0) return err_set(err, -errno, "open the network namespace of this thread");
     int r = attach_host_open(&host, err);
     if (r < 0) return r;
     r = setns(netns, CLONE_NEWNET) < 0 ? err_set(err, -errno, "enter its network namespace")
+        : widen                        ? attach_widen(links, n, err)
                                        : attach_links(&host, links, n, err);
     /* A thread of the pool in a task's network would do anything there: better no agent. */
     ensure(setns(own, CLONE_NEWNET) == 0);
@@ -54,20 +59,30 @@ static int attach_inside(int netns, Orlop__SandboxLink **links, size_t n, struct
     return r < 0 ? r : (int) n;
 }
 
-int relink_make(int32_t pid, const char *sandbox, const struct prepare_network *networks, size_t n,
-                struct err *err) {
+static int make(int32_t pid, const char *sandbox, const struct prepare_network *networks, size_t n,
+                bool widen, struct err *err) {
     auto_fd int proc = process_open(pid, sandbox);
     auto_fd int netns = proc < 0 ? proc : openat(proc, "ns/net", O_RDONLY | O_CLOEXEC);
     if (netns < 0) return -ESRCH;
     struct arena a;
     arena_init(&a, ARENA_MAX);
     Orlop__SandboxLink **links = prepare_task_links(&a, sandbox, networks, n);
-    size_t missing = links ? keep_missing(links, n) : 0;
+    size_t missing = links && !widen ? keep_missing(links, n) : n;
     int r = !links    ? err_set(err, -ENOMEM, "links")
-            : missing ? attach_inside(netns, links, missing, err)
+            : missing ? attach_inside(netns, links, missing, widen, err)
                       : 0;
     arena_fini(&a);
     return r;
+}
+
+int relink_make(int32_t pid, const char *sandbox, const struct prepare_network *networks, size_t n,
+                struct err *err) {
+    return make(pid, sandbox, networks, n, false, err);
+}
+
+static void run_widen(uv_work_t *w) {
+    struct relink_job *j = container_of(w, struct relink_job, work);
+    j->status = make(j->pid, j->sandbox, j->networks, j->n_networks, true, &j->err);
 }
 
 static void run(uv_work_t *w) {
@@ -94,20 +109,31 @@ static void done(uv_work_t *w, int status) {
     mem_free(j);
 }
 
-static void look(struct core *core, const struct aview *view, struct task *t) {
+/* A micro-VM's link is a descriptor that only it has. */
+static bool has_links(const struct task *t) {
     bool lives = t->state == TASK_RUNNING || t->state == TASK_DRAINING || t->state == TASK_STOPPING;
-    if (!lives || t->run.pid <= 0 || !t->st || t->st->spec->n_addresses == 0) return;
-    if (microvm_wanted(t->st->spec->spec)) return; /* its link is a descriptor that only it has */
-    char sandbox[TASK_SANDBOX_MAX];
-    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    if (t->st->amended && t->parts.amended != t->st->spec->revision) return; /* amend.c does */
-    if (t->parts.relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
+    return lives && t->run.pid > 0 && t->st && t->st->spec->n_addresses &&
+           !microvm_wanted(t->st->spec->spec);
+}
+
+static struct relink_job *new_job(struct core *core, const struct aview *view,
+                                  const struct task *t) {
     struct relink_job *j = core_must(mem_zalloc(sizeof *j));
     j->core = core;
     j->pid = t->run.pid;
     memcpy(j->id, t->id, sizeof j->id);
-    memcpy(j->sandbox, sandbox, sizeof sandbox);
+    task_sandbox_name(t->id, t->boot, t->attempt, j->sandbox);
     j->n_networks = aview_task_networks(view, t->st->spec, j->networks);
+    return j;
+}
+
+static void look(struct core *core, const struct aview *view, struct task *t) {
+    if (!has_links(t)) return;
+    char sandbox[TASK_SANDBOX_MAX];
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    if (t->st->amended && t->parts.amended != t->st->spec->revision) return; /* amend.c does */
+    if (t->parts.relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
+    struct relink_job *j = new_job(core, view, t);
     t->parts.relinking = true;
     core_queue(core, CORE_TASKS, t->st->spec->app, &j->work, run, done);
 }
@@ -115,4 +141,45 @@ static void look(struct core *core, const struct aview *view, struct task *t) {
 void relink_look(struct core *core, const struct aview *view) {
     void *value;
     for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) look(core, view, value);
+}
+
+/* ---- networks that grow ---- */
+
+static void widened(uv_work_t *w, int status) {
+    struct relink_job *j = container_of(w, struct relink_job, work);
+    (void) status;
+    j->core->jobs--;
+    if (j->status < 0 && j->status != -ESRCH)
+        log_warn("link.widen", "task=%s err=\"%s\" next=\"it may not reach all of its networks\"",
+                 j->id, j->err.text);
+    mem_free(j);
+}
+
+/* The addresses of those networks of T that may have grown. None if it has one alone, with the default route. */
+static uint64_t count_large(const struct core *core, const struct task *t) {
+    const struct pools *p = &astore_info(core->store)->pools;
+    const Orlop__TaskSpec *spec = t->st->spec;
+    uint64_t sum = 0;
+    for (size_t i = 0; i < spec->n_addresses; i++) {
+        const Orlop__ViewNetwork *n = wanted_network(core->store, spec->addresses[i]->network);
+        if (n && n->prefix_len < POOLS_SUBNET_PREFIX && (n->internal || spec->n_addresses > 1) &&
+            value_subnets_meet(n->subnet, n->prefix_len, p->networks, p->networks_len))
+            sum += UINT64_C(1) << (32 - n->prefix_len);
+    }
+    return sum;
+}
+
+/* Once too often does no harm: an agent that begins does not know which routes a task has. */
+void relink_widen(struct core *core, const struct aview *view, struct task *t) {
+    if (!has_links(t) || core->stop != CORE_RUNS) return;
+    uint64_t before = t->parts.widened;
+    t->parts.widened = count_large(core, t);
+    if (!t->parts.widened || t->parts.widened == before) return;
+    struct relink_job *j = new_job(core, view, t);
+    core_queue(core, CORE_TASKS, t->st->spec->app, &j->work, run_widen, widened);
+}
+
+void relink_widen_all(struct core *core, const struct aview *view) {
+    void *t;
+    for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &t);) relink_widen(core, view, t);
 }

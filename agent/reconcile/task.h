@@ -122,6 +122,7 @@ struct task_parts {
     uint64_t left_idx; /* actions.c: the newest set when its connections were first looked for */
     int sockets;       /* actions_remove.c: /proc's count of those in its network; -1: not open */
     bool relinking;    /* network/relink.c, amend.c: a job makes its links again */
+    uint64_t widened;  /* network/relink.c: addresses of large networks that it has routes to */
     uint64_t amended;  /* amend.c: the revision that it has made the sandbox follow; 0: none */
     char amend_failed[128];       /* and why not in all */
     struct health_watch *health;  /* health.c: while it runs and is not paused */

@@ -417,3 +417,18 @@ int attach_links(const struct attach_host *host, Orlop__SandboxLink *const *link
     }
     return r;
 }
+
+/* The route to the gateway says which link it is. */
+int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
+    auto_fd int inside = open_netlink();
+    if (inside < 0) return err_set(err, inside, "open rtnetlink");
+    for (size_t i = 0; i < n; i++) {
+        const Orlop__SandboxLink *l = links[i];
+        struct attach_batch b;
+        attach_batch_init(&b);
+        add_route(&b, 0, l->address & net_mask(l->prefix_len), l->prefix_len, l->gateway);
+        int r = attach_batch_run(&b, inside, err);
+        if (r < 0 && r != -EEXIST) return r;
+    }
+    return 0;
+}

@@ -25,6 +25,9 @@ void attach_host_close(struct attach_host *h);
 must_use int attach_links(const struct attach_host *host, Orlop__SandboxLink *const *links,
                           size_t n, struct err *err);
 
+/* In a namespace that has LINKS: a route to all of each one's network, which may have grown since. [any] */
+must_use int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err);
+
 /* That of the task's end of L. [any] */
 uint64_t attach_mac(const Orlop__SandboxLink *l);
 

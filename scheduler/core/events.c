@@ -108,6 +108,7 @@ const char *events_kind(const struct change *c) {
         [CHANGE_JOB_SKIPPED] = "job.skipped",
         [CHANGE_JOB_TOLD] = "job.told",
         [CHANGE_NETWORK_CREATED] = "network.created",
+        [CHANGE_NETWORK_GROWN] = "network.grown",
         [CHANGE_NETWORK_REMOVED] = "network.removed",
         [CHANGE_PRINCIPAL_JOINED] = "cluster.joined",
         [CHANGE_PRINCIPAL_REMOVED] = "cluster.removed",

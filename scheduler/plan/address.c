@@ -7,6 +7,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_growth.h"
 #include "scheduler/state/net_standing.h"
 
 struct search {
@@ -184,6 +185,12 @@ int address_none(struct plan *p, const struct network *n, struct err *why) {
         room += blocks_holder(n, x.first + i) || state_holding(p->s, n->id, x.first + i) ||
                 is_usable(&x, x.first + i, true);
     char text[STR_IPV4_MAX];
+    struct err against = {0};
+    if (net_may_grow(p->s, n, n->prefix_len - 1, &against) == -EBUSY)
+        return err_say(
+            why, -ENOSPC,
+            "network %s has no free address: %s/%u has room for %u containers, and cannot grow: %s",
+            n->name, str_from_ipv4(x.first, text), prefix_len, room, against.text);
     return err_say(
         why, -ENOSPC,
         "network %s has no free address: %s/%u has room for %u containers, and used addresses "

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Wanted replicas against the tasks there are, service by service.
  *
+ *   a network is too small ..... NetworkGrow (grow.c), and all else with the next plan
  *   slot empty ................. TaskCreate; many, gate open: TasksMake, which assigns them, too
  *   PENDING, gate open ......... TaskAssign (assign.c); without room, and with a priority: TaskClaim (preempt.c)
  *   its node is down ........... TaskCreate once another has room, unless what it needs is there alone
@@ -13,6 +14,7 @@
 #include <errno.h>
 
 #include "assign.h"
+#include "grow.h"
 #include "preempt.h"
 #include "roll.h"
 #include "runtime/base/mem.h"
@@ -278,6 +280,8 @@ static int mark_needed(const struct app *a, struct map *needed) {
 int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
     void *value;
+    plan__grow_networks(p, a);
+    if (p->full) return p->error;
     int r = mark_needed(a, &needed);
     p->looked += a->n_tasks;
     for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {

@@ -9,6 +9,7 @@
 #include "images.h"
 #include "members.h"
 #include "net.h"
+#include "net_growth.h"
 #include "net_standing.h"
 #include "placing.h"
 #include "preemption.h"
@@ -281,6 +282,8 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return client_write(s, e, e->network_create->request, why);
     case ORLOP__ENTRY__WHAT_NETWORK_REMOVE:
         return client_write(s, e, e->network_remove->request, why);
+    case ORLOP__ENTRY__WHAT_NETWORK_GROW:
+        return apply__network_grow(s, e->network_grow, why);
     case ORLOP__ENTRY__WHAT_MEMBER:
         return apply__member(s, e->member, why);
     case ORLOP__ENTRY__WHAT_TOKEN_CREATE:

@@ -41,6 +41,7 @@ static bool unchanged(const struct state *s, const struct network *n, const Orlo
 static int check_gateway(const struct network *n, const Orlop__Network *def, struct err *why) {
     uint32_t gateway;
     char text[STR_IPV4_MAX];
+    if (!*def->subnet) return 0; /* the pool's: it stays when the network grows */
     if (str_to_ipv4(def->gateway, &gateway) < 0) gateway = n->subnet + 1; /* "": the first one */
     if (gateway == n->gateway) return 0;
     return err_say(why, -EBUSY, "network %s has the gateway %s: another one needs another subnet",

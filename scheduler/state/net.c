@@ -167,13 +167,22 @@ static bool is_reached(const struct state *s, uint32_t subnet) {
     return false;
 }
 
+/* Within a site the next subnet lies as far from those before as it can, so that each has room to grow. */
+static uint32_t apart(const struct state *s, uint32_t number) {
+    uint32_t site = 1U << (NET_SUBNET_PREFIX - NET_LARGEST_PREFIX), mirrored = 0;
+    if (s->rules < RULES_NETWORKS_GROW || !s->pools.chosen) return number;
+    if (site > pool_count(s)) site = pool_count(s);
+    for (uint32_t bit = 1; bit < site; bit *= 2) mirrored = 2 * mirrored + !!(number & bit);
+    return number - number % site + mirrored;
+}
+
 /* From next_network on, in a circle: never used ones first, then the longest unused. Those that a machine
  * reaches otherwise come last. */
 static int pick_subnet(const struct state *s, uint32_t *ret) {
     bool found = false;
     for (uint32_t i = 0; i < pool_count(s); i++) {
         uint32_t subnet;
-        if (!subnet_free(s, s->next_network + i, &subnet)) continue;
+        if (!subnet_free(s, apart(s, s->next_network + i), &subnet)) continue;
         if (!found) *ret = subnet;
         found = true;
         if (is_reached(s, subnet)) continue;
@@ -183,17 +192,24 @@ static int pick_subnet(const struct state *s, uint32_t *ret) {
     return found ? 0 : -ENOSPC;
 }
 
-/* Addresses for the tasks that A wants on the network KEY: each twice, for updates and those at rest, and a block that is
- * begun on each node that has one of them. */
-static uint64_t addresses_for(const struct state *s, const struct app *a, const char *key) {
-    uint64_t tasks = 0, nodes = map_len(&s->nodes);
+uint64_t net_tasks_wanted(const struct state *s, const struct app *a, const char *key) {
+    uint64_t tasks = 0;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const struct spec_service *def = &a->spec->services[i];
         for (size_t k = 0; k < def->def->n_networks; k++)
             if (str_eq(def->def->networks[k]->network, key))
-                tasks += spec_is_global(def) ? nodes : def->def->replicas;
+                tasks += spec_is_global(def) ? map_len(&s->nodes) : def->def->replicas;
     }
-    return tasks <= NET_SMALL_TASKS ? 0 : 2 * tasks + BLOCK_SIZE * (nodes < tasks ? nodes : tasks);
+    return tasks;
+}
+
+/* Each twice, for updates and those at rest, and a block that is begun on each node that has one of them. */
+uint32_t net_prefix_len_for(const struct state *s, uint64_t tasks) {
+    uint64_t nodes = map_len(&s->nodes);
+    uint64_t wanted = 2 * tasks + BLOCK_SIZE * (nodes < tasks ? nodes : tasks);
+    uint32_t len = NET_SUBNET_PREFIX;
+    while (tasks > NET_SMALL_TASKS && len > NET_LARGEST_PREFIX && ~net_mask(len) < wanted) len--;
+    return len;
 }
 
 /* SPAN subnets in a row, from the end of the pool, where the small ones come last. */
@@ -212,12 +228,38 @@ static bool pick_span(const struct state *s, uint32_t span, uint32_t *ret) {
 static int pick_for(const struct state *s, const struct app *a, const char *key, uint32_t *ret,
                     uint32_t *ret_prefix_len) {
     bool grows = a && !*a->spec->app->tenant && s->rules >= RULES_LARGE_NETWORKS;
-    uint64_t wanted = grows ? addresses_for(s, a, key) : 0;
-    uint32_t len = NET_SUBNET_PREFIX;
-    while (len > NET_LARGEST_PREFIX && ~net_mask(len) < wanted) len--;
+    uint32_t len = net_prefix_len_for(s, grows ? net_tasks_wanted(s, a, key) : 0);
     while (len < NET_SUBNET_PREFIX && !pick_span(s, 1U << (NET_SUBNET_PREFIX - len), ret)) len++;
     *ret_prefix_len = len;
     return len < NET_SUBNET_PREFIX ? 0 : pick_subnet(s, ret);
+}
+
+int net_check_around(const struct state *s, const struct network *n, uint32_t prefix_len,
+                     struct err *why) {
+    enum { SIZE = 1 << (32 - NET_SUBNET_PREFIX) };
+    uint32_t first = n->subnet & net_mask(prefix_len), more = 0, subnet;
+    for (uint32_t at = first; at - first <= ~net_mask(prefix_len); at += SIZE) {
+        if (net_contains(n, at)) continue;
+        const struct network *other = in_the_way(s, at, NET_SUBNET_PREFIX);
+        if (other) return err_say(why, -EBUSY, "network %s lies beside it", other->name);
+        if (!subnet_free(s, (at - s->pools.networks) / SIZE, &subnet))
+            return err_say(why, -EBUSY, "a network that lay beside it rests for 2 minutes");
+        more++;
+    }
+    if (prefix_len <= s->pools.networks_len ||
+        net_check_room(s, more + CHECK_NETWORKS_MAX, NULL) < 0)
+        return err_say(why, -EBUSY, "the pool of networks has too little left");
+    return is_reached(s, first) ? err_say(why, -EBUSY, "a node reaches somebody else there") : 0;
+}
+
+int net_widen(struct state *s, struct network *n, uint32_t prefix_len) {
+    uint32_t subnet = n->subnet & net_mask(prefix_len);
+    forget(s, index_get(&s->addresses, index_pair(0, n->subnet)));
+    n->next_host = subnet == n->subnet ? ~net_mask(n->prefix_len) + 1 : 1; /* in what is new */
+    n->subnet = subnet;
+    n->prefix_len = prefix_len;
+    state__touch_network(s, n);
+    return hold(s, 0, subnet);
 }
 
 static int say_used_up(const struct state *s, struct err *why) {
@@ -435,12 +477,20 @@ int net_release_task(struct state *s, struct task *t) {
 /* --- addresses -----------------------------------------------------------------------------------
  */
 
+/* The first or last address of what N may have been before it grew: containers of that time take it for a broadcast. */
+static bool was_an_end(const struct state *s, const struct network *n, uint32_t address) {
+    uint32_t hosts = ~net_mask(NET_SUBNET_PREFIX);
+    return ((address + 1) & hosts) <= 1 && s->rules >= RULES_NETWORKS_GROW &&
+           ((address ^ s->pools.networks) & net_mask(s->pools.networks_len)) == 0 &&
+           !index_get(&n->reserved, address);
+}
+
 int net_address_free(const struct state *s, const struct network *n, uint32_t address,
                      const struct service *svc, struct err *why) {
     char text[STR_IPV4_MAX];
     uint32_t host = address & ~net_mask(n->prefix_len);
     if (!net_contains(n, address) || host == 0 || host == ~net_mask(n->prefix_len) ||
-        address == n->gateway)
+        address == n->gateway || was_an_end(s, n, address))
         return err_say(why, -EINVAL, "address %s is no host address of network %s",
                        str_from_ipv4(address, text), n->name);
     const struct service *owner = index_get(&n->reserved, address);

@@ -4,7 +4,7 @@
  * Role     who holds which address, which ones rest, which are free. Choosing is
  *          the planner's (plan/address.h); taking is apply's, which checks again.
  * Thread   [loop].
- * Limits   subnets: /22 from the pool of networks (state.pools), up to /16 for a large app, unless a network says its own.
+ * Limits   subnets: /22 from the pool of networks (state.pools), up to /16 for many tasks (net_growth.h), unless a network says its own.
  */
 #ifndef ORLOP_SCHEDULER_STATE_NET_H
 #define ORLOP_SCHEDULER_STATE_NET_H
@@ -13,9 +13,9 @@
 #include "state.h"
 
 #define NET_ID_BASE UINT32_C(0x4f520000)
-#define NET_SUBNET_PREFIX 22
+#define NET_SUBNET_PREFIX POOLS_SUBNET_PREFIX
 #define NET_LARGEST_PREFIX 16
-#define NET_SMALL_TASKS 500 /* an app that wants more on a new network gets a larger one */
+#define NET_SMALL_TASKS 500 /* an app that wants more on a network gets a larger one */
 
 static inline uint32_t net_mask(uint32_t prefix_len) {
     return prefix_len ? UINT32_MAX << (32 - prefix_len) : 0;
@@ -31,6 +31,14 @@ must_use int net_check_pools(const struct state *s, uint32_t subnet, uint32_t pr
  * one in the way, but for that of somebody else to a TENANT ("": an administrator). */
 must_use int net_subnet_free(const struct state *s, uint32_t subnet, uint32_t prefix_len,
                              const char *tenant, struct err *why);
+
+/* How many tasks A wants on its network KEY; how large a network of the pool is to be for so many. */
+uint64_t net_tasks_wanted(const struct state *s, const struct app *a, const char *key);
+uint32_t net_prefix_len_for(const struct state *s, uint64_t tasks);
+/* Is all free that N of the pool would take in with PREFIX_LEN? -EBUSY. Then it may have that. */
+must_use int net_check_around(const struct state *s, const struct network *n, uint32_t prefix_len,
+                              struct err *why);
+must_use int net_widen(struct state *s, struct network *n, uint32_t prefix_len);
 
 /* Are COUNT subnets of the pool free? -ENOSPC. */
 must_use int net_check_room(const struct state *s, size_t count, struct err *why);

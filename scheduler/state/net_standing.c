@@ -46,12 +46,13 @@ const struct app *net_user(const struct state *s, const struct network *n, const
 
 /* --- by hand --------------------------------------------------------------------------------- */
 
-static void tell(struct state *s, enum change_kind kind, const struct network *n) {
+void net_tell(struct state *s, enum change_kind kind, const struct network *n, const char *text) {
     const struct change c = {.kind = kind,
                              .idx = s->applied_idx,
                              .time_ms = s->now_ms,
                              .network = n,
-                             .tenant = n->tenant};
+                             .tenant = n->tenant,
+                             .text = text};
     if (s->observer) s->observer(s->observer_ctx, &c);
 }
 
@@ -104,7 +105,7 @@ int apply__network_create(struct state *s, const Orlop__NetworkCreateRequest *r,
     struct network *n;
     if (net_create(s, NULL, r->tenant, &def, &n, why) < 0 || net_define(n, &def, "") < 0)
         return -ENOMEM;
-    tell(s, CHANGE_NETWORK_CREATED, n);
+    net_tell(s, CHANGE_NETWORK_CREATED, n, NULL);
     return 0;
 }
 
@@ -132,7 +133,7 @@ int apply__network_remove(struct state *s, const Orlop__NetworkRemoveRequest *r,
     int e = net_may_remove(s, r, why);
     if (e < 0) return e;
     struct network *n = find(s, r->tenant, r->name);
-    tell(s, CHANGE_NETWORK_REMOVED, n);
+    net_tell(s, CHANGE_NETWORK_REMOVED, n, NULL);
     return net_retire(s, n);
 }
 

@@ -28,6 +28,9 @@ must_use int net_may_remove(const struct state *s, const Orlop__NetworkRemoveReq
 /* How N was asked for: by its app's newest revision, or by hand. NULL: that revision lacks it. */
 const Orlop__Network *net_definition(const struct network *n);
 
+/* To the observer. TEXT may be NULL. */
+void net_tell(struct state *s, enum change_kind kind, const struct network *n, const char *text);
+
 /* Does A use N: has it tasks there, or names it, now or in a revision that it may go back to? */
 bool net_is_used(const struct network *n, const struct app *a);
 /* An app, not BUT (may be NULL), that uses N; NULL = none. */

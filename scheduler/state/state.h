@@ -262,7 +262,8 @@ enum change_kind {
     CHANGE_JOB_SKIPPED,
     CHANGE_JOB_TOLD, /* its schedule has begun or is stopped, or a run is to end */
     CHANGE_AUTOSCALED,
-    CHANGE_TENANT_LIMIT, /* not of the log: it has reached a share; TEXT says which */
+    CHANGE_NETWORK_GROWN, /* TEXT: its subnet */
+    CHANGE_TENANT_LIMIT,  /* not of the log: it has reached a share; TEXT says which */
 };
 
 /* Told while an entry is applied; all pointers are borrowed for the call. */

@@ -61,6 +61,7 @@ static const char *kind_name(enum change_kind k) {
         [CHANGE_JOB_RUN] = "job.run",
         [CHANGE_JOB_SKIPPED] = "job.skipped",
         [CHANGE_JOB_TOLD] = "job.told",
+        [CHANGE_NETWORK_GROWN] = "network.grown",
         [CHANGE_AUTOSCALED] = "service.scaled",
     };
     return names[k];

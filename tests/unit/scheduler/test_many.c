@@ -17,6 +17,8 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/serving.h"
 #include "scheduler/session/view.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/net_growth.h"
 #include "scheduler/state/rules.h"
 #include "tests/lib/invariants.h"
 #include "tests/lib/made.h"
@@ -29,6 +31,7 @@ static void make_cluster(struct state *s, uint32_t rules) {
     state_init(s);
     s->rules = rules;
     inv.cpu_millis = 10000;
+    inv.memory_bytes = UINT64_C(8) << 30;
     for (unsigned i = 1; i <= NODES; i++) {
         inv.rules = i < NODES ? RULES_NEWEST : RULES_ENDPOINT_CHANGES - 1;
         snprintf(name, sizeof name, "n%u", i);
@@ -173,6 +176,74 @@ static void test_a_new_network_holds_its_app(void **state) {
         }
     }
     assert_int_equal(network_of(&s, "b39")->prefix_len, 22);
+    state_fini(&s);
+}
+
+/* As one of today begins. */
+static void make_new_cluster(struct state *s) {
+    make_cluster(s, RULES_NEWEST);
+    s->pools.chosen = true;
+    state_node_numbered(s, NODES)->inventory->rules = RULES_NEWEST;
+}
+
+static void test_a_network_grows_around_what_runs(void **state) {
+    struct state s;
+    (void) state;
+    make_new_cluster(&s);
+    s.next_network = 4; /* its subnet is not the first of what it becomes */
+    want(&s, "a", 2, "");
+    want(&s, "b", 2, "");
+    settle(&s);
+    const struct network *n = network_of(&s, "a"), before = *n;
+    const struct task *first = web(&s, 1);
+    want(&s, "a", NET_SMALL_TASKS - 1, "");
+    settle(&s);
+    assert_int_equal(n->prefix_len, 22);
+    want(&s, "a", 4100, "");
+    settle(&s);
+    assert_true(n->prefix_len == 18 && n->subnet < before.subnet && n->gateway == before.gateway);
+    assert_true(web(&s, 1) == first && first->want == ORLOP__WANT__WANT_RUN);
+    for (uint32_t slot = 1; slot <= 4100; slot++) {
+        assert_non_null(web(&s, slot)->node);
+        assert_in_range(web(&s, slot)->addresses[0].address % 1024, 1, 1022);
+    }
+    want(&s, "a", 4100, "image=web:2");
+    assert_ptr_equal(network_of(&s, "a"), n);
+    invariants_snapshot(&s);
+    state_fini(&s);
+}
+
+static void expect_no_growth(const struct state *s, int code, const char *text) {
+    struct err why = {0};
+    assert_int_equal(net_may_grow(s, network_of(s, "a"), 21, &why), code);
+    assert_string_equal(why.text, text);
+}
+
+static void test_what_keeps_a_network_from_growing_is_told(void **state) {
+    const char *vm[] = {"network n internal", "service web net=n isolation=microvm"};
+    const char *chosen[] = {"network n subnet=10.90.0.0/22", "service web net=n"};
+    struct state s;
+    struct err why = {0};
+    (void) state;
+    make_cluster(&s, RULES_NEWEST);
+    want(&s, "a", 1, "");
+    expect_no_growth(&s, -EBUSY, "node n4 is of an older release");
+    want(&s, "b", 1, "");
+    want(&s, "a", 1022, "");
+    settle(&s);
+    assert_int_equal(plan_waiting(&s, web(&s, 1022), UINT64_MAX, &why), -ENOSPC);
+    assert_non_null(
+        strstr(why.text, "1021 containers, and cannot grow: network b_n lies beside it"));
+    state_fini(&s);
+    make_new_cluster(&s);
+    state_node_numbered(&s, 1)->inventory->microvms = (char[]){"kvm"};
+    made_app(&s, "a", vm, 2);
+    settle(&s);
+    expect_no_growth(&s, -EBUSY, "the micro-VM a-web-1 cannot be given a wider route");
+    state_fini(&s);
+    make_new_cluster(&s);
+    made_app(&s, "a", chosen, 2);
+    expect_no_growth(&s, -ENOTSUP, "network a_n does not grow to /21");
     state_fini(&s);
 }
 
@@ -407,6 +478,8 @@ int main(void) {
         cmocka_unit_test(test_each_of_many_is_held_to_its_conditions),
         cmocka_unit_test(test_a_global_service_has_a_slot_on_the_last_node),
         cmocka_unit_test(test_a_new_network_holds_its_app),
+        cmocka_unit_test(test_a_network_grows_around_what_runs),
+        cmocka_unit_test(test_what_keeps_a_network_from_growing_is_told),
         cmocka_unit_test(test_changes_add_up_to_all_endpoints),
         cmocka_unit_test(test_a_change_costs_a_few_bytes),
         cmocka_unit_test(test_a_row_of_entries_keeps_to_what_an_update_allows),

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "net_growth.h"
+
+#include <errno.h>
+
+#include "net.h"
+#include "net_standing.h"
+#include "proto/microvm.h"
+#include "proto/rules.h"
+
+/* Nobody can give a guest another route. With one network that leads outside, its default route will do. */
+static bool keeps_its_routes(const struct task *t, const struct network *n) {
+    if (!t->holds || (t->n_addresses == 1 && !n->internal)) return false;
+    for (size_t i = 0; i < t->n_addresses; i++)
+        if (t->addresses[i].network == n->id) return microvm_wanted(t->def->def);
+    return false;
+}
+
+static int check_tasks(const struct state *s, const struct network *n, struct err *why) {
+    char name[STATE_NAME_MAX];
+    void *t;
+    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);)
+        if (keeps_its_routes(t, n))
+            return err_say(why, -EBUSY, "the micro-VM %s cannot be given a wider route",
+                           state_task_name(t, name));
+    return 0;
+}
+
+static int check_nodes(const struct state *s, struct err *why) {
+    list_each (it, &s->nodes_changed) {
+        const struct node *n = list_entry(it, struct node, changed);
+        if (n->inventory->rules < RULES_NETWORKS_GROW)
+            return err_say(why, -EBUSY, "node %s is of an older release", n->name);
+    }
+    return 0;
+}
+
+/* Tenants' quotas count subnets of one size. */
+int net_may_grow(const struct state *s, const struct network *n, uint32_t prefix_len,
+                 struct err *why) {
+    const Orlop__Network *def = n->retired ? NULL : net_definition(n);
+    if (s->rules < RULES_NETWORKS_GROW || !def || *def->subnet || *n->tenant ||
+        prefix_len >= n->prefix_len || prefix_len < NET_LARGEST_PREFIX)
+        return err_say(why, -ENOTSUP, "network %s does not grow to /%u", n->name, prefix_len);
+    int r = net_check_around(s, n, prefix_len, why);
+    if (!r) r = check_nodes(s, why);
+    return r < 0 ? r : check_tasks(s, n, why);
+}
+
+int apply__network_grow(struct state *s, const Orlop__EntryNetworkGrow *e, struct err *why) {
+    char text[POOLS_CIDR_MAX];
+    struct network *n = state_network(s, e->network);
+    if (!n) return err_say(why, -ENOENT, "the network is gone");
+    int r = net_may_grow(s, n, e->prefix_len, why);
+    if (!r) r = net_widen(s, n, e->prefix_len);
+    if (r < 0) return r;
+    net_tell(s, CHANGE_NETWORK_GROWN, n, pools_cidr(n->subnet, n->prefix_len, text));
+    return 0;
+}
