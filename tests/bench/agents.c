@@ -4,7 +4,7 @@
  * rest; and from its death until all agents have their set again. In a network namespace of its own.
  *
  * bench_agents ORLOP N work REPLICAS: the same agents pretend to run what they are told. Prints a line "STEP SECONDS
- * CPU-SECONDS-OF-THE-SCHEDULER CPU-SECONDS-OF-THE-AGENTS LONGEST-PLAN-MS" for each step of work(). Real agents have a
+ * CPU-SECONDS-OF-THE-SCHEDULER CPU-SECONDS-OF-THE-AGENTS LONGEST-PLAN-MS SESSIONS-LOST" for each step of work(). Real agents have a
  * machine each: these receive endpoints and routes, but do not read them. */
 #include <errno.h>
 #include <fcntl.h>
@@ -55,6 +55,7 @@ static const char *orlop;
 static pid_t scheduler;
 static struct agent *agents;
 static size_t n_agents, n_synced, n_given, n_gone;
+static size_t n_lost;         /* sessions of agents that were not mute */
 static uint64_t assigned_idx; /* the highest */
 static bool slow;             /* containers do not come to run */
 static char empty[] = "", arch[] = "amd64";
@@ -229,6 +230,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     (void) err;
     n_synced -= a->synced;
+    n_lost += !a->mute;
     a->synced = false;
     a->stream = NULL;
     uv_timer_start(&a->timer, on_reopen, REOPEN_MS, 0);
@@ -502,15 +504,12 @@ static void come_to_rest(void) {
         (void) turn(QUIET_MS, NULL);
 }
 
-/* Rack by rack: one process that reads for all agents does not keep up with all at once, and is hung up on. */
 static void let_all_run(void) {
     const char *task;
     slow = false;
-    for (size_t i = 0; i < n_agents; i++) {
+    for (size_t i = 0; i < n_agents; i++)
         for (size_t k = 0; map_next(&agents[i].tasks, &k, &task, NULL);)
             say_status(&agents[i], task, TOLD_RUNS);
-        if (i % (n_agents / RACKS + 1) == 0) come_to_rest();
-    }
 }
 
 /* What the scheduler has logged of plans since the last call; 0: none took long enough for that. */
@@ -550,7 +549,7 @@ static void end_step(const char *name, struct step s) {
            (double) (cpu_ticks() - s.ticks) / (double) sysconf(_SC_CLK_TCK),
            (double) (clock() - s.own) / CLOCKS_PER_SEC);
     come_to_rest();
-    printf("%.1f\n", longest_plan_ms());
+    printf("%.1f %zu\n", longest_plan_ms(), n_lost);
     fflush(stdout);
 }
 
@@ -559,6 +558,7 @@ static void work(uint32_t each) {
     ensure(each > SCALES && turn(GIVE_UP_MS, all_synced));
     come_to_rest();
     slow = true;
+    n_lost = 0;
     struct step s = begin_step(each * APPS - SCALES, 0);
     for (unsigned app = 0; app < APPS; app++) up(app, app ? each : each - SCALES, 1);
     end_step("up", s);
