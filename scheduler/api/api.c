@@ -44,12 +44,36 @@ static size_t budget_of(const struct method *m, const struct scope *q) {
     return (q->own || q->looks || *q->task) && !has_app ? API_TENANT_BYTES : API_BUDGET_BYTES;
 }
 
+static size_t length_of(const struct list *l) {
+    size_t n = 0;
+    list_each (it, l) n++;
+    return n;
+}
+
+/* Viewers and containers of no tenant have no shares of their own: together they leave the last eighth of the places. */
+static int check_places(const struct sched *s, const struct scope *q, struct err *why) {
+    size_t taken = 0, most = API_HELD_MAX;
+    if (q->own || !(q->looks || *q->task)) return 0;
+    if (q->method == ORLOP__METHOD__EVENTS) taken = length_of(&s->event_readers);
+    if (q->method == ORLOP__METHOD__APP_STATUS || q->method == ORLOP__METHOD__TASK_INSPECT)
+        taken = length_of(&s->held);
+    if (q->method == ORLOP__METHOD__LOGS) {
+        taken = s->n_log_readers;
+        most = API_LOGS_MAX;
+    }
+    if (taken < most - shares_one(most)) return 0;
+    return err_say(
+        why, -EBUSY,
+        "%zu requests of this kind are open: the other places are not for viewers and containers",
+        taken);
+}
+
 static void answer_request(struct sched *s, struct bus_stream *stream, const struct method *m,
                            const struct scope *q) {
     struct arena arena;
     struct err why = {0};
     struct times_work work;
-    if (requests_begin(s, q, &work, &why) < 0) {
+    if (check_places(s, q, &why) < 0 || requests_begin(s, q, &work, &why) < 0) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }

@@ -10,8 +10,29 @@
 #include <string.h>
 
 #include "runtime/base/mem.h"
+#include "scheduler/api/api.h"
 #include "scheduler/core/times.h"
 #include "shop.h"
+
+/* The app shop, with one replica of WEB. */
+static void up(struct rig *r, Orlop__Service *web) {
+    Orlop__App app = ORLOP__APP__INIT;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id = rig_request_id(r);
+    struct arena a;
+    web->name = "web";
+    web->image = "image:1";
+    web->replicas = 1;
+    app.name = "shop";
+    app.services = &web;
+    app.n_services = 1;
+    q.request = &id;
+    q.app = &app;
+    arena_init(&a, 1 << 20);
+    assert_non_null(rig_call(r, ORLOP__METHOD__APP_APPLY, &q.base,
+                             &orlop__app_apply_answer__descriptor, &a, NULL));
+    arena_fini(&a);
+}
 
 static Orlop__ServiceStatus *web_after(struct rig *r, Orlop__AppStatusRequest *q, struct arena *a) {
     const Orlop__AppStatusAnswer *m = rig_call(r, ORLOP__METHOD__APP_STATUS, &q->base,
@@ -25,34 +46,22 @@ static Orlop__ServiceStatus *web_after(struct rig *r, Orlop__AppStatusRequest *q
 /* Why its update finds no place is cut within a character: in answers, and in the plan, which others' apps may be in. */
 static void test_a_cut_character_spoils_neither_answer_nor_plan(void **state) {
     struct rig *r = *state;
-    Orlop__Service web = ORLOP__SERVICE__INIT, *services[] = {&web};
+    Orlop__Service web = ORLOP__SERVICE__INIT;
     Orlop__Placement how = ORLOP__PLACEMENT__INIT;
-    Orlop__App app = ORLOP__APP__INIT;
-    Orlop__AppApplyRequest up = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    Orlop__RequestId id = rig_request_id(r);
     char text[256] = "node.id== ", *list[] = {text};
     struct arena a;
     for (size_t i = strlen(text); i + 3 < sizeof text; i += 2) memcpy(text + i, "\xc3\xa9", 3);
-    arena_init(&a, 16 << 20);
-    web.name = "web";
-    web.image = "image:1";
-    web.replicas = 1;
-    q.app = app.name = "shop";
-    q.hold_ms = 1000;
-    app.services = services;
-    app.n_services = 1;
-    up.request = &id;
-    up.app = &app;
     rig_dial_agent(r);
-    const ProtobufCMessageDescriptor *answer = &orlop__app_apply_answer__descriptor;
-    assert_non_null(rig_call(r, ORLOP__METHOD__APP_APPLY, &up.base, answer, &a, NULL));
+    up(r, &web);
     assert_true(shop_wait(r, true, 1));
     web.placement = &how;
     how.constraints = list;
     how.n_constraints = 1;
-    id = rig_request_id(r);
-    assert_non_null(rig_call(r, ORLOP__METHOD__APP_APPLY, &up.base, answer, &a, NULL));
+    up(r, &web);
+    q.app = "shop";
+    q.hold_ms = 1000;
+    arena_init(&a, 16 << 20);
     const Orlop__ServiceStatus *now = web_after(r, &q, &a);
     for (int i = 0; i < RIG_DEADLINE_MS / 1000 && !*now->update_text; i++)
         now = web_after(r, &q, &a);
@@ -148,12 +157,62 @@ static void test_few_changes_of_a_tenant_are_on_their_way(void **state) {
     }
 }
 
+static unsigned n_refused;
+
+static void count_refusal(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) ctx;
+    (void) s;
+    n_refused += strstr(err->text, "not for viewers and containers") != NULL;
+}
+
+static bool an_eighth_is_refused(struct rig *r) {
+    (void) r;
+    return n_refused == API_LOGS_MAX / 8;
+}
+
+static void test_a_container_leaves_places_to_read_logs(void **state) {
+    static const struct bus_stream_ops ops = {.closed = count_refusal};
+    struct rig *r = *state;
+    Orlop__Mount socket = ORLOP__MOUNT__INIT, *mounts[] = {&socket};
+    Orlop__Service web = ORLOP__SERVICE__INIT;
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    Orlop__ForTask wrapped = ORLOP__FOR_TASK__INIT;
+    struct bus_stream *s;
+    struct arena a;
+    struct err err;
+    void *task;
+    socket.kind = ORLOP__MOUNT__KIND__BIND;
+    socket.source = socket.target = "/var/run/docker.sock";
+    web.mounts = mounts;
+    web.n_mounts = 1;
+    rig_dial_agent(r);
+    up(r, &web);
+    assert_true(shop_wait(r, true, 1));
+    assert_true(map_next(&r->tasks, &(size_t){0}, NULL, &task));
+    q.app = "shop";
+    q.follow = true;
+    wrapped.task = ((struct fake_task *) task)->id;
+    wrapped.method = ORLOP__METHOD__LOGS;
+    auto_free uint8_t *body = wrapped.body.data = pb_pack(&q.base, &wrapped.body.len);
+    assert_non_null(body);
+    for (int i = 0; i < API_LOGS_MAX; i++)
+        assert_int_equal(
+            bus_request_pb(r->client, ORLOP__METHOD__FOR_TASK, &wrapped.base, &ops, NULL, &s), 0);
+    assert_true(rig_until(r, an_eighth_is_refused));
+    q.follow = false;
+    arena_init(&a, 1 << 20);
+    (void) rig_call(r, ORLOP__METHOD__LOGS, &q.base, &orlop__log_batch__descriptor, &a, &err);
+    assert_int_equal(err.code, 0);
+    arena_fini(&a);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, shop_setup, shop_teardown)
     const struct CMUnitTest tests[] = {
         T(test_a_cut_character_spoils_neither_answer_nor_plan),
         T(test_nobody_writes_as_the_planner_or_waits_with_a_long_name),
         T(test_few_changes_of_a_tenant_are_on_their_way),
+        T(test_a_container_leaves_places_to_read_logs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
