@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/bus/bytes.h"
 #include "runtime/base/mem.h"
 #include "scheduler/api/api.h"
 #include "scheduler/core/times.h"
@@ -98,7 +99,7 @@ static void test_nobody_writes_as_the_planner_or_waits_with_a_long_name(void **s
     arena_fini(&a);
 }
 
-enum { BURST = 2 * TIMES_CHANGES_MAX };
+enum { BURST = TIMES_CHANGES_MAX + 1 };
 static unsigned n_done, n_put_off;
 
 static void count_answer(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -113,9 +114,10 @@ static bool burst_is_answered(struct rig *r) {
     return n_done + n_put_off == BURST;
 }
 
-/* They go in one send, and are read in one turn. */
+/* They go in one send. The first does not fit the smallest buffer, and all fit the next size: so they are read in one turn. */
 static void send_burst(struct rig *r) {
     static const struct bus_stream_ops ops = {.closed = count_answer};
+    static char padding[BYTES_RX_MIN + 1];
     n_done = n_put_off = 0;
     for (int i = 0; i < BURST; i++) {
         Orlop__Network def = ORLOP__NETWORK__INIT;
@@ -126,6 +128,7 @@ static void send_burst(struct rig *r) {
         char name[32];
         snprintf(name, sizeof name, "n%lu", (unsigned long) id.number);
         def.name = name;
+        if (i == 0) def.key = memset(padding, 'x', BYTES_RX_MIN);
         q.request = &id;
         q.network = &def;
         wrapped.tenant = "acme";
