@@ -33,7 +33,10 @@ clear_away() {
     for m in "${machines[@]}"; do machine_off "$m"; done
     rm -rf "$test_dir"/[0-9] "$test_dir/home/.config"
 }
-no_node() { [ -z "${started-}" ] || node_stop >/dev/null; started=; }
+no_node() {
+    [ -z "${started-}" ] || node_stop
+    started=
+}
 
 # --- what pages ask for by <!-- test: --> ---
 own_registry() { registry_start own 5000 login && echo "$registry_password" >"$test_dir/home/password"; }
@@ -51,6 +54,10 @@ with_microvms() {
 
 run() {
     local file=$test_root/deploy/manual/$1.md
+    if [ ! -d "$unpacked" ] && grep -qs '^\$ docker ' "$file"; then
+        echo "left out: tests/clients/install has not fetched Docker's clients"
+        return
+    fi
     case $1 in
     README) # in a clone, where `orlop` is not in the PATH
         one_node
@@ -60,7 +67,6 @@ run() {
     cluster) no_node && fresh 1 nginx && fresh 2 && fresh 3 && page_run "$file" ;;
     tenants) no_node && fresh 1 nginx && page_run "$file" && clear_away ;;
     moving) # Docker's own clients; in the place of its engine is a second Orlop
-        docker compose version >/dev/null 2>&1 || [ -d "$unpacked" ] || { echo "there is no docker compose: $1 is left out" && return; }
         no_node && ORLOP_DOCKER_API=1 fresh 1 redis && one_node
         DOCKER_HOST=unix://$test_dir/1/run/docker.sock page_run "$file"
         clear_away

@@ -192,6 +192,22 @@ static void test_refusals_have_their_code(void **state) {
     }
 }
 
+static void test_help_shows_pages_and_verbs(void **state) {
+    struct rig *r = *state;
+    assert_int_equal(verb(r, "help"), EXIT_OK);
+    assert_non_null(strstr(r->out, "\n  cluster      Cluster: "));
+    assert_int_equal(verb(r, "help backup"), EXIT_OK); /* a page, and a verb */
+    assert_true(str_starts(r->out, "Backup: "));
+    assert_non_null(strstr(r->out, "\n'orlop backup --help' "));
+    assert_int_equal(verb(r, "help up"), EXIT_OK);
+    assert_non_null(strstr(r->out, "\nexamples:\n  orlop up "));
+    assert_int_equal(verb(r, "help node drain"), EXIT_OK);
+    assert_true(str_starts(r->out, "usage: orlop node drain "));
+    assert_int_equal(verb(r, "help exec web"), EXIT_USAGE); /* and runs no "--help" in web */
+    assert_int_equal(verb(r, "help clustr"), EXIT_USAGE);
+    assert_non_null(strstr(r->err, "did you mean 'cluster'?"));
+}
+
 static void test_up_pins_images_and_waits_until_ready(void **state) {
     struct rig *r = *state;
     write_file(r, "compose.yaml", "name: shop\nservices: {web: {image: x}}\n");
@@ -725,6 +741,7 @@ int main(void) {
         T(test_busy_scheduler_is_asked_until_it_answers),
         T(test_lists_are_joined_and_printed),
         T(test_refusals_have_their_code),
+        T(test_help_shows_pages_and_verbs),
         T(test_up_pins_images_and_waits_until_ready),
         T(test_an_image_of_a_lost_machine_is_given_by_its_registry),
         T(test_up_asks_for_its_tenant_alone),
