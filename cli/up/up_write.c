@@ -82,6 +82,19 @@ static void say_written(const char *app, const Orlop__AppApplyAnswer *done) {
     fputc('\n', stderr);
 }
 
+/* What the scheduler alone can refuse, as what a tenant must not have, gets its place in the file like all else. */
+static int say_refused(const struct up *up, const char *text) {
+    static const char lead[] = "service ";
+    const char *file;
+    unsigned line, column;
+    if (!str_starts(text, lead)) return cli_fail(EXIT_MANIFEST, "%s", text);
+    const char *name = text + strlen(lead);
+    auto_free char *path = need(mem_printf("services.%.*s", (int) strcspn(name, ": "), name));
+    if (!compose_locate(up->images.project, path, &file, &line, &column))
+        return cli_fail(EXIT_MANIFEST, "%s", text);
+    return cli_fail(EXIT_MANIFEST, "%s:%u:%u: %s", file, line, column, text);
+}
+
 /* --no-recreate: what has containers keeps the definition that they were made of. */
 static int keep_definitions(struct client *c, const struct up *up, Orlop__App *app,
                             struct arena *a) {
@@ -167,7 +180,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     strv_fini(&recreated);
     strv_fini(&ranked);
     strv_fini(&touched);
-    if (r == -EINVAL) return cli_fail(EXIT_MANIFEST, "%s", err.text);
+    if (r == -EINVAL) return say_refused(up, err.text);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     const Orlop__AppApplyAnswer *done = answer;
     for (size_t i = 0; i < done->n_warnings; i++) {

@@ -133,7 +133,7 @@ forbidden() {
     printf 'name: x\nservices: {a: {image: busybox, deploy: {resources: {limits: {%s}}}, %s}}\n%s\n' "$limits" "$2" "${3-}" >x.yaml
     says "$1" $code as_tenant acme -f x.yaml up -d
 }
-forbidden "must not have privileged" 'privileged: true'
+forbidden "x.yaml:2:12: service a: tenant acme must not have privileged" 'privileged: true'
 forbidden "the host's PID namespace" 'pid: host'
 forbidden "the host's IPC namespace" 'ipc: host'
 forbidden "the host's network" 'network_mode: host'
