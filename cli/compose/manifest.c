@@ -91,7 +91,7 @@ static void refuse_in_network(struct cf_manifest *m, const struct cf_node *n) {
                   name, name);
     if (cf_get_bool(n, "enable_ipv6"))
         cf_refuse(c, cf_get(n, "enable_ipv6"),
-                  "`enable_ipv6` is not supported: tasks have IPv4 addresses only");
+                  "`enable_ipv6` is not supported: containers have IPv4 addresses only");
     if (cf_is(cf_get(n, "enable_ipv4"), CF_BOOL) && !cf_get_bool(n, "enable_ipv4"))
         cf_refuse(c, cf_get(n, "enable_ipv4"), "a network without IPv4 is not supported");
     const struct cf_node *config = cf_get(cf_get(n, "ipam"), "config");

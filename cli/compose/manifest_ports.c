@@ -93,7 +93,7 @@ static void add_port(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
 /* "80", "80/udp", "3000-3005": the short syntax of ports without the host's part. */
 static void add_expose(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     struct cf_node *list = cf_new(m->c, CF_SEQ, n);
-    const char *wrong = strchr(n->s, ':') ? "a port of the task alone is wanted"
+    const char *wrong = strchr(n->s, ':') ? "a port of the container alone is wanted"
                                           : cf_parse_port(m->c, n->s, n, list);
     if (wrong) cf_issue(m->c, n, "port", "invalid exposed port \"%.60s\": %s", n->s, wrong);
     for (uint32_t i = 0; !wrong && i < list->n; i++) {

@@ -58,7 +58,7 @@ static void sysctls(struct cf_manifest *m, Orlop__Service *s, const struct cf_no
             cf_put(m->c, own, key, map->entries[i].value);
         else
             cf_refuse(m->c, map->entries[i].value,
-                      "sysctl \"%.100s\" is not supported: it is not the task's own", key);
+                      "sysctl \"%.100s\" is not supported: it is not the container's own", key);
     }
     cf_m_pairs(m, own, &s->sysctls, &s->n_sysctls);
 }

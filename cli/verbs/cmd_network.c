@@ -68,7 +68,7 @@ static const char *unsupported(const struct creation *k, const char *name) {
     if (!is_word(k->ipam_driver, "default", "", "") || k->ipam_options.n)
         return "--ipam-driver, --ipam-opt: addresses come from Orlop's own pool";
     if (k->ipv6 || is_v6(&k->subnets) || is_v6(&k->gateways) || is_v6(&k->ranges))
-        return "tasks have IPv4 addresses only";
+        return "containers have IPv4 addresses only";
     if (k->subnets.n > 1 || k->gateways.n > 1 || k->ranges.n > 1) return "a network has one subnet";
     if (k->ingress) return "--ingress: published ports are reached on every node without it";
     if (k->config_only || k->config_from)

@@ -69,8 +69,8 @@ int rule_allows(const struct node *n, const struct spec_service *def, struct err
         struct constraint c;
         if (constraint_parse(p->constraints[i], &c, why) < 0) return -EINVAL;
         if (!constraint_holds(&c, &is))
-            return err_say(why, -ENOSPC, "%s wants a node with %s; node %s is none", def->def->name,
-                           p->constraints[i], n->name);
+            return err_say(why, -ENOSPC, "%s wants a node with %s; node %s does not match",
+                           def->def->name, p->constraints[i], n->name);
     }
     return 0;
 }

@@ -375,7 +375,7 @@ services:
   a: {image: busybox, command: ["sleep", "inf"], deploy: {placement: {constraints: ["node.labels.gpu == true"]}}}
 YAML
 expect_code 6 orlop -f nowhere.yaml up
-expect_match "why it is nowhere" "a wants a node with node.labels.gpu == true; node .* is none" "$(orlop -f nowhere.yaml why a)"
+expect_match "why it is nowhere" "a wants a node with node.labels.gpu == true; node .* does not match" "$(orlop -f nowhere.yaml why a)"
 orlop -f nowhere.yaml down >/dev/null 2>&1 || fail "down of nowhere"
 
 # What is the node's cannot be had, by the file or by its name.
@@ -385,7 +385,7 @@ services:
 YAML
 expect_code 0 orlop -f bad.yaml config -q
 expect_code 3 orlop -f bad.yaml up -d
-expect_match "a sysctl of the node" "bad.yaml:2:[0-9]+: services.a.sysctls.kernel.hostname: .* not the task's own" "$out"
+expect_match "a sysctl of the node" "bad.yaml:2:[0-9]+: services.a.sysctls.kernel.hostname: .* not the container's own" "$out"
 expect_match "a sysctl of the host's network" "sysctl .net.core.somaxconn. is not supported" "$out"
 echo 'services: {a: {image: busybox, command: [sleep, "9"], sysctls: {net.core.somaxconn: many}}}' >bad.yaml
 expect_code 6 orlop -p odd -f bad.yaml up
