@@ -588,7 +588,9 @@ void sim_unplug(bool mute, bool deaf) {
 }
 
 void sim_pause(enum sim_role who, int64_t us) {
-    SIM_PROCESS(who)->paused_until_us = sim.now_us + us;
+    /* Never shorter: what was put off to the old end would come behind what is newer. */
+    if (SIM_PROCESS(who)->paused_until_us < sim.now_us + us)
+        SIM_PROCESS(who)->paused_until_us = sim.now_us + us;
     look_at_links();
 }
 

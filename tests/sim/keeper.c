@@ -304,13 +304,17 @@ static void plan_life(struct sandbox *s) {
 
 enum { LEASE_LOOK_US = 200000, LEASE_KILL_US = 900000 }; /* what a kill takes: less than a second */
 
+static bool lease_is_over(void) {
+    struct lease *l;
+    ensure(lease_open("", &l, NULL) == 0);
+    return lease_left_ms(l) == 0;
+}
+
 /* Keeper or fuse: one of them always does it. */
 static void watch_lease(void *arg) {
     struct sandbox *s = arg;
-    struct lease *l;
     if (s->state != SB_RUNNING) return;
-    ensure(lease_open("", &l, NULL) == 0);
-    if (lease_left_ms(l) == 0)
+    if (lease_is_over())
         die_later(s, 100, LEASE_KILL_US, SIGKILL);
     else
         sim_after_us(SIM_WORLD, LEASE_LOOK_US, watch_lease, s);
@@ -366,6 +370,8 @@ static void on_start(struct kpeer *p, const Orlop__KeeperRequest *r) {
     } else if (last && (spec->boot < last->boot ||
                         (spec->boot == last->boot && spec->attempt < last->attempt))) {
         answer_failed(p, r->id, ESTALE, "keeper", "a later attempt of the task is known");
+    } else if (spec->lease && lease_is_over()) {
+        answer_failed(p, r->id, EBUSY, "keeper", "no scheduler has been heard");
     } else {
         s = mem_zalloc(sizeof *s);
         *s = (struct sandbox){.boot = spec->boot,
