@@ -97,7 +97,9 @@ static bool knows_nodes(struct periodic *x) {
 }
 
 static void on_second(uv_timer_t *t) {
+    enum { MANY_TASKS = 4000 }; /* each plan and each view has arrays of them */
     struct periodic *x = t->data;
+    mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
     if (x->measure.sched->ready) {
         if (!x->proposing && knows_nodes(x)) plan(x);
         measure_tick(&x->measure);

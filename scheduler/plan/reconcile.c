@@ -111,8 +111,8 @@ static void pending(struct work *w, const struct task *t) {
 
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
+    if (x->idle || x->made) return;
     const struct task *t = x->newest, *kept = x->beside ? rule_kept_is_abandoned(t) : NULL;
-    if (x->made) return;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
     else if (kept)
@@ -136,7 +136,7 @@ static void fill_many(struct work *w) {
     if (!empty) w->p->error = -ENOMEM;
     for (uint32_t slot = 1; empty && slot <= w->replicas; slot++) {
         const struct task *t = w->slots[slot].newest;
-        if (t && !t->node && rule_lives(t)) return;
+        if (t && !w->slots[slot].idle && !t->node && rule_lives(t)) return;
         if (!t && rule_wishes(&w->wish, slot)) empty[n++] = slot;
     }
     size_t made = n < PLAN_MANY_MIN ? 0 : plan__make(w->p, w->svc, empty, n);
@@ -146,22 +146,40 @@ static void fill_many(struct work *w) {
 
 /* --- one service ----------------------------------------------------------------------------- */
 
+static void survey_slot(struct work *w, struct slot *x, const struct task *newest) {
+    x->newest = newest;
+    for (const struct task *t = newest->older; t; t = t->older) {
+        x->held = x->held || rule_blocks(t);
+        if (!x->beside && rule_lives(t)) x->beside = t;
+        w->older_drain |= t->want == ORLOP__WANT__WANT_DRAIN;
+    }
+    x->idle = !x->beside && rule_serving(newest) && rule_settled(newest);
+    w->doubled += x->beside && rule_lives(newest) && newest->slot <= w->replicas;
+}
+
+/* Most of its time is waiting for memory: so tasks are asked for some slots ahead. */
+static void fetch_ahead(const struct service *svc, uint32_t slot) {
+    const struct task *far = state_newest(svc, slot + 16), *near = state_newest(svc, slot + 8);
+    const struct task *both[] = {far, near ? near->older : NULL};
+    for (size_t i = 0; i < array_len(both); i++) {
+        if (!both[i]) continue;
+        __builtin_prefetch(&both[i]->service);
+        __builtin_prefetch(&both[i]->status.state);
+        __builtin_prefetch(&both[i]->generation);
+    }
+}
+
 static int survey(struct work *w) {
     w->last_slot = w->replicas;
     for (uint32_t slot = w->replicas + 1; slot < w->svc->n_slots; slot++)
         if (state_newest(w->svc, slot)) w->last_slot = slot;
     w->slots = mem_array((size_t) w->last_slot + 1, sizeof *w->slots);
     if (!w->slots) return -ENOMEM;
-    list_each (it, &w->svc->tasks) { /* oldest first */
-        const struct task *t = list_entry(it, struct task, service_link);
-        struct slot *x = &w->slots[t->slot];
-        if (x->newest && rule_blocks(x->newest)) x->held = true;
-        if (x->newest && rule_lives(x->newest)) x->beside = x->newest;
-        x->newest = t;
-        w->older_drain |= t->newer && t->want == ORLOP__WANT__WANT_DRAIN;
+    for (uint32_t slot = 0; slot <= w->last_slot; slot++) {
+        const struct task *t = state_newest(w->svc, slot);
+        fetch_ahead(w->svc, slot);
+        if (t) survey_slot(w, &w->slots[slot], t);
     }
-    for (uint32_t slot = 1; slot <= w->replicas; slot++)
-        w->doubled += w->slots[slot].beside && rule_lives(w->slots[slot].newest);
     return 0;
 }
 

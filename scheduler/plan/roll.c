@@ -56,7 +56,7 @@ static bool is_in_the_way(const struct work *w, const struct slot *x) {
 
 /* The task that has slot X to itself, if it is to be replaced, and can be. */
 static const struct task *victim(const struct work *w, const struct slot *x) {
-    const struct task *t = x->newest;
+    const struct task *t = x->idle ? NULL : x->newest;
     if (t && x->beside)
         t = (rule_out(t) && !plan__was_wanted(t)) || is_in_the_way(w, x) ? x->beside : NULL;
     if (!t || !rule_lives(t) || !t->node || rule_settled(t) || rule_is_left(t)) return NULL;
@@ -83,11 +83,14 @@ static void count_move(struct plan *p, const struct task *t) {
 
 /* Containers that change their node just now, all over the cluster. */
 static void count_moves(struct plan *p) {
-    void *value;
-    for (size_t i = 0; map_next(&p->s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (t->newer && rule_lives(t->service->newest[t->slot]) && rule_displaced(t))
-            count_move(p, t);
+    list_each (at, &p->s->nodes_changed) {
+        const struct node *n = list_entry(at, struct node, changed);
+        if (!n->has_moves && n->mode != ORLOP__NODE_MODE__NODE_DRAINING) continue;
+        list_each (it, &n->tasks) {
+            const struct task *t = list_entry(it, struct task, node_link);
+            if (t->newer && rule_lives(t->service->newest[t->slot]) && rule_displaced(t))
+                count_move(p, t);
+        }
     }
 }
 
@@ -103,6 +106,7 @@ static void move(struct work *w, const struct task *t, const struct task *newest
 }
 
 static bool counts(const struct work *w, const struct slot *x) {
+    if (x->idle && !update_is_under_way(w->svc)) return true;
     return x->newest && (update_counts(x->newest, w->p->now_ms) ||
                          (x->beside && update_counts(x->beside, w->p->now_ms)));
 }

@@ -15,6 +15,7 @@ struct slot {
     const struct task *newest;
     const struct task
         *beside; /* an older one that still lives: it serves until the newest stands */
+    bool idle;   /* the newest one is alone, serves, and is as and where it is wanted */
     bool made;   /* it is empty, and an entry for many has it */
     bool held;   /* an older task still holds something that the newest needs */
 };

@@ -115,6 +115,7 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
 static void forget_moves(struct state *s) {
     void *t;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);) ((struct task *) t)->move = false;
+    list_each (it, &s->nodes_changed) list_entry(it, struct node, changed)->has_moves = false;
 }
 
 int apply__node_rebalance(struct state *s, const Orlop__NodeRebalanceRequest *r,
@@ -126,7 +127,7 @@ int apply__node_rebalance(struct state *s, const Orlop__NodeRebalanceRequest *r,
     for (size_t i = 0; i < r->n_moves; i++) {
         struct task *t = state_task(s, r->moves[i]->task);
         if (!t || !rule_lives(t) || !t->node || !str_eq(t->node->name, r->moves[i]->from)) continue;
-        t->move = true;
+        t->move = t->node->has_moves = true;
         moves[m.n_moves++] = r->moves[i];
         state__bump(&t->service->mod, &t->service->mod_before, s->applied_idx);
         state__emit(s, CHANGE_TASK_MOVING, t->service->app, t->service, t, r->moves[i]->to);

@@ -317,6 +317,7 @@ static void account(struct node *n, const struct task *t, int sign) {
 void state__place(struct task *t, struct node *n, bool holds) {
     t->node = n;
     t->holds = holds;
+    n->has_moves |= t->move; /* out of a snapshot */
     list_add_tail(&n->tasks, &t->node_link);
     if (holds) account(n, t, +1);
     preemption__give_up(t);
