@@ -41,18 +41,19 @@ static int opened(struct sched *s, const uint8_t **data, size_t *len, uint8_t **
 
 /* --- plans ----------------------------------------------------------------------------------- */
 
-static bool has_plans(const struct sched *s) {
+/* Some app is to be planned now; LATER: or at some time. */
+static bool has_plans(const struct sched *s, bool later) {
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app_work *w = value;
-        if (w->dirty || w->wake_ms != INT64_MAX) return true;
+        if (w->dirty || (later && w->wake_ms != INT64_MAX)) return true;
     }
     return false;
 }
 
 /* It asks every node, and each answer of one is a turn: so only when a plan may want to know. */
 static void look_at_acks(struct sched *s) {
-    uint64_t acked = has_plans(s) ? agents_acked_idx(s->agents) : s->acked_idx;
+    uint64_t acked = has_plans(s, true) ? agents_acked_idx(s->agents) : s->acked_idx;
     if (acked == s->acked_idx) return;
     s->acked_idx = acked;
     void *value;
@@ -153,7 +154,7 @@ static void plan(struct sched *s) {
 static void on_turn(uv_timer_t *t) {
     struct sched *s = t->data;
     if (s->closing) return;
-    agents_push(s->agents);
+    agents_push(s->agents, s->planning || has_plans(s, false));
     turns_look(s);
     if (!s->planning) look_at_acks(s);
     plan(s);

@@ -220,8 +220,8 @@ static void on_rounds(uv_timer_t *t) {
     sched__soon(((struct agents *) t->data)->sched);
 }
 
-void agents_push(struct agents *a) {
-    if (rounds_serve(a, clock_mono_ms()))
+void agents_push(struct agents *a, bool plans) {
+    if (rounds_serve(a, clock_mono_ms(), plans))
         ensure(uv_timer_start(&a->rounds, on_rounds, ROUNDS_AGAIN_MS, 0) == 0);
 }
 

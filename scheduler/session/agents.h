@@ -35,8 +35,8 @@ void agents_follow(struct agents *a);
 void agents_know_members(struct agents *a, agents_members_cb members, void *ctx);
 /* That has changed. */
 void agents_tell_members(struct agents *a);
-/* Send what has changed since, to those whose turn it is (rounds.h). */
-void agents_push(struct agents *a);
+/* Send what has changed since, to those whose turn it is (rounds.h). PLANS: more entries are about to come. */
+void agents_push(struct agents *a, bool plans);
 
 /* Every node that is not down has applied this; UINT64_MAX: no node is up. */
 uint64_t agents_acked_idx(const struct agents *a);

@@ -87,6 +87,7 @@ struct agents {
     struct view_shared views;
     uint64_t counter;
     uv_timer_t tick;
+    int64_t round_ms;  /* from when those that wait are served; 0: none does */
     uv_timer_t rounds; /* some wait for their set */
     int64_t began_ms, tick_due_ms;
     int64_t held_ms; /* since when too many are silent; 0: they are not */

@@ -37,13 +37,20 @@ static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t
     return false;
 }
 
-bool rounds_serve(struct agents *a, int64_t now_ms) {
+bool rounds_serve(struct agents *a, int64_t now_ms, bool plans) {
     struct turn t = {.now_ms = now_ms};
+    size_t n = 0;
     list_init(&t.served);
-    list_each (it, &a->sessions)
+    list_each (it, &a->sessions) {
         t.unsent_bytes += unsent_bytes(list_entry(it, struct session, link), now_ms);
+        n++;
+    }
+    if (!a->round_ms) a->round_ms = now_ms + ROUNDS_PLANS_MS;
+    if (!plans || n <= ROUNDS_SETS) a->round_ms = now_ms;
     (void) serve(a, &t, VIEW_NEWS_OWN, 2); /* the other half is for all: nobody waits for ever */
+    if (now_ms < a->round_ms) t.sets = ROUNDS_SETS;
     bool more = serve(a, &t, VIEW_NEWS_OTHERS, 1);
+    if (!more) a->round_ms = 0;
     list_move_all(&a->sessions, &t.served);
     return more;
 }

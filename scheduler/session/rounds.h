@@ -16,6 +16,9 @@
 enum {
     ROUNDS_SETS = 64, /* in one turn of the loop: heartbeats are read in between */
     ROUNDS_AHEAD = 4,
+    /* A round of several turns waits so long for the planner to come to rest: one write leads to a few entries, and each would
+     * begin another. */
+    ROUNDS_PLANS_MS = 50,
     /* No more sets are made while so much of them has not left this process: the bus would hang up on nodes that do read. What a
      * node has not taken after ROUNDS_UNSENT_MS keeps nobody else waiting. */
     ROUNDS_UNSENT_BYTES = BUS_QUEUE_BYTES / 8,
@@ -23,7 +26,7 @@ enum {
     ROUNDS_AGAIN_MS = 1, /* libuv would not poll before a timer of 0 that a timer has set */
 };
 
-/* True: some wait for nothing but the next call. */
-bool rounds_serve(struct agents *a, int64_t now_ms);
+/* PLANS: more entries are about to come. True: some wait for nothing but the next call. */
+bool rounds_serve(struct agents *a, int64_t now_ms, bool plans);
 
 #endif

@@ -4,7 +4,7 @@
  * rest; and from its death until all agents have their set again. In a network namespace of its own.
  *
  * bench_agents ORLOP N work REPLICAS: the same agents pretend to run what they are told. Prints a line "STEP SECONDS
- * CPU-SECONDS-OF-THE-SCHEDULER CPU-SECONDS-OF-THE-AGENTS LONGEST-PLAN-MS SESSIONS-LOST" for each step of work(). Real agents have a
+ * SECONDS-UNTIL-THE-LAST-TASK-IS-ON-ITS-NODE SETS CPU-SECONDS-OF-THE-SCHEDULER CPU-SECONDS-OF-THE-AGENTS LONGEST-PLAN-MS SESSIONS-LOST" for each step of work(). Real agents have a
  * machine each: these receive endpoints and routes, but do not read them. */
 #include <errno.h>
 #include <fcntl.h>
@@ -55,6 +55,8 @@ static const char *orlop;
 static pid_t scheduler;
 static struct agent *agents;
 static size_t n_agents, n_synced, n_given, n_gone;
+static size_t n_sets;
+static int64_t given_ns;      /* when an agent last got a task */
 static size_t n_lost;         /* sessions of agents that were not mute */
 static uint64_t assigned_idx; /* the highest */
 static bool slow;             /* containers do not come to run */
@@ -148,6 +150,7 @@ static void take_task(struct agent *a, const Orlop__TaskSpec *t) {
     if (t->assigned_idx > assigned_idx) assigned_idx = t->assigned_idx;
     if (!told) {
         n_given++;
+        given_ns = clock_mono_ns();
         ensure(map_set(&a->tasks, t->task, (void *) TOLD_NOTHING) == 0);
     }
     if (t->want == ORLOP__WANT__WANT_STOP && told != TOLD_GONE) say_status(a, t->task, TOLD_GONE);
@@ -158,6 +161,7 @@ static void take_set(struct agent *a, const Orlop__Wanted *w) {
     for (size_t i = 0; i < w->n_tasks; i++) take_task(a, w->tasks[i]);
     a->idx = w->to ? w->to->idx : a->idx;
     if (w->more) return;
+    n_sets++;
     say_applied(a);
     if (a->synced) return;
     a->synced = true;
@@ -539,13 +543,15 @@ struct step {
 static struct step begin_step(size_t more, size_t less) {
     want_given = n_given + more;
     want_gone = n_gone + less;
+    n_sets = 0;
     (void) longest_plan_ms();
     return (struct step){clock_mono_ns(), cpu_ticks(), clock()};
 }
 
 static void end_step(const char *name, struct step s) {
     ensure(turn(GIVE_UP_MS, all_have_it));
-    printf("%s %.3f %.2f %.2f ", name, (double) (clock_mono_ns() - s.began_ns) / 1e9,
+    printf("%s %.3f %.3f %zu %.2f %.2f ", name, (double) (clock_mono_ns() - s.began_ns) / 1e9,
+           (double) (given_ns - s.began_ns) / 1e9, n_sets,
            (double) (cpu_ticks() - s.ticks) / (double) sysconf(_SC_CLK_TCK),
            (double) (clock() - s.own) / CLOCKS_PER_SEC);
     come_to_rest();

@@ -394,7 +394,7 @@ static void begin_session(struct bus_stream *s) {
 
 static void sync_is_applied(void) {
     f.synced(f.synced_ctx, 0, f.sched.state.applied_idx);
-    agents_push(f.agents);
+    agents_push(f.agents, false);
 }
 
 /* The next look at the leases, AGENTS_VIEW_LAG_MS later, with n1 just heard. */
@@ -519,7 +519,7 @@ static void end_sessions(size_t n) {
 static void pass_entries(unsigned n) {
     for (unsigned i = 0; i < n; i++) {
         f.sched.state.applied_idx++;
-        agents_push(f.agents);
+        agents_push(f.agents, false);
     }
 }
 
@@ -548,7 +548,7 @@ static void test_a_node_gets_no_more_sets_than_it_applies(void **state) {
     assert_int_equal(many[0].sets, 1);
     say_applied(&many[0]);
     assert_int_equal(agents_acked_idx(f.agents), f.sched.state.applied_idx - 99);
-    agents_push(f.agents);
+    agents_push(f.agents, false);
     assert_int_equal(many[0].sets, 2);
     assert_int_equal(((struct session *) many[0].ctx)->sent_idx, f.sched.state.applied_idx);
     f.own = state_node(&f.sched.state, "n0");
@@ -581,13 +581,26 @@ static void test_sets_wait_until_those_before_have_left(void **state) {
     begin_sessions(MANY);
     f.set_bytes = ROUNDS_UNSENT_BYTES / 4;
     f.sched.state.applied_idx++;
-    assert_true(rounds_serve(f.agents, 0) && rounds_serve(f.agents, 1));
+    assert_true(rounds_serve(f.agents, 0, false) && rounds_serve(f.agents, 1, false));
     assert_int_equal(count_sets(), 4);
     many[0].conn.queued = 0;
-    assert_true(rounds_serve(f.agents, 1));
+    assert_true(rounds_serve(f.agents, 1, false));
     assert_int_equal(count_sets(), 5);
-    assert_true(rounds_serve(f.agents, 1 + ROUNDS_UNSENT_MS)); /* these do not read */
+    assert_true(rounds_serve(f.agents, 1 + ROUNDS_UNSENT_MS, false)); /* these do not read */
     assert_int_equal(count_sets(), 9);
+    end_sessions(MANY);
+}
+
+static void test_a_long_round_waits_a_moment_for_the_planner(void **state) {
+    (void) state;
+    begin_sessions(MANY);
+    f.own = state_node(&f.sched.state, "n7");
+    f.sched.state.applied_idx++;
+    assert_true(rounds_serve(f.agents, 1, true) && rounds_serve(f.agents, ROUNDS_PLANS_MS, true));
+    assert_true(count_sets() == 1 && many[7].sets == 1);
+    assert_true(rounds_serve(f.agents, 1 + ROUNDS_PLANS_MS, true));
+    assert_false(rounds_serve(f.agents, 1 + ROUNDS_PLANS_MS, true));
+    assert_int_equal(count_sets(), MANY);
     end_sessions(MANY);
 }
 
@@ -622,6 +635,7 @@ int main(void) {
         TEST(test_a_node_gets_no_more_sets_than_it_applies),
         TEST(test_nodes_take_turns_and_own_news_is_first),
         TEST(test_sets_wait_until_those_before_have_left),
+        TEST(test_a_long_round_waits_a_moment_for_the_planner),
         TEST(test_the_answer_to_a_heartbeat_overtakes_sets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
