@@ -4,7 +4,7 @@
  * Role     said once for who reads the file, for the scheduler that holds each request against Service.docker_api, and for
  *          the node that puts the socket there.
  * Thread   [any]. Pure.
- * See      cli/http/README.md: a socket for a service
+ * See      deploy/manual/docker-api.md: a socket for a service
  */
 #ifndef ORLOP_PROTO_DOCKER_SOCKET_H
 #define ORLOP_PROTO_DOCKER_SOCKET_H
