@@ -201,6 +201,28 @@ static void test_other_requests_are_checked(void **state) {
     assert_int_equal(request_decode(&budget, bytes, n, 0, &got, NULL), -EINVAL);
 }
 
+/* A tenant chooses its words, and what does not decode ends the agent's connection with everybody's execs. */
+static void test_largest_exec_is_within_the_budget(void **state) {
+    (void) state;
+    static char *words[LIMIT_WORDS];
+    char w[LIMIT_PACKET_BYTES / (2 * LIMIT_WORDS)] = "A=";
+    Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT, *got;
+    Orlop__KeeperExec x = ORLOP__KEEPER_EXEC__INIT;
+    memset(w + 2, 'x', sizeof w - 3);
+    for (size_t i = 0; i < LIMIT_WORDS; i++) words[i] = w;
+    x.task = word(3, "1.2.3");
+    x.cwd = word(4, "/");
+    x.argv = x.env = words;
+    x.n_argv = x.n_env = LIMIT_WORDS;
+    r.what_case = ORLOP__KEEPER_REQUEST__WHAT_EXEC;
+    r.exec = &x;
+    budget_reset(&budget);
+    assert_int_not_equal(
+        request_decode(&budget, bytes, orlop__keeper_request__pack(&r, bytes), 3, &got, NULL),
+        -EBADMSG);
+    assert_non_null(got);
+}
+
 /* Two bytes of input ask for a whole message in memory each: the budget ends it. */
 static void test_amplification_ends_at_the_budget(void **state) {
     (void) state;
@@ -239,6 +261,7 @@ int main(void) {
         cmocka_unit_test(test_reset_wipes_what_was_decoded_r10),
         cmocka_unit_test(test_start_bad_field_is_refused),
         cmocka_unit_test(test_other_requests_are_checked),
+        cmocka_unit_test(test_largest_exec_is_within_the_budget),
         cmocka_unit_test(test_amplification_ends_at_the_budget),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
