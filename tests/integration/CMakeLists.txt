@@ -29,7 +29,7 @@ orlop_integration_test(build_files)
 orlop_integration_test(vm_jail)
 orlop_integration_test(from_registry)
 orlop_integration_test(login)
-orlop_integration_test(network_grows)
+orlop_integration_test(cluster_grows)
 orlop_integration_test(priority)
 orlop_integration_test(pull)
 orlop_integration_test(pull_node)
@@ -39,7 +39,7 @@ orlop_integration_test(tenants_vm)
 orlop_integration_test(what_if)
 # One of these at a time: they have several machines.
 foreach(name IN ITEMS shop manual cluster_machines cluster_network cluster_ipv6 cluster_sealed cluster_dev cluster_nodes cluster_images cluster_spread cluster_schedulers
-    cluster_app cluster_heal cluster_leader cluster_drain cluster_upgrade cluster_storm cluster_join cluster_address cluster_ca cluster_lease cluster_copy cluster_follow cluster_verbs)
+    cluster_grows cluster_app cluster_heal cluster_leader cluster_drain cluster_upgrade cluster_storm cluster_join cluster_address cluster_ca cluster_lease cluster_copy cluster_follow cluster_verbs)
   set_tests_properties(integration/${name} PROPERTIES PROCESSORS 2)
 endforeach()
 # These fill the machine, and look at every single request, line or process.
