@@ -605,7 +605,7 @@ int main(int argc, char **argv) {
     make_cluster();
     for (n_agents = 0; n_agents < n;) { /* a few at a time, as machines join */
         start_agent(&agents[n_agents++]);
-        if (n_agents % 20 == 0) ensure(turn(GIVE_UP_MS, all_synced));
+        if (n_agents % 100 == 0) ensure(turn(GIVE_UP_MS, all_synced));
     }
     if (argc == 5)
         work(amount / APPS);
