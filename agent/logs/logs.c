@@ -89,6 +89,7 @@ struct logs {
     Orlop__LogLine *pointers[LOGS_BATCH_LINES];
     char text[LOGS_BATCH_BYTES];
     size_t text_len;
+    uint64_t steps; /* that it may still take without a line */
 };
 
 static void maybe_free_logs(struct logs *l) {
@@ -303,7 +304,7 @@ static int too_long(struct request *q) {
                    LOGS_HELD_BYTES >> 20);
 }
 
-/* Make S's next line its head, or find that it has ended. */
+/* Make S's next line its head, or find that it has ended. -EAGAIN: not within this turn. */
 static int advance(struct source *s) {
     struct request *q = s->request;
     if (s->done || s->has_head || s->dry) return 0;
@@ -316,7 +317,7 @@ static int advance(struct source *s) {
         if (!live) source_done(s);
         return 0;
     }
-    r = log_reader_next(s->reader, !live, &s->head, &q->err);
+    r = log_reader_next_within(s->reader, !live, &q->logs->steps, &s->head, &q->err);
     if (r < 0) return r;
     s->has_head = r == 1;
     s->dry = r == 0 && live && s->waiter.dir;
@@ -359,6 +360,7 @@ static int send_batch(struct request *q) {
     struct logs *l = q->logs;
     Orlop__LogBatch batch = ORLOP__LOG_BATCH__INIT;
     l->text_len = 0;
+    l->steps = LOGS_BATCH_STEPS;
     int error = 0;
     while (batch.n_lines < LOGS_BATCH_LINES) {
         struct source *s = earliest(q, &error);
@@ -413,10 +415,10 @@ static void one_batch(struct request *q) {
         return;
     }
     if (r <= 0 || q->logs->awake > LOGS_AWAKE_MAX) rest(q);
-    if (r < 0)
-        finish(q, r);
-    else if (r > 0)
+    if (r > 0 || (r == -EAGAIN && q->logs->steps == 0))
         make_ready(q);
+    else if (r < 0)
+        finish(q, r);
     else if (all_done(q))
         finish(q, 0);
     keep_bounded(q->logs);

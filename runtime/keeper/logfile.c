@@ -418,12 +418,22 @@ size_t log_reader_rest(struct log_reader *r, struct log_line *line) {
 }
 
 int log_reader_next(struct log_reader *r, bool flush, struct log_line *ret, struct err *err) {
+    uint64_t steps = UINT64_MAX;
+    return log_reader_next_within(r, flush, &steps, ret, err);
+}
+
+int log_reader_next_within(struct log_reader *r, bool flush, uint64_t *steps, struct log_line *ret,
+                           struct err *err) {
     if (wake(r) < 0) return err_set(err, -ENOMEM, "read the log");
     for (bool asked = false;;) {
         if (r->completes && !in_a_line(r)) return 0; /* also behind a line that is left out */
         int n = step(r, ret);
         if (n == 1) return 1;
-        if (n == 0) continue;
+        if (n == 0 && *steps == 0) return -EAGAIN;
+        if (n == 0) {
+            --*steps;
+            continue;
+        }
         if (n != -EAGAIN) return err_set(err, n, "read the log");
         if (!asked) {
             asked = !logfile__refresh(r);

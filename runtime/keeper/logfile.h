@@ -87,6 +87,10 @@ void log_reader_skip(struct log_reader *r, int64_t n);
  * skipped. */
 must_use int log_reader_next(struct log_reader *r, bool flush, struct log_line *ret,
                              struct err *err);
+/* The same for who has other things to do: what is left out, or no whole line yet, may be all of a large log. Each line
+ * or block of that takes one of *STEPS. -EAGAIN: they are used up, and the next call goes on. */
+must_use int log_reader_next_within(struct log_reader *r, bool flush, uint64_t *steps,
+                                    struct log_line *ret, struct err *err);
 /* Where a reader is: for each stream, where the first line begins that it has not handed out. */
 struct log_mark {
     uint32_t number; /* of the file; 0: nothing was there yet */

@@ -29,12 +29,16 @@ static struct {
     enum logs_task_state state;
     size_t max_lines;
     const char *app;
+    int64_t since;
+    unsigned turn, read_in, turns_read; /* of the loop */
 } t;
 
 /* ---- the server ---- */
 
 static enum logs_task_state task_state(void *ctx, const char *task) {
     (void) ctx;
+    t.turns_read += t.read_in != t.turn;
+    t.read_in = t.turn;
     return str_eq(task, "9.9.9") ? LOGS_TASK_UNKNOWN : t.state;
 }
 /* 1.2.1 follows 1.1.1, and 1.10.1 follows them. */
@@ -73,6 +77,7 @@ static int set_up(void **state) {
     (void) state;
     t.state = LOGS_TASK_ENDED;
     t.max_lines = 0;
+    t.since = 0;
     t.app = "app";
     return streams_open(serve) < 0 ||
                    logs_new(&streams.loop, streams.dir, &logs_ops, NULL, &t.logs) < 0
@@ -114,6 +119,7 @@ static void ask_logs(const char *const *tasks, size_t n, bool follow, int32_t ta
     r.n_tasks = n;
     r.follow = follow;
     r.tail = tail;
+    r.since_unix_ns = t.since;
     assert_int_equal(bus_request_pb(streams.conn, ORLOP__METHOD__LOGS, &r.base, &logs_client, NULL,
                                     &streams.stream),
                      0);
@@ -179,6 +185,34 @@ static void test_logs_follow_until_the_task_ends(void **state) {
     assert_string_equal(streams.out, "1.1.1: second\n1.1.1: end");
     assert_int_equal(streams.err.code, 0);
     sink_close(&a);
+}
+
+static bool have_output_turn_by_turn(void) {
+    t.turn++;
+    return streams_have_output();
+}
+
+/* They take no credit, and a container may print them as fast as they are read. */
+static void test_logs_that_are_left_out_do_not_hold_up_the_loop(void **state) {
+    (void) state;
+    enum { TURNS = 16 };
+    static char empty_lines[LOGS_BATCH_STEPS + 1];
+    memset(empty_lines, '\n', LOGS_BATCH_STEPS);
+    struct sink a = writer_of("1.1.1"), b = writer_of("1.1.2");
+    t.state = LOGS_TASK_LIVE;
+    t.since = 2000000000;
+    put(&b, LOG_STDOUT, "other\n", t.since);
+    ask_logs((const char *[]){"1.1.1", "1.1.2"}, 2, true, -1);
+    streams_run_until(streams_have_output);
+    streams.out_len = 0;
+    for (int i = 0; i < TURNS; i++) put(&a, LOG_STDOUT, empty_lines, 1);
+    put(&a, LOG_STDOUT, "late\n", t.since);
+    t.turns_read = 0;
+    streams_run_until(have_output_turn_by_turn);
+    assert_string_equal(streams.out, "1.1.1: late\n");
+    assert_true(t.turns_read >= TURNS - 1);
+    sink_close(&a);
+    sink_close(&b);
 }
 
 /* The other task's line says that the request has looked for both logs. */
@@ -349,6 +383,7 @@ int main(void) {
         T(test_logs_tail_is_of_a_container_not_of_each_task),
         T(test_logs_follow_until_the_task_ends),
         T(test_logs_follow_a_task_that_ends_as_soon_as_its_log_appears),
+        T(test_logs_that_are_left_out_do_not_hold_up_the_loop),
         T(test_logs_of_an_unknown_task_are_refused),
         T(test_logs_slow_reader_gets_all_in_the_end),
         T(test_logs_that_are_waited_for_cost_little),
