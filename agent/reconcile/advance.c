@@ -8,6 +8,7 @@
 
 #include "agent/reconcile/internal.h"
 #include "proto/microvm.h"
+#include "proto/tenant.h"
 #include "runtime/base/str.h"
 #include "runtime/vm/vm.h"
 
@@ -43,6 +44,30 @@ static bool dependencies_hold_back(struct rec *r, struct task *t) {
     return true;
 }
 
+/* Comparisons, at most, to find out what T waits for. */
+static int64_t cost_of_look(const struct rec *r, const struct task *t) {
+    const Orlop__TaskSpec *s = t->st->spec;
+    size_t tasks = map_len(&r->tasks), dependencies = t->run.first ? 0 : s->spec->n_depends_on;
+    return (int64_t) (tasks * (1 + s->n_addresses * s->n_addresses + s->n_volumes) +
+                      dependencies * (tasks + map_len(r->in.services)));
+}
+
+/* That is asked anew at each event, and a tenant chooses how many wait, and for how much. So beyond its share they
+ * stand in line. */
+static bool has_turn(struct rec *r, struct task *t) {
+    const char *app = t->st->spec->app;
+    if (!tenant_len(app)) return true;
+    if (!t->run.turn_ms) {
+        int64_t *looked = &r->looked[str_hash(app, tenant_len(app)) % REC_TENANTS];
+        if (*looked < r->now_ms * REC_LOOKS_PER_MS) *looked = r->now_ms * REC_LOOKS_PER_MS;
+        t->run.turn_ms = *looked / REC_LOOKS_PER_MS - REC_LOOKS_AHEAD_MS;
+        *looked += cost_of_look(r, t);
+    }
+    if (r->now_ms < t->run.turn_ms) return false;
+    t->run.turn_ms = 0;
+    return true;
+}
+
 static bool held_back(struct rec *r, struct task *t) {
     if (t->st->want != ORLOP__WANT__WANT_RUN) return true;
     if (t->st->spec->assigned_idx > r->view_idx) {
@@ -54,6 +79,7 @@ static bool held_back(struct rec *r, struct task *t) {
                     "waits for a scheduler: with `on_partition: stop` another machine may run it");
         return true;
     }
+    if (!has_turn(r, t)) return true;
     const struct task *holder = rec__blocker(r, t);
     if (holder) {
         char text[ERR_TEXT_MAX];

@@ -406,6 +406,7 @@ static int64_t task_wake_ms(const struct task *t, int64_t now_ms) {
     if (a->freezing && !a->paused) w = earlier(w, a->freeze_check_ms);
     if (t->dirty) w = earlier(w, ahead(a->clean_after_ms, now_ms));
     if (t->state == TASK_WAITING) w = earlier(w, ahead(a->not_before_ms, now_ms));
+    if (t->state == TASK_WAITING) w = earlier(w, ahead(a->turn_ms, now_ms));
     if (t->state == TASK_WAITING) w = earlier(w, ahead(a->deps_deadline_ms, now_ms));
     if (t->state == TASK_RUNNING) w = earlier(w, ahead(a->describe_after_ms, now_ms));
     return w;

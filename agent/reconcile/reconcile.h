@@ -26,6 +26,10 @@ enum {
     /* Links of an app that are made at a time. More wait for each other in the kernel, and so do all apps. */
     REC_STARTS = 32,
     REC_CROWDS = 256,
+    /* What the waiting tasks of one tenant may compare with others: about a tenth of the loop's time. */
+    REC_LOOKS_PER_MS = 10000,
+    REC_LOOKS_AHEAD_MS = 100,
+    REC_TENANTS = 1024,
     REC_BOOT_MS = 900000, /* a micro-VM's: what runs it has shorter ones, and says more */
     REC_KILL_MS = 10000,  /* after CLOSE: then "cannot be killed" is said */
     REC_DRAIN_CHECK_MS = 50,
@@ -157,6 +161,7 @@ struct rec {
     uint64_t view_idx;
     int64_t now_ms;
     uint32_t starting[REC_CROWDS]; /* by a hash of the app */
+    int64_t looked[REC_TENANTS]; /* by a hash of the tenant: its turns are given out up to there */
     struct rec_actions *out;
     rec_trace_cb trace;
     void *trace_ctx;

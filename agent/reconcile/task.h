@@ -79,9 +79,10 @@ enum attempt_pre_stop { PRE_STOP_NOT_YET = 0, PRE_STOP_RUNS, PRE_STOP_OVER };
 /* What is known of one attempt. It begins as zero, so nothing of it is left for the next one. */
 struct attempt {
     /* Before it runs. */
-    bool first;               /* after the assignment: the scheduler judged depends_on */
-    struct task_last last;    /* the one before it */
-    int64_t not_before_ms;    /* back-off, retry of a prepare */
+    bool first;            /* after the assignment: the scheduler judged depends_on */
+    struct task_last last; /* the one before it */
+    int64_t not_before_ms; /* back-off, retry of a prepare */
+    int64_t turn_ms;       /* of a tenant's: what holds it back is looked at then; 0: it has none */
     int64_t clean_after_ms;   /* retry of a cleaning */
     int64_t deps_deadline_ms; /* 0: not waiting for dependencies */
     int64_t prepare_until_ms; /* its own retries of PREPARING end here; 0: none yet */

@@ -3,6 +3,8 @@
  * machine, a task. */
 #include "test_reconcile.h"
 
+#include <stdio.h>
+
 static void test_agent_restart_adopts_what_runs(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -147,6 +149,43 @@ static void test_reboot_dependency_wait_ends_after_30_s(void **state) {
                  "1.1.0 = 2.1 PREPARING: starts although service db is not ready: waited 30 s\n"
                  "1.1.0 ! prepare\n"
                  "1.1.0 = 2.1 PREPARING: starts although service db is not ready: waited 30 s\n");
+}
+
+static size_t preparing_of(const char *app) {
+    size_t n = 0;
+    void *value;
+    for (size_t i = 0; map_next(&w.rec.tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        n += t->state == TASK_PREPARING && strcmp(t->st->spec->app, app) == 0;
+    }
+    return n;
+}
+
+/* Each of these dependencies is compared with all tasks, on the loop that everybody's heartbeats need. */
+static void test_reboot_tenants_tasks_with_much_to_look_at_take_turns(void **state) {
+    (void) state;
+    enum { MANY = 60, COST = MANY * WORLD_DEPENDS_MAX };
+    static const char *const others[] = {"shop", "globex@shop"};
+    char id[16];
+    for (size_t i = 0; i < MANY + array_len(others); i++) {
+        snprintf(id, sizeof id, "1.1.%zu", i);
+        world_want(&w, &(struct world_task){.id = id,
+                                            .app = i < MANY ? "acme@shop" : others[i - MANY],
+                                            .service = "web",
+                                            .restart = ALWAYS,
+                                            .depends = "none",
+                                            .depends_times = WORLD_DEPENDS_MAX});
+    }
+    world_restart(&w, 2);
+    world_list(&w, NULL, 0);
+    assert_int_equal(preparing_of(others[0]) + preparing_of(others[1]), 2);
+    size_t n = preparing_of("acme@shop");
+    assert_in_range(n, 1, REC_LOOKS_AHEAD_MS * REC_LOOKS_PER_MS / COST + 1);
+    while (n < MANY) {
+        world_forget(&w);
+        world_tick(&w, rec_next_ms(&w.rec) - w.now_ms);
+        assert_int_equal(preparing_of("acme@shop"), ++n);
+    }
 }
 
 static const struct world_task init_task = {.id = "1.1.0", .service = "init"};
@@ -515,6 +554,7 @@ int main(void) {
         T(test_crash_waits_for_a_dependency_that_is_still_to_come),
         T(test_crash_does_not_wait_for_a_dependency_without_replicas),
         T(test_reboot_ends_restart_no),
+        T(test_reboot_tenants_tasks_with_much_to_look_at_take_turns),
         T(test_reboot_knows_what_was_healthy_until_it_is_again),
         T(test_keeper_restart_sends_again_what_was_not_answered),
         T(test_stray_is_killed_and_deleted_in_silence),

@@ -137,7 +137,7 @@ void world_want(struct world *w, const struct world_task *t) {
     Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT, *specs[] = {&spec};
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__RestartPolicy restart = ORLOP__RESTART_POLICY__INIT;
-    Orlop__Dependency dep = ORLOP__DEPENDENCY__INIT, *deps[] = {&dep};
+    Orlop__Dependency dep = ORLOP__DEPENDENCY__INIT, *deps[WORLD_DEPENDS_MAX];
     Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *addresses[] = {&address};
     Orlop__Volume volume = ORLOP__VOLUME__INIT, *volumes[] = {&volume};
     Orlop__Port port = ORLOP__PORT__INIT, *ports[] = {&port};
@@ -159,7 +159,8 @@ void world_want(struct world *w, const struct world_task *t) {
         dep.service = text(t->depends);
         dep.condition = t->condition;
         service.depends_on = deps;
-        service.n_depends_on = 1;
+        service.n_depends_on = t->depends_times ? t->depends_times : 1;
+        for (size_t i = 0; i < service.n_depends_on; i++) deps[i] = &dep;
     }
     if (t->fenced) service.on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
     if (t->microvm) service.isolation = text("microvm");

@@ -23,6 +23,8 @@ struct world {
     int step_error;
 };
 
+enum { WORLD_DEPENDS_MAX = 500 };
+
 struct world_task {
     const char *id, *service;
     const char *app;  /* unset: "app" */
@@ -31,6 +33,7 @@ struct world_task {
     uint32_t max_attempts;
     const char *depends;
     Orlop__Dependency__Condition condition;
+    size_t depends_times; /* unset: once */
     uint32_t address;
     const char *volume;
     const char *shares; /* the service whose network it has */
