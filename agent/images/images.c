@@ -33,6 +33,7 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store,
                                .refs = 1,
                                .turn_ms = AGENT_IMAGES_TURN_MS};
     threads_init(&a->threads, loop, THREADS_IMAGES);
+    list_init(&a->imports);
     list_init(&a->pulls);
     list_init(&a->arrivals);
     list_init(&a->offers);

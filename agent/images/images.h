@@ -4,7 +4,8 @@
  * Role     list, inspect, remove, resolve run in libuv's pool; an import has a thread of its own,
  *          because it waits for its sender as long as that takes, and so has what asks a registry.
  * Thread   [loop] for everything here; IN_USE is called on the loop, before the work begins.
- * Limits   AGENT_IMAGES_IMPORTS_MAX imports at a time, fetched ones too; AGENT_IMAGES_SENDINGS_MAX
+ * Limits   AGENT_IMAGES_IMPORTS_MAX imports at a time, fetched ones too, but for tenants', which are shared out as their
+ *          pulls are; AGENT_IMAGES_SENDINGS_MAX
  *          that others fetch, and as many first ones of who has none;
  *          AGENT_IMAGES_PULLS_MAX that ask registries, and as many for tenants, of which one has
  *          AGENT_IMAGES_TENANT_PULLS_MAX, and the first of them whatever others do: AGENT_IMAGES_TENANTS_MAX tenants,

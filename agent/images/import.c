@@ -27,6 +27,7 @@ enum { PENDING_MAX = BUS_WINDOW + BUS_FRAME_MAX };
 
 struct import {
     struct agent_images *owner;
+    struct share place;        /* in its owner's imports */
     struct bus_stream *stream; /* NULL: closed */
     char *name;
     uv_thread_t thread;
@@ -56,7 +57,7 @@ struct import {
 
 static void free_if_over(struct import *m) {
     if (m->handles || m->stream) return;
-    m->owner->imports--;
+    share_give(&m->place);
     agent_images__unref(m->owner);
     fd_close(&m->write_fd);
     fd_close(&m->read_fd);
@@ -262,7 +263,7 @@ static void give_up(struct import *m) {
     free_if_over(m);
 }
 
-static struct import *import_new(struct agent_images *a, const char *name) {
+static struct import *import_new(struct agent_images *a, const char *name, const char *app) {
     struct import *m = mem_zalloc(sizeof *m);
     if (!m || !(m->name = mem_strdup(name))) {
         mem_free(m);
@@ -272,16 +273,24 @@ static struct import *import_new(struct agent_images *a, const char *name) {
     m->write_fd = m->read_fd = -1;
     buf_init(&m->pending, PENDING_MAX);
     a->refs++;
-    a->imports++;
+    share_take(&a->imports, &m->place, app);
     return m;
 }
 
+/* A tenant's first one waits for no other tenant: each image that is missing begins here. */
+static bool has_place(const struct agent_images *a, const char *app) {
+    const struct share_count n = share_count(&a->imports, app);
+    if (tenant_len(app) && !n.tenant) return n.group < AGENT_IMAGES_TENANTS_MAX;
+    return share_is_free(&a->imports, app, AGENT_IMAGES_IMPORTS_MAX, AGENT_IMAGES_TENANT_PULLS_MAX);
+}
+
 void agent_images__import(struct agent_images *a, struct bus_stream *s, const char *name) {
-    if (a->imports >= AGENT_IMAGES_IMPORTS_MAX) {
-        bus_fail(s, EBUSY, "%u imports are under way on this node: try again later", a->imports);
+    if (!has_place(a, "")) {
+        bus_fail(s, EBUSY, "%d imports are under way on this node: try again later",
+                 AGENT_IMAGES_IMPORTS_MAX);
         return;
     }
-    struct import *m = import_new(a, name);
+    struct import *m = import_new(a, name, "");
     if (!m) {
         bus_fail(s, ENOMEM, "no memory for the import");
         return;
@@ -316,8 +325,8 @@ static void on_stalled(void *ctx) {
 static const struct source_ops source_ops = {&import_ops, on_opened, on_refused, on_stalled};
 
 /* NULL: no memory. */
-static struct import *fetched_new(struct agent_images *a, const char *digest) {
-    struct import *m = import_new(a, "");
+static struct import *fetched_new(struct agent_images *a, const char *digest, const char *app) {
+    struct import *m = import_new(a, "", app);
     if (!m) return NULL;
     snprintf(m->digest, sizeof m->digest, "%s", digest);
     m->arrival = arrival_new(&a->arrivals, digest);
@@ -331,9 +340,10 @@ static struct import *fetched_new(struct agent_images *a, const char *digest) {
 int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *digest,
                         const struct agent_images_wanted *w, agent_images_over over, void *ctx,
                         struct err *err) {
-    if (a->imports >= AGENT_IMAGES_IMPORTS_MAX)
-        return err_say(err, -EAGAIN, "its image waits for %u others that are fetched", a->imports);
-    struct import *m = fetched_new(a, digest);
+    const char *app = w && w->app ? w->app : "";
+    if (!has_place(a, app))
+        return err_say(err, -EAGAIN, "its image waits for others that are fetched");
+    struct import *m = fetched_new(a, digest, app);
     if (!m) return err_set(err, -ENOMEM, "fetch an image");
     if (w && w->image_bytes) agent_images__share_init(&m->share, a, w->app, w->image_bytes);
     int r = start(m);

@@ -20,8 +20,8 @@ struct agent_images {
     struct image_store *store;
     void (*in_use)(void *ctx, struct strv *ret);
     void *ctx;
-    unsigned refs; /* the user's, and one for every request under way */
-    unsigned imports;
+    unsigned refs;          /* the user's, and one for every request under way */
+    struct list imports;    /* import.c: struct share */
     struct list sendings;   /* send.c */
     struct list pulls;      /* pull.c; the oldest is first */
     int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, but for tests */

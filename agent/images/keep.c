@@ -47,9 +47,10 @@ static void answer(struct images_call *call) {
         return;
     }
     k->missing = false;
-    int r = a->imports ? err_say(&err, -EBUSY, "images that are wanted at once come first")
-                       : agent_images__fetch(a, bus_stream_conn(call->stream), k->digest, NULL,
-                                             on_fetched, k, &err);
+    int r = !list_empty(&a->imports)
+                ? err_say(&err, -EBUSY, "images that are wanted at once come first")
+                : agent_images__fetch(a, bus_stream_conn(call->stream), k->digest, NULL, on_fetched,
+                                      k, &err);
     call->working = r == 0;
     if (r < 0) bus_fail(call->stream, r, "%s", err.text);
 }

@@ -76,7 +76,7 @@ static int check_seal(int fd) {
 
 /* --- the disk --- */
 
-/* Under ingest. Whole on the disk before it has its name. */
+/* Whole on the disk before it has its name. */
 static int make(struct image_store *s, const char *hex, int root, struct err *err) {
     struct image_stage g = {.dir = -1};
     int r = image__stage_open(s, &g, err);
@@ -118,7 +118,7 @@ static int note_checked(struct image_store *s, const char *hex) {
     return r;
 }
 
-/* Under ingest: there is one, and it is as it was written. */
+/* There is one, and it is as it was written. */
 static int check_or_make(struct image_store *s, const char *hex, int root, struct err *err) {
     auto_fd int fd = open_disk(s, hex);
     int r = fd < 0 ? fd : is_checked(s, hex) ? 0 : check_seal(fd);
@@ -130,15 +130,44 @@ static int check_or_make(struct image_store *s, const char *hex, int root, struc
     return r < 0 && !err->code ? err_set(err, r, "check it") : r;
 }
 
+/* One at a time for each image. Not under ingest: it takes as long as the image's owner likes. */
+struct image_maker {
+    struct list node;
+    const char *hex;
+};
+
+static bool is_being_made(const struct image_store *s, const char *hex) {
+    list_each (it, &s->makers)
+        if (str_eq(list_entry(it, struct image_maker, node)->hex, hex)) return true;
+    return false;
+}
+
+static int make_alone(struct image_store *s, const char *hex, int root, struct err *err) {
+    struct image_maker self = {.hex = hex};
+    pthread_mutex_lock(&s->mutex);
+    while (is_being_made(s, hex)) pthread_cond_wait(&s->made, &s->mutex);
+    list_add_tail(&s->makers, &self.node);
+    pthread_mutex_unlock(&s->mutex);
+    int r = check_or_make(s, hex, root, err);
+    pthread_mutex_lock(&s->mutex);
+    list_del(&self.node);
+    pthread_cond_broadcast(&s->made);
+    pthread_mutex_unlock(&s->mutex);
+    return r;
+}
+
 int image_disk(struct image_store *s, const char *digest, int root, struct err *err) {
     struct image_entry e = {0};
     int r = image__store_find(s, digest, &e, NULL, err);
     if (r < 0) return r;
     int fd = is_checked(s, e.hex) ? open_disk(s, e.hex) : -ENOENT;
     if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "open the image's disk") : fd;
-    pthread_mutex_lock(&s->ingest);
-    fd = check_or_make(s, e.hex, root, err);
+    char held[IMAGE_DIGEST_MAX];
+    (void) snprintf(held, sizeof held, "sha256:%s", e.hex);
+    r = image_hold(s, held, err);
+    if (r < 0) return r;
+    fd = make_alone(s, e.hex, root, err);
     if (fd == 0) fd = open_disk(s, e.hex);
-    pthread_mutex_unlock(&s->ingest);
+    image_release(s, held);
     return fd < 0 ? err_wrap(err, fd, "the image's disk") : fd;
 }

@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -72,31 +73,67 @@ static int delete_file(int dir, const char *name, uint64_t *freed) {
     return unlinkat(dir, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
-static int delete_blob(struct image_store *s, const char *name, uint64_t *freed) {
-    return delete_file(s->blobs, name, freed);
+struct swept {
+    uint64_t freed;
+    struct strv layers; /* their names in tmp/ */
+};
+
+static int delete_blob(struct image_store *s, const char *name, struct swept *w) {
+    return delete_file(s->blobs, name, &w->freed);
 }
 
-static int delete_disk(struct image_store *s, const char *name, uint64_t *freed) {
-    return delete_file(s->disks, name, freed);
+static int delete_disk(struct image_store *s, const char *name, struct swept *w) {
+    return delete_file(s->disks, name, &w->freed);
 }
 
-static int delete_layer(struct image_store *s, const char *name, uint64_t *freed) {
-    int fd = openat(s->layers, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd >= 0) *freed += image__tree_bytes(fd, 0);
-    if (renameat(s->layers, name, s->tmp, name) < 0) return -errno;
-    return fd_remove_tree(s->tmp, name);
+/* By a number, as stages have: the same layer may come and go again while this one is deleted. */
+static int put_layer_aside(struct image_store *s, const char *name, struct swept *w) {
+    char aside[24];
+    pthread_mutex_lock(&s->mutex);
+    (void) snprintf(aside, sizeof aside, "%" PRIu64, s->next_stage++);
+    pthread_mutex_unlock(&s->mutex);
+    if (strv_add(&w->layers, aside) < 0) return -ENOMEM;
+    return renameat(s->layers, name, s->tmp, aside) < 0 ? -errno : 0;
+}
+
+/* They may have millions of files: nobody waits for that. */
+static int delete_layers(struct image_store *s, struct swept *w) {
+    int first = 0;
+    if (!w->layers.n) return 0;
+    pthread_mutex_unlock(&s->ingest);
+    for (size_t i = 0; i < w->layers.n; i++) {
+        int fd = openat(s->tmp, w->layers.v[i], O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd >= 0) w->freed += image__tree_bytes(fd, 0);
+        int r = fd_remove_tree(s->tmp, w->layers.v[i]);
+        if (first == 0) first = r;
+    }
+    pthread_mutex_lock(&s->ingest);
+    return first;
 }
 
 static int sweep(struct image_store *s, int dir, const struct map *keep,
-                 int (*delete)(struct image_store *, const char *, uint64_t *), uint64_t *freed) {
+                 int (*delete)(struct image_store *, const char *, struct swept *),
+                 struct swept *w) {
     DIR *d = fd_entries(dir);
     int r = d ? 0 : -errno;
     if (!d) return r;
     for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
         if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, "..") && !map_get(keep, e->d_name))
-            r = delete (s, e->d_name, freed);
+            r = delete (s, e->d_name, w);
     closedir(d);
     return r;
+}
+
+static int sweep_all(struct image_store *s, const struct map *blobs, const struct map *layers,
+                     uint64_t *ret_freed) {
+    struct swept w = {0};
+    int r = sweep(s, s->blobs, blobs, delete_blob, &w);
+    if (r == 0) r = sweep(s, s->layers, layers, put_layer_aside, &w);
+    if (r == 0) r = sweep(s, s->disks, blobs, delete_disk, &w); /* named as manifests are */
+    int deleted = delete_layers(s, &w);
+    strv_fini(&w.layers);
+    *ret_freed = w.freed;
+    return r < 0 ? r : deleted;
 }
 
 int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err) {
@@ -115,13 +152,8 @@ int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err) {
         if (r == 0 && (r = mark(&images, x.v[i].hex)) < 0)
             (void) err_set(err, r, "collect garbage");
     }
-    if (r == 0) {
-        r = sweep(s, s->blobs, &blobs, delete_blob, &freed);
-        if (r == 0) r = sweep(s, s->layers, &layers, delete_layer, &freed);
-        if (r == 0)
-            r = sweep(s, s->disks, &blobs, delete_disk, &freed); /* named as manifests are */
-        if (r < 0) (void) err_set(err, r, "collect garbage");
-    }
+    if (r == 0 && (r = sweep_all(s, &blobs, &layers, &freed)) < 0)
+        (void) err_set(err, r, "collect garbage");
     map_fini(&blobs);
     map_fini(&layers);
     map_fini(&images);

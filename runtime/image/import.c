@@ -20,16 +20,53 @@ struct import {
     void (*staged)(void *ctx, int stage); /* NULL: nobody reads along */
     void *ctx;
     struct image_share share;
-    bool ingesting; /* holds the store's lock */
+    bool fetched;   /* it may be a tenant's: unpacked without the store's lock */
+    bool ingesting; /* holds that lock */
 };
+
+static void begin_ingest(struct import *im) {
+    pthread_mutex_lock(&im->store->ingest);
+    im->ingesting = true;
+}
 
 static int on_arrived(void *ctx, struct err *err) {
     struct import *im = ctx;
     if (im->whole && !im->whole(im->ctx))
         return err_say(err, -ECANCELED, "the archive did not arrive whole");
-    pthread_mutex_lock(&im->store->ingest);
-    im->ingesting = true;
+    if (!im->fetched) begin_ingest(im);
     return 0;
+}
+
+static int read_staged(struct image_stage *g, const char *hex, char **ret, size_t *ret_n) {
+    struct stat st;
+    auto_fd int fd = image__stage_blob(g, hex);
+    if (fd < 0 || fstat(fd, &st) < 0) return fd < 0 ? fd : -errno;
+    if (!S_ISREG(st.st_mode) || st.st_size > IMAGE_JSON_MAX) return -EBADMSG;
+    *ret = mem_zalloc((size_t) st.st_size + 1);
+    ssize_t n = *ret ? fd_read_full(fd, *ret, (size_t) st.st_size) : -ENOMEM;
+    *ret_n = n < 0 ? 0 : (size_t) n;
+    return n < 0 ? (int) n : 0;
+}
+
+/* Under ingest. -ENOENT: a removal has taken what the store had when its reader looked. */
+static int check_all_there(struct image_stage *g, const char *hex, struct err *err) {
+    auto_free char *manifest = NULL, *config = NULL;
+    struct image_manifest m = {0};
+    struct image_config_doc c = {0};
+    size_t n = 0;
+    int r = read_staged(g, hex, &manifest, &n);
+    if (r == 0) r = image__manifest_parse(manifest, n, "manifest", &m, NULL);
+    if (r == 0) r = read_staged(g, m.config.hex, &config, &n);
+    if (r == 0) r = image__config_parse(config, n, "image config", &c, NULL);
+    for (size_t i = 0; r == 0 && i < m.n_layers; i++) {
+        auto_fd int blob = image__stage_blob(g, m.layers[i].hex);
+        if (blob < 0) r = blob;
+    }
+    for (size_t i = 0; r == 0 && i < c.diff_ids.n; i++)
+        if (!image__stage_has_layer(g, c.diff_ids.v[i] + sizeof "sha256:" - 1)) r = -ENOENT;
+    image__config_doc_fini(&c);
+    image__manifest_fini(&m);
+    return r < 0 ? err_set(err, r, "look at what has come") : 0;
 }
 
 /* Who asked for a name gets no other one: not that of somebody else's image. */
@@ -81,6 +118,11 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     }
     if (r == 0 && full) r = check_names(&found, full, err);
     if (r == 0 && digest) r = check_digest(&found, digest, err);
+    if (r == 0 && im.fetched) {
+        begin_ingest(&im);
+        r = check_all_there(&g, found.v[0].hex, err);
+    }
+    if (r == -ENOENT && im.fetched) r = err_say(err, -EAGAIN, "a part of it was removed meanwhile");
     if (r == 0) r = image__share_commit(&g, &im.share, &found, ret, err);
     if (r == 0 && (r = say_names(&found, ret, err)) < 0) image_info_fini(ret);
     if (r == 0 && strchr(found.v[0].platforms, ',')) /* of one alone nothing was left behind */
@@ -99,8 +141,12 @@ int image_import_if(struct image_store *s, int fd, const char *name, bool (*whol
 
 int image_import_digest(struct image_store *s, int fd, const char *digest,
                         const struct image_arrival *a, struct image_info *ret, struct err *err) {
-    struct import im = {
-        .store = s, .whole = a->whole, .staged = a->staged, .ctx = a->ctx, .share = a->share};
+    struct import im = {.store = s,
+                        .whole = a->whole,
+                        .staged = a->staged,
+                        .ctx = a->ctx,
+                        .share = a->share,
+                        .fetched = true};
     if (!str_starts(digest, "sha256:")) return err_set(err, -EINVAL, "%s is no digest", digest);
     return import(s, fd, "fetched.invalid/image:latest", digest, im, ret, err);
 }

@@ -83,7 +83,8 @@ int image__stage_document(struct image_stage *g, const char *text, size_t n,
 
 int image__stage_blob(struct image_stage *g, const char *hex) {
     char name[STAGED_NAME_MAX];
-    int fd = openat(g->dir, staged('b', hex, name), O_RDONLY | O_CLOEXEC);
+    int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC; /* whatever its reader has made */
+    int fd = openat(g->dir, staged('b', hex, name), flags);
     if (fd < 0 && errno == ENOENT) fd = openat(g->store->blobs, hex, O_RDONLY | O_CLOEXEC);
     return fd < 0 ? -errno : fd;
 }

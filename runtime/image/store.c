@@ -68,6 +68,8 @@ int image_store_open(const char *dir, struct image_store **ret, struct err *err)
     s->limits = image__limits_default;
     pthread_mutex_init(&s->ingest, NULL); /* cannot fail with default attributes */
     pthread_mutex_init(&s->mutex, NULL);
+    pthread_cond_init(&s->made, NULL);
+    list_init(&s->makers);
     s->path = mem_strdup(dir);
     int r = s->path ? open_all(s, err) : err_set(err, -ENOMEM, "image store");
     if (r < 0) {
@@ -77,7 +79,9 @@ int image_store_open(const char *dir, struct image_store **ret, struct err *err)
     /* Leftovers of an import or removal that was cut off. A damaged image must not keep the others
      * from being used: then everything stays. */
     struct err why = {0};
+    pthread_mutex_lock(&s->ingest);
     r = image__gc(s, NULL, &why);
+    pthread_mutex_unlock(&s->ingest);
     if (r < 0) log_debug("image.gc", "err=\"%s\"", why.text);
     *ret = s;
     return 0;
@@ -95,6 +99,7 @@ void image_store_free(struct image_store *s) {
     fd_close(&s->blobs);
     fd_close(&s->lock);
     fd_close(&s->dir);
+    pthread_cond_destroy(&s->made);
     pthread_mutex_destroy(&s->mutex);
     pthread_mutex_destroy(&s->ingest);
     mem_free(s->path);

@@ -3,7 +3,8 @@
  *
  * Locks    `ingest` is held by whoever adds or deletes blobs and layers (an import once its archive
  *          has arrived, a removal, unpacking a layer again); `mutex` guards the index and is never
- *          held over slow work. Order: ingest, then mutex.
+ *          held over slow work. Order: ingest, then mutex. What takes as long as a tenant's image says
+ *          has neither: unpacking what was pulled or fetched, making a disk, deleting a layer's files.
  * Thread   [pool].
  */
 #ifndef ORLOP_IMAGE_STORE_H
@@ -11,6 +12,7 @@
 
 #include <pthread.h>
 
+#include "runtime/base/list.h"
 #include "runtime/image/config.h"
 #include "runtime/image/image.h"
 #include "runtime/image/index.h"
@@ -31,6 +33,8 @@ struct image_store {
     struct strv held;    /* digests, one entry a hold; guarded by mutex */
     struct strv checked; /* hex of disks that were read whole (disk.c); guarded by mutex */
     struct strv loading; /* names of the parts that pulls fill (parts.h); guarded by mutex */
+    struct list makers;  /* of disks (disk.c); guarded by mutex */
+    pthread_cond_t made; /* one of them has ended */
 };
 
 void image__store_set_limits(struct image_store *s, const struct image_limits *l); /* for tests */
@@ -54,7 +58,8 @@ must_use int image__store_find(struct image_store *s, const char *text, struct i
 must_use int image__store_swap(struct image_store *s, struct image_index *x, struct err *err);
 
 /* gc.c: delete every blob and layer that no image in the index needs. Under ingest. Deletes nothing
- * when a manifest or config cannot be read. *ret_freed may be NULL. */
+ * when a manifest or config cannot be read. *ret_freed may be NULL. Others have the lock meanwhile, once
+ * all is out of their sight. */
 must_use int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err);
 
 /* Bytes on the disk of the directory FD (TAKEN) and all below it; DEPTH 0. */

@@ -11,11 +11,13 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "agent/images/blank.h"
@@ -27,6 +29,7 @@
 #include "proto/arena.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/image/store.h"
 #include "tests/lib/authority.h"
 #include "tests/unit/fetch/server.h"
 
@@ -1002,6 +1005,116 @@ static void test_what_comes_from_another_machine_counts_for_the_tenant(void **st
     buf_fini(&q.answer);
 }
 
+/* The loop does not run meanwhile: all that begin are under way together. */
+static bool begins_to_fetch(struct rig *r, const char *app, int number) {
+    char digest[IMAGE_DIGEST_MAX];
+    struct err why = {0};
+    (void) snprintf(digest, sizeof digest, "sha256:%064d", number);
+    const struct agent_images_wanted w = {
+        .digest = digest, .app = app, .name = "app", .machines = true};
+    assert_true(agent_images_want(r->fetching, r->dialed, &w, &why));
+    return strstr(why.text, "on its way") != NULL;
+}
+
+static void test_what_tenants_fetch_is_in_nobodys_way(void **state) {
+    struct rig *r = rig_of(state);
+    int n = 0;
+    for (int i = 0; i < 3; i++) assert_int_equal(begins_to_fetch(r, "acme@a", n++), i < 2);
+    for (int i = 0; i < 3; i++) assert_int_equal(begins_to_fetch(r, "globex@a", n++), i < 2);
+    for (int i = 0; i < 2; i++) assert_int_equal(begins_to_fetch(r, "third@a", n++), i < 1);
+    for (int i = 0; i < 5; i++) assert_int_equal(begins_to_fetch(r, "shop", n++), i < 4);
+    while (r->fetching->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+}
+
+/* ---- what takes as long as a tenant likes does not have the store's lock ---- */
+
+static bool is_read(const struct image_store *s) {
+    auto_free char *pattern = mem_printf("%s/tmp/*/index.json", s->path);
+    glob_t found;
+    int r = glob(pattern, 0, NULL, &found);
+    globfree(&found);
+    return r == 0;
+}
+
+static void on_moment(uv_timer_t *t) {
+    ++*(int *) t->data;
+}
+
+/* Without the lock a removal may take a layer that was there: then it comes again. */
+static void test_what_is_fetched_is_unpacked_beside_others(void **state) {
+    struct rig *r = rig_of(state);
+    struct image_store *s = r->lacking.store;
+    struct buf tar;
+    struct call q = {0};
+    struct image_info image;
+    struct err why = {0};
+    int ms = 0;
+    uv_timer_t moments = {.data = &ms};
+    rootfs(&tar, 100);
+    assert_int_equal(import(r, &q, (char[]){"app"}, &tar), 0);
+    assert_int_equal(image_inspect(r->store.store, "app", &image, NULL), 0);
+    const char *layer = image.layers.v[0] + strlen("sha256:");
+    assert_int_equal(mkdirat(s->layers, layer, 0755), 0);
+    pthread_mutex_lock(&s->ingest);
+    assert_true(want(r, r->dialed, image.digest, &why));
+    uv_timer_init(&r->loop, &moments);
+    uv_timer_start(&moments, on_moment, 1, 1);
+    while (!is_read(s) && ms < DEADLINE_MS) uv_run(&r->loop, UV_RUN_ONCE);
+    uv_close((uv_handle_t *) &moments, NULL);
+    int removed = unlinkat(s->layers, layer, AT_REMOVEDIR);
+    pthread_mutex_unlock(&s->ingest);
+    uv_run(&r->loop, UV_RUN_NOWAIT);
+    assert_true(wait_for_image(r, image.digest, &why));
+    assert_true(ms < DEADLINE_MS && removed == 0);
+    assert_int_equal(test_store_count(&r->lacking, "layers"), 1);
+    image_info_fini(&image);
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+}
+
+static struct {
+    struct image_store *_Atomic store; /* NULL: nobody looks */
+    int free, taken;                   /* its lock, when a file was deleted or made durable */
+} lock_seen;
+
+static void see_lock(void) {
+    struct image_store *s = lock_seen.store;
+    if (!s) return;
+    bool is_free = pthread_mutex_trylock(&s->ingest) == 0;
+    if (is_free) pthread_mutex_unlock(&s->ingest);
+    ++*(is_free ? &lock_seen.free : &lock_seen.taken);
+}
+
+int unlinkat(int dir, const char *name, int flags) {
+    if (str_eq(name, "file")) see_lock();
+    return (int) syscall(SYS_unlinkat, dir, name, flags);
+}
+
+int fdatasync(int fd) {
+    struct stat st;
+    if (fstat(fd, &st) == 0 && (st.st_mode & 0777) == 0444) see_lock(); /* a disk */
+    return (int) syscall(SYS_fdatasync, fd);
+}
+
+static void test_disks_are_made_and_layers_deleted_beside_others(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'a', 10, false);
+    struct image_removed removed = {0};
+    struct err why;
+    assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
+    lock_seen.store = r->store.store;
+    auto_fd int disk = image_disk(r->store.store, g->digest, r->store.store->layers, &why);
+    int made = lock_seen.free;
+    int gone = image_remove(r->store.store, g->digest, NULL, false, &removed, &why);
+    lock_seen.store = NULL;
+    registries_end(&g, 1);
+    image_removed_fini(&removed);
+    assert_true(disk >= 0 && gone == 0);
+    assert_true(made > 0 && lock_seen.free > made);
+    assert_int_equal(lock_seen.taken, 0);
+    assert_int_equal(test_store_count(&r->store, "tmp"), 0);
+}
+
 /* The files of its root stand for those of a layer with a sparse file, which weighs nothing. */
 static void test_a_tenants_image_is_no_larger_as_a_disk(void **state) {
     struct rig *r = rig_of(state);
@@ -1182,6 +1295,9 @@ int main(void) {
         T(test_a_tenants_images_stay_within_its_share),
         T(test_what_comes_from_another_machine_counts_for_the_tenant),
         T(test_a_tenants_image_is_no_larger_as_a_disk),
+        T(test_what_tenants_fetch_is_in_nobodys_way),
+        T(test_what_is_fetched_is_unpacked_beside_others),
+        T(test_disks_are_made_and_layers_deleted_beside_others),
         T(test_a_tenants_index_gets_no_entry),
         T(test_a_tenant_gets_no_layer_by_its_id),
         T(test_who_may_only_look_sees_no_values_in_a_config),
