@@ -33,6 +33,7 @@ static const struct {
     {.name = "kernel/pty/max", .value = 1 << 20}, /* as many as there can be */
     {.name = ARP_TABLE, .value = 1 << 16},
     {.name = "net/ipv4/tcp_max_orphans", .value = 1 << 22}, /* beyond it connections are reset */
+    {.name = "net/ipv4/ipfrag_high_thresh", .value = 128 << 20}, /* see runtime/net/rules.c */
     {.name = "net/ipv4/neigh/default/gc_thresh2", .value = 1 << 15},
 };
 

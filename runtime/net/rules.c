@@ -65,6 +65,7 @@ static const char in_hold[] = HOLD;
 /* --- forwards --- */
 
 enum { KEY_MAX = 64, CHAINS_KEPT = 64 };
+enum { PIECES_PER_S = 256, PIECES_AT_ONCE = 1024 }; /* a tenant keeps some 20 MiB with them */
 
 static const char *key_text(const struct net__key *k, char buf[static KEY_MAX]) {
     char ip[STR_IPV4_MAX];
@@ -352,6 +353,39 @@ static void share_chains(struct buf *out, const struct net__state *loaded,
     }
 }
 
+static bool has_tenants(const struct net__state *s) {
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (s->networks[i].of_tenant) return true;
+    return false;
+}
+
+/* The kernel puts datagrams together before `guard` sees them, those of all in one place, where a piece waits for half
+ * a minute. So a tenant's pieces are judged before that: forged ones would become part of others' datagrams, and many
+ * would leave no room. Every packet meets this chain: it is there only where tenants are. */
+static void pieces_chain(struct buf *out, const struct net__state *loaded,
+                         const struct net__state *wanted) {
+    if (has_tenants(loaded) == has_tenants(wanted)) return;
+    if (has_tenants(loaded)) {
+        buf_puts(out, "flush chain inet " TABLE " pieces\ndelete chain inet " TABLE " pieces\n");
+        return;
+    }
+    buf_printf(out,
+               "table inet " TABLE " {\n"
+               "  set cutting { type mark; size 65536; flags dynamic,timeout; }\n"
+               "  chain pieces { type filter hook prerouting priority -450; policy accept;\n"
+               "    ip frag-off & 0x3fff == 0 accept\n"
+               "    iifgroup != @tenants accept\n"
+               "    meta nfproto ipv6 drop\n"
+               "    meta length > 1500 drop\n"
+               "    fib saddr . iif oif missing drop\n"
+               "    meta mark set 0 meta mark set meta iifgroup . meta mark map @owners update "
+               "@cutting { meta mark timeout 2m limit rate over %d/second burst %d packets } drop\n"
+               "    meta mark set 0\n"
+               "  }\n"
+               "}\n",
+               PIECES_PER_S, PIECES_AT_ONCE);
+}
+
 /* VERB for everything beside the forwards that A has and B has not. */
 static void sets(struct writer *w, const char *verb, const struct net__state *a,
                  const struct net__state *b) {
@@ -382,6 +416,7 @@ void net__rules_whole(struct buf *out, const struct net_config *cfg, struct net_
     memset(s->chains, 0, sizeof s->chains);
     struct writer w = {.out = out};
     share_chains(out, &nothing, s);
+    pieces_chain(out, &nothing, s);
     sets(&w, add, s, &nothing);
     for (size_t i = 0; i < s->n_forwards; i++)
         chain(out, s, s->forwards[i].key.kind, s->forwards[i].n_live);
@@ -418,6 +453,7 @@ static void slots(struct writer *w, const char *verb, const struct net__forward 
 void net__rules_delta(struct buf *out, const struct net__state *loaded, struct net__state *wanted) {
     struct writer w = {.out = out};
     share_chains(out, loaded, wanted);
+    pieces_chain(out, loaded, wanted);
     for (size_t i = 0; i < wanted->n_forwards; i++)
         chain(out, wanted, wanted->forwards[i].key.kind, wanted->forwards[i].n_live);
     const char *verbs[] = {del, add};

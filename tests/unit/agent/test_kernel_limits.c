@@ -46,7 +46,9 @@ static void test_limits_of_all_containers_are_raised_and_never_lowered(void **st
     has(dir, "fs/epoll/max_user_watches", "1000\n"); /* in a network namespace of its own */
     assert_int_equal(fd_mkdirs(dir, "net/ipv4/neigh/default", 0700), 0);
     put(dir, "net/ipv4/neigh/default/gc_thresh3", "1024\n");
+    put(dir, "net/ipv4/ipfrag_high_thresh", "4194304\n");
     kernel_limits_raise(dir, record); /* the others are not there */
+    has(dir, "net/ipv4/ipfrag_high_thresh", "134217728");
     has(dir, "net/ipv4/neigh/default/gc_thresh3", "65536");
     has(dir, "fs/epoll/max_user_watches", "2147483647");
     has(dir, "fs/aio-max-nr", "9000000000\n");

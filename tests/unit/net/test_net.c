@@ -4,12 +4,17 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
+#include <netinet/ip.h>
 #include <poll.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/net/netlink.h"
@@ -308,6 +313,66 @@ static void test_a_tenants_networks_share_what_they_may_hold(void **state) {
     for (int i = 0; i < 2; i++) w.view->networks.v[i]->tenant = none;
 }
 
+/* Datagrams of which the host has pieces. */
+static long unfinished(void) {
+    auto_free char *text = NULL;
+    world_enter(w.host);
+    assert_int_equal(fd_read_file(AT_FDCWD, "/proc/thread-self/net/sockstat", 4096, &text, NULL),
+                     0);
+    return strtol(strstr(text, "FRAG: inuse") + strlen("FRAG: inuse"), NULL, 10);
+}
+
+/* N first pieces in the name of SOURCE; how many of them the host keeps. A whole datagram behind them says that all
+ * have come. */
+static long kept_of(int task, uint32_t source, int n) {
+    static uint16_t id;
+    const struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(OUTSIDE)};
+    struct {
+        struct iphdr ip;
+        uint8_t data[8];
+    } p = {.ip = {.version = 4,
+                  .ihl = 5,
+                  .frag_off = htons(IP_MF),
+                  .ttl = 64,
+                  .protocol = IPPROTO_UDP,
+                  .saddr = htonl(source),
+                  .daddr = htonl(OUTSIDE)}};
+    long before = unfinished();
+    auto_fd int outside = world_listen(w.outside, SOCK_DGRAM, 9000);
+    world_enter(w.task[task]);
+    auto_fd int raw = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
+    for (int i = 0; i < n; i++) {
+        p.ip.id = htons(++id);
+        assert_int_equal(sendto(raw, &p, sizeof p, 0, (const struct sockaddr *) &to, sizeof to),
+                         sizeof p);
+    }
+    auto_fd int whole = world_connect(w.task[task], SOCK_DGRAM, OUTSIDE, 9000);
+    assert_true(world_await(outside));
+    return unfinished() - before;
+}
+
+static void test_a_tenants_pieces_are_its_own_and_few(void **state) {
+    (void) state;
+    enum { MANY = 3000 };
+    char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
+    assert_false(table_has("chain pieces"));
+    for (int round = 0; round < 2; round++) { /* it comes again, too */
+        w.view->networks.v[0]->tenant = round ? none : acme;
+        apply(w.view);
+        assert_int_equal(table_has("chain pieces"), !round);
+    }
+    w.view->networks.v[0]->tenant = acme;
+    w.view->networks.v[0]->connections = 32;
+    apply(w.view);
+    w.view->networks.v[0]->tenant = none;
+    assert_int_equal(kept_of(A1, addresses[B1], 10), 0);
+    assert_int_equal(kept_of(A1, addresses[A1], 10), 10);
+    int64_t began_ms = clock_mono_ms();
+    long kept = kept_of(A1, addresses[A1], MANY / 2) + kept_of(A2, addresses[A2], MANY / 2);
+    assert_in_range(kept, 1000, 1024 + (clock_mono_ms() - began_ms + 100) * 256 / 1000);
+    assert_int_equal(kept_of(B1, addresses[B1], MANY / 2), MANY / 2);
+}
+
 struct remembered {
     uint32_t s;
     bool tcp;
@@ -381,6 +446,7 @@ int main(void) {
         T(test_a_dead_asker_is_forgotten),
         T(test_udp_leaves_a_gone_task_when_forgotten),
         T(test_a_tenants_networks_share_what_they_may_hold),
+        T(test_a_tenants_pieces_are_its_own_and_few),
         T(test_a_tenants_ended_connections_are_soon_forgotten),
     };
     return run_net_tests(tests, array_len(tests));
