@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "complete.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "cli/args.h"
@@ -80,10 +81,18 @@ static void add_options(struct walk *w, const struct opt *opts, int n) {
     }
 }
 
+/* A node may have made it up, and bash puts it into the line as it is. */
+static bool means_nothing_to_a_shell(const char *name) {
+    for (const char *c = name; *c; c++)
+        if (!isalnum((unsigned char) *c) && !strchr("_.-:/@+", *c)) return false;
+    return true;
+}
+
 static void add_names(struct walk *w, const char *what) {
     struct complete_found names = {0};
     complete_names(w->cli, what, &names);
-    for (size_t i = 0; i < names.list.n; i++) add(w, names.list.v[i], NULL);
+    for (size_t i = 0; i < names.list.n; i++)
+        if (means_nothing_to_a_shell(names.list.v[i])) add(w, names.list.v[i], NULL);
     w->found->files |= names.files;
     strv_fini(&names.list);
 }

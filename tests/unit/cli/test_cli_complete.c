@@ -147,7 +147,8 @@ static void test_places(void **state) {
 /* Without a scheduler, from the file alone. */
 static void test_services(void **state) {
     char dir[] = "/tmp/orlop-complete-XXXXXX", file[64], line[128];
-    static const char text[] = "services: {web: {image: a}, db: {image: b, profiles: [late]}}\n";
+    static const char text[] =
+        "services: {web: {image: a}, db: {image: b, profiles: [late, 'late;id']}}\n";
     (void) state;
     assert_non_null(mkdtemp(dir));
     snprintf(file, sizeof file, "%s/compose.yaml", dir);
@@ -160,6 +161,7 @@ static void test_services(void **state) {
     assert_false(has(line, "db"));
     snprintf(line, sizeof line, "-f %s --profile ", file);
     assert_true(has(line, "late"));
+    assert_false(has(line, "late;id"));
     unlink(file);
     rmdir(dir);
 }
