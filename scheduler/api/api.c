@@ -226,10 +226,11 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
         bus_fail(stream, -ENOSYS, "the scheduler does not know method %u", q->method);
     else if (is_answered_here(s, m))
         answer_request(s, stream, m, q);
+    else if ((r = requests_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
+        bus_fail(stream, r, "%s",
+                 why.text); /* by a follower, too: all share its way to the leader */
     else if (!s->ready)
         pass_on(s, stream, m, &peer, &asked, q, a);
-    else if ((r = requests_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
-        bus_fail(stream, r, "%s", why.text);
     else if (m->effect == METHOD_READS)
         read_later(s, stream, m, q);
     else

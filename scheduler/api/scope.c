@@ -40,6 +40,8 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
     int r = tenant_of(s, peer, &own, why);
     if (!r && ret->method == ORLOP__METHOD__FOR_TENANT) r = unwrap(a, ret, why);
     if (r < 0) return r;
+    /* Whose word it is that the tenant itself asks, can use up its shares. */
+    if (peer->role != ROLE_SCHEDULER && peer->role != ROLE_NONE) ret->own = false;
     if (*own && *ret->tenant && !str_eq(own, ret->tenant))
         return err_say(why, -ESRCH, "there is no tenant %s", ret->tenant);
     if (*own) {

@@ -471,6 +471,54 @@ static struct client *dial_at(const char *url, const struct who *p) {
     return c;
 }
 
+static void run_second(struct members *w, const struct who *s, struct members *second) {
+    char at[] = "127.0.0.1:7673";
+    snprintf(second->run, sizeof second->run, "%s/run2", w->dir);
+    snprintf(second->state, sizeof second->state, "%s/state2", w->dir);
+    install(w, s, at, second->state);
+    members_run(second);
+    for (int64_t left = MEMBERS_PATIENCE_MS; !is_heard(w, s->name); left -= 10) {
+        if (left < 0) fail_msg("the second scheduler does not come");
+        (void) client_wait(w->root, 10);
+    }
+}
+
+/* The way to the leader is everybody's, and Raft's. With the leader gone, a refusal is the second one's own. */
+static void test_scheduler_passes_on_a_tenants_share_alone(void **state) {
+    struct members *w = *state;
+    struct members second = {0};
+    Orlop__TenantSetRequest set = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__Tenant acme = ORLOP__TENANT__INIT;
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__RequestId id;
+    struct err err = {0};
+    const void *answer;
+    struct who t = members_join(w, "tenant", "t");
+    client_request_id(w->root, &id);
+    acme.name = "acme";
+    acme.requests = 1;
+    set.request = &id;
+    set.wanted = &acme;
+    members_must(w, ORLOP__METHOD__TENANT_SET, &set.base, &orlop__write_answer__descriptor,
+                 &answer);
+    struct who s = members_join(w, "scheduler", "s"), ada = members_join(w, "admin", "ada");
+    run_second(w, &s, &second);
+    struct client *c = dial_at("tls://127.0.0.1:7673", &ada);
+    client_set_patience(c, MEMBERS_PATIENCE_MS); /* who knows her has all before */
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__TOKEN_LIST, &q.base,
+                                 &orlop__token_list_answer__descriptor, &answer, &err),
+                     0);
+    client_close(c);
+    members_kill(w);
+    for (int i = 0; i < 20 && !strstr(err.text, "has asked more than"); i++)
+        (void) ask_once("tls://127.0.0.1:7673", &t, ORLOP__METHOD__APP_REMOVE, &q.base, &err);
+    members_kill(&second);
+    assert_non_null(strstr(err.text, "tenant acme has asked more than its 1 requests"));
+    members_forget(&t, false);
+    members_forget(&s, false);
+    members_forget(&ada, false);
+}
+
 /* It stands still while she is removed, and finds her request beside that news, which it must write first. */
 static void test_scheduler_that_is_behind_lets_nobody_in(void **state) {
     struct members *w = *state;
@@ -478,17 +526,9 @@ static void test_scheduler_that_is_behind_lets_nobody_in(void **state) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     Orlop__ImageRef image = ORLOP__IMAGE_REF__INIT;
     struct err err, other;
-    char at[] = "127.0.0.1:7673";
     struct who ada = members_join(w, "admin", "ada"), n = members_join(w, "node", "n"),
                s = members_join(w, "scheduler", "s");
-    snprintf(second.run, sizeof second.run, "%s/run2", w->dir);
-    snprintf(second.state, sizeof second.state, "%s/state2", w->dir);
-    install(w, &s, at, second.state);
-    members_run(&second);
-    for (int64_t left = MEMBERS_PATIENCE_MS; !is_heard(w, s.name); left -= 10) {
-        if (left < 0) fail_msg("the second scheduler does not come");
-        (void) client_wait(w->root, 10);
-    }
+    run_second(w, &s, &second);
     struct client *c = dial_at("tls://127.0.0.1:7673", &ada),
                   *node = dial_at("tls://127.0.0.1:7673", &n);
     const void *answer;
@@ -659,6 +699,7 @@ int main(void) {
         TEST(test_log_gets_another_key_with_the_ca),
         TEST(test_scheduler_without_a_log_lets_nobody_in),
         TEST(test_scheduler_that_is_behind_lets_nobody_in),
+        TEST(test_scheduler_passes_on_a_tenants_share_alone),
         TEST(test_roles_do_no_more_than_they_may),
         TEST(test_nobody_renews_for_all),
         TEST(test_copies_of_a_certificate_are_renewed_apart),

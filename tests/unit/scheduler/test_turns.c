@@ -11,8 +11,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "bus.pb-c.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/api/methods.h"
 #include "scheduler/api/requests.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/turns.h"
@@ -69,6 +71,26 @@ static void test_time_is_paid_afterwards(void **state) {
     assert_int_equal(shares_time_wait_ms(&t, now), 80);
     assert_int_equal(shares_time_wait_ms(&t, now + 80 * ms - 1), 1);
     assert_int_equal(shares_time_wait_ms(&t, now + 80 * ms), 0);
+}
+
+static void test_a_viewer_asks_at_no_tenants_cost(void **state) {
+    Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;
+    struct arena a;
+    size_t len;
+    start(*state, 2);
+    sched.methods = &api_methods;
+    m.tenant = "acme";
+    m.method = ORLOP__METHOD__APP_LIST;
+    m.own = true;
+    auto_free uint8_t *body = pb_pack(&m.base, &len);
+    arena_init(&a, 1 << 20);
+    for (int passed_on = 0; passed_on < 2; passed_on++) {
+        const struct bus_peer peer = {.role = passed_on ? ROLE_SCHEDULER : ROLE_VIEWER};
+        struct scope q = {.method = ORLOP__METHOD__FOR_TENANT, .body = body, .len = len};
+        assert_int_equal(scope_open(&sched, &peer, &a, &q, NULL), 0);
+        assert_int_equal(q.own, passed_on);
+    }
+    arena_fini(&a);
 }
 
 static void test_requests_wait_when_their_time_is_used(void **state) {
@@ -261,6 +283,7 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_time_is_paid_afterwards),
+        T(test_a_viewer_asks_at_no_tenants_cost),
         T(test_requests_wait_when_their_time_is_used),
         T(test_a_large_request_counts_for_more),
         T(test_tenants_together_leave_time),
