@@ -31,6 +31,8 @@
  *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
  *          services have schedules, or scale by themselves
  *          one-offs do not come back with an app whose removal is taken back
+ *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
+ *          addresses count as it has them; its updates go back within its quotas
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -68,6 +70,10 @@ enum {
     RULES_MANAGERS = 7,
     RULES_MANY_TASKS = 7,
     RULES_ONEOFFS_STAY_GONE = 7,
+    RULES_PORTS_OF_OTHERS = 7,
+    RULES_ONEOFFS_RUN_ONCE = 7,
+    RULES_ADDRESSES_COUNT = 7,
+    RULES_BACK_IN_QUOTA = 7,
     RULES_LARGE_NETWORKS = 7,
     RULES_NETWORKS_GROW = 7,
     RULES_MANY_NODES = 7,

@@ -230,6 +230,8 @@ static int incarnation(struct state *s, const Orlop__EntryIncarnation *e, struct
 
 static int rules(struct state *s, const Orlop__EntryRules *e, struct err *why) {
     if (e->rules > RULES_NEWEST) return err_say(why, -ENOTSUP, "rules of a newer version");
+    if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
+        net_forget_who_had(s);
     if (e->rules > s->rules) s->rules = e->rules;
     return 0;
 }

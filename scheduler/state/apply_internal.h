@@ -105,6 +105,8 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
                       struct err *why);
 /* Nobody else publishes what P does. */
 int apply__check_ports(const struct state *s, const struct spec *p, struct err *why);
+/* The same for a P that is not to run yet: nobody of another tenant. */
+int apply__check_resting_ports(const struct state *s, const struct spec *p, struct err *why);
 /* Services of A that have given theirs back get them again. */
 int apply__check_start(const struct state *s, const struct app *a, struct err *why);
 int apply__choose_ports(const struct state *s, struct spec *p, const struct app *old,

@@ -401,6 +401,8 @@ static int oneoffs(struct state *s, const struct app *a, const Orlop__AppLifeReq
                    const struct map *chosen, struct answer *out) {
     void *value;
     int e = 0;
+    /* apply__may_life has taken each name for another container, which has it, too. */
+    if (starts(r) && s->rules >= RULES_ONEOFFS_RUN_ONCE) return 0;
     for (size_t i = 0;
          !e && (r->n_names || a->spec->has_jobs) && map_next(&a->services, &i, NULL, &value);) {
         struct life l = {.s = s, .r = r, .chosen = chosen, .svc = value};

@@ -32,6 +32,7 @@ struct ports {
     struct arena arena;
     struct index by_number;
     bool no_memory;
+    bool of_strangers; /* only theirs are in the way */
 };
 
 static uint64_t key_of(const Orlop__Port *p) {
@@ -90,6 +91,10 @@ static bool is_same_app(const Orlop__App *a, const Orlop__App *b) {
     return str_eq(a->name, b->name) && str_eq(a->tenant, b->tenant);
 }
 
+static bool is_strangers(const struct ports *x, const Orlop__App *app) {
+    return !str_eq(app->tenant, x->own->app->tenant);
+}
+
 static bool is_oneoffs(const struct spec *p) {
     for (size_t i = 0; i < p->app->n_services; i++)
         if (p->app->services[i]->oneoff) return true;
@@ -107,7 +112,7 @@ static int ports_init(struct ports *x, const struct state *s, const struct spec 
         const struct app *a = value;
         if (a->removing) continue;
         bool same = is_same_app(a->spec->app, own->app); /* a new revision takes its place */
-        if (!same || is_oneoffs(own)) add_app(x, a, resting);
+        if (!same || is_oneoffs(own)) add_app(x, a, resting || is_strangers(x, a->spec->app));
         add_besides(x, a, same && !is_oneoffs(own));
     }
     return x->no_memory ? -ENOMEM : 0;
@@ -119,15 +124,17 @@ static void ports_fini(struct ports *x) {
 }
 
 /* With mode: host each node has its own: then it is a matter of where they run (rule_belongs). */
-static bool exclude(const struct state *s, const Orlop__Port *a, const Orlop__Port *b) {
-    bool apart = a->host && b->host && map_len(&s->nodes) > 1;
-    return !apart && rule_ports_meet(a, b);
+static bool exclude(const struct ports *x, const struct published *a, const Orlop__Port *b) {
+    bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1;
+    bool strangers = is_strangers(x, a->app);
+    return !apart && (strangers || !x->of_strangers) &&
+           rule_ports_meet(x->s, a->port, b, strangers);
 }
 
 /* Who has PORT; other than the port itself. */
 static const struct published *taken(const struct ports *x, const Orlop__Port *port) {
     const struct published *p = port->published ? index_get(&x->by_number, key_of(port)) : NULL;
-    while (p && (p->port == port || !exclude(x->s, p->port, port))) p = p->next;
+    while (p && (p->port == port || !exclude(x, p, port))) p = p->next;
     return p;
 }
 
@@ -149,12 +156,14 @@ static int say_taken(const struct ports *x, const Orlop__Port *port, const struc
                    by->app->name);
 }
 
-int apply__check_ports(const struct state *s, const struct spec *p, struct err *why) {
+static int check_ports(const struct state *s, const struct spec *p, bool of_strangers,
+                       struct err *why) {
     struct ports x;
     size_t n = 0;
     for (size_t i = 0; i < p->app->n_services; i++) n += p->app->services[i]->n_ports;
     if (!n) return 0;
     int r = ports_init(&x, s, p, false);
+    x.of_strangers = of_strangers;
     for (size_t i = 0; i < p->app->n_services; i++)
         for (size_t k = 0; k < p->app->services[i]->n_ports && !r; k++) {
             const Orlop__Port *port = p->app->services[i]->ports[k];
@@ -163,6 +172,15 @@ int apply__check_ports(const struct state *s, const struct spec *p, struct err *
         }
     ports_fini(&x);
     return r;
+}
+
+int apply__check_ports(const struct state *s, const struct spec *p, struct err *why) {
+    return check_ports(s, p, false, why);
+}
+
+/* Not every way to a start asks again. So only those who trust each other take turns with a port. */
+int apply__check_resting_ports(const struct state *s, const struct spec *p, struct err *why) {
+    return map_len(&s->tenants) ? check_ports(s, p, true, why) : 0;
 }
 
 int apply__check_start(const struct state *s, const struct app *a, struct err *why) {

@@ -32,10 +32,10 @@ static int check_readable(const struct spec *p, struct err *why) {
     return err_wrap(why, e, "with what the scheduler adds to it");
 }
 
-static int check(const struct state *s, const struct quota_nodes *q, bool asked, struct err *why) {
+static int check(const struct state *s, const struct quota_nodes *q, struct err *why) {
     int e = check_readable(q->spec, why);
     if (!e) e = quota_bytes_check_logins(s, q, why);
-    if (!e) e = quota_net_check(s, q->app, q->spec, q->oneoff, asked, why);
+    if (!e) e = quota_net_check(s, q->app, q->spec, q->oneoff, why);
     if (!e) e = quota_counts_check(s, q, why);
     return e ? e : quota_nodes_check(s, q, why);
 }
@@ -45,9 +45,9 @@ int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool s
     int e = placing_admits(s, q->spec->app, why);
     if (!e && !same) e = quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
     if (!e && !same) e = quota_bytes_check_memory(s, q, why);
-    return e ? e : check(s, q, true, why);
+    return e ? e : check(s, q, why);
 }
 
 int apply__check_room(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD ? check(s, q, false, why) : 0;
+    return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD ? check(s, q, why) : 0;
 }

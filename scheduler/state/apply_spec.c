@@ -27,16 +27,6 @@ static struct network *own_network(const struct app *a, const char *key) {
     return NULL;
 }
 
-/* The network goes on as it is under DEF. */
-static bool unchanged(const struct state *s, const struct network *n, const Orlop__Network *def) {
-    uint32_t subnet, prefix_len;
-    if (!str_eq(n->name, def->name) || n->internal != def->internal) return false;
-    if (!*def->subnet)
-        return ((n->subnet ^ s->pools.networks) & net_mask(s->pools.networks_len)) == 0;
-    return str_to_cidr4(def->subnet, &subnet, &prefix_len) == 0 && subnet == n->subnet &&
-           prefix_len == n->prefix_len;
-}
-
 /* Running tasks have it in their routes, so that it cannot be another one from now on. */
 static int check_gateway(const struct network *n, const Orlop__Network *def, struct err *why) {
     uint32_t gateway;
@@ -69,7 +59,7 @@ static int check_external(const struct state *s, const struct app *a, const stru
 /* The app left it to others, and is back: it goes on as it is, or not at all. */
 static int check_left(const struct state *s, const struct network *n, const Orlop__Network *def,
                       struct err *why) {
-    if (unchanged(s, n, def)) return check_gateway(n, def, why);
+    if (net_goes_on(s, n, def)) return check_gateway(n, def, why);
     return err_say(why, -EBUSY,
                    "network %s is still there as it was, for others: it cannot change before "
                    "`orlop network rm %s`",
@@ -89,7 +79,7 @@ static int check_network(const struct state *s, const struct app *a, const struc
                        def->name, tenant_bare(named->app->name));
     const struct network *own = own_network(a, def->key);
     if (!*def->subnet) return 0;
-    if (own && unchanged(s, own, def)) return check_gateway(own, def, why);
+    if (own && net_goes_on(s, own, def)) return check_gateway(own, def, why);
     uint32_t subnet, prefix_len;
     if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0)
         return err_say(why, -EINVAL, "network %s: subnet %s is no a.b.c.d/n without host bits",
@@ -108,7 +98,7 @@ static int check_joined(const struct state *s, const struct app *a, const struct
             const struct network *n = state_network(s, svc->vips[i].network);
             if (!n || n->app != a || n->retired) continue;
             const Orlop__Network *def = spec_network(p, n->key);
-            if (!def || def->external || !unchanged(s, n, def))
+            if (!def || def->external || !net_goes_on(s, n, def))
                 return err_say(why, -EBUSY, "network %s cannot change: app %s is joined to it",
                                n->name, tenant_bare(svc->app->name));
         }
@@ -139,7 +129,7 @@ static int check_pool(const struct state *s, const struct app *a, const struct s
     for (size_t i = 0; i < p->app->n_networks; i++) {
         const Orlop__Network *def = p->app->networks[i];
         if (!def->external && !own_network(a, def->key)) wanted++;
-        if (own_network(a, def->key) && !unchanged(s, own_network(a, def->key), def)) wanted++;
+        if (own_network(a, def->key) && !net_goes_on(s, own_network(a, def->key), def)) wanted++;
     }
     return wanted ? net_check_room(s, wanted + p->app->n_networks, why) : 0;
 }
@@ -165,7 +155,7 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
         return err_say(
             why, -ENOTSUP,
             "`schedule` and `scale` of x-orlop need all schedulers to be of this release");
-    int r = later ? 0 : apply__check_ports(s, p, why);
+    int r = later ? apply__check_resting_ports(s, p, why) : apply__check_ports(s, p, why);
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);
     if (!r) r = check_oneoffs(s, a, p, why);
@@ -195,7 +185,7 @@ static int take_networks(struct state *s, struct app *a, struct err *why) {
     list_each_safe (it, &a->networks) {
         struct network *n = list_entry(it, struct network, app_link);
         const Orlop__Network *def = spec_network(a->spec, n->key);
-        if (n->retired || (def && !def->external && unchanged(s, n, def))) continue;
+        if (n->retired || (def && !def->external && net_goes_on(s, n, def))) continue;
         int r = net_retire(s, n);
         if (r < 0) return r;
     }

@@ -6,6 +6,9 @@
 #include "apply_internal.h"
 #include "net.h"
 #include "proto/check_bounds.h"
+#include "quota.h"
+#include "quota_net.h"
+#include "quota_nodes.h"
 #include "rules_may.h"
 #include "rules_place.h"
 #include "runtime/base/mem.h"
@@ -367,10 +370,27 @@ static const char *phase_word(Orlop__UpdatePhase phase) {
     return words[phase];
 }
 
+/* 1: it may go back. Where a tenant has no room for that, C's reason says so. */
+static int may_go_back(const struct state *s, struct service *svc, struct update_count *c) {
+    struct err why = {0};
+    if (!update_can_return(s, svc, NULL)) return 0;
+    if (!tenant_len(svc->app->name) || s->rules < RULES_BACK_IN_QUOTA) return 1;
+    int r = quota_check_back(svc, &why);
+    if (!r) r = quota_net_check_back(svc, &why);
+    if (!r) r = quota_nodes_check_back(svc, &why);
+    if (r == 0 || r == -ENOMEM) return r ? r : 1;
+    size_t len = strnlen(c->reason, sizeof c->reason / 2);
+    snprintf(c->reason + len, sizeof c->reason - len, "; it cannot go back: %.150s", why.text);
+    return 0;
+}
+
 /* Its addresses and VIPs are those of the revision that counts. */
-static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase phase) {
+static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase phase,
+                       struct update_count *c) {
     bool was_back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
-    if (!was_back && !update_can_return(s, svc, NULL)) {
+    int may = was_back ? 1 : may_go_back(s, svc, c);
+    if (may < 0) return may;
+    if (!may) {
         spec_unref(svc->update.good);
         svc->update.good = NULL;
         phase = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
@@ -395,7 +415,7 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
     if (e->phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
         update_end(svc);
     } else {
-        r = enter_phase(s, svc, e->phase);
+        r = enter_phase(s, svc, e->phase, &c);
         if (!r && *c.reason) r = update_set_reason(svc, c.reason);
     }
     if (r < 0) return r;

@@ -109,6 +109,15 @@ int net_subnet_free(const struct state *s, uint32_t subnet, uint32_t prefix_len,
                    n->app ? tenant_bare(n->app->name) : "");
 }
 
+bool net_goes_on(const struct state *s, const struct network *n, const Orlop__Network *def) {
+    uint32_t subnet, prefix_len;
+    if (!str_eq(n->name, def->name) || n->internal != def->internal) return false;
+    if (!*def->subnet)
+        return ((n->subnet ^ s->pools.networks) & net_mask(s->pools.networks_len)) == 0;
+    return str_to_cidr4(def->subnet, &subnet, &prefix_len) == 0 && subnet == n->subnet &&
+           prefix_len == n->prefix_len;
+}
+
 int net_check_pools(const struct state *s, uint32_t subnet, uint32_t prefix_len, struct err *why) {
     const struct pools *p = &s->pools;
     char text[POOLS_CIDR_MAX], pool[POOLS_CIDR_MAX];
@@ -143,6 +152,10 @@ struct net_use net_resting(const struct state *s, const char *tenant) {
         u.subnets += !vip;
     }
     return u;
+}
+
+void net_forget_who_had(struct state *s) {
+    list_each (it, &s->resting) list_entry(it, struct holding, rest)->had_by = 0;
 }
 
 static bool subnet_free(const struct state *s, uint32_t number, uint32_t *ret) {
@@ -406,6 +419,7 @@ int net_restore_rest(struct state *s, const Orlop__SnapshotRest *m) {
     let_rest(s, m->network, m->address, m->barrier_idx, "");
     struct holding *h = index_get(&s->addresses, index_pair(m->network, m->address));
     h->released_ms = m->released_unix_ms;
+    h->had_by = m->had_by;
     return 0;
 }
 

@@ -40,6 +40,9 @@ must_use int net_check_around(const struct state *s, const struct network *n, ui
                               struct err *why);
 must_use int net_widen(struct state *s, struct network *n, uint32_t prefix_len);
 
+/* N stays as it is under DEF. */
+bool net_goes_on(const struct state *s, const struct network *n, const Orlop__Network *def);
+
 /* Are COUNT subnets of the pool free? -ENOSPC. */
 must_use int net_check_room(const struct state *s, size_t count, struct err *why);
 
@@ -91,8 +94,10 @@ struct net_use {
     size_t subnets, vips;
 };
 struct net_use net_pools(const struct state *s);
-/* What rests after TENANT has had it; NULL: after any tenant. It is forgotten with the process. */
+/* What rests after TENANT has had it; NULL: after any tenant. */
 struct net_use net_resting(const struct state *s, const char *tenant);
+/* From here on all schedulers know the same of that: older ones have had it in no snapshot. */
+void net_forget_who_had(struct state *s);
 
 /* Forget what has rested for long. */
 void net_expire(struct state *s);

@@ -335,3 +335,20 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     add_oneoff(&b.wants, a, p, service);
     return weigh(s, &b, (struct quota_change){p->app, d}, true, why);
 }
+
+int quota_check_back(struct service *svc, struct err *why) {
+    const struct state *s = svc->app->state;
+    const Orlop__Tenant *t = tenants_find(s, svc->app->spec->app->tenant);
+    const Orlop__UpdatePhase phase = svc->update.phase;
+    struct balance b = {.t = t, .rules = s->rules, .adds_nothing = true};
+    if (!t || s->rules < RULES_BACK_IN_QUOTA) return 0;
+    struct balance then = b;
+    svc->update.phase = ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    int r = sum_all(s, t->name, &then);
+    svc->update.phase = phase;
+    if (!r) r = sum_all(s, t->name, &b);
+    b.wants = then.has;
+    b.next = then.volumes;
+    if (!r) r = compare(&b, why);
+    return r ? r : check_copies(&b, why);
+}

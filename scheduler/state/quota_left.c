@@ -11,6 +11,10 @@ struct places {
     uint64_t cpu_millis, memory_bytes;
 };
 
+static bool is_global(const Orlop__Service *d) {
+    return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+}
+
 static void widen(struct places *p, const Orlop__Service *d, uint32_t last) {
     const Orlop__Resources *r = d->resources;
     if (last > p->last) p->last = last;
@@ -25,12 +29,11 @@ static struct places places_of(const struct service *svc, const Orlop__App *next
     bool is_wanted = !svc->removed && !svc->app->removing && !rule_oneoff_over(svc);
     const struct spec_service *w = is_wanted ? spec_find(state_newest_spec(svc), svc->name) : NULL;
     if (w) widen(&p, w->def, rule_replicas(svc));
+    if (rule_gone_back(svc)) widen(&p, rule_gone_back(svc)->def, 0); /* add_back counts that */
     for (size_t i = 0; next && i < next->n_services; i++) {
         const Orlop__Service *d = next->services[i];
-        bool global =
-            d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
         if (str_eq(d->name, svc->name))
-            widen(&p, d, global && d->replicas ? last_node : d->replicas);
+            widen(&p, d, is_global(d) && d->replicas ? last_node : d->replicas);
     }
     return p;
 }
@@ -57,11 +60,36 @@ static bool is_there(const struct task *t) {
     return (!rule_final(t) || t->holds) && (!t->node || t->node->up);
 }
 
+static void add_times(uint64_t *to, uint64_t each, uint64_t times) {
+    uint64_t more;
+    if (__builtin_mul_overflow(each, times, &more) || __builtin_add_overflow(*to, more, to))
+        *to = UINT64_MAX;
+}
+
+/* Each replica that is wanted will be as BACK says, whether it is there yet or not. */
+static void add_back(struct quota_left *l, const struct service *svc, const Orlop__Service *back,
+                     const Orlop__App *next) {
+    const struct state *s = svc->app->state;
+    const Orlop__App *app = next ? next : svc->app->spec->app;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *d = app->services[i];
+        struct places is = {0}, counted = {0};
+        if (!str_eq(d->name, svc->name)) continue;
+        uint64_t n = is_global(d) && d->replicas ? map_len(&s->nodes) : d->replicas;
+        widen(&is, back, 0);
+        widen(&counted, d, 0);
+        add_times(&l->cpu_millis, beyond(is.cpu_millis, counted.cpu_millis), n);
+        add_times(&l->memory_bytes, beyond(is.memory_bytes, counted.memory_bytes), n);
+        add_times(&l->disk_bytes, beyond(quota_disk_of_task(s, back), quota_disk_of_task(s, d)), n);
+    }
+}
+
 static void add_service(struct quota_left *l, const struct service *svc, const Orlop__App *next,
                         bool piles) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const struct places p = places_of(svc, next);
     struct slots newest = {0}, ending = {0}, larger = {0};
+    if (!piles && rule_gone_back(svc)) add_back(l, svc, rule_gone_back(svc)->def, next);
     for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) {
         const struct task *t = list_entry(it, struct task, service_link);
         const Orlop__Resources *r = t->def->def->resources ? t->def->def->resources : &none;

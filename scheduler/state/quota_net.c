@@ -7,13 +7,36 @@
 #include "runtime/base/str.h"
 #include "shares.h"
 
-static struct net_use use_of(const struct spec *p, const char *oneoff) {
+/* The network that DEF of P means, if that is there and stays. */
+static const struct network *staying(const struct state *s, const struct spec *p,
+                                     const Orlop__Network *def) {
+    const struct network *n = state_network_named(s, p->app->tenant, def->name);
+    if (!n || n->retired) return NULL;
+    return def->external || (str_eq(n->key, def->key) && net_goes_on(s, n, def)) ? n : NULL;
+}
+
+/* The virtual addresses that SVC (NULL: a new one) lacks to be as D of P says. */
+static size_t new_vips(const struct state *s, const struct service *svc, const struct spec *p,
+                       const Orlop__Service *d) {
+    size_t lacks = d->n_networks;
+    for (size_t i = 0; svc && i < d->n_networks; i++) {
+        const struct network *n = staying(s, p, spec_network(p, d->networks[i]->network));
+        for (size_t k = 0; n && k < svc->n_vips; k++) lacks -= svc->vips[k].network == n->id;
+    }
+    return lacks;
+}
+
+/* What P takes out of the pools. What it gives up for that is held by containers for a while, and rests then. */
+static struct net_use taken_by(const struct state *s, const struct app *a, const struct spec *p,
+                               const char *oneoff) {
     struct net_use u = {0};
     for (size_t i = 0; i < p->app->n_networks && !oneoff; i++)
-        u.subnets += !p->app->networks[i]->external;
-    for (size_t i = 0; i < p->app->n_services; i++)
-        if (!oneoff || str_eq(p->app->services[i]->name, oneoff))
-            u.vips += p->app->services[i]->n_networks;
+        u.subnets += !p->app->networks[i]->external && !staying(s, p, p->app->networks[i]);
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *d = p->app->services[i];
+        if (!oneoff || str_eq(d->name, oneoff))
+            u.vips += new_vips(s, a ? map_get(&a->services, d->name) : NULL, p, d);
+    }
     return u;
 }
 
@@ -22,24 +45,18 @@ static void add(struct net_use *to, const struct net_use *more) {
     to->vips += more->vips;
 }
 
-/* What the apps of TENANT have (NULL: of all tenants), without BUT; with RESTING, what rests of them, too. */
-static struct net_use sum(const struct state *s, const char *tenant, const struct app *but,
-                          bool resting) {
-    struct net_use u = resting ? net_resting(s, tenant) : (struct net_use){0};
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
-        const char *whose = a->spec->app->tenant;
-        if (!*whose || (tenant && !str_eq(whose, tenant))) continue;
-        struct net_use is = use_of(a->spec, NULL);
-        if (a != but) add(&u, &is);
-        void *svc;
-        for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
-            if (((struct service *) svc)->oneoff) u.vips += ((struct service *) svc)->n_vips;
-    }
-    list_each (it, &s->standing) {
-        const struct network *n = list_entry(it, struct network, app_link);
-        u.subnets += *n->tenant && (!tenant || str_eq(n->tenant, tenant));
+static bool is_of(const char *whose, const char *tenant) {
+    return *whose && (!tenant || str_eq(whose, tenant));
+}
+
+/* What TENANT has (NULL: all tenants), whether a revision names it or not, and what rests after it. */
+static struct net_use sum(const struct state *s, const char *tenant) {
+    struct net_use u = net_resting(s, tenant);
+    list_each (it, &s->networks_changed)
+        u.subnets += is_of(list_entry(it, struct network, changed)->tenant, tenant);
+    list_each (it, &s->services_changed) {
+        const struct service *svc = list_entry(it, struct service, changed);
+        if (is_of(svc->app->spec->app->tenant, tenant)) u.vips += svc->n_vips;
     }
     return u;
 }
@@ -51,33 +68,36 @@ static int refuse(const char *what, size_t wants, size_t most, const char *whose
                    *whose ? "tenant " : "all tenants", whose, wants, what, most);
 }
 
-static int check(const struct state *s, const char *tenant, const struct app *but,
-                 const struct net_use *more, bool resting, struct err *why) {
+/* Who takes none of a kind may have too many of it. */
+static int check(const struct state *s, const char *tenant, struct net_use more, struct err *why) {
+    if (!more.subnets && !more.vips) return 0;
     const struct net_use pool = net_pools(s);
-    struct net_use own = sum(s, tenant, but, resting), all = sum(s, NULL, but, resting);
-    add(&own, more);
-    add(&all, more);
-    if (own.subnets > shares_one(pool.subnets))
+    struct net_use own = sum(s, tenant), all = sum(s, NULL);
+    add(&own, &more);
+    add(&all, &more);
+    if (more.subnets && own.subnets > shares_one(pool.subnets))
         return refuse("networks", own.subnets, shares_one(pool.subnets), tenant, why);
-    if (own.vips > shares_one(pool.vips))
+    if (more.vips && own.vips > shares_one(pool.vips))
         return refuse("virtual addresses", own.vips, shares_one(pool.vips), tenant, why);
-    if (all.subnets > shares_all(pool.subnets))
+    if (more.subnets && all.subnets > shares_all(pool.subnets))
         return refuse("networks", all.subnets, shares_all(pool.subnets), "", why);
-    if (all.vips > shares_all(pool.vips))
+    if (more.vips && all.vips > shares_all(pool.vips))
         return refuse("virtual addresses", all.vips, shares_all(pool.vips), "", why);
     return 0;
 }
 
 int quota_net_check(const struct state *s, const struct app *a, const struct spec *p,
-                    const char *oneoff, bool resting, struct err *why) {
-    struct net_use next = use_of(p, oneoff), is = {0};
-    if (!*p->app->tenant) return 0;
-    if (a && !a->removing && !oneoff) is = use_of(a->spec, NULL);
-    if (next.subnets <= is.subnets && next.vips <= is.vips) return 0;
-    return check(s, p->app->tenant, oneoff ? NULL : a, &next, resting, why);
+                    const char *oneoff, struct err *why) {
+    return *p->app->tenant ? check(s, p->app->tenant, taken_by(s, a, p, oneoff), why) : 0;
+}
+
+int quota_net_check_back(const struct service *svc, struct err *why) {
+    const struct state *s = svc->app->state;
+    const struct spec *p = svc->update.good;
+    const struct net_use more = {.vips = new_vips(s, svc, p, spec_find(p, svc->name)->def)};
+    return check(s, p->app->tenant, more, why);
 }
 
 int quota_net_check_one(const struct state *s, const char *tenant, struct err *why) {
-    const struct net_use one = {.subnets = 1};
-    return *tenant ? check(s, tenant, NULL, &one, true, why) : 0;
+    return *tenant ? check(s, tenant, (struct net_use){.subnets = 1}, why) : 0;
 }

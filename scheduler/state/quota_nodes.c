@@ -29,17 +29,29 @@ static uint64_t bytes_of_logins(const Orlop__Service *def, Orlop__RegistryLogin 
     return bytes;
 }
 
-static struct told told_of(const struct state *s, const struct quota_nodes *q,
-                           const struct spec_service *svc) {
+/* As many replicas as WANTED says, each as SVC does. */
+static struct told told_as(const struct state *s, const struct quota_nodes *q,
+                           const struct spec_service *wanted, const struct spec_service *svc) {
     const struct logins *old = q->app ? &q->app->logins : NULL;
-    uint64_t n = svc->def->replicas;
-    if (n && spec_is_global(svc)) n = map_len(&s->nodes);
+    uint64_t n = wanted->def->replicas;
+    if (n && spec_is_global(wanted)) n = map_len(&s->nodes);
     uint64_t logins = bytes_of_logins(svc->def, q->logins, q->n_logins, NULL, 0);
     if (old) logins += bytes_of_logins(svc->def, old->v, old->n, q->logins, q->n_logins);
     return (struct told){
         .view = svc->view_bytes + n * svc->def->n_networks * WAY_BYTES,
         .tasks = n * (svc->task_bytes + logins + TASK_BYTES),
     };
+}
+
+static struct told told_of(const struct state *s, const struct quota_nodes *q,
+                           const struct spec_service *svc) {
+    const struct spec_service *back =
+        q->app && *q->spec->app->tenant ? rule_gone_back(map_get(&q->app->services, svc->def->name))
+                                        : NULL;
+    struct told most = told_as(s, q, svc, svc), then = back ? told_as(s, q, svc, back) : most;
+    if (then.view > most.view) most.view = then.view;
+    if (then.tasks > most.tasks) most.tasks = then.tasks;
+    return most;
 }
 
 static struct told sum_spec(const struct state *s, const struct quota_nodes *q) {
@@ -96,9 +108,11 @@ static int check(const struct state *s, const struct told *sum, unsigned part, c
     return 0;
 }
 
-int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
+/* NEXT takes the place of what Q's app has, or comes beside it. */
+static int check_beside(const struct state *s, const struct quota_nodes *q, struct told next,
+                        struct err *why) {
     const char *tenant = q->spec->app->tenant;
-    struct told next = sum_spec(s, q), own = next, all = next;
+    struct told own = next, all = next;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
@@ -114,4 +128,19 @@ int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct
     }
     int r = *tenant ? check(s, &own, 2, tenant, why) : 0;
     return r ? r : check(s, &all, *tenant ? 3 : 4, "", why);
+}
+
+int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
+    return check_beside(s, q, sum_spec(s, q), why);
+}
+
+int quota_nodes_check_back(const struct service *svc, struct err *why) {
+    const struct state *s = svc->app->state;
+    const struct quota_nodes q = {.app = svc->app, .spec = svc->app->spec};
+    const struct spec_service *wanted = spec_find(q.spec, svc->name);
+    struct told next = sum_spec(s, &q), is = told_of(s, &q, wanted);
+    struct told then = told_as(s, &q, wanted, spec_find(svc->update.good, svc->name));
+    if (then.view > is.view) next.view += then.view - is.view;
+    if (then.tasks > is.tasks) next.tasks += then.tasks - is.tasks;
+    return check_beside(s, &q, next, why);
 }

@@ -23,5 +23,7 @@ struct quota_nodes {
 
 /* -EDQUOT, -ENOSPC with a sentence. What takes no more than it did may always come. */
 must_use int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why);
+/* The same of SVC as the revision has it that its update goes back to. */
+must_use int quota_nodes_check_back(const struct service *svc, struct err *why);
 
 #endif

@@ -117,6 +117,23 @@ static int want_oneoffs(struct count *c, const struct app *a) {
     return r;
 }
 
+/* A service of A that has gone back mounts what it did then, with as many replicas as APP wants. */
+static int want_back(struct count *c, const struct app *a, const Orlop__App *app) {
+    int r = 0;
+    for (size_t i = 0; !r && i < app->n_services; i++) {
+        const struct service *svc = map_get(&a->services, app->services[i]->name);
+        if (!rule_gone_back(svc)) continue;
+        Orlop__Service d = *rule_gone_back(svc)->def, *one = &d;
+        Orlop__App then = *svc->update.good->app;
+        d.replicas = app->services[i]->replicas;
+        d.mode = app->services[i]->mode;
+        then.services = &one;
+        then.n_services = 1;
+        r = want_app(c, &then, &d);
+    }
+    return r;
+}
+
 static int want_all(struct count *c, const char *tenant, struct quota_change next) {
     void *value;
     int r = next.app ? want_app(c, next.app, next.oneoff) : 0;
@@ -127,6 +144,7 @@ static int want_all(struct count *c, const char *tenant, struct quota_change nex
         bool replaced = next.app && !next.oneoff && str_eq(app->name, next.app->name);
         if (!replaced) r = want_app(c, app, NULL);
         if (!r) r = want_oneoffs(c, a);
+        if (!r) r = want_back(c, a, replaced ? next.app : app);
     }
     return r;
 }

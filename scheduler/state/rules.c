@@ -24,6 +24,12 @@ bool rule_oneoff_over(const struct service *svc) {
     return rule_final(list_entry(svc->tasks.prev, struct task, service_link));
 }
 
+const struct spec_service *rule_gone_back(const struct service *svc) {
+    if (!svc || state_spec_of(svc) == state_newest_spec(svc)) return NULL;
+    return tenant_len(svc->app->name) && rules_are(svc, RULES_BACK_IN_QUOTA) ? rule_wanted(svc)
+                                                                             : NULL;
+}
+
 uint32_t rule_replicas(const struct service *svc) {
     const struct spec_service *w =
         rule_wanted(svc) ? state_def_in(state_newest_spec(svc), svc) : NULL;
@@ -146,6 +152,7 @@ int rule_joined_node(const struct task *t, const struct node **ret, struct err *
 /* Those whose namespaces it shares have moved. */
 static bool left_behind(const struct task *t) {
     const char *joined[JOIN_MAX];
+    if (t->service->oneoff && rules_are(t->service, RULES_ONEOFFS_RUN_ONCE)) return false;
     size_t n = t->node ? join_services(t->def->def, joined) : 0;
     for (size_t i = 0; i < n; i++) {
         const struct task *o = mate(t, joined[i]);

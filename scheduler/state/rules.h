@@ -37,6 +37,9 @@ const struct spec_service *rule_wanted(const struct service *svc);
 bool rule_is_oneshot(const struct service *svc);
 /* A one-off that has ended: it publishes nothing any more. */
 bool rule_oneoff_over(const struct service *svc);
+/* What the replicas of SVC are after an update that has failed, however many its newest revision wants. NULL: as that says,
+ * or it is no tenant's: quotas alone ask. */
+const struct spec_service *rule_gone_back(const struct service *svc);
 uint32_t rule_replicas(const struct service *svc); /* the last slot; 0 when removed */
 /* A task is to live in SLOT: it is one of the replicas, and nobody has stopped it. */
 bool rule_wants(const struct service *svc, uint32_t slot);

@@ -9,6 +9,7 @@
 #include "preemption.h"
 #include "proto/microvm.h"
 #include "proto/tenant.h"
+#include "runtime/base/host.h"
 #include "runtime/base/str.h"
 #include "stay.h"
 #include "update.h"
@@ -101,9 +102,18 @@ static bool has_fewer(const struct service *svc, const struct node *n, uint32_t 
     return (uint32_t) here < most - more;
 }
 
-bool rule_ports_meet(const Orlop__Port *a, const Orlop__Port *b) {
-    return a->published && a->published == b->published && a->protocol == b->protocol &&
-           (!*a->host_ip || !*b->host_ip || str_eq(a->host_ip, b->host_ip));
+/* "0.0.0.0" and "::" are all of a machine's, and one of IPv6 has many spellings. */
+static bool may_be_one(const char *a, const char *b) {
+    struct host_ip x, y;
+    return !host_to_ip(a, &x) || !host_to_ip(b, &y) ||
+           (x.v4 == y.v4 && memcmp(x.v6, y.v6, sizeof x.v6) == 0);
+}
+
+bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
+                     bool strangers) {
+    if (!a->published || a->published != b->published || a->protocol != b->protocol) return false;
+    if (strangers && s->rules >= RULES_PORTS_OF_OTHERS) return may_be_one(a->host_ip, b->host_ip);
+    return !*a->host_ip || !*b->host_ip || str_eq(a->host_ip, b->host_ip);
 }
 
 /* The task of another service on N that has PORT there; NULL: none. */
@@ -114,7 +124,9 @@ static const struct task *has_port(const struct node *n, const struct service *b
         if (t->service == but || !t->holds || rule_final(t)) continue;
         for (size_t i = 0; i < t->def->def->n_ports; i++) {
             const Orlop__Port *other = t->def->def->ports[i];
-            if (other->host && rule_ports_meet(other, port)) return t;
+            if (other->host && rule_ports_meet(n->state, other, port,
+                                               !tenant_same(but->app->name, t->service->app->name)))
+                return t;
         }
     }
     return NULL;

@@ -301,6 +301,7 @@ static int put_resting(struct arena *a, const struct state *s, Orlop__Snapshot *
         m->address = h->address;
         m->released_unix_ms = h->released_ms;
         m->barrier_idx = h->barrier_idx;
+        if (s->rules >= RULES_ADDRESSES_COUNT) m->had_by = h->had_by;
         out->resting[out->n_resting++] = m;
     }
     return 0;

@@ -19,6 +19,7 @@
 #include "scheduler/state/net.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/snapshot.h"
+#include "scheduler/state/tables.h"
 #include "tenancy.h"
 #include "tests/lib/made.h"
 
@@ -222,6 +223,239 @@ static void test_a_change_in_place_gives_up_the_address_of_before(void **state) 
     assert_ptr_equal(index_get(&n->reserved, 0x0a50000b), t->service);
 }
 
+/* --- others' ports --------------------------------------------------------------------------- */
+
+static void publish(struct shop *s, char *tenant, char *address) {
+    tenancy_shop_init(s, tenant);
+    s->web.replicas = 1;
+    s->web.ports = s->ports;
+    s->web.n_ports = 1;
+    s->port.published = 8080;
+    s->port.host_ip = address;
+}
+
+static void test_a_port_is_anothers_however_its_address_is_written(void **state) {
+    static const struct {
+        char *has, *wants;
+        int code;
+    } cases[] = {{"0.0.0.0", "192.0.2.1", -EADDRINUSE},
+                 {"192.0.2.1", "0.0.0.0", -EADDRINUSE},
+                 {"::", "2001:db8::1", -EADDRINUSE},
+                 {"2001:db8::1", "2001:DB8:0::1", -EADDRINUSE},
+                 {"192.0.2.1", "192.0.2.2", 0}};
+    struct shop s;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        publish(&s, "", cases[i].has);
+        assert_string_equal(tenancy_up(*state, &s).text, "");
+        publish(&s, "acme", cases[i].wants);
+        assert_int_equal(tenancy_up(*state, &s).code, cases[i].code);
+    }
+}
+
+/* As `docker create` does it. */
+static struct err create(struct fixture *f, struct shop *s, bool start) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    r.request = tenancy_request(f);
+    r.app = &s->app;
+    r.tenant = s->app.tenant;
+    r.create = s->app.ports_at_run = true;
+    r.start = start;
+    return ask(f, ORLOP__ENTRY__WHAT_APP_APPLY, &r);
+}
+
+static void test_strangers_take_no_turns_with_a_port(void **state) {
+    struct fixture *f = *state;
+    struct shop s, own;
+    publish(&s, "", "");
+    publish(&own, "acme", "");
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    assert_int_equal(create(f, &own, true).code, -EADDRINUSE);
+    own.port.published = s.port.published = 8081;
+    assert_string_equal(create(f, &own, false).text, "");
+    assert_int_equal(tenancy_up(f, &s).code, -EADDRINUSE);
+    own.app.name = own.network.name = "next"; /* its own containers do */
+    assert_string_equal(tenancy_up(f, &own).text, "");
+    own.app.name = own.network.name = "third";
+    assert_string_equal(create(f, &own, false).text, "");
+}
+
+/* The one-off S, which has ended. It counts for no quota, and its ports are free. */
+static struct task *run_to_its_end(struct fixture *f, struct shop *s) {
+    struct task *t;
+    assert_string_equal(run(f, s).text, "");
+    struct service *svc = state_service(&f->state, "acme@shop", "once");
+    assert_int_equal(state__add_task(&f->state, svc, "1.99.1", 1, svc->oneoff, &t), 0);
+    t->status.state = ORLOP__TASK_STATE__COMPLETE;
+    t->want = ORLOP__WANT__WANT_RUN;
+    assert_true(rule_over(t));
+    return t;
+}
+
+static void test_a_oneoff_is_not_started_by_anothers_name(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    Orlop__OneOff of;
+    Orlop__AppLifeRequest r = ORLOP__APP_LIFE_REQUEST__INIT;
+    char *name = "shop-web-1";
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    make_oneoff(&s, &of);
+    s.web.container_name = name;
+    const struct task *t = run_to_its_end(f, &s);
+    tenancy_run_task(f, "acme@shop", 1);
+    r.request = tenancy_request(f);
+    r.app = "acme@shop";
+    r.verb = ORLOP__LIFE_VERB__LIFE_START;
+    r.names = &name;
+    r.n_names = 1;
+    assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_LIFE, &r).text, "");
+    assert_true(rule_over(t));
+}
+
+static void test_a_oneoff_does_not_follow_whose_namespace_it_had(void **state) {
+    struct fixture *f = *state;
+    struct shop s, once;
+    struct node *before;
+    Orlop__OneOff of;
+    Orlop__Dependency on = ORLOP__DEPENDENCY__INIT, *list[] = {&on};
+    Orlop__Service *both[] = {&once.web, &s.web};
+    tenancy_shop_init(&s, "acme");
+    tenancy_shop_init(&once, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    make_oneoff(&once, &of);
+    once.web.pid_of = on.service = "web";
+    on.condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+    once.web.depends_on = list;
+    once.web.n_depends_on = 1;
+    once.app.services = both;
+    once.app.n_services = 2;
+    struct task *t = run_to_its_end(f, &once);
+    assert_int_equal(state__add_node(&f->state, "before", &before), 0);
+    state__place(t, before, false);
+    tenancy_run_task(f, "acme@shop", 1)->status.attempt = 1;
+    assert_true(rule_over(t));
+}
+
+/* --- the pools ------------------------------------------------------------------------------- */
+
+/* The shop with another network each time, until that is refused: how often it was not. */
+static size_t rename_network(struct fixture *f, bool held) {
+    char name[32], full[48];
+    for (size_t n = 0; n < net_pools(&f->state).subnets; n++) {
+        struct shop s;
+        Orlop__OneOff of;
+        Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+        Orlop__AppRunRequest once = ORLOP__APP_RUN_REQUEST__INIT;
+        Orlop__Entry e = ORLOP__ENTRY__INIT;
+        tenancy_shop_init(&s, "acme");
+        snprintf(s.network.name = name, sizeof name, "n%zu", n);
+        r.request = tenancy_request(f);
+        r.app = &s.app;
+        r.tenant = "acme";
+        e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY; /* as one of several on their way */
+        e.app_apply = &r;
+        if (tenancy_apply_one(f, &e).code == -EDQUOT) return n;
+        if (!held) continue;
+        make_oneoff(&s, &of);
+        s.web.name = s.web.container_name = name;
+        snprintf(once.service = full, sizeof full, "acme@%s", name);
+        once.request = tenancy_request(f);
+        once.app = &s.app;
+        assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_RUN, &once).text, "");
+    }
+    return SIZE_MAX;
+}
+
+static void use_small_pools(struct fixture *f) {
+    assert_int_equal(pools_parse("10.80.0.0/14", "10.96.0.0/22", &f->state.pools, NULL), 0);
+}
+
+static void test_networks_that_were_renamed_count_while_they_rest(void **state) {
+    struct fixture *f = *state;
+    struct state copy;
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    use_small_pools(f);
+    assert_int_equal(rename_network(f, false), 32);
+    state_init(&copy); /* all schedulers count the same */
+    assert_int_equal(snapshot_encode(&f->state, &data, &len), 0);
+    assert_int_equal(snapshot_decode(&copy, data, len, &(struct err){0}), 0);
+    assert_int_equal(net_resting(&copy, "acme").subnets, 31);
+    state_fini(&copy);
+}
+
+static void test_networks_that_oneoffs_hold_count(void **state) {
+    use_small_pools(*state);
+    assert_int_equal(rename_network(*state, true), 32);
+}
+
+static void test_services_that_were_renamed_count_while_they_rest(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    char name[32];
+    size_t n = 0;
+    use_small_pools(f);
+    tenancy_shop_init(&s, "acme");
+    s.remove_orphans = true;
+    do snprintf(s.web.name = name, sizeof name, "s%zu", n);
+    while (tenancy_up(f, &s).code == 0 && ++n < 200);
+    assert_int_equal(n, 127);
+}
+
+/* --- going back ------------------------------------------------------------------------------ */
+
+/* One replica as S says serves. Then REPLICAS small ones fail. */
+static const struct service *fail_small(struct fixture *f, struct shop *s, uint32_t replicas) {
+    s->web.replicas = 1;
+    assert_string_equal(tenancy_up(f, s).text, "");
+    const struct service *svc = tenancy_run_task(f, "acme@shop", 1)->service;
+    tenancy_shop_init(s, "acme");
+    s->web.replicas = replicas;
+    s->resources.memory_limit_bytes = 1 << 20;
+    fail_update(f, s, "no room");
+    return svc;
+}
+
+enum large { MEMORY, VOLUMES, WORDS };
+
+/* Four such replicas are within acme's limits, and 200 are not. */
+static void make_large(struct fixture *f, struct shop *s, enum large what) {
+    static char word[64 << 10], *command[] = {word};
+    Orlop__Tenant t = tenancy_tenant("acme");
+    tenancy_shop_init(s, "acme");
+    if (what == MEMORY) t.memory_bytes = 512 << 20;
+    if (what == VOLUMES) t.volumes = 8;
+    if (what == VOLUMES) s->volume.name = "data-{{.Task.Slot}}";
+    memset(word, 'x', sizeof word - 1);
+    s->web.command = command;
+    s->web.n_command = what == WORDS;
+    assert_int_equal(tenancy_set(f, t, false).code, 0);
+}
+
+static void test_a_service_goes_back_within_the_quotas(void **state) {
+    struct shop s;
+    for (enum large what = MEMORY; what <= WORDS; what++) {
+        make_large(*state, &s, what);
+        const struct service *svc = fail_small(*state, &s, 200);
+        assert_null(svc->update.good);
+        assert_non_null(strstr(svc->update.reason, "; it cannot go back: "));
+        tenancy_teardown(state);
+        setup(state);
+    }
+}
+
+static void test_what_has_gone_back_is_scaled_as_it_is(void **state) {
+    struct shop s;
+    for (enum large what = MEMORY; what <= WORDS; what++) {
+        make_large(*state, &s, what);
+        assert_non_null(fail_small(*state, &s, 2)->update.good);
+        assert_string_equal(tenancy_scale(*state, "acme@shop", 4).text, "");
+        assert_int_equal(tenancy_scale(*state, "acme@shop", 200).code, -EDQUOT);
+        tenancy_teardown(state);
+        setup(state);
+    }
+}
+
 /* --- what it costs --------------------------------------------------------------------------- */
 
 static void test_runs_by_hand_have_a_share_of_the_memory(void **state) {
@@ -331,6 +565,15 @@ int main(void) {
         T(test_a_network_that_is_joined_late_outlives_its_app),
         T(test_a_retired_one_goes_with_its_last_user),
         T(test_a_change_in_place_gives_up_the_address_of_before),
+        T(test_a_port_is_anothers_however_its_address_is_written),
+        T(test_strangers_take_no_turns_with_a_port),
+        T(test_a_oneoff_is_not_started_by_anothers_name),
+        T(test_a_oneoff_does_not_follow_whose_namespace_it_had),
+        T(test_networks_that_were_renamed_count_while_they_rest),
+        T(test_networks_that_oneoffs_hold_count),
+        T(test_services_that_were_renamed_count_while_they_rest),
+        T(test_a_service_goes_back_within_the_quotas),
+        T(test_what_has_gone_back_is_scaled_as_it_is),
         T(test_runs_by_hand_have_a_share_of_the_memory),
         T(test_constraints_are_few_and_short),
         T(test_dependencies_are_few),
