@@ -151,7 +151,7 @@ static void survey_slot(struct work *w, struct slot *x, const struct task *newes
     for (const struct task *t = newest->older; t; t = t->older) {
         x->held = x->held || rule_blocks(t);
         if (!x->beside && rule_lives(t)) x->beside = t;
-        w->older_drain |= t->want == ORLOP__WANT__WANT_DRAIN;
+        x->older_drain |= t->want == ORLOP__WANT__WANT_DRAIN;
     }
     x->idle = !x->beside && rule_serving(newest) && rule_settled(newest);
     w->doubled += x->beside && rule_lives(newest) && newest->slot <= w->replicas;
@@ -185,10 +185,10 @@ static int survey(struct work *w) {
 
 /* Those that have a newer one in their slot already; the newest ones are looked at by slot. */
 static void finish_older(struct work *w) {
-    list_each (it, &w->svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (t != w->slots[t->slot].newest && t->want == ORLOP__WANT__WANT_DRAIN && !rule_final(t))
-            finish_drain(w->p, t);
+    for (uint32_t slot = 0; slot <= w->last_slot; slot++) {
+        const struct slot *x = &w->slots[slot];
+        for (const struct task *t = x->older_drain ? x->newest->older : NULL; t; t = t->older)
+            if (t->want == ORLOP__WANT__WANT_DRAIN && !rule_final(t)) finish_drain(w->p, t);
     }
 }
 
@@ -196,7 +196,7 @@ static void look(struct work *w, bool may_leave) {
     const struct spec_service *wanted = rule_wanted(w->svc);
     if (wanted) w->gate = gate_check(w->p->s, w->svc, wanted, NULL);
     if (wanted && plan__update_step(w)) return; /* the rest follows from what that changes */
-    if (w->older_drain) finish_older(w);
+    finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
         const struct slot *x = &w->slots[slot];
         if (rule_wishes(&w->wish, slot)) continue;

@@ -160,9 +160,9 @@ static void no_place(struct work *w, const char *why) {
 /* What is to follow T, which serves, goes where there is room for it. */
 static void replace(struct work *w, const struct task *t, const struct task *newest,
                     struct tally *n, uint64_t most) {
-    struct err why = {0};
     bool both = update_can_overlap(t, NULL);
     if (both ? w->doubled >= most : n->away >= most) return;
+    struct err why = {0};
     switch (plan__room(w->p, t, w->nowhere ? NULL : &why)) {
     case ROOM_BESIDE:
         w->doubled++;

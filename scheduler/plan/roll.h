@@ -14,10 +14,11 @@
 struct slot {
     const struct task *newest;
     const struct task
-        *beside; /* an older one that still lives: it serves until the newest stands */
-    bool idle;   /* the newest one is alone, serves, and is as and where it is wanted */
-    bool made;   /* it is empty, and an entry for many has it */
-    bool held;   /* an older task still holds something that the newest needs */
+        *beside;      /* an older one that still lives: it serves until the newest stands */
+    bool idle;        /* the newest one is alone, serves, and is as and where it is wanted */
+    bool made;        /* it is empty, and an entry for many has it */
+    bool older_drain; /* a task drains that is not the newest */
+    bool held;        /* an older task still holds something that the newest needs */
 };
 
 /* One service under way through the planner. */
@@ -29,7 +30,6 @@ struct work {
     uint32_t last_slot;
     struct slot *slots; /* 1 .. last_slot */
     uint64_t doubled;   /* slots with two tasks that live, or are about to */
-    bool older_drain;   /* some task drains that is not the newest of its slot */
     bool stuck;         /* one could not be placed: so it is for all of this spec */
     bool nowhere;       /* no node could have one of its successors, and somebody was told why */
     enum gate gate;

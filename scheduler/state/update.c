@@ -227,27 +227,26 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
         snprintf(ret, UPDATE_REASON_MAX, "%s failed", name);
 }
 
-/* An update does not wait for them: they are replaced when their node is back. */
-static void count_away(const struct service *svc, struct slots *away, struct update_count *ret) {
-    for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
-        const struct task *t = state_newest(svc, slot);
-        if (!t || !rule_lives(t) || !t->node || t->node->up || !rule_wants(svc, slot)) continue;
-        slots_add(away, t->slot);
-        ret->away += !spec_is_global(t->def); /* rule_active has not counted those */
-    }
+/* An update does not wait for it: it is replaced when its node is back. */
+static bool is_away(const struct task *t) {
+    return !t->newer && rule_lives(t) && t->node && !t->node->up;
 }
 
 void update_count(const struct state *s, const struct service *svc, int64_t now_ms, bool waits,
                   struct update_count *ret) {
-    struct slots seen = {0}, done = {0}; /* done: with failed ones, or away */
+    struct slots seen = {0}, outdated = {0}, done = {0}; /* done: with failed ones, or away */
     *ret = (struct update_count){.wake_ms = INT64_MAX};
     const struct wish wish = rule_wish(svc);
-    count_away(svc, &done, ret);
     for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) { /* newest first */
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_wishes(&wish, t->slot) || t->want != ORLOP__WANT__WANT_RUN || !rule_current(t) ||
-            !slots_add(&seen, t->slot))
-            continue;
+        if (t->want != ORLOP__WANT__WANT_RUN || !rule_wishes(&wish, t->slot)) continue;
+        if (is_away(t)) {
+            slots_add(&done, t->slot);
+            ret->away += !spec_is_global(t->def); /* rule_active has not counted those */
+        }
+        bool current = rule_current(t);
+        if (!current && rule_lives(t)) slots_add(&outdated, t->slot);
+        if (!current || !slots_add(&seen, t->slot)) continue;
         if (update_stands(t, now_ms, &ret->wake_ms)) {
             ret->standing++;
         } else if (fails(s, t, now_ms, waits, &ret->wake_ms)) {
@@ -255,12 +254,8 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
             slots_add(&done, t->slot);
         }
     }
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        ret->left = rule_lives(t) && rule_wishes(&wish, t->slot) && !rule_current(t) &&
-                    !slots_has(&done, t->slot);
-        if (ret->left) break;
-    }
+    for (uint32_t slot = 1; slot < svc->n_slots && slot <= SLOTS_MAX && !ret->left; slot++)
+        ret->left = slots_has(&outdated, slot) && !slots_has(&done, slot);
 }
 
 void update_has_no_place(const struct service *svc, const char *why, struct update_count *c) {
