@@ -105,6 +105,8 @@ const char *tail_say(struct tail *t, int32_t wait_status) {
     for (char *p = text; (p = strchr(p, '\n'));) *p = ' '; /* it is shown in one line */
     if (str_is_utf8(text, (size_t) (t->text + t->n - text))) return text;
     for (char *p = text; p < t->text + t->n; p++)
-        if ((unsigned char) *p < ' ' || (unsigned char) *p >= 127) *p = '?';
+        if (!*p) *p = '?';
+    str_make_printable(text, "");
+    t->n = (size_t) (text - t->text) + strlen(text);
     return text;
 }

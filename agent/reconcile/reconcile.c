@@ -24,9 +24,8 @@ void rec__act(struct rec *r, enum rec_action_kind kind, struct task *t, int arg)
 
 /* For each text of a status: the scheduler refuses a message with one that is no UTF-8, and this node's session with it. */
 static void make_tellable(char *text) {
-    if (str_is_utf8(text, strlen(text))) return;
-    for (char *p = text; *p; p++) /* a path of any bytes, or a character that was cut */
-        if ((unsigned char) *p >= 0x80) *p = '?';
+    /* A path of any bytes, or a character that was cut: the whole ones around it stay. */
+    if (!str_is_utf8(text, strlen(text))) str_make_printable(text, "\n\t");
 }
 
 void rec__say(struct task *t, const char *fmt, ...) {
