@@ -26,6 +26,8 @@
 #include "told.h"
 
 enum { LINES_MAX = 200, DEPTH_MAX = 32, LOGS_MAX = 8, LIMIT_MS = 600000 };
+/* Of one service: replicas in a row that have the same trouble, and lines about replicas. */
+enum { ALIKE_MAX = 5, REPLICA_LINES_MAX = 40 };
 
 struct why {
     struct describe d;
@@ -39,13 +41,16 @@ struct why {
 };
 
 static void say(struct why *w, char *line) {
-    if (line && w->n < LINES_MAX) w->lines[w->n++] = line;
+    static char more[] = "there is more: `orlop why SERVICE` tells it of one service";
+    if (!line || w->n == LINES_MAX) return;
+    w->lines[w->n] = w->n == LINES_MAX - 1 ? more : line;
+    w->n++;
 }
 
 /* The line said last is about an end whose cause the program itself may have told. */
 static void add_log(struct why *w, const struct task *t, int64_t ended_unix_ms) {
     Orlop__WhyLog *m = w->n && w->n_logs < LOGS_MAX ? arena_alloc(&w->d.arena, sizeof *m) : NULL;
-    if (!m || !ended_unix_ms) return;
+    if (!m || !ended_unix_ms || w->n == LINES_MAX) return;
     orlop__why_log__init(m);
     m->line = (uint32_t) w->n - 1;
     m->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
@@ -208,24 +213,43 @@ static void explain_rest(struct why *w, const struct service *svc) {
         (void) explain_stopped(w, svc, slot);
 }
 
-static void explain_own(struct why *w, const struct service *svc) {
-    Orlop__ServiceStatus *st = describe_service(&w->d, svc, false);
-    if (!st) return;
-    explain_rest(w, svc);
+/* A thousand replicas that lack the same must not crowd out what is said after them. */
+static void explain_replicas(struct why *w, const struct service *svc) {
+    struct err last = {0};
+    size_t first = w->n;
+    unsigned alike = 0, untold = 0;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         struct err trouble;
         char name[STATE_NAME_MAX];
         if (rule_newest(w->d.s, svc, t->slot) != t || !rule_current(t) || !rule_wants(svc, t->slot))
             continue;
+        bool has_room = w->n - first < REPLICA_LINES_MAX;
         describe_trouble(&w->d, t, &trouble);
-        if (trouble.code && t->status.state != ORLOP__TASK_STATE__PENDING) explain_task(w, t);
-        if (trouble.code && t->status.state == ORLOP__TASK_STATE__PENDING &&
-            gate_check(w->d.s, svc, t->def, NULL) == GATE_OPEN)
+        if (!trouble.code && has_room) {
+            explain_preempted(w, t, state_task_name(t, name));
+            explain_restarts(w, t, name);
+        }
+        if (!trouble.code || (t->status.state == ORLOP__TASK_STATE__PENDING &&
+                              gate_check(w->d.s, svc, t->def, NULL) != GATE_OPEN))
+            continue;
+        alike = str_eq(trouble.text, last.text) ? alike + 1 : 1;
+        last = trouble;
+        if (has_room && alike <= ALIKE_MAX)
             explain_task(w, t);
-        if (!trouble.code) explain_preempted(w, t, state_task_name(t, name));
-        if (!trouble.code) explain_restarts(w, t, name);
+        else
+            untold++;
     }
+    if (untold)
+        say(w, describe_printf(&w->d, "%s: and %u more; `orlop ps -a %s` lists them", svc->name,
+                               untold, svc->name));
+}
+
+static void explain_own(struct why *w, const struct service *svc) {
+    Orlop__ServiceStatus *st = describe_service(&w->d, svc, false);
+    if (!st) return;
+    explain_rest(w, svc);
+    explain_replicas(w, svc);
     if (st->outdated) explain_outdated(w, svc, st->outdated);
     if (*st->update_text) say(w, describe_printf(&w->d, "%s: %s", svc->name, st->update_text));
     if (!st->settled || *st->update_text) w->healthy = false;
