@@ -9,10 +9,13 @@
 #include "cli/link/open.h"
 #include "cli/screen/ask.h"
 #include "proto/identity/age.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 
 enum { CHUNK = 256 << 10, FILE_MAX = 513 << 20, KEYS_FILE_MAX = 64 << 10 };
+enum { NODES_MS = 15000, POLL_MS = 200 };
 
 static const struct usage usage = {
     .line = "restore [OPTIONS] FILE",
@@ -50,6 +53,33 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
 
 static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed};
 
+/* Nodes that count as up, and have not told yet what they run. 0, too, when nobody says it. */
+static size_t count_unheard(struct client *c) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct arena a;
+    void *answer;
+    size_t n = 0;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
+                   &answer, NULL) == 0) {
+        const Orlop__NodeListAnswer *list = answer;
+        for (size_t i = 0; i < list->n_nodes; i++)
+            n += str_eq(list->nodes[i]->state, "up") && !list->nodes[i]->connected;
+    }
+    arena_fini(&a);
+    return n;
+}
+
+/* A restore ends every node's session. The next command is to find each of them back, or down. */
+static void wait_for_nodes(struct client *c) {
+    int64_t deadline = clock_mono_ms() + NODES_MS;
+    size_t n;
+    while ((n = count_unheard(c)) && clock_mono_ms() < deadline) (void) client_wait(c, POLL_MS);
+    if (n)
+        fprintf(stderr, "orlop: %zu node%s not been heard since the restore\n", n,
+                n == 1 ? " has" : "s have");
+}
+
 static int upload(struct client *c, struct upload *u, bool force) {
     Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
     struct bus_stream *s;
@@ -59,6 +89,7 @@ static int upload(struct client *c, struct upload *u, bool force) {
     pump(u, s);
     while (!u->over) client_turn(c);
     if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
+    wait_for_nodes(c);
     puts("restored: containers start as there is room for them; 'orlop ps' shows them");
     return EXIT_OK;
 }

@@ -106,6 +106,8 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
         waiting_of(d, t, ret);
     } else if (t->node && !t->node->up) {
         trouble_of_node(d, t, ret);
+    } else if (t->node && told_of_backup(t)) {
+        err_say(ret, -EAGAIN, "its node %s has not been heard since the restore", t->node->name);
     } else if (rule_paused(t)) {
         err_say(ret, -EAGAIN, "it is paused: `orlop unpause %s` lets it go on", t->service->name);
     } else if (st->state == ORLOP__TASK_STATE__RUNNING) {
@@ -230,25 +232,26 @@ static bool hopeless(const struct task *t, int64_t now_ms) {
 static void count(struct census *c, const struct describe *d, const struct task *t) {
     const struct task_status *st = &t->status;
     bool newest = is_newest(d->s, t), loops = told_loops(t, d->now_ms);
-    if (st->state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up) c->running++;
+    bool known = !told_of_backup(t), ready = known && !loops && rule_ready(t);
+    if (st->state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up && known) c->running++;
     bool wanted = rule_current(t) || rule_is_left(t), ended = told_ended(t);
     bool counts = wanted && (newest || !rule_final(t)) && !is_surplus(t);
     if (counts && ended && t->want == ORLOP__WANT__WANT_RUN && slots_add(&c->served, t->slot))
         c->ended++;
-    if (counts && !ended && !loops && rule_ready(t) && slots_add(&c->served, t->slot)) c->ready++;
+    if (counts && !ended && ready && slots_add(&c->served, t->slot)) c->ready++;
     if (counts && rule_serving(t) && st->n_silent_ports) c->silent = t;
     if (wanted && newest) c->restarts += st->restarts;
     if (!wanted && !rule_out(t)) {
         c->outdated++;
-        c->older_ready += rule_serving(t);
+        c->older_ready += known && rule_serving(t);
     }
     if (!rule_out(t) && (t->want != ORLOP__WANT__WANT_RUN || is_surplus(t))) c->under_way++;
     c->unplaced |= st->state == ORLOP__TASK_STATE__PENDING;
     bool last =
         rule_newest(d->s, t->service, t->slot) == t; /* also when the one before it goes on */
-    bool fails = last && hopeless(t, d->now_ms);
+    bool fails = last && known && hopeless(t, d->now_ms);
     c->hopeless |= fails;
-    if (last && (loops || !rule_ready(t)) && t->want == ORLOP__WANT__WANT_RUN &&
+    if (last && !ready && t->want == ORLOP__WANT__WANT_RUN &&
         (!c->troubled || fails || st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY))
         c->troubled = t;
 }

@@ -37,9 +37,17 @@ bool told_down(const struct node *n, int64_t now_ms, char ret[static TOLD_TEXT_M
     return true;
 }
 
+bool told_of_backup(const struct task *t) {
+    const struct state *s = t->service->app->state;
+    return s->restored && t->node && !rule_final(t) && t->node->synced_inc != s->inc;
+}
+
 bool told_unknown(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
     *ret = 0;
-    return t->node && !rule_final(t) && told_down(t->node, now_ms, ret);
+    if (t->node && !rule_final(t) && told_down(t->node, now_ms, ret)) return true;
+    if (!t->node || !told_of_backup(t)) return false;
+    snprintf(ret, TOLD_TEXT_MAX, "%s has not been heard since the restore", t->node->name);
+    return true;
 }
 
 bool told_ended(const struct task *t) {

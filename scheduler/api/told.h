@@ -20,7 +20,9 @@ enum {
 
 /* "node2 is down since 8 s" */
 bool told_down(const struct node *n, int64_t now_ms, char ret[static TOLD_TEXT_MAX]);
-/* Its node is not heard, so nobody knows how it is: the same. */
+/* A backup was restored, and its node has not told since what it runs: its status is the backup's. */
+bool told_of_backup(const struct task *t);
+/* That, or its node is not heard, so nobody knows how it is: the same. */
 bool told_unknown(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]);
 
 /* Its program has ended with 0, and nobody wanted it to end: it does not run, which is no failure of its own. */
