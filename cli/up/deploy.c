@@ -12,6 +12,7 @@ enum {
     HOLD_MS = 30000,
     LINGER_MS = 500,  /* for what starts and fails at once */
     LISTEN_MS = 3000, /* for what publishes a port and does not listen there yet */
+    SHAKY_MS = 3000,  /* for what has just failed, and was started again */
     POLL_MS = 200,    /* a scheduler that holds no answers, one of before an upgrade */
 };
 
@@ -142,8 +143,19 @@ static void show_service(struct progress *p, const struct deploy *d,
                   s->settled && s->ended ? "run" : "ready", older, *detail ? ": " : "", detail);
 }
 
+/* A replica runs, but not for long, and its attempt before has failed. By its node's clock. */
+static bool is_shaky(const Orlop__ServiceStatus *s) {
+    for (size_t i = 0; i < s->n_tasks; i++) {
+        const Orlop__TaskStatus *st = s->tasks[i]->status;
+        if (s->tasks[i]->current && st && st->state == ORLOP__TASK_STATE__RUNNING && st->failures &&
+            st->started_unix_ms > clock_unix_ms() - SHAKY_MS)
+            return true;
+    }
+    return false;
+}
+
 struct tally {
-    unsigned all, settled, failed, silent;
+    unsigned all, settled, failed, silent, shaky;
 };
 
 static struct tally show(struct progress *p, const struct deploy *d,
@@ -155,6 +167,7 @@ static struct tally show(struct progress *p, const struct deploy *d,
         t.settled += a->services[i]->settled ? 1 : 0;
         t.failed += has_failed(d, a->services[i]) ? 1 : 0;
         t.silent += a->services[i]->silent ? 1 : 0;
+        t.shaky += is_shaky(a->services[i]) ? 1 : 0;
     }
     progress_title(p, "%s: %u of %u services ready", d->app, t.settled, t.all);
     for (size_t i = 0; i < a->n_services; i++)
@@ -262,7 +275,7 @@ static int wait_until_ready(struct client *c, const struct deploy *d, struct pro
 }
 
 /* All was ready: does it stay so, without a break? Longer while a port that somebody is about to ask does
- * not answer. -1: it does not, look again. */
+ * not answer, and for what has just failed. -1: it does not, look again. */
 static int linger(struct client *c, const struct deploy *d, struct progress *p,
                   struct deploy_seen *seen) {
     int64_t begin = clock_mono_ms(), end = begin + LINGER_MS;
@@ -273,7 +286,7 @@ static int linger(struct client *c, const struct deploy *d, struct progress *p,
         arena_init(&arena, CLIENT_ARENA_MAX);
         int r = look(c, d, p, seen, end, &arena, &a, &t);
         bool ready = !r && t.settled == t.all;
-        if (ready) end = begin + (t.silent ? LISTEN_MS : LINGER_MS);
+        if (ready) end = begin + (t.silent ? LISTEN_MS : t.shaky ? SHAKY_MS : LINGER_MS);
         bool over = !ready || clock_mono_ms() >= end;
         if (ready && over) say_notes(d, a);
         arena_fini(&arena);

@@ -142,6 +142,20 @@ static bool has_failed(const Orlop__ServiceStatus *s) {
            s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
 }
 
+/* Where an update has failed, its own containers: what the old ones print while they serve is no cause. */
+static void name_failed(const Orlop__ServiceStatus *s, struct strv *ret) {
+    enum { TASKS_MAX = 8 };
+    if (s->failed || !s->good_revision) {
+        ensure(strv_add(ret, s->service) == 0);
+        return;
+    }
+    for (size_t i = s->n_tasks, n = 0; i-- && n < TASKS_MAX;) { /* the newest are last */
+        if (s->tasks[i]->revision <= s->good_revision) continue;
+        ensure(strv_add(ret, s->tasks[i]->task) == 0);
+        n++;
+    }
+}
+
 /* Of services that have failed: why often stands in what they have printed since BEGIN. */
 static void show_last_lines(struct cli *cli, struct client *c, const Orlop__App *app,
                             const struct strv *started, int64_t begin) {
@@ -159,7 +173,7 @@ static void show_last_lines(struct cli *cli, struct client *c, const Orlop__App 
         for (size_t i = 0; i < now->n_services; i++)
             if (has_failed(now->services[i]) && now->services[i]->n_tasks &&
                 strv_has(started, now->services[i]->service))
-                ensure(strv_add(&failed, now->services[i]->service) == 0);
+                name_failed(now->services[i], &failed);
     }
     q.app = app->name;
     q.services = failed.v;

@@ -15,6 +15,12 @@ services:
   elsewhere: {image: busybox, command: ["nc", "-ll", "-p", "80", "-e", "cat"], ports: ["127.0.0.1::8080"]}
   here: {image: busybox, command: ["nc", "-ll", "-p", "80", "-e", "cat"], ports: ["127.0.0.1::80"]}
   over: {image: busybox, command: ["true"]}
+  crowd: {image: busybox, deploy: {replicas: 300, placement: {constraints: [node.labels.no == such]}}}
+  sick:
+    image: busybox
+    command: [sleep, inf]
+    stop_signal: SIGKILL
+    healthcheck: {test: [CMD-SHELL, 'printf "нет связи \377"; exit 1'], interval: 100ms, retries: 1}
 YAML
 why() { orlop why "$1" | grep -E "$2"; }
 row() { orlop ps -a "$1" | grep -E "$2"; }
@@ -49,6 +55,55 @@ expect_match "inspect, by name" '"Running": true' "$(orlop inspect t-here-1)"
 
 expect_code 0 orlop up over
 wait_until 30 why over '^over: ended with 0, 0 of 1 run$' || fail "why over: $(orlop why over)"
+
+# One byte that is no text spoils no other.
+expect_code 6 orlop up sick
+expect_match "the health check's own words" "its health check fails: нет связи [?]" "$out"
+
+# Many that lack the same do not crowd out what follows.
+expect_code 6 orlop up crowd
+expect_code 0 orlop why
+expect_match "the rest is counted" "^crowd: and 295 more" "$out"
+expect_match "and then" "^crowd: 0 of 300 replicas are ready" "$out"
+expect_code 0 orlop scale crowd=0
+
+# Its first attempt fails at once, the others only when `up` has looked for half a second.
+cat >shaky.yaml <<'YAML'
+name: shaky
+services:
+  web: {image: busybox, command: [sh, -c, "test -e /again && sleep 0.8; touch /again; exit 5"], restart: always}
+YAML
+orlop -f shaky.yaml up -d >/dev/null || fail "up -d"
+again() { orlop -p shaky why | grep -q restarted; }
+wait_until 30 again || fail "it is not started again: $(orlop -p shaky why)"
+expect_code 6 orlop -f shaky.yaml up --wait
+expect_code 0 orlop -p shaky down -t 0
+
+# The last lines are those of the update that has failed, not of what serves on.
+talker() { printf 'name: talk\nservices: {web: {image: busybox, command: [sh, -c, "%s"], stop_signal: SIGKILL}}\n' "$1" >talk.yaml; }
+talker 'while :; do echo served; sleep 0.05; done'
+expect_code 0 orlop -f talk.yaml up
+talker 'sleep 0.2; echo no such table; exit 1'
+expect_code 6 orlop -f talk.yaml up
+expect "the last lines" "no such table" "$(sed -n 's/^talk-web-1 *| //p' <<<"$out" | sort -u)"
+
+# Of a backup's containers nothing is known until their node has spoken, and `restore` waits for that.
+expect_code 0 orlop backup backup
+expect_code 0 orlop restore --force backup
+expect_code 0 orlop -p talk exec web true
+expect_code 0 orlop -p talk down
+agent=$(holder agent)
+kill -STOP "$agent"
+orlop restore --force backup >restored 2>&1 &
+restore=$!
+listed() { orlop -p talk ps -a >listed && grep -q talk-web-1 listed; }
+wait_until 30 listed
+out=$(orlop -p talk why 2>&1)
+kill -CONT "$agent"
+expect_match "ps, before the node has spoken" "talk-web-1 .* Unknown: " "$(cat listed)"
+expect_match "why, before the node has spoken" "^web: 0 of 1 replicas are ready$" "$out"
+wait $restore || fail "restore: $(cat restored)"
+expect_code 0 orlop -p talk down
 
 # What runs, and needs what has gone since: which one, and why.
 cat >needs.yaml <<'YAML'
