@@ -149,7 +149,7 @@ static int times(struct simulation *m, const Orlop__SimTimes *t, struct arena *a
     if (!to || !q.services) return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
         const struct spec_service *def = &app->spec->services[i];
-        if (spec_is_global(def) || def->once) continue;
+        if (spec_is_global(def) || def->once || def->def->schedule || def->def->autoscale) continue;
         uint64_t replicas = (def->def->replicas * t->thousandths + 999) / 1000;
         orlop__scale_to__init(&to[i]);
         to[i].service = arena_strdup(a, def->def->name);

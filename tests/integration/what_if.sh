@@ -30,6 +30,14 @@ expect_code 0 orlop sim 'nodes 2 cpus=1' up 'scale shop web=9' 'nodes 1' 'scale 
 expect "another node takes it" "nodes 1 1 0 0 10 0 3 of 3 22% 0%" "$(row 4)"
 expect "half, rounded up" "scale shop x0.5 0 4 0 6" "$(row 5 | cut -d ' ' -f 1-7)"
 expect "all has gone" "down shop 0 6 0 0 0 0 of 3 0% 0%" "$(row 6)"
+cat >periodic.yaml <<'YAML'
+services:
+  web: {image: busybox}
+  job: {image: busybox, x-orlop: {schedule: "@daily"}}
+  auto: {image: busybox, x-orlop: {scale: {max: 9, cpu: 50%}}}
+YAML
+expect_code 0 orlop sim --nodes 1 'up periodic.yaml as p' 'scale p x3'
+expect_match "a factor is for what can be scaled" "^scale p x3 2 0 0 4 " "$(tr -s ' ' <<<"$out")"
 
 # A rack dies: what has its data there stays away, all else goes on in the others. A node is drained.
 racks=('nodes 6 cpus=2 rack=r{3}' "up $PWD/compose.yaml as one")
