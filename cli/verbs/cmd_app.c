@@ -30,6 +30,7 @@ static int app_ls(struct cli *cli, int argc, char **argv) {
     const struct list_verb verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__APP_LIST,
+        .sorted = true,
         .request = &q.base,
         .answer = &orlop__app_list_answer__descriptor,
         .fields = fields,

@@ -208,6 +208,7 @@ static int network_ls(struct cli *cli, int argc, char **argv) {
     const struct list_verb verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__NETWORK_LIST,
+        .sorted = true,
         .request = &q.base,
         .answer = &orlop__network_list_answer__descriptor,
         .fields = fields,

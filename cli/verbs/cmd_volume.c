@@ -61,6 +61,7 @@ static int volume_ls(struct cli *cli, int argc, char **argv) {
     const struct list_verb verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__VOLUME_LIST,
+        .sorted = true,
         .request = &q.base,
         .answer = &orlop__volume_list_answer__descriptor,
         .fields = fields,

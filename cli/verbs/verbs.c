@@ -3,6 +3,7 @@
 
 #include <regex.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/link/open.h"
@@ -110,6 +111,10 @@ static json_t *filter(const struct rows *rows, const char *key, const struct fil
     return kept;
 }
 
+static int by_name(const void *a, const void *b) {
+    return strcmp(name_of(*(ProtobufCMessage *const *) a), name_of(*(ProtobufCMessage *const *) b));
+}
+
 static int print_list(const struct list_verb *verb, const struct list_options *o,
                       const ProtobufCMessage *answer) {
     ProtobufCMessage **items;
@@ -120,6 +125,7 @@ static int print_list(const struct list_verb *verb, const struct list_options *o
                               .format = o->format,
                               .only = o->quiet ? key : NULL,
                               .several = verb->several && verb->several(answer)};
+    if (verb->sorted && n) qsort(items, n, sizeof *items, by_name);
     json_t *list = render_json_list(n, items);
     if (verb->spread && (o->quiet || !rows_is_json(o->format))) list = verb->spread(list);
     if (o->filters.n) list = filter(&rows, key, &o->filters, list);

@@ -21,6 +21,7 @@ struct list_verb {
     const ProtobufCMessageDescriptor *answer; /* its first field is the list */
     const struct field *fields;               /* rows.h; a row is an item as JSON */
     const char *key;                          /* the field that -q prints; NULL: Name */
+    bool sorted;                              /* by the items' `name`; else as they come */
     bool (*several)(const void *answer);      /* rows.several; NULL: never */
     json_t *(*spread)(
         json_t *list); /* what is a row to people when it is not an item; takes LIST */

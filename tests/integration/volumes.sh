@@ -154,6 +154,9 @@ expect_code 0 orlop volume prune -a -f
 expect "prune: not what an app names" "" "$out"
 expect_code 0 three down -v
 expect_match "left by down -v" "^hand$" "$(orlop volume ls -q)"
+for v in o3 o1 o5 o2 o4; do orlop volume create $v >/dev/null || fail "volume create $v"; done
+expect "by name" "o1 o2 o3 o4 o5" "$(orlop volume ls -q -f 'name=^o[1-5]$' | xargs)"
+expect_code 0 orlop volume rm o1 o2 o3 o4 o5
 sed -i 's/external: true, name: hand}, there: .*/name: hand}, there: }/' c3/compose.yaml # as if it were the app's own
 expect_code 0 orlop volume rm there
 expect_code 0 three up
