@@ -30,9 +30,9 @@
  *          what may do everything by its docker.sock keeps to these; a tenant has few jobs, and changes nothing in place that runs
  *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
  *          services have schedules, or scale by themselves
- *          one-offs do not come back with an app whose removal is taken back
  *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
+ *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -77,6 +77,7 @@ enum {
     RULES_LARGE_NETWORKS = 7,
     RULES_NETWORKS_GROW = 7,
     RULES_MANY_NODES = 7,
+    RULES_RETURNING_TELLS = 7,
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_NEWEST = RULES_RENAME,
 };

@@ -69,9 +69,12 @@ bool rule_abandoned(const struct task *t);
 static inline bool rule_forgotten(const struct task *t) {
     return t->lost || t->status.state == ORLOP__TASK_STATE__ORPHANED;
 }
-/* Nothing follows from it any more: ended, or told to on a node that is down. */
+/* Nothing follows from it any more: ended, or told to on a node that is down. One that returns has reported, and will tell its
+ * end: it could not of a task that is orphaned before it has heard of it. */
 static inline bool rule_out(const struct task *t) {
-    return rule_final(t) || (t->want == ORLOP__WANT__WANT_STOP && t->node && !t->node->up);
+    if (rule_final(t)) return true;
+    if (t->want != ORLOP__WANT__WANT_STOP || !t->node || t->node->up) return false;
+    return !t->node->returning_idx || !rules_are(t->service, RULES_RETURNING_TELLS);
 }
 /* People have frozen the attempt that runs. */
 bool rule_paused(const struct task *t);
