@@ -19,6 +19,7 @@
 #include "scheduler/state/order.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/tenants.h"
+#include "told.h"
 #include "write.h"
 
 /* What the log does not ask again. */
@@ -165,7 +166,8 @@ static Orlop__AppSummary *summary(struct describe *d, const struct app *a) {
         m->tasks_wanted += rule_replicas(svc);
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
-            if (t->status.state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up)
+            if (t->status.state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up &&
+                !told_of_backup(t))
                 m->tasks_running++;
         }
     }

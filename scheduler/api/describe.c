@@ -424,14 +424,18 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
 
 const char *describe_app_state(struct describe *d, const struct app *a) {
     if (a->removing) return "removing";
-    bool settled = true;
+    bool settled = true, rests = false, works = false;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        if (((const struct service *) value)->oneoff) continue;
-        const Orlop__ServiceStatus *st = describe_service(d, value, false);
+        const struct service *svc = value;
+        if (svc->oneoff) continue;
+        const Orlop__ServiceStatus *st = describe_service(d, svc, false);
         if (!st) return "unknown";
         if (st->failed) return "degraded";
         settled &= st->settled;
+        rests |= svc->n_resting || svc->job.stopped;
+        works |= st->running || (!str_empty(st->schedule) && !svc->job.stopped);
     }
-    return settled ? "running" : "deploying";
+    if (!settled) return "deploying";
+    return rests && !works ? "stopped" : "running";
 }

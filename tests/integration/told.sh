@@ -99,8 +99,10 @@ restore=$!
 listed() { orlop -p talk ps -a >listed && grep -q talk-web-1 listed; }
 wait_until 30 listed
 out=$(orlop -p talk why 2>&1)
+running=$(orlop app ls -f 'name=^talk$' --format json | sed -n 's/.*"tasks_running": \([0-9]*\).*/\1/p')
 kill -CONT "$agent"
 expect_match "ps, before the node has spoken" "talk-web-1 .* Unknown: " "$(cat listed)"
+expect "app ls, before the node has spoken" 0 "$running"
 expect_match "why, before the node has spoken" "^web: 0 of 1 replicas are ready$" "$out"
 wait $restore || fail "restore: $(cat restored)"
 expect_code 0 orlop -p talk down
@@ -208,4 +210,10 @@ wait_until 30 alone || fail "the update does not end: $(orlop ps -p v)"
 touch enough
 wait $client
 expect "what a client hears during an update" "old new " "$(uniq heard | tr '\n' ' ')"
+
+state() { orlop app ls -f 'name=^v$' --format '{{.State}}'; }
+is() { [ "$(state)" = "$1" ]; }
+wait_until 30 is running || fail "an app that runs is $(state)"
+expect_code 0 orlop -p v stop
+wait_until 30 is stopped || fail "an app that was stopped is $(state)"
 node_stop
