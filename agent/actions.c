@@ -479,6 +479,7 @@ static void start(struct agent *a, struct task *t) {
 static void send_signal(struct agent *a, struct task *t, int signal) {
     const struct prepared *p = t->parts.prepared;
     if (t->state == TASK_STOPPING) actions__watch_sockets(t);
+    if (!signal && t->st) signal = t->st->orders.stop_signal;
     if (!signal) signal = p ? p->merged.stop_signal : SIGTERM;
     sent("signal", t, klink_signal(a->klink, t->id, t->boot, t->attempt, signal));
 }

@@ -57,19 +57,33 @@ static int cut_unrouted(struct job *j, int proc) {
     return cut(j, j->in.networks[i].id, &j->err);
 }
 
-/* The sandbox has a file of ours at PATH, which it cannot write; unless something else is mounted there. */
-static int rewrite(struct job *j, int root, const char *path, const struct buf *text) {
-    char dir[PREPARE_PATH_MAX], name[PREPARE_PATH_MAX + 16];
-    struct stat its, ours;
-    auto_fd int seen = sys_open_in_root(root, path, O_PATH | O_CLOEXEC, 0);
-    if (seen < 0 || fstat(seen, &its) < 0 || buf_error(text)) return 0;
+static bool is_same(const struct stat *a, const struct stat *b) {
+    return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* ITS is what the sandbox has at PATH. False: that is no file of ours. */
+static bool find_ours(const struct job *j, const char *path, const struct stat *its,
+                      char ret[static PREPARE_PATH_MAX + 16]) {
+    char dir[PREPARE_PATH_MAX];
+    struct stat ours;
+    prepare_etc_file(j->in.paths, j->in.task->task, path, ret);
+    if (lstat(ret, &ours) == 0 && is_same(&ours, its)) return true;
     prepare_private_dir(j->in.paths, j->sandbox, dir);
     for (unsigned i = 0;; i++) {
-        snprintf(name, sizeof name, "%s/%u", dir, i);
-        if (lstat(name, &ours) < 0) return 0;
-        if (ours.st_dev == its.st_dev && ours.st_ino == its.st_ino) break;
+        snprintf(ret, PREPARE_PATH_MAX + 16, "%s/%u", dir, i);
+        if (lstat(ret, &ours) < 0) return false;
+        if (is_same(&ours, its)) return true;
     }
-    auto_fd int fd = open(name, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+/* The sandbox has a file of ours at PATH, unless something else is mounted there. It may hold a lease of it. */
+static int rewrite(struct job *j, int root, const char *path, const struct buf *text) {
+    char name[PREPARE_PATH_MAX + 16];
+    struct stat its;
+    auto_fd int seen = sys_open_in_root(root, path, O_PATH | O_CLOEXEC, 0);
+    if (seen < 0 || fstat(seen, &its) < 0 || buf_error(text) || !find_ours(j, path, &its, name))
+        return 0;
+    auto_fd int fd = open(name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int r = fd < 0 ? -errno : fd_write_all(fd, text->data, text->len);
     if (r == 0 && ftruncate(fd, (off_t) text->len) < 0) r = -errno;
     return r < 0 ? err_set(&j->err, r, "write its %s", path) : 0;

@@ -30,6 +30,7 @@
  *          what may do everything by its docker.sock keeps to these; a tenant has few jobs, and changes nothing in place that runs
  *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
  *          services have schedules, or scale by themselves
+ *          a stop may name its signal
  *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
  *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
@@ -57,6 +58,7 @@ enum {
     RULES_JOINS_ANY = 7,
     RULES_PERIODIC = 7,
     RULES_RENAME = 7,
+    RULES_STOP_SIGNAL = 7,
     RULES_TOKENS_END = 7,
     RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
     RULES_VOLUMES_ON_NODES = 7,

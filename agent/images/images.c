@@ -14,7 +14,7 @@ struct job {
     struct images_call call;
     uint32_t method;
     char *name;
-    bool force, imported, without_values, foreign; /* foreign: a tenant asks */
+    bool force, name_alone, imported, without_values, foreign; /* foreign: a tenant asks */
 
     struct image_info info, *list;
     size_t n;
@@ -176,6 +176,8 @@ static int run(struct images_call *call) {
     struct job *j = container_of(call, struct job, call);
     struct image_store *s = call->owner->store;
     if (j->method == ORLOP__METHOD__IMAGE_LIST) return image_list(s, &j->list, &j->n, &call->err);
+    if (j->method == ORLOP__METHOD__IMAGE_REMOVE && j->name_alone)
+        return image_untag(s, j->name, &j->removed, &call->err);
     if (j->method == ORLOP__METHOD__IMAGE_REMOVE)
         return image_remove(s, j->name, &call->in_use, j->force, &j->removed, &call->err);
     return inspect(j, j->method == ORLOP__METHOD__IMAGE_INSPECT);
@@ -192,6 +194,7 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     }
     j->method = method;
     j->force = ref && ref->force;
+    j->name_alone = ref && ref->name_alone;
     j->imported = ref && ref->imported;
     j->without_values = ref && ref->without_values;
     j->foreign = ref && *ref->tenant;

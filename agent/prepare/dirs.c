@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -16,6 +17,14 @@
 const char *prepare_task_dir(const struct paths *p, const char *id,
                              char buf[static PREPARE_PATH_MAX]) {
     snprintf(buf, PREPARE_PATH_MAX, "%s/tasks/%s", p->state, id);
+    return buf;
+}
+
+const char *prepare_etc_file(const struct paths *p, const char *task, const char *target,
+                             char buf[static PREPARE_PATH_MAX + 16]) {
+    char dir[PREPARE_PATH_MAX];
+    snprintf(buf, PREPARE_PATH_MAX + 16, "%s%s", prepare_task_dir(p, task, dir),
+             target + strlen("/etc"));
     return buf;
 }
 

@@ -28,6 +28,9 @@ must_use int prepare_inherit(const struct paths *p, const char *part, const char
 
 const char *prepare_task_dir(const struct paths *p, const char *id,
                              char buf[static PREPARE_PATH_MAX]);
+/* Where TARGET, "/etc/hosts" or such, lies for a container that may write it. */
+const char *prepare_etc_file(const struct paths *p, const char *task, const char *target,
+                             char buf[static PREPARE_PATH_MAX + 16]);
 const char *prepare_private_dir(const struct paths *p, const char *sandbox,
                                 char buf[static PREPARE_PATH_MAX]);
 

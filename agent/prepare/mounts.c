@@ -489,8 +489,29 @@ static int add_contents(struct mounts *m, Orlop__ContentUse *const *uses, size_t
     return r;
 }
 
+/* Who may fill the disk by its root may do so by a file of /etc, too. Nobody may fill the tmpfs of all. */
+static bool may_write_etc(const struct mounts *m) {
+    const Orlop__Service *s = m->in->task->spec;
+    return !m->vm && !s->read_only && !tenant_len(m->in->task->app) &&
+           !(s->resources && s->resources->root_bytes);
+}
+
+/* Anew for each attempt. */
+static int write_on_disk(const char *path, const struct buf *b) {
+    if (unlink(path) < 0 && errno != ENOENT) return -errno;
+    auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    return fd < 0 || fchmod(fd, 0644) < 0 ? -errno : fd_write_all(fd, b->data, b->len);
+}
+
+/* On a full disk it is read-only, as for the others. */
 static int add_text(struct mounts *m, const char *target, const struct buf *b, struct err *err) {
+    char path[PREPARE_PATH_MAX + 16];
+    const struct prepare_bind writable = {
+        .source = prepare_etc_file(m->in->paths, m->in->task->task, target, path),
+        .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC};
     if (buf_error(b) < 0) return err_set(err, buf_error(b), "text of %s", target);
+    if (may_write_etc(m) && !has_target(m, target) && write_on_disk(path, b) == 0)
+        return add_bind(m, &writable, target, err);
     struct file f = {b->data, b->len, 0, 0, 0644};
     return add_file(m, target, &f, err);
 }

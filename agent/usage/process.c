@@ -22,10 +22,12 @@ bool process_parse_stat(const char *text, struct process_stat *ret) {
     const char *end = strrchr(text, ')');
     *ret = (struct process_stat){0};
     uint64_t user, system;
-    if (!end || sscanf(end + 1,
-                       " %*c %d %*d %*d %d %*d %*u %*u %*u %*u %*u %" SCNu64 " %" SCNu64
-                       " %*d %*d %*d %*d %*d %*d %" SCNu64,
-                       &ret->parent, &ret->terminal, &user, &system, &ret->start_ticks) != 5)
+    if (!end ||
+        sscanf(end + 1,
+               " %c %d %*d %d %d %*d %*u %*u %*u %*u %*u %" SCNu64 " %" SCNu64
+               " %*d %*d %*d %*d %d %*d %" SCNu64 " %" SCNu64 " %" SCNu64,
+               &ret->state, &ret->parent, &ret->session, &ret->terminal, &user, &system,
+               &ret->threads, &ret->start_ticks, &ret->virtual_bytes, &ret->resident_pages) != 10)
         return false;
     ret->cpu_ticks = user + system;
     return true;
@@ -140,6 +142,20 @@ static char *terminal_name(struct arena *a, int number) {
     return arena_strdup(a, text);
 }
 
+static char *state_of(struct arena *a, int pid, const struct process_stat *stat) {
+    char text[4];
+    snprintf(text, sizeof text, "%c%s%s", stat->state, stat->session == pid ? "s" : "",
+             stat->threads > 1 ? "l" : "");
+    return arena_strdup(a, text);
+}
+
+static void describe_memory(Orlop__Process *p, const struct process_stat *stat) {
+    const long all = sysconf(_SC_PHYS_PAGES);
+    p->virtual_bytes = stat->virtual_bytes;
+    p->resident_bytes = stat->resident_pages * (uint64_t) sysconf(_SC_PAGESIZE);
+    if (all > 0) p->memory_permille = (uint32_t) (stat->resident_pages * 1000 / (uint64_t) all);
+}
+
 Orlop__Process *process_describe(struct arena *a, int pid, const char *passwd,
                                  int64_t boot_unix_ms) {
     struct process_stat stat;
@@ -159,5 +175,7 @@ Orlop__Process *process_describe(struct arena *a, int pid, const char *passwd,
     p->user = arena_strdup(a, user);
     p->terminal = terminal_name(a, stat.terminal);
     p->command = read_command(a, dir);
-    return p->user && p->terminal && p->command ? p : NULL;
+    p->state = state_of(a, pid, &stat);
+    describe_memory(p, &stat);
+    return p->user && p->terminal && p->command && p->state ? p : NULL;
 }

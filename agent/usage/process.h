@@ -14,8 +14,10 @@
 enum { PROCESS_COMMAND_MAX = 4096 };
 
 struct process_stat {
-    int parent, terminal; /* of the kernel's numbers; 0: none */
-    uint64_t cpu_ticks, start_ticks;
+    char state;
+    int parent, session, terminal; /* of the kernel's numbers; 0: none */
+    int threads;
+    uint64_t cpu_ticks, start_ticks, virtual_bytes, resident_pages;
 };
 
 /* /proc/PID/stat. False: it is none. */

@@ -108,10 +108,12 @@ static void add_target(const char *target, struct strv *args) {
 void build_call_build(const struct compose_build *b, const struct build_places *p,
                       struct strv *args, struct strv *env) {
     /* The capabilities complete Docker's set. The limits: raised without the right to, they end the build. */
-    static const char *const always[] = {
-        "build",     "--isolation", "oci",       "--network",      "host",      "--pull=never",
-        "--layers",  "--force-rm",  "--format",  "docker",         "--cap-add", "CAP_MKNOD",
-        "--cap-add", "CAP_NET_RAW", "--cap-add", "CAP_AUDIT_WRITE"};
+    static const char *const always[] = {"build",     "--isolation",    "oci",
+                                         "--network", "host",           "--pull=never",
+                                         "--layers",  "--force-rm",     "--identity-label=false",
+                                         "--format",  "docker",         "--cap-add",
+                                         "CAP_MKNOD", "--cap-add",      "CAP_NET_RAW",
+                                         "--cap-add", "CAP_AUDIT_WRITE"};
     build_call_store(p, args);
     for (size_t i = 0; i < array_len(always); i++) add(args, always[i]);
     add_pair(args, "--ulimit", "nofile=%llu:%llu", (unsigned long long) p->files_max,

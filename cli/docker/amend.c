@@ -131,6 +131,7 @@ int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint,
         else
             create_add_pair(&s->external_links, &s->n_external_links, link->key, link->value, a);
     }
+    docker_keep_options(s, made->networks[0]->key, endpoint, a);
     name_links(s, a);
     return 0;
 }
@@ -147,7 +148,18 @@ int docker_amend_disconnect(Orlop__App *app, const char *network, struct arena *
     for (size_t i = 0; i < s->n_networks; i++)
         if (!str_eq(s->networks[i]->network, (*at)->key)) s->networks[n++] = s->networks[i];
     s->n_networks = n;
+    docker_keep_options(s, (*at)->key, NULL, a);
     *at = app->networks[--app->n_networks];
     if (!n) s->network_mode = need(arena_strdup(a, "none"));
     return 0;
+}
+
+int docker_amend_unlink(Orlop__App *app, const char *alias, struct err *err) {
+    Orlop__Service *s = app->services[0];
+    for (size_t i = 0; i < s->n_external_links; i++) {
+        if (!str_eq(s->external_links[i]->key, alias)) continue;
+        s->external_links[i] = s->external_links[--s->n_external_links];
+        return 0;
+    }
+    return err_say(err, -ENOENT, "container %s has no link %.64s", s->container_name, alias);
 }

@@ -20,5 +20,6 @@ must_use int docker_amend_connect(Orlop__App *app, const char *network, json_t *
                                   struct arena *a, struct err *err);
 must_use int docker_amend_disconnect(Orlop__App *app, const char *network, struct arena *a,
                                      struct err *err);
+must_use int docker_amend_unlink(Orlop__App *app, const char *alias, struct err *err);
 
 #endif

@@ -14,9 +14,9 @@ static const struct shape login[] = {
     {"username password auth email serveraddress identitytoken", SHAPE_TEXT, NULL}, {0}};
 static const struct shape each_login = {"", SHAPE_OBJECT, login};
 
-/* No container of a step stays, whatever `rm` and `forcerm` say; `q` and `version` are the worker's. */
+/* No container of a step stays, whatever `rm` and `forcerm` say; `q`, `version` and `cachefrom` are the worker's. */
 const struct shape docker_build_shape[] = {
-    {"t extrahosts", SHAPE_TEXTS, NULL},
+    {"t extrahosts cachefrom", SHAPE_TEXTS, NULL},
     {"dockerfile target networkmode platform version", SHAPE_TEXT, NULL},
     {"nocache pull q rm forcerm prune", SHAPE_FLAG, NULL},
     {"shmsize", SHAPE_COUNT, NULL},
@@ -69,11 +69,15 @@ static int add_parameter(json_t *to, const char *name, const char *text, struct 
 }
 
 static int check_wish(const json_t *wish, struct err *err) {
-    const char *version = shape_text(wish, "version"), *file = shape_text(wish, "dockerfile");
+    const char *version = shape_text(wish, "version"), *file = shape_text(wish, "dockerfile"),
+               *platform = shape_text(wish, "platform");
     auto_free char *parts = need(mem_printf("/%s/", file));
     if (*version && !str_eq(version, "1"))
         return err_say(err, -EINVAL,
                        "version: Buildah builds here, not BuildKit; set DOCKER_BUILDKIT=0");
+    if (*platform && !str_starts(platform, "linux"))
+        return err_say(err, -EINVAL, "invalid platform '%.64s': it is linux/ARCHITECTURE",
+                       platform);
     if (*file == '/' || strstr(parts, "/../"))
         return err_say(err, -EINVAL, "dockerfile: it has to be within the context");
     return 0;

@@ -7,6 +7,7 @@
 #include "create.h"
 #include "create_parts.h"
 #include "inspect.h"
+#include "labels.h"
 #include "proto/defaults.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
@@ -34,11 +35,18 @@ static void flags(json_t *to, const Orlop__Service *s, bool of_host) {
 static json_t *health(const Orlop__Healthcheck *h) {
     if (!h) return need(json_null());
     json_t *test = need(h->disable ? json_pack("[s]", "NONE") : docker_texts(h->test, h->n_test));
-    return need(json_pack(
-        "{s:o, s:I, s:I, s:I, s:I, s:i}", "Test", test, "Interval",
-        (json_int_t) h->interval_ms * 1000000, "Timeout", (json_int_t) h->timeout_ms * 1000000,
-        "StartPeriod", (json_int_t) h->start_period_ms * 1000000, "StartInterval",
-        (json_int_t) h->start_interval_ms * 1000000, "Retries", (int) h->retries));
+    json_t *j = need(json_pack("{s:o}", "Test", test));
+    const struct {
+        const char *name;
+        uint64_t value;
+    } numbers[] = {{"Interval", h->interval_ms * 1000000},
+                   {"Timeout", h->timeout_ms * 1000000},
+                   {"StartPeriod", h->start_period_ms * 1000000},
+                   {"StartInterval", h->start_interval_ms * 1000000},
+                   {"Retries", h->retries}};
+    for (size_t i = 0; i < array_len(numbers); i++)
+        if (numbers[i].value) create_set(j, numbers[i].name, number(numbers[i].value));
+    return j;
 }
 
 static json_t *unnamed_volumes(const Orlop__Service *s) {

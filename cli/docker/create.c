@@ -75,18 +75,15 @@ static const struct field {
     {"CgroupParent", "cgroup_parent", NULL, NULL, false},
     {"Runtime", "runtime", NULL, "runc", false},
     {"Isolation", NULL, NULL, "default", false},
-    {"VolumeDriver", NULL, NULL, "local", false},
     {"ConsoleSize", NULL, create_nothing, NULL, false},     /* the client tells it again */
     {"ContainerIDFile", NULL, create_nothing, NULL, false}, /* which the client writes */
 };
 
-const struct docker_word docker_words[] = {{"AttachStdin", "stdin", false},
-                                           {"AttachStdout", "stdout", false},
-                                           {"AttachStderr", "stderr", false},
-                                           {"StdinOnce", "once", false},
-                                           {"AutoRemove", "remove", true},
-                                           {"PublishAllPorts", "publish", true},
-                                           {NULL, NULL, false}};
+const struct docker_word docker_words[] = {
+    {"AttachStdin", "stdin", false},       {"AttachStdout", "stdout", false},
+    {"AttachStderr", "stderr", false},     {"StdinOnce", "once", false},
+    {"NetworkDisabled", "offline", false}, {"AutoRemove", "remove", true},
+    {"PublishAllPorts", "publish", true},  {NULL, NULL, false}};
 
 /* Keys that several fields make. */
 static const char *const parts[][2] = {{"ports", "HostConfig.PortBindings"},
@@ -197,6 +194,44 @@ static void add_labels(json_t *config, json_t *image) {
     create_set(config, "Labels", labels);
 }
 
+static void warn_of(json_t *warnings, const json_t *in, const char *member) {
+    if (!create_is_default(json_object_get(in, member)))
+        create_push(warnings, json_sprintf("%s has no effect with Orlop", member));
+}
+
+/* What is only shown again. None of it would keep anybody out. */
+static void note_idle(Orlop__Service *s, const json_t *config, json_t *warnings, struct arena *a) {
+    json_t *unset = need(json_array()), *each;
+    const char *key;
+    size_t i;
+    warn_of(warnings, json_object_get(config, "HostConfig"), "CpusetMems");
+    warn_of(warnings, json_object_get(config, "HostConfig"), "KernelMemory");
+    json_array_foreach(json_object_get(config, "Env"), i, each) {
+        if (!strchr(json_string_value(each), '=')) create_push(unset, json_incref(each));
+    }
+    docker_set_note(s, DOCKER_NOTE_UNSET, unset, a);
+    json_object_foreach(
+        json_object_get(json_object_get(config, "NetworkingConfig"), "EndpointsConfig"), key,
+        each) {
+        warn_of(warnings, each, "DriverOpts");
+        docker_keep_options(s, str_eq(key, "default") ? CREATE_BRIDGE : key, each, a);
+    }
+}
+
+/* Those of Docker's own that Orlop lacks are a Compose file's to speak of. */
+static int check_drivers(const json_t *host, const json_t *file, struct err *err) {
+    const char *volumes = shape_text(host, "VolumeDriver"),
+               *logs = shape_text(json_object_get(host, "LogConfig"), "Type");
+    if (*volumes && !str_eq(volumes, "local") && json_object_size(json_object_get(file, "volumes")))
+        return err_say(err, -EINVAL,
+                       "HostConfig.VolumeDriver: only \"local\" is supported by Orlop");
+    if (*logs &&
+        !value_has_word("json-file,local,none,syslog,journald,gelf,fluentd,awslogs,splunk,gcplogs",
+                        logs))
+        return err_say(err, -EINVAL, "logger: no log driver named '%.64s' is registered", logs);
+    return 0;
+}
+
 /* FILE's one service. */
 static int fill(json_t *file, json_t *config, const struct docker_wish *w, struct err *err) {
     json_t *service = json_object_get(json_object_get(file, "services"), w->container);
@@ -207,6 +242,7 @@ static int fill(json_t *file, json_t *config, const struct docker_wish *w, struc
     if (shape_flag(config, "NetworkDisabled")) create_set(host, "NetworkMode", json_string("none"));
     int r = create_ports(config, host, w->image, service, err);
     if (!r) r = create_mounts(config, host, w, file, service, err);
+    if (!r) r = check_drivers(host, file, err);
     if (!r) r = create_links(host, networking, w->others, service, err);
     if (!r) create_networks(host, networking, file, service);
     if (!r) create_block_devices(host, service);
@@ -227,7 +263,7 @@ int docker_create(const json_t *body, const struct docker_wish *w, struct arena 
     buf_init(&words, 256);
     read_words(config, &words);
     int r = create_find_joined(json_object_get(config, "HostConfig"), w->others, err);
-    json_t *sent = json_deep_copy(json_object_get(config, "HostConfig"));
+    json_t *all = need(json_deep_copy(config)), *sent = json_object_get(all, "HostConfig");
     if (!r) r = fill(file, config, w, err);
     const struct create_file what = {
         .file = file, .app = w->app, .service = w->container, .field_of = field_of};
@@ -236,12 +272,14 @@ int docker_create(const json_t *body, const struct docker_wish *w, struct arena 
         mark(*ret, buf_str(&words), w->now_ms, a);
         create_join((*ret)->services[0], sent, a);
         docker_keep_sent((*ret)->services[0], sent, a);
+        create_link_variables((*ret)->services[0], sent, w->others, a);
+        note_idle((*ret)->services[0], all, warnings, a);
         share_bridge(*ret);
         name_it(*ret);
         r = check_app(*ret, err);
     }
     buf_fini(&words);
-    json_decref(sent);
+    json_decref(all);
     json_decref(file);
     json_decref(config);
     return r;

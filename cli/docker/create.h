@@ -17,7 +17,7 @@
 struct docker_wish {
     const char *container, *app; /* names; CONTAINER is the service's, too */
     json_t *image;               /* its `Config`, for labels, ports and volumes; NULL: not known */
-    /* Containers that the body names (docker_others), by those words: their `Id`, `Name`, `Mounts` and `HostConfig`. */
+    /* Containers that the body names (docker_others), by those words: as `inspect` has them. */
     const json_t *others;
     int64_t now_ms;
 };
@@ -45,6 +45,21 @@ extern const struct docker_word {
 extern const char *const docker_sent_members[]; /* ends with NULL */
 json_t *docker_sent(const Orlop__Service *s);   /* a new reference; NULL: S has none */
 void docker_keep_sent(Orlop__Service *s, const json_t *host, struct arena *a);
+
+/* `Links` as they were SENT, in Docker's words for the container NAME. A new reference. */
+json_t *docker_shown_links(const json_t *sent, const Orlop__Service *s, const char *name);
+
+/* Annotations for `inspect` alone, each JSON. */
+#define DOCKER_NOTE_LINKED                                                                         \
+    DOCKER_MADE ".linked"                      /* so many variables, the last ones, are of links */
+#define DOCKER_NOTE_UNSET DOCKER_MADE ".unset" /* names in `Env` without a value */
+#define DOCKER_NOTE_OPTIONS DOCKER_MADE ".options"             /* a network -> `DriverOpts` */
+json_t *docker_note(const Orlop__Service *s, const char *key); /* a new reference; NULL: none */
+/* VALUE is taken. */
+void docker_set_note(Orlop__Service *s, const char *key, json_t *value, struct arena *a);
+/* ENDPOINT NULL: it has none. */
+void docker_keep_options(Orlop__Service *s, const char *network, const json_t *endpoint,
+                         struct arena *a);
 
 /* A volume that the body gives no name has one of 64 digits, and this label. */
 #define DOCKER_ANONYMOUS "com.docker.volume.anonymous"

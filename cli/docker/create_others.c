@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a container has of others: namespaces, volumes, and names for them. Each is an app of its own, which no key of a
+/* What a container has of others: namespaces and volumes. Each is an app of its own, which no key of a
  * Compose file reaches. */
 #include <errno.h>
 #include <string.h>
@@ -12,8 +12,7 @@
 
 static const char *const modes[] = {"NetworkMode", "PidMode", "IpcMode"};
 
-/* Of "NAME" and "NAME:MORE". */
-static char *first_word(const json_t *text) {
+char *create_first_word(const json_t *text) {
     return need(mem_strndup(json_string_value(text), strcspn(json_string_value(text), ":")));
 }
 
@@ -28,14 +27,14 @@ json_t *docker_others(const json_t *body) {
     }
     for (size_t i = 0; i < array_len(lists); i++)
         json_array_foreach(json_object_get(host, lists[i]), k, each) {
-            auto_free char *name = first_word(each);
+            auto_free char *name = create_first_word(each);
             create_set(all, name, json_null());
         }
     return all;
 }
 
-static int find(const json_t *others, const char *field, const char *name, const json_t **ret,
-                struct err *err) {
+int create_find_other(const json_t *others, const char *field, const char *name, const json_t **ret,
+                      struct err *err) {
     *ret = json_object_get(others, name);
     if (json_is_object(*ret)) return 0;
     return err_say(err, -EINVAL, "HostConfig.%s: No such container: %.200s", field, name);
@@ -48,7 +47,7 @@ int create_find_joined(json_t *host, const json_t *others, struct err *err) {
         const char *name = join_container(shape_text(host, modes[i]));
         const json_t *other;
         if (!name) continue;
-        if (find(others, modes[i], name, &other, err) < 0) return -EINVAL;
+        if (create_find_other(others, modes[i], name, &other, err) < 0) return -EINVAL;
         const char *its = shape_text(json_object_get(other, "HostConfig"), modes[i]);
         create_set(host, modes[i],
                    join_container(its) || str_eq(its, "host")
@@ -96,49 +95,14 @@ int create_borrowed(const json_t *host, const json_t *others, json_t *ret, struc
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(host, "VolumesFrom"), i, each) {
-        auto_free char *name = first_word(each);
+        auto_free char *name = create_first_word(each);
         const char *mode = json_string_value(each) + strlen(name);
         const json_t *other;
         if (*mode && !str_eq(mode, ":ro") && !str_eq(mode, ":rw"))
             return err_say(err, -EINVAL, "HostConfig.VolumesFrom: invalid mode: %.64s", mode + 1);
-        if (find(others, "VolumesFrom", name, &other, err) < 0 ||
+        if (create_find_other(others, "VolumesFrom", name, &other, err) < 0 ||
             borrow(ret, other, str_eq(mode, ":ro"), err) < 0)
             return -EINVAL;
-    }
-    return 0;
-}
-
-/* --- names ------------------------------------------------------------------------------------- */
-
-/* LINK: "db:alias"; as Docker gives it back, "/db:/web/alias". */
-static void add_link(json_t *list, const char *name, const char *link) {
-    const char *alias = strchr(link, ':') ? strchr(link, ':') + 1 : link;
-    if (strrchr(alias, '/')) alias = strrchr(alias, '/') + 1;
-    name += *name == '/';
-    json_t *one = need(json_sprintf("%s:%s", name, alias));
-    size_t i = 0;
-    while (i < json_array_size(list) && !json_equal(json_array_get(list, i), one)) i++;
-    if (i == json_array_size(list)) create_push(list, json_incref(one));
-    json_decref(one);
-}
-
-int create_links(const json_t *host, json_t *networking, const json_t *others, json_t *service,
-                 struct err *err) {
-    json_t *list = need(json_array()), *endpoint, *each;
-    const char *key;
-    size_t i;
-    create_set(service, "external_links", list);
-    json_array_foreach(json_object_get(host, "Links"), i, each) {
-        auto_free char *name = first_word(each);
-        const json_t *other;
-        if (find(others, "Links", name, &other, err) < 0) return -EINVAL;
-        add_link(list, shape_text(other, "Name"), json_string_value(each));
-    }
-    json_object_foreach(json_object_get(networking, "EndpointsConfig"), key, endpoint) {
-        json_array_foreach(json_object_get(endpoint, "Links"), i, each) { /* it may come later */
-            auto_free char *name = first_word(each);
-            add_link(list, name, json_string_value(each));
-        }
     }
     return 0;
 }

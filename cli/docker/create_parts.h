@@ -54,6 +54,13 @@ void create_join(Orlop__Service *s, const json_t *host, struct arena *a);
 /* RET, an object: target -> what `Binds` would say of it. */
 must_use int create_borrowed(const json_t *host, const json_t *others, json_t *ret,
                              struct err *err);
+char *create_first_word(const json_t *text); /* of "NAME" and "NAME:MORE"; the caller's */
+must_use int create_find_other(const json_t *others, const char *field, const char *name,
+                               const json_t **ret, struct err *err);
+
+/* create_links.c */
+void create_link_variables(Orlop__Service *s, const json_t *host, const json_t *others,
+                           struct arena *a);
 must_use int create_links(const json_t *host, json_t *networking, const json_t *others,
                           json_t *service, struct err *err);
 

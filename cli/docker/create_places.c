@@ -160,16 +160,37 @@ static size_t without_slashes(const char *path, size_t n) {
     return n;
 }
 
+/* MOUNT is "SOURCE:TARGET[:OPTIONS]", or an object. */
+static const char *target_of(const json_t *mount, size_t *ret_len) {
+    const char *text = json_string_value(mount),
+               *at = text ? text + strcspn(text, ":") + 1 : shape_text(mount, "target");
+    *ret_len = without_slashes(at, strcspn(at, text ? ":" : ""));
+    return at;
+}
+
 static bool is_target(const json_t *volumes, const char *path) {
-    size_t len = without_slashes(path, strlen(path)), i;
+    size_t len = without_slashes(path, strlen(path)), i, n;
     json_t *each;
     json_array_foreach(volumes, i, each) {
-        const char *text = json_string_value(each),
-                   *at = text ? text + strcspn(text, ":") + 1 : shape_text(each, "target");
-        if (without_slashes(at, strcspn(at, text ? ":" : "")) == len && !strncmp(at, path, len))
-            return true;
+        const char *at = target_of(each, &n);
+        if (n == len && !strncmp(at, path, len)) return true;
     }
     return false;
+}
+
+/* In a Compose file the last one would count. */
+static int check_targets(const json_t *volumes, struct err *err) {
+    json_t *seen = need(json_object()), *each;
+    size_t i, n;
+    int r = 0;
+    json_array_foreach(volumes, i, each) {
+        const char *at = target_of(each, &n);
+        if (json_object_getn(seen, at, n))
+            r = err_say(err, -EINVAL, "Duplicate mount point: %.*s", (int) n, at);
+        ensure(json_object_setn_new_nocheck(seen, at, n, json_true()) == 0);
+    }
+    json_decref(seen);
+    return r;
 }
 
 bool docker_is_anonymous(const Orlop__Volume *v) {
@@ -220,6 +241,7 @@ int create_mounts(json_t *config, json_t *host, const struct docker_wish *w, jso
     json_array_foreach(json_object_get(host, "Mounts"), i, each) {
         add_mount(file, volumes, each);
     }
+    if (!r && w) r = check_targets(volumes, err);
     if (!r && w) r = add_borrowed(host, w->others, file, volumes, err);
     if (json_is_object(of_image)) ensure(json_object_update_missing(unnamed, of_image) == 0);
     json_object_foreach(unnamed, path, each) { /* some clients name each target there */

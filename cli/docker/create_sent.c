@@ -8,18 +8,55 @@
 const char *const docker_sent_members[] = {
     "Binds",      "Mounts",       "Tmpfs",      "VolumesFrom", "Links",       "NanoCpus",
     "CpuQuota",   "CpuPeriod",    "CapAdd",     "CapDrop",     "SecurityOpt", "GroupAdd",
-    "ExtraHosts", "PortBindings", "StorageOpt", "LogConfig",   NULL};
+    "ExtraHosts", "PortBindings", "StorageOpt", "LogConfig",   "IpcMode",     "UsernsMode",
+    "Isolation",  "VolumeDriver", "CpusetMems", NULL};
 
-static Orlop__KeyValue *find(const Orlop__Service *s) {
+static Orlop__KeyValue *find(const Orlop__Service *s, const char *key) {
     for (size_t i = 0; i < s->n_annotations; i++)
-        if (str_eq(s->annotations[i]->key, DOCKER_MADE)) return s->annotations[i];
+        if (str_eq(s->annotations[i]->key, key)) return s->annotations[i];
     return NULL;
+}
+
+json_t *docker_note(const Orlop__Service *s, const char *key) {
+    const Orlop__KeyValue *kept = find(s, key);
+    return kept ? json_loads(kept->value, JSON_DECODE_ANY, NULL) : NULL;
+}
+
+static void keep(Orlop__Service *s, const char *key, json_t *value, struct arena *a) {
+    auto_free char *text = need(json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY));
+    Orlop__KeyValue *before = find(s, key);
+    if (before)
+        before->value = need(arena_strdup(a, text));
+    else
+        create_add_pair(&s->annotations, &s->n_annotations, key, text, a);
+    json_decref(value);
+}
+
+void docker_set_note(Orlop__Service *s, const char *key, json_t *value, struct arena *a) {
+    if (find(s, key) || !create_is_default(need(value)))
+        keep(s, key, value, a);
+    else
+        json_decref(value);
+}
+
+void docker_keep_options(Orlop__Service *s, const char *network, const json_t *endpoint,
+                         struct arena *a) {
+    json_t *all = docker_note(s, DOCKER_NOTE_OPTIONS),
+           *options = json_object_get(endpoint, "DriverOpts");
+    if (!json_is_object(all)) {
+        json_decref(all);
+        all = need(json_object());
+    }
+    if (json_object_size(options))
+        create_set(all, network, json_incref(options));
+    else
+        (void) json_object_del(all, network);
+    docker_set_note(s, DOCKER_NOTE_OPTIONS, all, a);
 }
 
 /* A Compose file may have written it, too. */
 json_t *docker_sent(const Orlop__Service *s) {
-    const Orlop__KeyValue *kept = find(s);
-    json_t *host = kept ? json_loads(kept->value, 0, NULL) : NULL,
+    json_t *host = docker_note(s, DOCKER_MADE),
            *body = host ? need(json_pack("{s:o}", "HostConfig", host)) : NULL,
            *read = body ? shape_read(body, create_shape, NULL) : NULL,
            *ret = json_incref(json_object_get(read, "HostConfig"));
@@ -39,6 +76,7 @@ static json_t *to_keep(const json_t *host) {
         (void) json_object_del(
             json_object_get(json_object_get(each, "VolumeOptions"), "DriverConfig"), "Options");
     }
+    if (str_eq(shape_text(kept, "IpcMode"), "private")) (void) json_object_del(kept, "IpcMode");
     json_t *log = json_object_get(kept, "LogConfig");
     if (log && !*shape_text(log, "Type")) create_set(log, "Type", json_string("json-file"));
     if (log && !json_object_get(log, "Config")) create_set(log, "Config", json_object());
@@ -46,12 +84,5 @@ static json_t *to_keep(const json_t *host) {
 }
 
 void docker_keep_sent(Orlop__Service *s, const json_t *host, struct arena *a) {
-    json_t *kept = to_keep(host);
-    auto_free char *text = need(json_dumps(kept, JSON_COMPACT));
-    Orlop__KeyValue *before = find(s);
-    if (before)
-        before->value = need(arena_strdup(a, text));
-    else
-        create_add_pair(&s->annotations, &s->n_annotations, DOCKER_MADE, text, a);
-    json_decref(kept);
+    keep(s, DOCKER_MADE, to_keep(host), a);
 }

@@ -40,6 +40,7 @@ const struct shape create_endpoint_shape[] = {
     {"IPAMConfig", SHAPE_OBJECT, addresses},
     {"Aliases Links", SHAPE_TEXTS, NULL},
     {"MacAddress", SHAPE_TEXT, NULL},
+    {"DriverOpts", SHAPE_PAIRS, NULL},
     {"NetworkID EndpointID Gateway IPAddress IPPrefixLen IPv6Gateway GlobalIPv6Address "
      "GlobalIPv6PrefixLen DNSNames GwPriority",
      SHAPE_ANY, NULL},
@@ -67,10 +68,10 @@ static const struct shape logging[] = {
 
 static const struct shape host[] = {
     {"NetworkMode PidMode IpcMode UTSMode UsernsMode CgroupnsMode CgroupParent Runtime Isolation "
-     "VolumeDriver CpusetCpus ContainerIDFile",
+     "VolumeDriver CpusetCpus CpusetMems ContainerIDFile",
      SHAPE_TEXT, NULL},
     {"Memory MemoryReservation MemorySwap MemorySwappiness OomScoreAdj NanoCpus CpuShares CpuQuota "
-     "CpuPeriod PidsLimit ShmSize BlkioWeight",
+     "CpuPeriod PidsLimit ShmSize BlkioWeight KernelMemory",
      SHAPE_INTEGER, NULL},
     {"OomKillDisable ReadonlyRootfs Privileged Init AutoRemove PublishAllPorts", SHAPE_FLAG, NULL},
     {"Binds DeviceCgroupRules SecurityOpt GroupAdd Dns DnsOptions DnsSearch ExtraHosts Links "

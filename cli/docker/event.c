@@ -7,10 +7,11 @@
 #include "cli/duration.h"
 #include "cli/link/container.h"
 #include "create_parts.h"
+#include "labels.h"
 #include "network.h"
 #include "runtime/base/mem.h"
 
-enum { KILLED = 9 };
+enum { KILLED = 9, LABELS_BYTES = 4 << 10 };
 
 static const struct kind {
     const char *kind, *action;
@@ -80,17 +81,48 @@ void docker_event_line(const json_t *event, struct buf *out) {
 /* --- Docker's API ------------------------------------------------------------------------------ */
 
 /* MORE is taken. */
-static json_t *message(const Orlop__Event *e, const char *type, const char *action, const char *id,
-                       json_t *more) {
-    json_t *m = need(json_pack("{s:s, s:s, s:{s:s, s:o}, s:s, s:I, s:I}", "Type", type, "Action",
-                               action, "Actor", "ID", id, "Attributes", more, "scope", "local",
-                               "time", (json_int_t) (e->time_unix_ms / 1000), "timeNano",
-                               (json_int_t) e->time_unix_ms * 1000000));
+static json_t *message_at(int64_t unix_ns, const char *type, const char *action, const char *id,
+                          json_t *more) {
+    const char *image = shape_text(more, "image");
+    json_t *m =
+        need(json_pack("{s:s, s:s, s:{s:s, s:o}, s:s, s:I, s:I}", "Type", type, "Action", action,
+                       "Actor", "ID", id, "Attributes", more, "scope", "local", "time",
+                       (json_int_t) (unix_ns / 1000000000), "timeNano", (json_int_t) unix_ns));
     if (!str_eq(type, "container") && !str_eq(type, "image")) return m;
     create_set(m, "status", json_string(action)); /* as before 1.22 */
     create_set(m, "id", json_string(id));
-    if (*e->image) create_set(m, "from", json_string(e->image));
+    if (*image) create_set(m, "from", json_string(image));
     return m;
+}
+
+static json_t *message(const Orlop__Event *e, const char *type, const char *action, const char *id,
+                       json_t *more) {
+    return message_at(e->time_unix_ms * 1000000, type, action, id, more);
+}
+
+json_t *docker_actor(const Orlop__TaskInfo *t) {
+    json_t *more = docker_labels(t), *value;
+    const char *key;
+    size_t bytes = 0;
+    void *next;
+    json_object_foreach_safe(more, next, key, value) {
+        size_t n = strlen(key) + json_string_length(value);
+        if (bytes + n > LABELS_BYTES)
+            (void) json_object_del(more, key);
+        else
+            bytes += n;
+    }
+    create_set(more, "image", json_string(t->image));
+    create_set(more, "name", json_string(t->name));
+    return need(
+        json_pack("{s:s, s:o}", "ID", container_id(t->container, t->task), "Attributes", more));
+}
+
+json_t *docker_actor_message(const json_t *actor, const char *action, json_t *more,
+                             int64_t unix_ns) {
+    if (!more) more = need(json_object());
+    ensure(json_object_update_missing(more, json_object_get(actor, "Attributes")) == 0);
+    return message_at(unix_ns, "container", action, shape_text(actor, "ID"), more);
 }
 
 static json_t *labels_of(const Orlop__Event *e) {

@@ -2,6 +2,7 @@
 #include "id.h"
 
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "runtime/base/str.h"
@@ -15,6 +16,12 @@ char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]) {
     }
     ret[DOCKER_ID_MAX - 1] = '\0';
     return ret;
+}
+
+char *docker_endpoint_id(const char *task, const char *network, char ret[static DOCKER_ID_MAX]) {
+    char both[512];
+    snprintf(both, sizeof both, "%s %s", task, network);
+    return docker_id_of(both, ret);
 }
 
 bool docker_may_be_id(const char *text) {

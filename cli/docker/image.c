@@ -83,7 +83,12 @@ json_t *docker_whole_image(const Orlop__ImageInfo *m) {
            *steps = json_object_get(doc, "history");
     take(image, "Comment", json_array_get(steps, json_array_size(steps) - 1), "comment",
          json_string(""));
-    set(image, "Parent", json_string(""));
+    take(image, "Parent", doc, "parent", json_string(""));
+    take(image, "Container", doc, "container", json_string(""));
+    if (json_object_get(doc, "container_config"))
+        set(image, "ContainerConfig",
+            json_pack("{s:s}", "Image",
+                      shape_text(json_object_get(doc, "container_config"), "Image")));
     set(image, "DockerVersion", json_string(""));
     set(image, "VirtualSize", json_integer((json_int_t) m->size_bytes));
     set(image, "GraphDriver", json_pack("{s:s, s:n}", "Name", "overlay2", "Data"));

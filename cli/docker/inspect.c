@@ -8,7 +8,6 @@
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
 #include "cli/docker/id.h"
-#include "cli/docker/service.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
 #include "cli/screen/render.h"
@@ -61,7 +60,7 @@ static json_t *state(const Orlop__TaskInfo *t) {
     return j;
 }
 
-static const char *protocol(Orlop__Port__Protocol p) {
+const char *docker_protocol(Orlop__Port__Protocol p) {
     return p == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
 }
 
@@ -72,7 +71,7 @@ static json_t *ports(Orlop__Port *const *v, size_t n, uint32_t slot) {
         const Orlop__Port *p = v[i];
         char key[32], number[16];
         if (p->slot && slot && p->slot != slot) continue;
-        snprintf(key, sizeof key, "%u/%s", p->target, protocol(p->protocol));
+        snprintf(key, sizeof key, "%u/%s", p->target, docker_protocol(p->protocol));
         snprintf(number, sizeof number, "%u", p->published);
         json_t *list = json_object_get(all, key);
         if (!json_is_array(list)) {
@@ -96,7 +95,8 @@ json_t *docker_ports(const Orlop__TaskInfo *t) {
 static void add_exposed(json_t *to, const Orlop__Service *s, json_t *value) {
     char key[32];
     for (size_t i = 0; i < s->n_expose; i++) {
-        snprintf(key, sizeof key, "%u/%s", s->expose[i]->port, protocol(s->expose[i]->protocol));
+        snprintf(key, sizeof key, "%u/%s", s->expose[i]->port,
+                 docker_protocol(s->expose[i]->protocol));
         if (!json_object_get(to, key)) ensure(json_object_set(to, key, value) == 0);
     }
     json_decref(value);
@@ -106,7 +106,8 @@ json_t *docker_exposed(const Orlop__Service *s) {
     json_t *all = need(json_object()), *empty = need(json_object());
     char key[32];
     for (size_t i = 0; i < s->n_ports; i++) {
-        snprintf(key, sizeof key, "%u/%s", s->ports[i]->target, protocol(s->ports[i]->protocol));
+        snprintf(key, sizeof key, "%u/%s", s->ports[i]->target,
+                 docker_protocol(s->ports[i]->protocol));
         ensure(json_object_set(all, key, empty) == 0);
     }
     add_exposed(all, s, empty);
@@ -120,22 +121,23 @@ static void set_volume(json_t *mount, const char *key, const struct docker_aroun
         if (str_eq(x->app->volumes[i]->key, key)) name = x->app->volumes[i]->name;
     set(mount, "Driver", json_string("local"));
     if (name) set(mount, "Name", json_string(name));
-    const Orlop__VolumeInfo *v = name && x->index ? docker_index_volume(x->index, name) : NULL;
-    if (v) set(mount, "Source", json_string(v->path));
-    for (size_t i = 0; name && !x->index && x->volumes && i < x->volumes->n_volumes; i++)
+    for (size_t i = 0; name && x->volumes && i < x->volumes->n_volumes; i++)
         if (str_eq(x->volumes->volumes[i]->name, name))
             set(mount, "Source", json_string(x->volumes->volumes[i]->path));
 }
 
-json_t *docker_mounts(const Orlop__Service *s, const struct docker_around *x) {
+const char *docker_mount_type(const Orlop__Mount *m) {
     static const char *const kinds[] = {"", "volume", "bind", "tmpfs", "image"};
+    return (size_t) m->kind < array_len(kinds) ? kinds[m->kind] : "";
+}
+
+static json_t *mounts(const Orlop__Service *s, const struct docker_around *x) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
         bool volume = m->kind == ORLOP__MOUNT__KIND__VOLUME;
         json_t *one =
-            need(json_pack("{s:s, s:s, s:s, s:b}", "Type",
-                           (size_t) m->kind < array_len(kinds) ? kinds[m->kind] : "", "Source",
+            need(json_pack("{s:s, s:s, s:s, s:b}", "Type", docker_mount_type(m), "Source",
                            volume ? "" : m->source, "Destination", m->target, "RW", !m->read_only));
         if (volume) set_volume(one, m->source, x);
         ensure(json_array_append_new(list, one) == 0);
@@ -155,27 +157,6 @@ void docker_add_labels(json_t *to, const char *app, const char *service, unsigne
     set(to, "com.docker.compose.container-number", json_sprintf("%u", slot));
     set(to, "com.docker.compose.project", json_string(app));
     set(to, "com.docker.compose.service", json_string(service));
-}
-
-static json_t *add_swarm_labels(json_t *to, const Orlop__TaskInfo *t) {
-    char id[SWARM_ID_MAX];
-    swarm_service_id(t->app, t->service, id);
-    set(to, "com.docker.swarm.node.id", json_string(t->node));
-    set(to, "com.docker.swarm.service.id", json_string(id));
-    set(to, "com.docker.swarm.service.name", json_string(t->service));
-    set(to, "com.docker.swarm.task.id", json_string(t->task));
-    return to;
-}
-
-/* Docker Compose takes for its own what has a hash: here the revision of the app, which is another one after each change. */
-json_t *docker_labels(const Orlop__TaskInfo *t) {
-    json_t *labels = docker_pairs(t->labels, t->n_labels);
-    if (docker_made(t->service_labels, t->n_service_labels, NULL)) return labels;
-    if (swarm_made(t->service_labels, t->n_service_labels)) return add_swarm_labels(labels, t);
-    docker_add_labels(labels, t->app, t->service, t->slot);
-    set(labels, "com.docker.compose.config-hash", json_sprintf("%u", (unsigned) t->revision));
-    set(labels, "com.docker.compose.oneoff", json_string(t->oneoff ? "True" : "False"));
-    return labels;
 }
 
 int64_t docker_created_ms(const Orlop__TaskInfo *t) {
@@ -220,15 +201,13 @@ static void add_subnet(json_t *to, const struct docker_subnet *s, uint32_t addre
         add_network(to, n->name, str_from_ipv4(address, quad), n->gateway, s->bits, x);
 }
 
-json_t *docker_networks_of(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                           const struct docker_around *x) {
+static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
+                        const struct docker_around *x) {
     json_t *object = need(json_object());
     for (size_t i = 0; i < t->n_addresses; i++) {
         uint32_t address = t->addresses[i]->address;
-        const struct docker_subnet *in = x->index ? docker_index_subnet(x->index, address) : NULL;
         struct docker_subnet one;
-        if (in) add_subnet(object, in, address, x);
-        for (size_t k = 0; !x->index && k < x->n_networks; k++)
+        for (size_t k = 0; k < x->n_networks; k++)
             if (docker_subnet_of(x->networks[k], &one)) add_subnet(object, &one, address, x);
     }
     for (size_t i = 0; x->api && !t->n_addresses && i < s->n_networks; i++)
@@ -246,14 +225,14 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
     json_t *all_ports = docker_ports(t);
     add_exposed(all_ports, s, need(json_null()));
     json_t *network = need(json_pack(
-        "{s:o, s:o, s:s}", "Ports", all_ports, "Networks", docker_networks_of(t, s, around),
-        "IPAddress", t->n_addresses ? str_from_ipv4(t->addresses[0]->address, quad) : ""));
+        "{s:o, s:o, s:s}", "Ports", all_ports, "Networks", networks(t, s, around), "IPAddress",
+        t->n_addresses ? str_from_ipv4(t->addresses[0]->address, quad) : ""));
     return need(json_pack(
         "{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id",
         container_id(t->container, t->task), "Created", docker_stamp(docker_created_ms(t)), "State",
         state(t), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
         t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
-        docker_host_config(t, s, around), "Mounts", docker_mounts(s, around), "Config",
+        docker_host_config(t, s, around), "Mounts", mounts(s, around), "Config",
         docker_config(t, s), "NetworkSettings", network));
 }
 

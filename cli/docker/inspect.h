@@ -18,16 +18,13 @@ struct docker_around {
     const Orlop__VolumeListAnswer *volumes;
     Orlop__NetworkInfo *const *networks;
     size_t n_networks;
-    const struct docker_index *index; /* of both, where many containers are looked at */
     bool api; /* for Docker's API: networks have ids, and are there while it does not run, too */
 };
-/* Parts of a container that lists have, too. */
-json_t *docker_labels(const Orlop__TaskInfo *t);
-json_t *docker_mounts(const Orlop__Service *s, const struct docker_around *around);
+/* Parts of a container. */
+const char *docker_protocol(Orlop__Port__Protocol p);
+const char *docker_mount_type(const Orlop__Mount *m);
 json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
                             const struct docker_around *around);
-json_t *docker_networks_of(const Orlop__TaskInfo *t, const Orlop__Service *s,
-                           const struct docker_around *around);
 json_t *docker_ports(const Orlop__TaskInfo *t); /* that are published */
 json_t *docker_exposed(const Orlop__Service *s);
 json_t *docker_texts(char *const *v, size_t n);

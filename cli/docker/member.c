@@ -7,6 +7,7 @@
 
 #include "cli/cli.h"
 #include "cli/duration.h"
+#include "runtime/base/mem.h"
 
 enum {
     BLOCK = 512,
@@ -81,7 +82,7 @@ json_t *docker_member_stat(const struct docker_member *m, const char *name) {
                           duration_stamp(s * 1000000000, stamp), "linkTarget", m->link));
 }
 
-void docker_member_write(const char *name, uint64_t size, uint8_t ret[static DOCKER_TAR_BLOCK]) {
+static void write_header(const char *name, uint64_t size, uint8_t ret[static BLOCK]) {
     char *text = memset(ret, 0, BLOCK);
     unsigned sum = 0;
     snprintf(text, MODE_AT, "%s", name);
@@ -95,4 +96,28 @@ void docker_member_write(const char *name, uint64_t size, uint8_t ret[static DOC
     snprintf(text + MAGIC_AT, 8, "ustar  ");
     for (size_t i = 0; i < BLOCK; i++) sum += ret[i];
     snprintf(text + SUM_AT, 7, "%06o", sum & 0777777);
+}
+
+void docker_member_begin(struct buf *to, const char *name, uint64_t size) {
+    uint8_t block[BLOCK];
+    write_header(name, size, block);
+    (void) buf_add(to, block, sizeof block);
+}
+
+static void add_zeros(struct buf *to, size_t n) {
+    while (n--) (void) buf_putc(to, 0);
+}
+
+void docker_member_add(struct buf *to, const char *name, json_t *doc) {
+    ensure(doc);
+    auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
+    size_t n = strlen(text);
+    docker_member_begin(to, name, n);
+    (void) buf_add(to, text, n);
+    add_zeros(to, -n % BLOCK);
+    json_decref(doc);
+}
+
+void docker_member_end(struct buf *to, uint64_t size) {
+    add_zeros(to, -size % BLOCK + 2 * BLOCK);
 }

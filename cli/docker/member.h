@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "runtime/base/buf.h"
 #include "runtime/base/err.h"
 
 struct docker_member {
@@ -22,8 +23,10 @@ must_use int docker_member_read(const uint8_t *data, size_t n, struct docker_mem
 /* {"name", "size", "mode", "mtime", "linkTarget"}, with the mode as Go has it. A new reference. */
 json_t *docker_member_stat(const struct docker_member *m, const char *name);
 
-/* The other way: the header of a file of SIZE bytes. NAME has less than 100. */
+/* The other way, to the end of TO. NAME has less than 100 bytes. */
 enum { DOCKER_TAR_BLOCK = 512 };
-void docker_member_write(const char *name, uint64_t size, uint8_t ret[static DOCKER_TAR_BLOCK]);
+void docker_member_begin(struct buf *to, const char *name, uint64_t size); /* a file's header */
+void docker_member_add(struct buf *to, const char *name, json_t *doc); /* all of one; takes DOC */
+void docker_member_end(struct buf *to, uint64_t size); /* of the tar, whose last file had SIZE */
 
 #endif

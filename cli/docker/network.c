@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/link/container.h"
 #include "create.h"
 #include "create_parts.h"
 #include "inspect.h"
@@ -48,17 +49,30 @@ json_t *docker_predefined_network(const char *name) {
 
 /* What its client has said that makes no difference to Orlop. */
 static void add_sent(json_t *to, json_t *addresses, const char *text) {
-    static const struct shape members[] = {{"Driver Scope", SHAPE_TEXT, NULL},
-                                           {"Attachable", SHAPE_FLAG, NULL},
-                                           {"Options AuxiliaryAddresses", SHAPE_PAIRS, NULL},
-                                           {0}};
+    static const struct shape members[] = {
+        {"Driver Scope", SHAPE_TEXT, NULL},
+        {"Attachable", SHAPE_FLAG, NULL},
+        {"Options AuxiliaryAddresses IPAMOptions", SHAPE_PAIRS, NULL},
+        {0}};
     json_t *label = json_loads(text, 0, NULL),
            *sent = label ? shape_read(label, members, NULL) : NULL,
-           *aux = json_object_get(sent, "AuxiliaryAddresses");
+           *aux = json_object_get(sent, "AuxiliaryAddresses"),
+           *ipam = json_object_get(sent, "IPAMOptions");
+    if (ipam) create_set(json_object_get(to, "IPAM"), "Options", json_incref(ipam));
     if (aux) create_set(addresses, "AuxiliaryAddresses", json_incref(aux));
     if (sent) ensure(json_object_update_existing(to, sent) == 0);
     json_decref(sent);
     json_decref(label);
+}
+
+static void finish_containers(json_t *all, const Orlop__NetworkInfo *n) {
+    char id[DOCKER_ID_MAX];
+    for (size_t i = 0; i < n->n_containers; i++) {
+        const Orlop__NetworkContainer *in = n->containers[i];
+        json_t *one = json_object_get(all, container_id(in->container, in->task));
+        create_set(one, "EndpointID", json_string(docker_endpoint_id(in->task, n->name, id)));
+        create_set(one, "IPv6Address", json_string(""));
+    }
 }
 
 json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
@@ -74,6 +88,7 @@ json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
     create_set(j, "Internal", json_boolean(n->internal));
     create_set(j, "Labels", json_incref(labels));
     create_set(j, "Containers", json_incref(json_object_get(own, "Containers")));
+    finish_containers(json_object_get(own, "Containers"), n);
     json_decref(own);
     return j;
 }

@@ -8,7 +8,8 @@
 
 /* Of a row that is Orlop.Process, with its container and service. */
 extern const struct field docker_process_fields[];
-/* As Docker's API has them: titles, and a list of texts for each. A new reference. */
-json_t *docker_processes(const Orlop__TaskUsage *u);
+/* As ps(1) writes them. New references. */
+json_t *docker_process_start(int64_t unix_ms);
+json_t *docker_process_time(uint64_t ms);
 
 #endif

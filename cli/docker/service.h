@@ -16,6 +16,7 @@
 /* Of a service that is made so: a label of it, and the annotation that counts `ForceUpdate`, which replaces its tasks. */
 #define SWARM_MADE "orlop.docker-service"
 #define SWARM_FORCED "orlop.force-update"
+#define SWARM_CREATED SWARM_MADE ".created" /* another label: milliseconds since 1970 */
 #define SWARM_STACK "com.docker.stack.namespace"
 
 enum { SWARM_ID_MAX = 26, SWARM_APP_MAX = 24 };
@@ -33,6 +34,15 @@ must_use int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App 
 /* Do both, as the shape has read them, say the same, but for how many replicas there are? */
 bool swarm_only_scales(const json_t *before, const json_t *after);
 
+/* --- service_sent.c --- */
+
+/* PATH has dots between the names of members. */
+json_t *swarm_get(const json_t *from, const char *path);     /* borrowed; NULL: none */
+void swarm_put(json_t *to, const char *path, json_t *value); /* takes VALUE */
+/* APP's one service, which was made of SPEC, gets the label SWARM_MADE; by which swarm_spec says what was sent. */
+void swarm_keep_sent(Orlop__App *app, const json_t *spec, struct arena *a);
+void swarm_add_sent(json_t *spec, const Orlop__Service *s);
+
 /* --- service_show.c --- */
 
 bool swarm_made(Orlop__KeyValue *const *service_labels, size_t n);
@@ -41,6 +51,7 @@ json_t *swarm_spec(const Orlop__App *app, const Orlop__Service *s);
 
 /* --- service_state.c --- */
 
+int64_t swarm_created_ms(const Orlop__Service *s); /* 0: that is not known */
 /* SPEC is swarm_spec's, of S. NOW: NULL where nothing is known of it. */
 json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop__Service *s,
                       const Orlop__ServiceStatus *now, int64_t updated_unix_ms);

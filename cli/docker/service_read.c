@@ -7,32 +7,13 @@
 #include "create.h"
 #include "create_parts.h"
 #include "proto/check.h"
+#include "proto/value.h"
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 #include "service.h"
 
 #define TASK "TaskTemplate."
 #define CONTAINER "TaskTemplate.ContainerSpec."
-
-/* --- paths with dots in them ------------------------------------------------------------------- */
-
-static json_t *get(const json_t *from, const char *path) {
-    size_t n = strcspn(path, ".");
-    json_t *v = json_object_getn(from, path, n);
-    return v && path[n] ? get(v, path + n + 1) : v;
-}
-
-/* VALUE is taken. */
-static void put(json_t *to, const char *path, json_t *value) {
-    size_t n = strcspn(path, ".");
-    if (!path[n]) {
-        create_set(to, path, value);
-        return;
-    }
-    if (!json_object_getn(to, path, n))
-        ensure(json_object_setn_new(to, path, n, json_object()) == 0);
-    put(json_object_getn(to, path, n), path + n + 1, value);
-}
 
 /* --- values ------------------------------------------------------------------------------------ */
 
@@ -81,8 +62,8 @@ static json_t *preferences(const json_t *list) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        create_push(
-            out, json_pack("{s:s}", "spread", shape_text(get(each, "Spread"), "SpreadDescriptor")));
+        create_push(out, json_pack("{s:s}", "spread",
+                                   shape_text(swarm_get(each, "Spread"), "SpreadDescriptor")));
     }
     return out;
 }
@@ -114,12 +95,12 @@ static json_t *update(const json_t *from) {
                              *const times[][2] = {{"Delay", "delay"}, {"Monitor", "monitor"}};
     json_t *out =
         need(json_pack("{s:I, s:f}", "parallelism", shape_integer(from, "Parallelism"),
-                       "max_failure_ratio", json_number_value(get(from, "MaxFailureRatio"))));
+                       "max_failure_ratio", json_number_value(swarm_get(from, "MaxFailureRatio"))));
     for (size_t i = 0; i < 2; i++) {
         if (*shape_text(from, same[i][0]))
             create_set(out, same[i][1], json_string(shape_text(from, same[i][0])));
         if (shape_integer(from, times[i][0]))
-            create_set(out, times[i][1], duration(get(from, times[i][0])));
+            create_set(out, times[i][1], duration(swarm_get(from, times[i][0])));
     }
     return out;
 }
@@ -211,12 +192,12 @@ static const struct field {
 static int take_fields(const json_t *spec, json_t *service, struct err *err) {
     for (size_t i = 0; i < array_len(fields); i++) {
         const struct field *f = &fields[i];
-        const json_t *v = get(spec, f->from);
+        const json_t *v = swarm_get(spec, f->from);
         if (f->taken || create_is_default(v)) continue;
         json_t *value = f->turn ? f->turn(v) : need(json_deep_copy(v));
         if (!value) return err_say(err, -EINVAL, "%s: %s", f->from, f->refusal);
         if (f->to)
-            put(service, f->to, value);
+            swarm_put(service, f->to, value);
         else
             json_decref(value);
     }
@@ -234,25 +215,49 @@ static const char *field_of(const char *key) {
 /* --- what takes more than a row ---------------------------------------------------------------- */
 
 static int take_mode(const json_t *spec, json_t *service, struct err *err) {
-    const json_t *mode = get(spec, "Mode"), *job = get(mode, "ReplicatedJob");
-    const char *condition = shape_text(get(spec, TASK "RestartPolicy"), "Condition");
-    json_t *replicas = job ? get(job, "MaxConcurrent") : get(mode, "Replicated.Replicas");
-    bool is_job = job || get(mode, "GlobalJob");
+    const json_t *mode = swarm_get(spec, "Mode"), *job = swarm_get(mode, "ReplicatedJob");
+    const char *condition = shape_text(swarm_get(spec, TASK "RestartPolicy"), "Condition");
+    json_t *replicas =
+        job ? swarm_get(job, "MaxConcurrent") : swarm_get(mode, "Replicated.Replicas");
+    bool is_job = job || swarm_get(mode, "GlobalJob");
     if (json_object_size(mode) > 1) return err_say(err, -EINVAL, "Mode: a service has one");
-    if (get(job, "TotalCompletions") &&
+    if (swarm_get(job, "TotalCompletions") &&
         shape_integer(job, "TotalCompletions") != (replicas ? json_integer_value(replicas) : 1))
         return err_say(
             err, -EINVAL,
             "Mode.ReplicatedJob.MaxConcurrent: with Orlop all of TotalCompletions run at once");
-    put(service, "deploy.mode",
-        json_string(job                   ? "replicated-job"
-                    : is_job              ? "global-job"
-                    : get(mode, "Global") ? "global"
-                                          : "replicated"));
-    if (replicas) put(service, "deploy.replicas", json_incref(replicas));
+    swarm_put(service, "deploy.mode",
+              json_string(job                         ? "replicated-job"
+                          : is_job                    ? "global-job"
+                          : swarm_get(mode, "Global") ? "global"
+                                                      : "replicated"));
+    if (replicas) swarm_put(service, "deploy.replicas", json_incref(replicas));
     if (!*condition || str_eq(condition, "any")) condition = is_job ? "on-failure" : "any";
-    put(service, "deploy.restart_policy.condition", json_string(condition));
+    swarm_put(service, "deploy.restart_policy.condition", json_string(condition));
     return 0;
+}
+
+static bool has_platform(const json_t *list, const char *names) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        const char *os = shape_text(each, "OS"), *arch = shape_text(each, "Architecture");
+        if ((!*os || str_eq(os, "linux")) && (!*arch || value_has_word(names, arch))) return true;
+    }
+    return false;
+}
+
+/* One of them has to fit, and all constraints have to: so these name the machines that none fits. */
+static void take_platforms(const json_t *spec, json_t *service) {
+    static const char *const machines[] = {"x86_64,amd64", "aarch64,arm64"};
+    static const char path[] = "deploy.placement.constraints";
+    const json_t *list = swarm_get(spec, TASK "Placement.Platforms");
+    for (size_t i = 0; json_array_size(list) && i < array_len(machines); i++) {
+        if (has_platform(list, machines[i])) continue;
+        if (!swarm_get(service, path)) swarm_put(service, path, json_array());
+        create_push(swarm_get(service, path),
+                    json_sprintf("node.platform.arch != %s", strchr(machines[i], ',') + 1));
+    }
 }
 
 /* KEY is "secrets" or "configs", WORD "Secret" or "Config". The id of one is its name. */
@@ -265,7 +270,7 @@ static int take_contents(const json_t *list, const char *key, const char *word, 
     create_set(service, key, uses);
     create_set(file, key, all);
     json_array_foreach(list, i, each) {
-        const json_t *as = get(each, "File");
+        const json_t *as = swarm_get(each, "File");
         const char *name = shape_text(each, *shape_text(each, by_id) ? by_id : by_name),
                    *path = shape_text(as, "Name");
         if (!check_is_name(name, CHECK_RESOURCE_NAME_MAX) || !*path)
@@ -287,8 +292,8 @@ static int take_contents(const json_t *list, const char *key, const char *word, 
 
 /* Without any it has a network of its own. */
 static void take_networks(const json_t *spec, json_t *file, json_t *service) {
-    const json_t *own = get(spec, TASK "Networks"),
-                 *list = json_array_size(own) ? own : get(spec, "Networks");
+    const json_t *own = swarm_get(spec, TASK "Networks"),
+                 *list = json_array_size(own) ? own : swarm_get(spec, "Networks");
     json_t *endpoints = need(json_object()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
@@ -302,7 +307,7 @@ static void take_networks(const json_t *spec, json_t *file, json_t *service) {
 }
 
 static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct err *err) {
-    json_t *host = need(json_pack("{s:O?}", "Mounts", get(spec, CONTAINER "Mounts")));
+    json_t *host = need(json_pack("{s:O?}", "Mounts", swarm_get(spec, CONTAINER "Mounts")));
     int r = create_mounts(NULL, host, NULL, file, service, err);
     json_decref(host);
     return r;
@@ -310,19 +315,22 @@ static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct
 
 /* NULL: ERR says why not. */
 static json_t *file_of(const json_t *spec, struct err *err) {
-    const json_t *grace = get(spec, CONTAINER "StopGracePeriod");
+    const json_t *grace = swarm_get(spec, CONTAINER "StopGracePeriod");
     json_t *service = need(json_object());
     json_t *file = need(json_pack("{s:{s:o}, s:{}, s:{}}", "services", shape_text(spec, "Name"),
                                   service, "volumes", "networks"));
     int r = take_fields(spec, service, err);
-    if (grace) put(service, "stop_grace_period", duration(grace)); /* 0, too, is a wish */
+    if (grace) swarm_put(service, "stop_grace_period", duration(grace)); /* 0, too, is a wish */
     take_networks(spec, file, service);
+    take_platforms(spec, service);
     if (!r) r = take_mode(spec, service, err);
     if (!r) r = take_mounts(spec, file, service, err);
     if (!r)
-        r = take_contents(get(spec, CONTAINER "Secrets"), "secrets", "Secret", file, service, err);
+        r = take_contents(swarm_get(spec, CONTAINER "Secrets"), "secrets", "Secret", file, service,
+                          err);
     if (!r)
-        r = take_contents(get(spec, CONTAINER "Configs"), "configs", "Config", file, service, err);
+        r = take_contents(swarm_get(spec, CONTAINER "Configs"), "configs", "Config", file, service,
+                          err);
     if (!r) return file;
     json_decref(file);
     return NULL;
@@ -343,10 +351,11 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
     if (!check_is_name(name, CHECK_NAME_MAX))
         return err_say(err, -EINVAL, "Name: it has up to %d of [a-zA-Z0-9][a-zA-Z0-9_.-]",
                        CHECK_NAME_MAX);
-    if (create_is_default(get(spec, CONTAINER "Image")))
+    if (create_is_default(swarm_get(spec, CONTAINER "Image")))
         return err_say(err, -EINVAL, CONTAINER "Image: which one?");
-    if (json_object_get(get(spec, "Labels"), DOCKER_MADE) ||
-        json_object_get(get(spec, "Labels"), SWARM_MADE))
+    if (json_object_get(swarm_get(spec, "Labels"), DOCKER_MADE) ||
+        json_object_get(swarm_get(spec, "Labels"), SWARM_MADE) ||
+        json_object_get(swarm_get(spec, "Labels"), SWARM_CREATED))
         return err_say(err, -EINVAL, "Labels: " DOCKER_MADE " and " SWARM_MADE " are Orlop's own");
     json_t *file = file_of(spec, err);
     if (!file) return -EINVAL;
@@ -356,7 +365,7 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
     int r = create_load(&what, a, ret, warnings, err);
     json_decref(file);
     if (r < 0) return r;
-    create_add_label((*ret)->services[0], SWARM_MADE, "", a);
+    swarm_keep_sent(*ret, spec, a);
     return check_app(*ret, err);
 }
 
@@ -364,8 +373,8 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
 static json_t *without_replicas(const json_t *spec) {
     auto_free char *text = need(json_dumps(spec, JSON_SORT_KEYS));
     json_t *sorted = need(json_loads(text, 0, NULL)), *file = file_of(sorted, NULL),
-           *service = json_object_get(get(file, "services"), shape_text(spec, "Name"));
-    (void) json_object_del(get(service, "deploy"), "replicas");
+           *service = json_object_get(swarm_get(file, "services"), shape_text(spec, "Name"));
+    (void) json_object_del(swarm_get(service, "deploy"), "replicas");
     json_decref(sorted);
     return file;
 }

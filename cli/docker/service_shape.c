@@ -11,8 +11,11 @@ static const struct shape config[] = {
     {"ConfigID ConfigName", SHAPE_TEXT, NULL}, {"File", SHAPE_OBJECT, file}, {0}};
 static const struct shape dns[] = {{"Nameservers Search Options", SHAPE_TEXTS, NULL}, {0}};
 static const struct shape profile[] = {{"Mode", SHAPE_TEXT, NULL}, {0}};
-static const struct shape privileges[] = {
-    {"NoNewPrivileges", SHAPE_FLAG, NULL}, {"Seccomp", SHAPE_OBJECT, profile}, {0}};
+static const struct shape selinux[] = {{"Disable", SHAPE_FLAG, NULL}, {0}}; /* as it is anyway */
+static const struct shape privileges[] = {{"NoNewPrivileges", SHAPE_FLAG, NULL},
+                                          {"SELinuxContext", SHAPE_OBJECT, selinux},
+                                          {"Seccomp", SHAPE_OBJECT, profile},
+                                          {0}};
 
 static const struct shape container[] = {
     {"Image Hostname Dir User StopSignal Isolation", SHAPE_TEXT, NULL},
@@ -39,7 +42,9 @@ static const struct shape restart[] = {
     {"Condition", SHAPE_TEXT, NULL}, {"Delay MaxAttempts Window", SHAPE_COUNT, NULL}, {0}};
 static const struct shape spread[] = {{"SpreadDescriptor", SHAPE_TEXT, NULL}, {0}};
 static const struct shape preference[] = {{"Spread", SHAPE_OBJECT, spread}, {0}};
-static const struct shape placement[] = {{"Constraints", SHAPE_TEXTS, NULL},
+static const struct shape platform[] = {{"Architecture OS", SHAPE_TEXT, NULL}, {0}};
+static const struct shape placement[] = {{"Platforms", SHAPE_OBJECTS, platform},
+                                         {"Constraints", SHAPE_TEXTS, NULL},
                                          {"Preferences", SHAPE_OBJECTS, preference},
                                          {"MaxReplicas", SHAPE_COUNT, NULL},
                                          {0}};

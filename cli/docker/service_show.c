@@ -258,6 +258,7 @@ json_t *swarm_spec(const Orlop__App *app, const Orlop__Service *s) {
     bool made = swarm_made(s->service_labels, s->n_service_labels);
     json_t *labels = docker_pairs(s->service_labels, s->n_service_labels);
     (void) json_object_del(labels, SWARM_MADE);
+    (void) json_object_del(labels, SWARM_CREATED);
     if (!made) create_set(labels, SWARM_STACK, json_string(app->name));
     json_t *j = need(json_pack(
         "{s:o, s:o, s:o, s:o, s:o}", "Name",
@@ -265,5 +266,6 @@ json_t *swarm_spec(const Orlop__App *app, const Orlop__Service *s) {
         "TaskTemplate", task(app, s, made), "Mode", mode(s), "EndpointSpec", endpoint(s)));
     say(j, "UpdateConfig", update(s->update));
     say(j, "RollbackConfig", update(s->rollback));
+    swarm_add_sent(j, s);
     return j;
 }

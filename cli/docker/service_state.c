@@ -43,6 +43,15 @@ static json_t *counts(const Orlop__ServiceStatus *now, bool job) {
                      (int) now->replicas - completed, "CompletedTasks", completed);
 }
 
+int64_t swarm_created_ms(const Orlop__Service *s) {
+    uint64_t ms;
+    for (size_t i = 0; i < s->n_service_labels; i++)
+        if (str_eq(s->service_labels[i]->key, SWARM_CREATED) &&
+            str_to_u64(s->service_labels[i]->value, INT64_MAX / 1000000, &ms) == 0)
+            return (int64_t) ms;
+    return 0;
+}
+
 json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop__Service *s,
                       const Orlop__ServiceStatus *now, int64_t updated_unix_ms) {
     static const char *const phases[] = {
@@ -57,6 +66,7 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
                                "Index", (json_int_t) of->revision, "UpdatedAt",
                                docker_stamp(updated_unix_ms), "Spec", spec, "Endpoint", "Spec",
                                endpoint, "Ports", json_object_get(endpoint, "Ports")));
+    create_set(j, "CreatedAt", docker_stamp(swarm_created_ms(s)));
     /* Clients tell the runs of a job apart by this; here those of an earlier run are not up to date. */
     if (is_job(spec))
         create_set(j, "JobStatus", json_pack("{s:{s:i}}", "JobIteration", "Index", 0));
@@ -135,6 +145,7 @@ json_t *swarm_task(const Orlop__TaskInfo *t, const json_t *service,
                        docker_stamp(t->created_unix_ms), "Labels", "Spec", template, "ServiceID",
                        shape_text(service, "ID"), "NodeID", t->node, "Status", status(t),
                        "DesiredState", desired, "NetworksAttachments", attachments(t, networks)));
+    create_set(j, "UpdatedAt", json_incref(swarm_get(j, "Status.Timestamp")));
     /* By this clients put the newest of a slot first. */
     create_set(j, "Version", json_pack("{s:I}", "Index", (json_int_t) t->created_unix_ms));
     if (json_object_get(mode, "Replicated")) create_set(j, "Slot", json_integer(t->slot));

@@ -54,6 +54,20 @@ static void add_image(json_t *config, const Orlop__Service *s, json_t *image) {
             create_set(config, lists[i], json_null());
 }
 
+/* Before the image's are added. */
+static void finish_variables(json_t *config, const Orlop__Service *s) {
+    json_t *env = json_object_get(config, "Env"), *linked = docker_note(s, DOCKER_NOTE_LINKED),
+           *unset = docker_note(s, DOCKER_NOTE_UNSET), *each;
+    size_t i;
+    for (json_int_t n = json_integer_value(linked); n > 0 && json_array_size(env); n--)
+        (void) json_array_remove(env, json_array_size(env) - 1);
+    json_array_foreach(unset, i, each) {
+        if (json_is_string(each)) create_push(env, json_incref(each));
+    }
+    json_decref(linked);
+    json_decref(unset);
+}
+
 static void add_command(json_t *to, const json_t *config) {
     json_t *words = need(json_array()), *entry = json_object_get(config, "Entrypoint");
     if (json_string_length(json_array_get(entry, 0))) (void) json_array_extend(words, entry);
@@ -66,15 +80,18 @@ static void add_command(json_t *to, const json_t *config) {
 
 /* --- HostConfig -------------------------------------------------------------------------------- */
 
-static void add_sent(json_t *j, const Orlop__Service *s) {
+static void add_sent(json_t *j, const Orlop__TaskInfo *t, const Orlop__Service *s) {
     json_t *host = json_object_get(j, "HostConfig"), *sent = docker_sent(s);
-    (void) json_object_del(json_object_get(host, "Annotations"), DOCKER_MADE);
+    for (size_t i = 0; i < s->n_annotations; i++)
+        if (str_starts(s->annotations[i]->key, DOCKER_MADE))
+            (void) json_object_del(json_object_get(host, "Annotations"), s->annotations[i]->key);
     if (!json_object_size(json_object_get(host, "Annotations")))
         (void) json_object_del(host, "Annotations");
     if (!sent) return;
     for (const char *const *key = docker_sent_members; *key; key++)
         (void) json_object_del(host, *key);
     ensure(json_object_update(host, sent) == 0);
+    create_set(host, "Links", docker_shown_links(json_object_get(sent, "Links"), s, t->name));
     json_decref(sent);
 }
 
@@ -118,11 +135,23 @@ static json_t *links_of(const Orlop__Service *s) {
     return list;
 }
 
+/* Unless people have chosen one, a node makes it of the address. */
+static json_t *mac_of(const Orlop__ServiceNetwork *n, const char *address) {
+    uint32_t a;
+    if (*n->mac_address || str_to_ipv4(address, &a) < 0) return json_string(n->mac_address);
+    return json_sprintf("02:4f:%02x:%02x:%02x:%02x", a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255);
+}
+
+static void add_options(json_t *to, const Orlop__Service *s, const char *network) {
+    json_t *all = docker_note(s, DOCKER_NOTE_OPTIONS), *own = json_object_get(all, network);
+    create_set(to, "DriverOpts", json_is_object(own) ? json_incref(own) : json_null());
+    json_decref(all);
+}
+
 static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__Service *s,
-                            const Orlop__ServiceNetwork *n) {
+                            const Orlop__ServiceNetwork *n, const char *network) {
     json_t *aliases = docker_texts(n->aliases, n->n_aliases),
            *names = need(json_pack("[s]", t->name));
-    auto_free char *text = need(mem_printf("%s %s", t->task, n->network));
     char id[DOCKER_ID_MAX];
     if (!docker_made(s->service_labels, s->n_service_labels, NULL) && !n->no_service_name)
         create_push(aliases, json_string(t->service));
@@ -130,12 +159,13 @@ static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
     create_set(to, "DNSNames", names);
     create_set(to, "Aliases", json_array_size(aliases) ? json_incref(aliases) : json_null());
     create_set(to, "Links", links_of(s));
-    create_set(to, "MacAddress", json_string(n->mac_address));
+    create_set(to, "MacAddress", mac_of(n, shape_text(to, "IPAddress")));
+    add_options(to, s, n->network);
     if (*shape_text(to, "IPAddress"))
-        create_set(to, "EndpointID", json_string(docker_id_of(text, id)));
+        create_set(to, "EndpointID", json_string(docker_endpoint_id(t->task, network, id)));
     if (*n->ipv4_address)
         create_set(to, "IPAMConfig", json_pack("{s:s}", "IPv4Address", n->ipv4_address));
-    add_missing(to, "{\"IPAMConfig\": null, \"DriverOpts\": null, \"IPv6Gateway\": \"\","
+    add_missing(to, "{\"IPAMConfig\": null, \"IPv6Gateway\": \"\","
                     "\"GlobalIPv6Address\": \"\", \"GlobalIPv6PrefixLen\": 0}");
     json_decref(aliases);
 }
@@ -144,8 +174,9 @@ static void finish_networks(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
                             const Orlop__App *app) {
     json_t *all = json_object_get(to, "Networks"), *bridge = json_object_get(all, CREATE_BRIDGE);
     for (size_t i = 0; i < s->n_networks; i++) {
-        json_t *one = json_object_get(all, docker_network_of_key(app, s->networks[i]->network));
-        if (one) finish_endpoint(one, t, s, s->networks[i]);
+        const char *name = docker_network_of_key(app, s->networks[i]->network);
+        json_t *one = json_object_get(all, name);
+        if (one) finish_endpoint(one, t, s, s->networks[i], name);
     }
     add_missing(to, "{\"Bridge\": \"\", \"SandboxID\": \"\", \"SandboxKey\": \"\", \"Gateway\": "
                     "\"\", \"IPPrefixLen\": 0, \"MacAddress\": \"\", \"EndpointID\": \"\", "
@@ -157,6 +188,8 @@ static void finish_networks(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
 
 static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
     if (json_is_null(json_object_get(state, "Health"))) (void) json_object_del(state, "Health");
+    if (t->status && t->status->state >= ORLOP__TASK_STATE__COMPLETE && !t->status->started_unix_ms)
+        create_set(state, "Error", json_string(t->status->reason));
     if (!t->status || t->status->state != ORLOP__TASK_STATE__SHUTDOWN || t->status->started_unix_ms)
         return;
     create_set(state, "Error", json_string("")); /* it is made, and nothing has happened yet */
@@ -169,7 +202,8 @@ json_t *docker_whole_container(const Orlop__TaskInspectAnswer *a, const struct d
     const Orlop__Service *s = a->spec ? a->spec : &none;
     json_t *j = docker_container(a, x), *config = json_object_get(j, "Config"),
            *network = json_object_get(j, "NetworkSettings"), *state = json_object_get(j, "State");
-    add_sent(j, s);
+    add_sent(j, a->info, s);
+    finish_variables(config, s);
     finish_mounts(j, s, x->app);
     add_image(config, s, image);
     add_command(j, config);
@@ -182,6 +216,12 @@ json_t *docker_whole_container(const Orlop__TaskInspectAnswer *a, const struct d
                 "\"ExtraHosts\": null, \"NanoCpus\": 0, \"CpuQuota\": 0, \"CpuPeriod\": 0,"
                 "\"CpusetMems\": \"\", \"CgroupParent\": \"\", \"VolumeDriver\": \"\","
                 "\"Isolation\": \"\", \"Runtime\": \"runc\", \"ContainerIDFile\": \"\","
+                "\"IpcMode\": \"private\", \"UsernsMode\": \"\", \"Cgroup\": \"\","
+                "\"BlkioWeightDevice\": [], \"BlkioDeviceReadBps\": [],"
+                "\"BlkioDeviceWriteBps\": [], \"BlkioDeviceReadIOps\": [],"
+                "\"BlkioDeviceWriteIOps\": [], \"CpuRealtimePeriod\": 0, \"CpuCount\": 0,"
+                "\"CpuRealtimeRuntime\": 0, \"CpuPercent\": 0, \"IOMaximumIOps\": 0,"
+                "\"IOMaximumBandwidth\": 0, \"ConsoleSize\": [0, 0],"
                 "\"LogConfig\": {\"Type\": \"json-file\", \"Config\": {}}}");
     add_missing(j, "{\"Driver\": \"overlay2\", \"Platform\": \"linux\", \"ExecIDs\": null,"
                    "\"GraphDriver\": {\"Name\": \"overlay2\", \"Data\": null}, \"LogPath\": \"\","

@@ -28,16 +28,18 @@ struct amending {
     const void *bridge;
     struct err no_bridge;
     int64_t deadline_ms;
-    char *network; /* NULL: an update */
-    bool connects;
+    const Orlop__NodeListAnswer *nodes;
+    struct err no_nodes;
+    enum { UPDATE, CONNECT, DISCONNECT, UNLINK } what;
+    char *word; /* a network, or the alias of a link */
 };
 
 static void answer(struct call *c) {
     const struct amending *x = c->data;
     if (x->refused)
         call_refuse(c, 500, "%s; it has the limits of before", x->refused);
-    else if (x->network)
-        call_answer_text(c, 200, "text/plain", "");
+    else if (x->what != UPDATE)
+        call_answer_text(c, x->what == UNLINK ? 204 : 200, "text/plain", "");
     else
         call_answer(c, 200, json_pack("{s:[]}", "Warnings"));
 }
@@ -109,22 +111,35 @@ static void write_changed(struct call *c) {
     write_app(c, x->spec->app, x->spec->revision);
 }
 
+static int change(struct call *c, Orlop__App *app, struct err *err) {
+    struct amending *x = c->data;
+    const char *network = x->networks ? docker_network_named(x->networks, x->word) : NULL;
+    switch (x->what) {
+    case CONNECT:
+        return docker_amend_connect(app, network, json_object_get(c->body, "EndpointConfig"),
+                                    &c->arena, err);
+    case DISCONNECT:
+        return docker_amend_disconnect(app, network, &c->arena, err);
+    case UNLINK:
+        return docker_amend_unlink(app, x->word, err);
+    case UPDATE:
+        break;
+    }
+    x->before = need(arena_copy(&c->arena, &app->base));
+    return docker_amend_limits(app, c->body, &c->arena, err);
+}
+
 static void change_app(struct call *c) {
     struct amending *x = c->data;
     struct err err = {0};
     Orlop__App *app = x->spec->app;
-    const char *network = x->network ? docker_network_named(x->networks, x->network) : NULL;
-    if (!network) x->before = need(arena_copy(&c->arena, &app->base));
-    int r = !network ? docker_amend_limits(app, c->body, &c->arena, &err)
-            : x->connects
-                ? docker_amend_connect(app, network, json_object_get(c->body, "EndpointConfig"),
-                                       &c->arena, &err)
-                : docker_amend_disconnect(app, network, &c->arena, &err);
+    if (!docker_check_cpus(c, c->body, x->nodes, x->found->info->node)) return;
+    int r = change(c, app, &err);
     if (r < 0) {
         call_fail(c, &err);
         return;
     }
-    if (x->connects)
+    if (x->what == CONNECT)
         docker_make_bridge(c, app, &x->bridge, &x->no_bridge); /* or the write says so */
     call_then(c, write_changed);
 }
@@ -152,6 +167,7 @@ static void look(struct call *c) {
 void docker_update_container(struct call *c) {
     struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     if (!call_body(c, docker_update_shape)) return;
+    docker_ask_cpus(c, c->body, &x->nodes, &x->no_nodes);
     docker_find_container(c, &x->found);
     call_then(c, look);
 }
@@ -159,8 +175,8 @@ void docker_update_container(struct call *c) {
 static void change_network(struct call *c, bool connects) {
     struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     if (!call_body(c, connects ? docker_connect_shape : docker_disconnect_shape)) return;
-    x->network = call_text(c, c->name);
-    x->connects = connects;
+    x->word = call_text(c, c->name);
+    x->what = connects ? CONNECT : DISCONNECT;
     docker_ask_networks(c, &x->networks);
     snprintf(c->name, sizeof c->name, "%s", shape_text(c->body, "Container"));
     docker_find_container(c, &x->found);
@@ -173,4 +189,19 @@ void docker_connect(struct call *c) {
 
 void docker_disconnect(struct call *c) {
     change_network(c, false);
+}
+
+/* The path names "CONTAINER/ALIAS". */
+void docker_remove_link(struct call *c) {
+    struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    char *slash = strrchr(c->name, '/');
+    if (!slash || slash == c->name) {
+        call_refuse(c, 400, "link: its name is CONTAINER/ALIAS");
+        return;
+    }
+    x->what = UNLINK;
+    x->word = call_text(c, slash + 1);
+    *slash = '\0';
+    docker_find_container(c, &x->found);
+    call_then(c, look);
 }

@@ -91,6 +91,7 @@ static void take_output(struct call *c, const ProtobufCBinaryData *b) {
         call_answer_text(c, 200, "application/x-tar", "");
         return;
     }
+    docker_tell(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
     call_stream(c, "application/x-tar");
     http_write(c->http, buf_str(&x->head), x->head.len);
 }
@@ -162,11 +163,14 @@ void docker_export(struct call *c) {
 /* --- writing ----------------------------------------------------------------------------------- */
 
 static void on_write_over(struct call *c, const struct err *err) {
-    const struct err why = verdict(c->data, err);
-    if (why.code)
+    const struct archive *x = c->data;
+    const struct err why = verdict(x, err);
+    if (why.code) {
         fail(c, &why);
-    else
-        call_answer_text(c, 200, "text/plain", "");
+        return;
+    }
+    docker_tell(c, x->found->info, "extract-to-dir", NULL);
+    call_answer_text(c, 200, "text/plain", "");
 }
 
 static void write_path(struct call *c) {

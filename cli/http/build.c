@@ -29,6 +29,7 @@ struct building {
     bool over, packed;
     size_t bytes; /* of the context, so far */
     const Orlop__ImageInfo *image;
+    char *unnamed; /* its one tag, where that is ours; else NULL */
 };
 
 static void on_closed(uv_handle_t *h) {
@@ -80,6 +81,8 @@ static void say_image(struct call *c) {
     const char *digest = b->image->digest;
     json_t *tag;
     size_t i;
+    if (json_array_size(json_object_get(b->wish, "cachefrom")))
+        say_text(c, "[Warning] cachefrom has no effect: the cache is Buildah's own\n");
     if (shape_flag(b->wish, "q")) {
         say(c, json_pack("{s:o}", "stream", json_sprintf("%s\n", digest)));
     } else {
@@ -87,12 +90,16 @@ static void say_image(struct call *c) {
         say(c, json_pack(
                    "{s:o}", "stream",
                    json_sprintf("Successfully built %.12s\n", digest + strcspn(digest, ":") + 1)));
-        json_array_foreach(json_object_get(b->wish, "t"), i, tag) {
+        json_array_foreach(b->unnamed ? NULL : json_object_get(b->wish, "t"), i, tag) {
             say(c, json_pack("{s:o}", "stream",
                              json_sprintf("Successfully tagged %s\n", json_string_value(tag))));
         }
     }
     http_end(c->http);
+}
+
+static void drop_name(struct call *c) {
+    docker_drop_name(c, ((struct building *) c->data)->unnamed, say_image);
 }
 
 static void say_failure(struct call *c, const char *line) {
@@ -124,8 +131,14 @@ static void finish(struct building *b) {
         q.name = call_text(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
         call_ask(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
                  &b->image);
-        call_then(c, say_image);
+        call_then(c, b->unnamed ? drop_name : say_image);
     }
+}
+
+/* Without it, what fails before the first step has a status of its own. */
+static bool is_greeting(const struct building *b) {
+    const char *colon = strrchr(b->line.data, ':');
+    return !http_is_answered(b->call->http) && colon && str_eq(colon, ": building\n");
 }
 
 /* Orlop's own lines are held back until the next: the last one is the error, which a client prints itself. */
@@ -136,7 +149,7 @@ static void end_line(struct building *b) {
     buf_reset(&b->last);
     if (str_starts(b->line.data, "orlop: "))
         (void) buf_puts(&b->last, b->line.data);
-    else
+    else if (!is_greeting(b))
         say_text(b->call, b->line.data);
     buf_reset(&b->line);
 }
@@ -226,13 +239,16 @@ void docker_build(struct call *c) {
     json_t *logins = docker_read_header(c, "X-Registry-Config");
     if (http_is_answered(c->http)) return;
     http_query_all(c->http, &query);
-    json_t *wish = docker_build_wish(&query, logins, docker_unnamed(c), &err);
+    char *ours = docker_unnamed(c);
+    json_t *wish = docker_build_wish(&query, logins, ours, &err);
     strv_fini(&query);
     json_decref(logins);
-    if (!wish)
-        call_fail(c, &err);
-    else if (begin(c, wish))
-        http_take(c->http, on_piece);
+    if (!wish) call_fail(c, &err);
+    struct building *b = wish ? begin(c, wish) : NULL;
+    if (!b) return;
+    if (str_eq(json_string_value(json_array_get(json_object_get(wish, "t"), 0)), ours))
+        b->unnamed = ours;
+    http_take(c->http, on_piece);
 }
 
 /* Buildah's cache goes as a whole, and none of it is dangling. `docker system prune` asks, too. */

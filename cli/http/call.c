@@ -7,7 +7,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "dump.h"
+#include "cli/docker/dump.h"
 #include "proto/unsure.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"

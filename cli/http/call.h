@@ -39,6 +39,9 @@ struct orlop {
     unsigned builds;                    /* that run */
     struct list execs, consoles;        /* exec.c */
     unsigned followed;                  /* there: detached ones whose end is waited for */
+    struct list readers;                /* events.c: clients of /events */
+    json_t *told;                       /* there: the last of our own events; NULL: none yet */
+    uint64_t n_told;                    /* so far */
     json_t *images;                     /* containers.c: a digest -> its `Config`; NULL: none yet */
 };
 

@@ -14,7 +14,9 @@
 #include "cli/cli.h"
 #include "cli/containers/commit_config.h"
 #include "cli/docker/create_parts.h"
+#include "cli/docker/inspect.h"
 #include "cli/docker/member.h"
+#include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 
@@ -48,6 +50,7 @@ struct commit {
     char digest[DIGEST_MAX]; /* "": the files are read for the first time */
     struct buf out, made;    /* what the import has not taken yet; its answer */
     bool paused, last;       /* by us; OUT has the archive's end */
+    bool unnamed;            /* NAME is ours */
     struct err why;
 };
 
@@ -103,6 +106,8 @@ static void answer(struct call *c) {
     const Orlop__ImageInfo *m =
         arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->made), x->made.len);
     x->paused = false;
+    if (!x->why.code && m)
+        docker_tell(c, x->found->info, "commit", json_pack("{s:s}", "imageID", m->digest));
     if (x->why.code)
         call_fail(c, &x->why);
     else if (!m || !*m->digest)
@@ -111,39 +116,25 @@ static void answer(struct call *c) {
         call_answer(c, 201, json_pack("{s:s}", "Id", m->digest));
 }
 
-static void finish(struct call *c, const struct err *why) {
-    struct commit *x = c->data;
-    x->why = *why;
-    stop_reading(x);
-    call_feed_stop(c);
-    if (x->paused)
+static void unpause(struct call *c) {
+    if (((struct commit *) c->data)->paused)
         tell(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, answer);
     else
         answer(c);
 }
 
+static void finish(struct call *c, const struct err *why) {
+    struct commit *x = c->data;
+    x->why = *why;
+    stop_reading(x);
+    call_feed_stop(c);
+    if (x->unnamed && !why->code)
+        docker_drop_name(c, x->name, unpause);
+    else
+        unpause(c);
+}
+
 /* --- the archive ------------------------------------------------------------------------------- */
-
-static void add_header(struct buf *to, const char *name, uint64_t size) {
-    uint8_t block[DOCKER_TAR_BLOCK];
-    docker_member_write(name, size, block);
-    (void) buf_add(to, block, sizeof block);
-}
-
-static void add_zeros(struct buf *to, size_t n) {
-    while (n--) (void) buf_putc(to, 0);
-}
-
-/* DOC is taken. */
-static void add_document(struct buf *to, const char *name, json_t *doc) {
-    ensure(doc);
-    auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
-    size_t n = strlen(text);
-    add_header(to, name, n);
-    (void) buf_add(to, text, n);
-    add_zeros(to, -n % DOCKER_TAR_BLOCK);
-    json_decref(doc);
-}
 
 static void pass_on(struct call *c) {
     struct commit *x = c->data;
@@ -177,10 +168,10 @@ static void begin_archive(struct call *c) {
     q.name = x->name;
     create_set(x->config, "rootfs",
                json_pack("{s:s, s:[s]}", "type", "layers", "diff_ids", x->digest));
-    add_document(&x->out, "config.json", json_incref(x->config));
-    add_document(&x->out, "manifest.json",
-                 json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
-    add_header(&x->out, "layer.tar", x->bytes);
+    docker_member_add(&x->out, "config.json", json_incref(x->config));
+    docker_member_add(&x->out, "manifest.json",
+                      json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
+    docker_member_begin(&x->out, "layer.tar", x->bytes);
     c->writable = pass_on;
     call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_made, finish);
     if (c->feed) read_files(c);
@@ -188,7 +179,7 @@ static void begin_archive(struct call *c) {
 
 static void end_archive(struct call *c) {
     struct commit *x = c->data;
-    add_zeros(&x->out, -x->bytes % DOCKER_TAR_BLOCK + 2 * DOCKER_TAR_BLOCK);
+    docker_member_end(&x->out, x->bytes);
     x->last = true;
     pass_on(c);
 }
@@ -307,8 +298,8 @@ static void await_pause(struct call *c) {
     call_then(c, await_pause);
 }
 
-/* NULL: it is missing. An image's config is JSON, which has UTF-8 alone. */
-static const char *query_text(struct call *c, const char *name) {
+/* An image's config is JSON, which has UTF-8 alone. */
+const char *docker_query_text(struct call *c, const char *name) {
     const char *text = http_query(c->http, name);
     if (str_empty(text)) return NULL;
     char *copy = call_text(c, text);
@@ -317,7 +308,7 @@ static const char *query_text(struct call *c, const char *name) {
 }
 
 /* Each `changes` may have several lines. */
-static void read_changes(struct call *c, struct strv *ret) {
+void docker_read_changes(struct call *c, struct strv *ret) {
     struct strv all = {0};
     http_query_each(c->http, "changes", &all);
     for (size_t i = 0; i < all.n; i++)
@@ -351,17 +342,39 @@ static void add_body(json_t *config, json_t *body) {
     }
 }
 
+/* Where Docker's own configs have it. */
+static void add_origin(json_t *doc, const Orlop__TaskInfo *t) {
+    create_set(doc, "parent", json_string(t->image_digest));
+    create_set(doc, "container", json_string(container_id(t->container, t->task)));
+    create_set(doc, "container_config", json_pack("{s:s}", "Image", t->image));
+}
+
+/* What the image, or a change, does not say already. */
+static void add_missing(json_t *config, const char *key, json_t *more) {
+    json_t *has = json_object_get(config, key);
+    if (json_is_object(has))
+        (void) json_object_update_missing(has, more);
+    else if (json_object_size(more))
+        create_set(config, key, json_incref(more));
+    json_decref(more);
+}
+
 static void make_config(struct call *c) {
     struct commit *x = c->data;
     struct strv changes = {0};
     const char *wrong = "";
-    read_changes(c, &changes);
-    x->config = commit_config_of(x->image, x->found->spec, &changes, query_text(c, "author"),
-                                 query_text(c, "comment"), &wrong);
+    docker_read_changes(c, &changes);
+    x->config = commit_config_of(x->image, x->found->spec, &changes, docker_query_text(c, "author"),
+                                 docker_query_text(c, "comment"), &wrong);
     if (!x->config) call_refuse(c, 400, "changes: '%s' is nothing that an image can say", wrong);
     strv_fini(&changes);
     if (!x->config) return;
     add_body(json_object_get(x->config, "config"), c->body);
+    const Orlop__Service *s = x->found->spec;
+    add_missing(json_object_get(x->config, "config"), "Labels",
+                docker_pairs(s->labels, s->n_labels));
+    add_missing(json_object_get(x->config, "config"), "ExposedPorts", docker_exposed(s));
+    add_origin(x->config, x->found->info);
     x->paused = route_flag(http_query(c->http, "pause"), true) && runs(x->found->info);
     if (x->paused)
         tell(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
@@ -386,8 +399,9 @@ void docker_commit(struct call *c) {
     buf_init(&x->made, CALL_BYTES);
     if (!call_body(c, body_shape)) return;
     snprintf(c->name, sizeof c->name, "%s", container ? container : "");
+    x->unnamed = str_empty(name);
     x->name =
-        str_empty(name) ? call_text(c, "") : docker_image_name(c, name, http_query(c->http, "tag"));
+        x->unnamed ? docker_unnamed(c) : docker_image_name(c, name, http_query(c->http, "tag"));
     docker_find_container(c, &x->found);
     call_then(c, ask_image);
 }

@@ -25,6 +25,8 @@ struct other {
     const char *word;
     const Orlop__TaskInspectAnswer *found;
     const Orlop__AppSpecAnswer *spec;
+    const Orlop__ImageInfo *image;
+    struct err no_image;
 };
 
 /* A network or a volume that is made unless it is there. */
@@ -39,12 +41,15 @@ struct new {
     const Orlop__TaskInspectAnswer *taken, *made;
     const Orlop__ImageInfo *image, *inspected;
     const Orlop__NetworkListAnswer *networks; /* NULL: the body names none by an id */
+    const Orlop__NodeListAnswer *nodes;
+    struct err no_nodes;
     struct other others[OTHERS_MAX];
     size_t n_others;
     Orlop__App *wanted;
     struct thing *things;
     size_t n_things;
     const Orlop__AppApplyAnswer *applied;
+    struct err refused;
 };
 
 static void fini(struct call *c) {
@@ -81,6 +86,11 @@ static void say_id(struct call *c) {
 static void find_made(struct call *c) {
     struct new *n = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    if (n->refused.code == -ENOENT) n->refused.code = -EINVAL; /* at a 404 clients pull the image */
+    if (n->refused.code) {
+        call_fail(c, &n->refused);
+        return;
+    }
     q.task = n->name;
     call_ask(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
              &n->made);
@@ -100,8 +110,8 @@ static void apply(struct call *c) {
     q.request = &id;
     q.app = n->wanted;
     q.create = true;
-    call_ask(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
-             &n->applied);
+    call_try(c, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__app_apply_answer__descriptor,
+             &n->applied, &n->refused);
     call_then(c, find_made);
 }
 
@@ -162,7 +172,10 @@ static json_t *show_others(const struct new *n) {
     for (const struct other *o = n->others; o < n->others + n->n_others; o++) {
         if (!o->found || !o->spec) continue;
         const struct docker_around x = {.app = o->spec->app};
-        create_set(all, o->word, docker_container(o->found, &x));
+        json_t *doc = o->image ? json_loads(o->image->config_json, 0, NULL) : NULL;
+        create_set(all, o->word,
+                   docker_whole_container(o->found, &x, json_object_get(doc, "config")));
+        json_decref(doc);
     }
     return all;
 }
@@ -191,6 +204,7 @@ static void make(struct call *c) {
                     str_empty(platform) ? "" : platform); /* clients pull it then */
         return;
     }
+    if (!docker_check_cpus(c, json_object_get(c->body, "HostConfig"), n->nodes, "")) return;
     json_t *document = n->inspected ? json_loads(n->inspected->config_json, 0, NULL) : NULL;
     json_t *others = show_others(n);
     const struct docker_wish wish = {.container = n->name,
@@ -215,8 +229,12 @@ static void ask_their_apps(struct call *c) {
     struct new *n = c->data;
     for (struct other *o = n->others; o < n->others + n->n_others; o++) {
         Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+        Orlop__ImageRef image = ORLOP__IMAGE_REF__INIT;
         if (!o->found) continue;
         q.app = o->found->info->app;
+        image.name = o->found->info->image_digest;
+        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &orlop__image_info__descriptor,
+                 &o->image, &o->no_image);
         call_ask_if(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor,
                     &o->spec);
     }
@@ -267,6 +285,7 @@ void docker_create_container(struct call *c) {
     snprintf(n->name, sizeof n->name, "%s", str_empty(name) ? n->app : name);
     if (!ask_others(c)) return;
     if (has_network_ids(c->body)) docker_ask_networks(c, &n->networks);
+    docker_ask_cpus(c, json_object_get(c->body, "HostConfig"), &n->nodes, &n->no_nodes);
     Orlop__TaskInspectRequest who = ORLOP__TASK_INSPECT_REQUEST__INIT;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     who.task = n->name;

@@ -12,6 +12,7 @@
 #include "cli/docker/network.h"
 #include "cli/docker/service.h"
 #include "docker.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "services.h"
 
@@ -114,6 +115,13 @@ static void name_networks(json_t *of, const Orlop__NetworkListAnswer *all) {
     }
 }
 
+static void note_creation(struct call *c, const struct deployment *d) {
+    char ms[24];
+    snprintf(ms, sizeof ms, "%lld",
+             (long long) (d->before ? swarm_created_ms(d->before->def) : clock_unix_ms()));
+    create_add_label(d->app->services[0], SWARM_CREATED, ms, &c->arena);
+}
+
 static void read_named(struct call *c) {
     struct deployment *d = of(c);
     name_networks(c->body, d->networks);
@@ -126,10 +134,12 @@ static void read_named(struct call *c) {
         d->warnings[d->n_warnings] =
             call_text(c, json_string_value(json_array_get(warnings, d->n_warnings)));
     json_decref(warnings);
-    if (r < 0)
+    if (r < 0) {
         call_fail(c, &err);
-    else
-        find_image(c);
+        return;
+    }
+    note_creation(c, d);
+    find_image(c);
 }
 
 static void read_spec(struct call *c) {

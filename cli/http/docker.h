@@ -23,6 +23,12 @@ void docker_version(struct call *c);
 void docker_info(struct call *c);
 void docker_plugins(struct call *c);
 void docker_plugin(struct call *c);
+/* HOST, a `HostConfig`, may want processors: then *RET is asked for, else NULL. */
+void docker_ask_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
+                     struct err *why);
+/* False: NODE, or where that is "" any, has fewer, and it is answered. */
+must_use bool docker_check_cpus(struct call *c, const json_t *host,
+                                const Orlop__NodeListAnswer *all, const char *node);
 
 /* containers.c */
 void docker_list_containers(struct call *c);
@@ -36,8 +42,11 @@ void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret)
 
 /* events.c, logs.c */
 void docker_follow_events(struct call *c);
+/* An event of a container that Orlop does not know of. MORE, attributes or NULL, is taken. ACTOR: docker_actor. */
+void docker_tell(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more);
+void docker_tell_of(struct orlop *o, const json_t *actor, const char *action, json_t *more);
 void docker_read_logs(struct call *c);
-/* For `attach` with `logs`. From there on `data` and `fini` of C are its own. */
+/* For `attach` with `logs`, and for who is not the first there. From there on `data` and `fini` of C are its own. */
 void docker_attach_logs(struct call *c, bool follow);
 /* Of a service, or of one of its tasks. From there on `data` and `fini` of C are its own. */
 struct docker_source {
@@ -78,6 +87,7 @@ void docker_make_exec(struct call *c);
 void docker_start_exec(struct call *c);
 void docker_inspect_exec(struct call *c);
 void docker_resize_exec(struct call *c);
+json_t *docker_exec_ids(struct orlop *o, const char *container); /* of those that are not over */
 void docker_attach(struct call *c);
 void docker_resize_container(struct call *c);
 /* T is about to be started: who waits for it at ATTACH? */
@@ -88,11 +98,14 @@ Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
 void docker_update_container(struct call *c);
 void docker_connect(struct call *c);
 void docker_disconnect(struct call *c);
+void docker_remove_link(struct call *c);
 
 /* build.c, commit.c, usage.c */
 void docker_build(struct call *c);
 void docker_prune_builds(struct call *c);
 void docker_commit(struct call *c);
+void docker_read_changes(struct call *c, struct strv *ret);      /* of the query, line by line */
+const char *docker_query_text(struct call *c, const char *name); /* for JSON; NULL: it is missing */
 void docker_show_usage(struct call *c);
 /* Of a list of containers: an image's digest, a volume's name -> how many have it. */
 json_t *docker_count_users(const json_t *containers);
@@ -118,14 +131,19 @@ must_use bool docker_read_login(struct call *c, const char *image, Orlop__Regist
 /* images.c */
 /* Of "nginx" and "1.25", or a digest, or NULL. */
 char *docker_image_name(struct call *c, const char *name, const char *tag);
-char *docker_unnamed(struct call *c); /* a name for an image that its client gives none */
+/* An image that its client gives no name is made under one of ours, which it loses then. NEXT goes on after that. */
+char *docker_unnamed(struct call *c);
+void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c));
 json_t *docker_removed_images(const Orlop__ImageRemoveAnswer *a);
 void docker_create_image(struct call *c);
 void docker_tag_image(struct call *c);
 void docker_remove_image(struct call *c);
 void docker_save_image(struct call *c);
 void docker_save_images(struct call *c);
+
+/* import.c */
 void docker_load_images(struct call *c);
+void docker_import_image(struct call *c);
 
 /* archive.c */
 void docker_stat_path(struct call *c);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+/* Events are Orlop's, and those of which the worker alone knows, as it has done them itself: execs, copies, who attaches. Of
+ * these it keeps the last ones; a client that asks for the past gets both in the order of their times. */
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/create_parts.h"
 #include "cli/docker/event.h"
 #include "cli/duration.h"
 #include "docker.h"
@@ -8,9 +11,15 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
+enum { TOLD_MAX = 256 };
+
 struct events {
+    struct list link; /* in orlop.readers, once it has had the past */
+    struct call *call;
     json_t *filters;
-    int64_t until_ns; /* 0: for ever */
+    int64_t since_ns, until_ns; /* 0: from now on, for ever */
+    uint64_t next;              /* the number of our own event that it is to get */
+    const Orlop__EventBatch *nothing;
     uv_timer_t end;
 };
 
@@ -54,17 +63,47 @@ static bool is_meant(const json_t *f, const json_t *m) {
            route_allows_labels(f, more);
 }
 
+static void write_message(const struct events *ev, const json_t *m) {
+    if (!is_meant(ev->filters, m)) return;
+    auto_free char *text = need(json_dumps(m, JSON_COMPACT));
+    http_write(ev->call->http, text, strlen(text));
+    http_write(ev->call->http, "\n", 1);
+}
+
+static void write_own(struct events *ev, int64_t before_ns) {
+    const struct orlop *o = ev->call->orlop;
+    uint64_t first = o->n_told - json_array_size(o->told);
+    for (ev->next = ev->next > first ? ev->next : first; ev->next < o->n_told; ev->next++) {
+        const json_t *m = json_array_get(o->told, (size_t) (ev->next - first));
+        int64_t ns = shape_integer(m, "timeNano");
+        if (ns >= before_ns) return;
+        if (ns >= ev->since_ns && (!ev->until_ns || ns <= ev->until_ns)) write_message(ev, m);
+    }
+}
+
+void docker_tell_of(struct orlop *o, const json_t *actor, const char *action, json_t *more) {
+    if (!o->told) o->told = need(json_array());
+    if (json_array_size(o->told) == TOLD_MAX) (void) json_array_remove(o->told, 0);
+    create_push(o->told, docker_actor_message(actor, action, more, clock_unix_ns()));
+    o->n_told++;
+    list_each (it, &o->readers) write_own(list_entry(it, struct events, link), INT64_MAX);
+}
+
+void docker_tell(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more) {
+    json_t *actor = docker_actor(t);
+    docker_tell_of(c->orlop, actor, action, more);
+    json_decref(actor);
+}
+
 static void write_event(struct call *c, const Orlop__Event *e) {
-    const struct events *ev = c->data;
+    struct events *ev = c->data;
     json_t *all = docker_event_messages(e), *each;
     json_t *draining = c->orlop->of_service ? draining_message(e) : NULL;
     size_t i;
     if (draining) ensure(json_array_append_new(all, draining) == 0);
+    write_own(ev, e->time_unix_ms * 1000000);
     json_array_foreach(all, i, each) {
-        if (!is_meant(ev->filters, each)) continue;
-        auto_free char *text = need(json_dumps(each, JSON_COMPACT));
-        http_write(c->http, text, strlen(text));
-        http_write(c->http, "\n", 1);
+        write_message(ev, each);
     }
     json_decref(all);
 }
@@ -81,6 +120,9 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
 }
 
 static void on_over(struct call *c, const struct err *err) {
+    struct events *ev = c->data;
+    write_own(ev, INT64_MAX);
+    ev->until_ns = -1; /* nothing follows the end */
     if (err->code)
         http_break(c->http);
     else
@@ -90,7 +132,7 @@ static void on_over(struct call *c, const struct err *err) {
 static void on_end(uv_timer_t *t) {
     struct call *c = t->data;
     call_feed_stop(c);
-    http_end(c->http);
+    on_over(c, &(struct err){0});
 }
 
 static void on_timer_closed(uv_handle_t *h) {
@@ -99,6 +141,7 @@ static void on_timer_closed(uv_handle_t *h) {
 
 static void fini(struct call *c) {
     struct events *ev = c->data;
+    list_del(&ev->link);
     json_decref(ev->filters);
     uv_close((uv_handle_t *) &ev->end, on_timer_closed);
 }
@@ -114,21 +157,40 @@ static bool types_are_told(struct call *c, const json_t *filters) {
     return false;
 }
 
+static void go_live(struct call *c) {
+    struct events *ev = c->data;
+    write_own(ev, INT64_MAX);
+    list_add_tail(&c->orlop->readers, &ev->link);
+}
+
+/* Orlop does not say where the past ends. It has sent that when it answers the same question for nothing. */
+static void await_past(struct call *c) {
+    Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
+    q.since_unix_ms = INT64_MAX;
+    call_ask(c, ORLOP__METHOD__EVENTS, &q.base, &orlop__event_batch__descriptor,
+             &((struct events *) c->data)->nothing);
+    call_then(c, go_live);
+}
+
 void docker_follow_events(struct call *c) {
     Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
     struct events *ev = c->data = need(mem_zalloc(sizeof *ev));
-    int64_t now = clock_unix_ns(), since;
+    int64_t now = clock_unix_ns();
+    list_init(&ev->link);
+    ev->call = c;
     ensure(uv_timer_init(c->orlop->loop, &ev->end) == 0);
     ev->end.data = c;
     c->fini = fini;
     ev->filters = call_filters(c, known);
-    if (!ev->filters || !types_are_told(c, ev->filters) || !docker_time(c, "since", &since) ||
-        !docker_time(c, "until", &ev->until_ns))
+    if (!ev->filters || !types_are_told(c, ev->filters) ||
+        !docker_time(c, "since", &ev->since_ns) || !docker_time(c, "until", &ev->until_ns))
         return;
-    q.since_unix_ms = (since ? since : now) / 1000000;
+    q.since_unix_ms = (ev->since_ns ? ev->since_ns : now) / 1000000;
+    ev->next = ev->since_ns ? 0 : c->orlop->n_told;
     q.follow = !ev->until_ns || ev->until_ns > now;
     call_stream(c, "application/json");
     if (ev->until_ns && q.follow)
         (void) uv_timer_start(&ev->end, on_end, (uint64_t) ((ev->until_ns - now) / 1000000), 0);
     call_feed(c, ORLOP__METHOD__EVENTS, &q.base, on_message, on_over);
+    if (q.follow && c->feed) (ev->since_ns ? await_past : go_live)(c);
 }

@@ -8,19 +8,21 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/create_parts.h"
+#include "cli/docker/event.h"
 #include "cli/docker/keys.h"
 #include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
 
-enum { EXECS_MAX = 1024, FOLLOWED_MAX = 64, ID_BYTES = 32, HOLD_MS = 30000 };
+enum { EXECS_MAX = 1024, FOLLOWED_MAX = 64, ID_BYTES = 32, HOLD_MS = 30000, ACTION_MAX = 1024 };
 
 struct exec {
     struct list link; /* the newest first */
-    char id[2 * ID_BYTES + 1], *task, *container;
-    json_t *config;
-    struct call *call;     /* NULL: it does not run, or runs on without us */
-    struct orlop *follows; /* it is detached, and a stream tells of its end; NULL: not so */
+    char id[2 * ID_BYTES + 1], *task;
+    json_t *config, *actor; /* docker_actor, of its container */
+    struct call *call;      /* NULL: it does not run, or runs on without us */
+    struct orlop *follows;  /* it is detached, and a stream tells of its end; NULL: not so */
     bool started, ended;
     int code, pid;
 };
@@ -46,7 +48,7 @@ static void free_exec(struct exec *e) {
     list_del(&e->link);
     json_decref(e->config);
     mem_free(e->task);
-    mem_free(e->container);
+    json_decref(e->actor);
     mem_free(e);
 }
 
@@ -57,6 +59,38 @@ static struct exec *find(struct call *c) {
     }
     call_refuse(c, 404, "No such exec instance: %s", c->name);
     return NULL;
+}
+
+/* "exec_start: sh -c true" */
+static void tell(struct orlop *o, const struct exec *e, const char *what) {
+    char action[ACTION_MAX];
+    size_t n = (size_t) snprintf(action, sizeof action, "%s:", what), i;
+    json_t *word;
+    json_array_foreach(json_object_get(e->config, "Cmd"), i, word) {
+        if (n < sizeof action)
+            n += (size_t) snprintf(action + n, sizeof action - n, " %s", json_string_value(word));
+    }
+    str_make_printable(action, "\n\t");
+    docker_tell_of(o, e->actor, action, json_pack("{s:s}", "execID", e->id));
+}
+
+static void note_end(struct orlop *o, struct exec *e, int code) {
+    e->ended = true;
+    e->code = code;
+    docker_tell_of(o, e->actor, "exec_die",
+                   json_pack("{s:s, s:o}", "execID", e->id, "exitCode", json_sprintf("%d", code)));
+}
+
+json_t *docker_exec_ids(struct orlop *o, const char *container) {
+    json_t *ids = NULL;
+    list_each (it, &o->execs) {
+        const struct exec *e = list_entry(it, struct exec, link);
+        bool over = e->ended || (e->started && !e->call && !e->follows);
+        if (over || !str_eq(shape_text(e->actor, "ID"), container)) continue;
+        if (!ids) ids = need(json_array());
+        create_push(ids, json_string(e->id));
+    }
+    return ids ? ids : json_null();
 }
 
 static void fini(struct call *c) {
@@ -138,10 +172,7 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) write_output(c, 1, &m->out);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR) write_output(c, 2, &m->err);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
-        if (k->exec) {
-            k->exec->ended = true;
-            k->exec->code = m->exit->code;
-        }
+        if (k->exec) note_end(c->orlop, k->exec, m->exit->code);
         call_send_end(c);
     }
     arena_fini(&a);
@@ -154,10 +185,7 @@ static void on_over(struct call *c, const struct err *err) {
         auto_free char *text =
             need(mem_printf("%s\r\n", err->text[0] ? err->text : err_text(err->code)));
         const ProtobufCBinaryData b = {.len = strlen(text), .data = (uint8_t *) text};
-        if (k->exec) {
-            k->exec->ended = true;
-            k->exec->code = 126;
-        }
+        if (k->exec) note_end(c->orlop, k->exec, 126);
         k->streams[2] = true;
         write_output(c, 2, &b);
     }
@@ -204,7 +232,7 @@ static void keep(struct call *c) {
     (void) !getrandom(id, sizeof id, 0); /* so few never come short */
     for (size_t i = 0; i < sizeof id; i++) snprintf(e->id + 2 * i, 3, "%02x", id[i]);
     e->task = need(mem_strdup(k->found->info->task));
-    e->container = need(mem_strdup(container_id(k->found->info->container, k->found->info->task)));
+    e->actor = docker_actor(k->found->info);
     e->config = json_incref(c->body);
     list_each_safe (it, &c->orlop->execs) {
         struct exec *old = list_entry(it, struct exec, link);
@@ -212,6 +240,7 @@ static void keep(struct call *c) {
         if (n >= EXECS_MAX / 2 && !old->call && !old->follows) free_exec(old);
     }
     list_add_head(&c->orlop->execs, &e->link);
+    tell(c->orlop, e, "exec_create");
     call_answer(c, 201, json_pack("{s:s}", "Id", e->id));
 }
 
@@ -252,8 +281,7 @@ static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, si
     const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
     if (m && m->pid) e->pid = m->pid;
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
-        e->ended = true;
-        e->code = m->exit->code;
+        note_end(e->follows, e, m->exit->code);
         bus_end(s);
     }
     if (e->call && !http_is_answered(e->call->http)) on_detached(e->call);
@@ -317,6 +345,7 @@ void docker_start_exec(struct call *c) {
     k->streams[1] = shape_flag(e->config, "AttachStdout") || k->tty;
     k->streams[2] = shape_flag(e->config, "AttachStderr");
     e->started = true;
+    tell(c->orlop, e, "exec_start");
     if (shape_flag(c->body, "Detach")) {
         detach(c, e, &q);
         return;
@@ -346,8 +375,9 @@ void docker_inspect_exec(struct call *c) {
                        shape_flag(e->config, "Privileged"), "user", shape_text(e->config, "User")));
     call_answer(c, 200,
                 json_pack("{s:s, s:s, s:b, s:o, s:i, s:b, s:b, s:b, s:b, s:s, s:o}", "ID", e->id,
-                          "ContainerID", e->container, "Running", e->started && !e->ended,
-                          "ExitCode", e->ended ? json_integer(e->code) : json_null(), "Pid", e->pid,
+                          "ContainerID", shape_text(e->actor, "ID"), "Running",
+                          e->started && !e->ended, "ExitCode",
+                          e->ended ? json_integer(e->code) : json_null(), "Pid", e->pid,
                           "OpenStdin", shape_flag(e->config, "AttachStdin"), "OpenStdout",
                           shape_flag(e->config, "AttachStdout"), "OpenStderr",
                           shape_flag(e->config, "AttachStderr"), "CanRemove", 0, "DetachKeys", "",
@@ -430,13 +460,24 @@ static void attach_to_logs(struct call *c, bool follow) {
     docker_attach_logs(c, follow);
 }
 
+/* NULL: nobody is attached to T here. */
+static struct console *console_of(struct orlop *o, const Orlop__TaskInfo *t) {
+    list_each (it, &o->consoles) {
+        struct console *k = list_entry(it, struct console, link);
+        if (str_eq(k->container, container_id(t->container, t->task))) return k;
+    }
+    return NULL;
+}
+
 static void attach(struct call *c) {
     struct console *k = c->data;
     const Orlop__TaskInfo *t = k->found->info;
     bool runs = t->status && t->status->state == ORLOP__TASK_STATE__RUNNING;
     bool past = route_flag(http_query(c->http, "logs"), false),
          follow = route_flag(http_query(c->http, "stream"), !past);
-    if (past && (!follow || (t->status && t->status->started_unix_ms))) {
+    bool second = runs && !k->streams[0] && console_of(c->orlop, t);
+    docker_tell(c, t, "attach", NULL);
+    if (second || (past && (!follow || (t->status && t->status->started_unix_ms)))) {
         attach_to_logs(c, follow);
         return;
     }
@@ -466,16 +507,31 @@ Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
     return ORLOP__CLIENT__CLIENT_NONE;
 }
 
+static void on_terminal(struct call *c, const uint8_t *body, size_t len) {
+    (void) body, (void) len;
+    if (http_is_answered(c->http)) return;
+    resize(c, c, "container", c->name);
+}
+
+static void on_no_terminal(struct call *c, const struct err *err) {
+    if (http_is_answered(c->http)) return;
+    if (err->code)
+        call_fail(c, err);
+    else
+        call_refuse(c, 409, "container %s does not run", c->name);
+}
+
+/* Where nobody is attached, we are for a moment. */
 static void resize_it(struct call *c) {
-    const struct console *k = c->data;
-    const Orlop__TaskInfo *t = k->found->info;
-    list_each (it, &c->orlop->consoles) {
-        struct console *other = list_entry(it, struct console, link);
-        if (!str_eq(other->container, container_id(t->container, t->task))) continue;
-        resize(c, other->call, "container", t->name);
-        return;
-    }
-    call_refuse(c, 409, "nobody is attached to container %s: its terminal keeps its size", t->name);
+    const Orlop__TaskInspectAnswer *found = ((struct console *) c->data)->found;
+    const struct console *other = console_of(c->orlop, found->info);
+    Orlop__AttachRequest q = ORLOP__ATTACH_REQUEST__INIT;
+    q.task = found->info->task;
+    q.stdin_open = found->spec && found->spec->tty;
+    if (other || container_has_ended(found->info))
+        resize(c, other ? other->call : NULL, "container", found->info->name);
+    else
+        call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_terminal, on_no_terminal);
 }
 
 void docker_resize_container(struct call *c) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Images get other names, go into archives and come out of them, and go. */
+/* Images get other names, go into archives, and go. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/random.h>
@@ -10,9 +10,9 @@
 #include "runtime/base/mem.h"
 
 struct images {
-    struct buf loaded; /* an ImageInfo, in pieces */
-    bool imports;      /* a root file system */
     const void *answer;
+    const Orlop__ImageInfo *image;
+    const Orlop__TaskListAnswer *containers;
     const Orlop__ImageRemoveAnswer *removed;
 };
 
@@ -33,6 +33,15 @@ char *docker_unnamed(struct call *c) {
     (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
     snprintf(name, sizeof name, "unnamed-%08x", random);
     return call_text(c, name);
+}
+
+void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c)) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = name;
+    q.name_alone = true;
+    call_ask_if(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
+                need(arena_alloc(&c->arena, sizeof(void *))));
+    call_then(c, next);
 }
 
 /* --- names ------------------------------------------------------------------------------------- */
@@ -70,15 +79,55 @@ static void say_removed(struct call *c) {
     call_answer(c, 200, docker_removed_images(((struct images *) c->data)->removed));
 }
 
-void docker_remove_image(struct call *c) {
-    struct images *x = begin(c);
+/* Nodes know who runs it. One that is stopped needs it, too. False: it is answered. */
+static bool check_unused(struct call *c) {
+    const struct images *x = c->data;
+    const char *hex = x->image->digest + (str_starts(x->image->digest, "sha256:") ? 7 : 0);
+    bool by_id = str_starts(hex, c->name) || str_starts(x->image->digest, c->name);
+    if (x->image->n_names > 1 && !by_id) return true; /* a name goes, no more */
+    if (x->image->n_names > 1) {
+        call_refuse(c, 409,
+                    "conflict: unable to delete %.12s (must be forced) - it has several names",
+                    hex);
+        return false;
+    }
+    for (size_t i = 0; i < x->containers->n_tasks; i++) {
+        const Orlop__TaskInfo *t = x->containers->tasks[i];
+        if (!str_eq(t->image_digest, x->image->digest)) continue;
+        call_refuse(c, 409,
+                    "conflict: unable to delete %.12s (must be forced) - image is being used by "
+                    "container %s",
+                    hex, t->name);
+        return false;
+    }
+    return true;
+}
+
+static void remove_image(struct call *c) {
+    struct images *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    c->kind = "image";
+    if (x->image && !check_unused(c)) return;
     q.name = c->name;
     q.force = route_flag(http_query(c->http, "force"), false);
     call_ask(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &orlop__image_remove_answer__descriptor,
              &x->removed);
     call_then(c, say_removed);
+}
+
+void docker_remove_image(struct call *c) {
+    struct images *x = begin(c);
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    Orlop__TaskListRequest all = ORLOP__TASK_LIST_REQUEST__INIT;
+    c->kind = "image";
+    q.name = c->name;
+    all.all = all.containers = true;
+    if (!route_flag(http_query(c->http, "force"), false)) {
+        call_ask_if(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
+                    &x->image);
+        call_ask(c, ORLOP__METHOD__TASK_LIST, &all.base, &orlop__task_list_answer__descriptor,
+                 &x->containers);
+    }
+    call_then(c, remove_image);
 }
 
 /* --- archives ---------------------------------------------------------------------------------- */
@@ -118,66 +167,9 @@ void docker_save_images(struct call *c) {
     strv_fini(&names);
 }
 
-static void fini(struct call *c) {
-    buf_fini(&((struct images *) c->data)->loaded);
-}
-
-static void on_loaded(struct call *c, const uint8_t *body, size_t len) {
-    (void) buf_add(&((struct images *) c->data)->loaded, body,
-                   len); /* too long: it does not unpack */
-}
-
-static void on_load_over(struct call *c, const struct err *err) {
-    const struct images *x = c->data;
-    const Orlop__ImageInfo *m =
-        err->code ? NULL
-                  : arena_unpack(&c->arena, &orlop__image_info__descriptor,
-                                 (const uint8_t *) buf_str(&x->loaded), x->loaded.len);
-    if (err->code)
-        call_fail(c, err);
-    else if (!m)
-        call_refuse(c, 500, "Orlop's answer is malformed");
-    else if (x->imports)
-        call_answer(c, 200, json_pack("{s:s}", "status", m->digest));
-    else
-        call_answer(c, 200,
-                    json_pack("{s:o}", "stream",
-                              m->n_names ? json_sprintf("Loaded image: %s\n", m->names[0])
-                                         : json_sprintf("Loaded image ID: %s\n", m->digest)));
-}
-
-static void take_in(struct call *c, char *name) {
-    struct images *x = begin(c);
-    Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
-    x->imports = name != NULL;
-    if (name) q.name = name;
-    c->fini = fini;
-    buf_init(&x->loaded, CALL_BYTES);
-    call_upload(c, true);
-    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_loaded, on_load_over);
-}
-
-void docker_load_images(struct call *c) {
-    take_in(c, NULL);
-}
-
 void docker_create_image(struct call *c) {
-    static const char *const unknown[] = {"changes", "message"};
-    const char *from = http_query(c->http, "fromSrc"), *name = http_query(c->http, "repo");
-    if (!str_empty(http_query(c->http, "fromImage"))) {
-        docker_pull_image(c);
-        return;
-    }
-    for (size_t i = 0; i < array_len(unknown); i++) {
-        if (str_empty(http_query(c->http, unknown[i]))) continue;
-        call_refuse(c, 400, "%s is not supported by Orlop in an import; 'commit' has it",
-                    unknown[i]);
-        return;
-    }
-    if (!from || !str_eq(from, "-"))
-        call_refuse(c, 400, "fromSrc: only \"-\" is supported by Orlop, with the tar as the body");
-    else if (str_empty(name))
-        take_in(c, docker_unnamed(c));
+    if (str_empty(http_query(c->http, "fromImage")))
+        docker_import_image(c);
     else
-        take_in(c, docker_image_name(c, name, http_query(c->http, "tag")));
+        docker_pull_image(c);
 }

@@ -17,6 +17,8 @@
 #include "runtime/base/words.h"
 
 enum { HOLD_MS = 30000, REMOVAL_MS = 5000, PAUSE_HOLD_MS = 50 /* which is no step */ };
+/* Orlop would wait until an address or room is free. A start by Docker fails. */
+enum { PENDING_MS = 10000, PENDING_HOLD_MS = 1000 };
 
 struct order {
     const Orlop__TaskInspectAnswer *found, *joined;
@@ -26,6 +28,7 @@ struct order {
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *left;
     int64_t deadline_ms; /* for those of them that go with it */
+    int64_t pending_ms;  /* since when it has no node, as it waits for something; 0: not so */
     uint32_t timeout_s;
     bool has_timeout;
     bool force;     /* DELETE: also one that runs */
@@ -61,7 +64,8 @@ static void look_again(struct call *c, void (*next)(struct call *c)) {
     q.task = o->name;
     q.hold_ms = o->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || o->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE
                     ? PAUSE_HOLD_MS
-                    : HOLD_MS;
+                : o->pending_ms ? PENDING_HOLD_MS
+                                : HOLD_MS;
     q.seen_mark = o->seen;
     call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
                 &o->found);
@@ -189,6 +193,54 @@ static void lower_errors(char *text) {
     }
 }
 
+static void look_first(struct call *c);
+
+static void send_order(struct call *c, Orlop__Client client) {
+    struct order *o = c->data;
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    call_request_id(c, &id);
+    q.request = &id;
+    q.app = o->app;
+    q.names = &o->name;
+    q.n_names = 1;
+    q.verb = o->verb;
+    q.signal = o->signal;
+    q.client = client;
+    q.has_timeout = o->has_timeout;
+    q.timeout_ms = (uint64_t) o->timeout_s * 1000;
+    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &o->answer);
+    call_then(c, look_first);
+}
+
+/* No signal reaches one that has no node. */
+static void stop_at_once(struct order *o) {
+    o->verb = ORLOP__LIFE_VERB__LIFE_STOP;
+    o->has_timeout = true;
+    o->timeout_s = 0;
+}
+
+static bool is_start(const struct order *o) {
+    return o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
+}
+
+static bool waits_in_vain(struct order *o, const Orlop__TaskInfo *t) {
+    bool waits = t && o->by_itself && is_start(o) && *t->waiting;
+    o->pending_ms = !waits ? 0 : o->pending_ms ? o->pending_ms : clock_mono_ms();
+    return waits && clock_mono_ms() - o->pending_ms >= PENDING_MS;
+}
+
+static void give_up(struct call *c, const Orlop__TaskInfo *t) {
+    struct order *o = c->data;
+    o->failure = need(mem_printf("container %s cannot start: %s", o->name, t->waiting));
+    o->leaves = docker_made(t->service_labels, t->n_service_labels, "remove");
+    mem_free(o->before);
+    o->before = need(mem_strdup(t->task));
+    o->seen = 0;
+    stop_at_once(o);
+    send_order(c, ORLOP__CLIENT__CLIENT_NONE);
+}
+
 static void look(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found ? o->found->info : NULL;
@@ -196,6 +248,9 @@ static void look(struct call *c) {
     bool sent = o->verb == ORLOP__LIFE_VERB__LIFE_KILL && o->signal;
     switch (sent ? PROGRESS_DONE : life_look(o->verb, LIFE_STARTED, t, o->before)) {
     case PROGRESS_DONE:
+        if (t && sent)
+            docker_tell(c, t, "kill", json_pack("{s:o}", "signal", json_sprintf("%d", o->signal)));
+        if (t && o->verb == ORLOP__LIFE_VERB__LIFE_RESTART) docker_tell(c, t, "restart", NULL);
         finish(c);
         break;
     case PROGRESS_FAILED:
@@ -213,7 +268,10 @@ static void look(struct call *c) {
         break;
     case PROGRESS_BUSY:
         o->seen = o->found ? o->found->mark : 0;
-        look_again(c, look);
+        if (waits_in_vain(o, t))
+            give_up(c, t);
+        else
+            look_again(c, look);
     }
 }
 
@@ -236,11 +294,7 @@ static void give(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found->info;
     const char *why = life_refusal(o->verb, t, true);
-    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
     note(o, t);
-    bool starts =
-        o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
     bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !life_concerns(o->verb, t)) ||
                 (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
     if (idle && o->verb == ORLOP__LIFE_VERB__LIFE_START && t->paused) {
@@ -249,24 +303,16 @@ static void give(struct call *c) {
         call_answer_text(c, 304, "text/plain", ""); /* it is so already */
         return;
     }
-    if (!why && starts && docker_is_leaving(t)) why = "is marked for removal and cannot be started";
+    if (!why && is_start(o) && docker_is_leaving(t))
+        why = "is marked for removal and cannot be started";
     if (why) {
         call_refuse(c, 409, "container %s %s", t->name, why);
         return;
     }
-    if (o->verb == ORLOP__LIFE_VERB__LIFE_START)
-        q.client = docker_expect_client(c->orlop, t, o->found->spec);
-    call_request_id(c, &id);
-    q.request = &id;
-    q.app = t->app;
-    q.names = &o->name;
-    q.n_names = 1;
-    q.verb = o->verb;
-    q.signal = o->signal;
-    q.has_timeout = o->has_timeout;
-    q.timeout_ms = (uint64_t) o->timeout_s * 1000;
-    call_ask(c, ORLOP__METHOD__APP_LIFE, &q.base, &orlop__app_life_answer__descriptor, &o->answer);
-    call_then(c, look_first);
+    if (o->verb == ORLOP__LIFE_VERB__LIFE_KILL && !o->signal && !*t->node) stop_at_once(o);
+    send_order(c, o->verb == ORLOP__LIFE_VERB__LIFE_START
+                      ? docker_expect_client(c->orlop, t, o->found->spec)
+                      : ORLOP__CLIENT__CLIENT_NONE);
 }
 
 /* -1: as long as it takes; to Orlop that is a day. */
@@ -294,8 +340,7 @@ static void ask_joined(struct call *c) {
     struct order *o = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     const char *id = o->found->spec ? join_any_container(o->found->spec) : NULL;
-    if (!id ||
-        (o->verb != ORLOP__LIFE_VERB__LIFE_START && o->verb != ORLOP__LIFE_VERB__LIFE_RESTART)) {
+    if (!id || !is_start(o)) {
         give(c);
         return;
     }
@@ -310,16 +355,13 @@ static void order(struct call *c, Orlop__LifeVerb verb) {
     const char *signal = http_query(c->http, "signal");
     o->verb = verb;
     if (!parse_timeout(c, o)) return;
-    if (!str_empty(signal) && verb != ORLOP__LIFE_VERB__LIFE_KILL) {
-        call_refuse(c, 400, "signal: the container's own stop signal is sent; 'kill' sends others");
-        return;
-    }
     struct err err = {0};
     if (!str_empty(signal) && (o->signal = words_signal(signal, &err)) < 0) {
         call_fail(c, &err);
         return;
     }
-    if (o->signal == 9) o->signal = 0; /* after which it stays stopped */
+    if (verb == ORLOP__LIFE_VERB__LIFE_KILL && o->signal == 9)
+        o->signal = 0; /* after which it stays stopped */
     docker_find_container(c, &o->found);
     call_then(c, ask_joined);
 }
@@ -397,13 +439,13 @@ static void begin_removal(struct call *c) {
 }
 
 void docker_remove_container(struct call *c) {
+    if (route_flag(http_query(c->http, "link"), false)) {
+        docker_remove_link(c);
+        return;
+    }
     struct order *o = begin(c);
     o->force = route_flag(http_query(c->http, "force"), false);
     o->volumes = route_flag(http_query(c->http, "v"), false);
-    if (route_flag(http_query(c->http, "link"), false)) {
-        call_refuse(c, 400, "link: a container keeps its links");
-        return;
-    }
     docker_find_container(c, &o->found);
     call_then(c, begin_removal);
 }

@@ -4,7 +4,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
-#include "cli/docker/process.h"
+#include "cli/docker/ps.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
 #include "docker.h"
@@ -57,6 +57,18 @@ static void ask_usage(struct call *c, bool processes, void (*next)(struct call *
 
 /* --- top --------------------------------------------------------------------------------------- */
 
+static void answer_table(struct call *c, const Orlop__TaskUsage *u) {
+    const char *args = http_query(c->http, "ps_args");
+    struct err err = {0};
+    json_t *table = docker_ps(u, args ? args : "", &err);
+    if (!table) {
+        call_fail(c, &err);
+        return;
+    }
+    docker_tell(c, ((struct live *) c->data)->found->info, "top", NULL);
+    call_answer(c, 200, table);
+}
+
 static void answer_processes(struct call *c) {
     const struct live *l = c->data;
     const Orlop__TaskUsage *u = l->answer->n_tasks ? l->answer->tasks[0] : NULL;
@@ -66,7 +78,7 @@ static void answer_processes(struct call *c) {
         call_refuse(c, 501, "%s has a kernel of its own, so its node does not see its processes",
                     c->name);
     else
-        call_answer(c, 200, docker_processes(u));
+        answer_table(c, u);
 }
 
 static void ask_processes(struct call *c) {
@@ -74,13 +86,7 @@ static void ask_processes(struct call *c) {
 }
 
 void docker_show_processes(struct call *c) {
-    const char *args = http_query(c->http, "ps_args");
-    struct live *l = begin(c);
-    if (!str_empty(args) && !str_eq(args, "-ef")) {
-        call_refuse(c, 400, "ps_args: '%s' is not supported; there is -ef", args);
-        return;
-    }
-    docker_find_container(c, &l->found);
+    docker_find_container(c, &begin(c)->found);
     call_then(c, ask_processes);
 }
 

@@ -286,6 +286,7 @@ void docker_attach_logs(struct call *c, bool follow) {
     if (!l) return;
     l->attached = true;
     l->follow = follow;
+    if (!route_flag(http_query(c->http, "logs"), false)) l->since_ns = clock_unix_ns();
     docker_find_container(c, &l->found);
     call_then(c, begin);
 }

@@ -53,8 +53,10 @@ Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n)
 
 static const struct shape subnet_shape[] = {
     {"Subnet Gateway IPRange", SHAPE_TEXT, NULL}, {"AuxiliaryAddresses", SHAPE_PAIRS, NULL}, {0}};
-static const struct shape ipam_shape[] = {
-    {"Driver", SHAPE_TEXT, NULL}, {"Config", SHAPE_OBJECTS, subnet_shape}, {0}};
+static const struct shape ipam_shape[] = {{"Driver", SHAPE_TEXT, NULL},
+                                          {"Config", SHAPE_OBJECTS, subnet_shape},
+                                          {"Options", SHAPE_PAIRS, NULL},
+                                          {0}};
 static const struct shape network_shape[] = {
     {"Name Driver Scope", SHAPE_TEXT, NULL},
     {"CheckDuplicate Internal Attachable EnableIPv4", SHAPE_FLAG, NULL},
@@ -65,7 +67,8 @@ static const struct shape network_shape[] = {
 static void say_network(struct call *c) {
     const struct making *m = c->data;
     char id[DOCKER_ID_MAX];
-    bool options = json_object_size(json_object_get(c->body, "Options")) > 0;
+    bool options = json_object_size(json_object_get(c->body, "Options")) ||
+                   json_object_size(json_object_get(json_object_get(c->body, "IPAM"), "Options"));
     call_answer(c, 201,
                 json_pack("{s:s, s:s}", "Id", docker_id_of(m->name, id), "Warning",
                           options ? "Options have no effect on a network of Orlop" : ""));
@@ -87,16 +90,17 @@ static bool check_options(struct call *c) {
 
 /* For docker_shown_network. */
 static void keep_sent(struct call *c, Orlop__Network *n) {
-    const json_t *addresses =
-        json_array_get(json_object_get(json_object_get(c->body, "IPAM"), "Config"), 0);
+    const json_t *ipam = json_object_get(c->body, "IPAM"),
+                 *addresses = json_array_get(json_object_get(ipam, "Config"), 0);
     const char *scope = shape_text(c->body, "Scope");
     bool overlay = str_eq(shape_text(c->body, "Driver"), "overlay");
     if (!*scope) scope = overlay ? "swarm" : "local";
-    json_t *sent =
-        need(json_pack("{s:s, s:s, s:b, s:O*, s:O*}", "Driver", overlay ? "overlay" : "bridge",
-                       "Scope", scope, "Attachable", shape_flag(c->body, "Attachable"), "Options",
-                       json_object_get(c->body, "Options"), "AuxiliaryAddresses",
-                       json_object_get(addresses, "AuxiliaryAddresses")));
+    json_t *sent = need(json_pack("{s:s, s:s, s:b, s:O*, s:O*, s:O*}", "Driver",
+                                  overlay ? "overlay" : "bridge", "Scope", scope, "Attachable",
+                                  shape_flag(c->body, "Attachable"), "Options",
+                                  json_object_get(c->body, "Options"), "AuxiliaryAddresses",
+                                  json_object_get(addresses, "AuxiliaryAddresses"), "IPAMOptions",
+                                  json_object_get(ipam, "Options")));
     auto_free char *text = need(json_dumps(sent, JSON_COMPACT));
     create_add_pair(&n->labels, &n->n_labels, DOCKER_MADE, text, &c->arena);
     json_decref(sent);
@@ -128,6 +132,10 @@ static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n
     const char *name, *driver = json_string_value(json_object_get(ipam, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "default")) {
         call_refuse(c, 400, "IPAM.Driver %s is not supported by Orlop", driver);
+        return false;
+    }
+    if (strchr(shape_text(one, "Subnet"), ':')) {
+        call_refuse(c, 400, "IPAM.Config: IPv6 is not supported by Orlop");
         return false;
     }
     if (json_array_size(all) > 1) {
@@ -256,13 +264,24 @@ void docker_create_volume(struct call *c) {
     call_then(c, find_volume);
 }
 
+static void say_volume_removed(struct call *c) {
+    const struct making *m = c->data;
+    if (m->why.code == -EBUSY)
+        call_refuse(c, 409, "volume is in use - %s", m->why.text);
+    else if (!m->why.code ||
+             (m->why.code == -ENOENT && route_flag(http_query(c->http, "force"), false)))
+        say_done(c);
+    else
+        call_fail(c, &m->why);
+}
+
 void docker_remove_volume(struct call *c) {
     struct making *m = begin(c);
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     c->kind = "volume";
     q.name = c->name;
     q.unless_named = true; /* by a container that does not run, too */
-    (route_flag(http_query(c->http, "force"), false) ? call_ask_if : call_ask)(
-        c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &m->empty);
-    call_then(c, say_done);
+    call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, &m->empty,
+             &m->why);
+    call_then(c, say_volume_removed);
 }

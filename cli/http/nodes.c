@@ -10,6 +10,8 @@
 #include "docker.h"
 #include "runtime/base/mem.h"
 
+#define NAME_LABEL "orlop.docker-api.name" /* of a node: `Spec.Name`, which is for people alone */
+
 struct nodes {
     const Orlop__NodeListAnswer *all;
     const Orlop__Cluster *cluster;
@@ -99,10 +101,10 @@ void docker_init_swarm(struct call *c) {
         {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig", SHAPE_OBJECT,
          none},
         {0}};
-    static const struct shape members[] = {
-        {"ListenAddr AdvertiseAddr SubnetSize", SHAPE_ANY, NULL}, /* until others join */
-        {"Spec", SHAPE_OBJECT, spec},
-        {0}};
+    static const struct shape members[] = {{"ListenAddr AdvertiseAddr DataPathAddr SubnetSize",
+                                            SHAPE_ANY, NULL}, /* until others join */
+                                           {"Spec", SHAPE_OBJECT, spec},
+                                           {0}};
     (void) begin(c);
     if (call_body(c, members)) ask_nodes(c, say_own_node);
 }
@@ -130,7 +132,10 @@ bool docker_check_version(struct call *c, uint64_t now) {
 static json_t *show(struct call *c, const Orlop__NodeInfo *n) {
     Orlop__NodeInfo told = *n;
     told.scheduler = call_text(c, scheduler_of(((struct nodes *) c->data)->all, n));
-    json_t *j = docker_node(&told);
+    json_t *j = docker_node(&told), *labels = json_object_get(json_object_get(j, "Spec"), "Labels"),
+           *name = json_object_get(labels, NAME_LABEL);
+    if (name) create_set(json_object_get(j, "Spec"), "Name", json_incref(name));
+    (void) json_object_del(labels, NAME_LABEL);
     auto_free char *spec = need(json_dumps(json_object_get(j, "Spec"), JSON_SORT_KEYS));
     create_set(j, "Version",
                json_pack("{s:I}", "Index", (json_int_t) (uint32_t) str_hash(spec, strlen(spec))));
@@ -207,6 +212,8 @@ static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
     q.request = &id;
     q.node = c->name;
     q.set = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_set);
+    if (*shape_text(c->body, "Name"))
+        create_add_pair(&q.set, &q.n_set, NAME_LABEL, shape_text(c->body, "Name"), &c->arena);
     q.remove = need(arena_alloc(&c->arena, (n->n_labels + 1) * sizeof *q.remove));
     for (; q.n_remove < n->n_labels; q.n_remove++)
         q.remove[q.n_remove] = n->labels[q.n_remove]->key;
@@ -247,19 +254,30 @@ static void update(struct call *c) {
 
 void docker_update_node(struct call *c) {
     static const struct shape members[] = {
-        {"Role Availability", SHAPE_TEXT, NULL}, {"Labels", SHAPE_PAIRS, NULL}, {0}};
+        {"Name Role Availability", SHAPE_TEXT, NULL}, {"Labels", SHAPE_PAIRS, NULL}, {0}};
     (void) begin(c);
     if (call_body(c, members)) ask_nodes(c, update);
 }
 
-void docker_remove_node(struct call *c) {
-    struct nodes *x = begin(c);
+static void remove_node(struct call *c) {
+    struct nodes *x = c->data;
+    const Orlop__NodeInfo *n = find(c);
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
+    if (!n) return;
+    if (*scheduler_of(x->all, n)) {
+        call_refuse(c, 400, "node %s is a manager: 'orlop node demote' makes it a worker", n->name);
+        return;
+    }
     call_request_id(c, &id);
     q.request = &id;
     q.node = c->name;
     q.force = route_flag(http_query(c->http, "force"), false);
     call_ask(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &orlop__write_answer__descriptor, &x->written);
     call_then(c, say_done);
+}
+
+void docker_remove_node(struct call *c) {
+    (void) begin(c);
+    ask_nodes(c, remove_node);
 }

@@ -9,6 +9,7 @@
 #include "cli/docker/create_parts.h"
 #include "cli/docker/image.h"
 #include "cli/docker/inspect.h"
+#include "cli/docker/labels.h"
 #include "cli/docker/network.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"

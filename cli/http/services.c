@@ -56,13 +56,14 @@ static json_t *wanted_spec(const struct swarm_service *one) {
 
 /* deploy.c takes them back. Returns SPEC. */
 static json_t *with_network_ids(json_t *spec) {
+    static const char *const lists[] = {"TaskTemplate.Networks", "Networks"};
     char id[DOCKER_ID_MAX];
     json_t *each;
     size_t i;
-    json_array_foreach(json_object_get(json_object_get(spec, "TaskTemplate"), "Networks"), i,
-                       each) {
-        create_set(each, "Target", json_string(docker_id_of(shape_text(each, "Target"), id)));
-    }
+    for (size_t k = 0; k < array_len(lists); k++)
+        json_array_foreach(swarm_get(spec, lists[k]), i, each) {
+            create_set(each, "Target", json_string(docker_id_of(shape_text(each, "Target"), id)));
+        }
     return spec;
 }
 
@@ -189,10 +190,24 @@ void docker_list_services(struct call *c) {
     if (s->filters) services_gather(c, answer_list);
 }
 
+/* What Orlop does where nothing is said. */
+static void insert_defaults(json_t *spec) {
+    static const char *const members[] = {"UpdateConfig", "RollbackConfig"};
+    json_t *usual = json_object_get(spec, "UpdateConfig");
+    usual = need(usual ? json_copy(usual)
+                       : json_pack("{s:i, s:i, s:s}", "Parallelism", 1, "MaxFailureRatio", 0,
+                                   "Order", "start-first"));
+    create_set(usual, "FailureAction", json_string("pause"));
+    for (size_t i = 0; i < array_len(members); i++)
+        if (!json_object_get(spec, members[i])) create_set(spec, members[i], json_incref(usual));
+    json_decref(usual);
+}
+
 static void answer_one(struct call *c) {
     const Orlop__AppSpecAnswer *before = ((struct services *) c->data)->data;
     const struct swarm_service *one = services_find_named(c);
     if (!one) return;
+    if (route_flag(http_query(c->http, "insertDefaults"), false)) insert_defaults(spec_of(one));
     for (size_t i = 0; before && i < before->app->n_services; i++)
         if (str_eq(before->app->services[i]->name, one->def->name))
             create_set(one->shown, "PreviousSpec",

@@ -57,6 +57,30 @@ void docker_plugin(struct call *c) {
     call_refuse(c, 404, "plugin \"%s\" not found", c->name);
 }
 
+/* --- processors -------------------------------------------------------------------------------- */
+
+void docker_ask_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
+                     struct err *why) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    if (shape_integer(host, "NanoCpus") > 0) /* tenants are not told */
+        call_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, ret,
+                 why);
+}
+
+bool docker_check_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer *all,
+                       const char *node) {
+    uint64_t most = 0;
+    for (size_t i = 0; all && i < all->n_nodes; i++) {
+        const Orlop__NodeInfo *n = all->nodes[i];
+        if (n->inventory && (!*node || str_eq(n->name, node)) && n->inventory->cpu_millis > most)
+            most = n->inventory->cpu_millis;
+    }
+    if (!most || (uint64_t) shape_integer(host, "NanoCpus") / 1000000 <= most) return true;
+    call_refuse(c, 400, "range of CPUs is from 0.01 to %.2f, as there are only %g CPUs available",
+                (double) most / 1000, (double) most / 1000);
+    return false;
+}
+
 /* --- info -------------------------------------------------------------------------------------- */
 
 struct info {

@@ -51,6 +51,16 @@ static json_t *image_of(const struct room *r, const Orlop__ImageInfo *m) {
     return j;
 }
 
+static void keep_wanted(struct call *c, json_t *all) {
+    static const char *const types[][2] = {
+        {"container", "Containers"}, {"image", "Images"}, {"volume", "Volumes"}};
+    struct strv wanted = {0};
+    http_query_each(c->http, "type", &wanted);
+    for (size_t i = 0; wanted.n && i < array_len(types); i++)
+        if (!strv_has(&wanted, types[i][0])) create_set(all, types[i][1], json_null());
+    strv_fini(&wanted);
+}
+
 static void answer(struct call *c) {
     const struct room *r = c->data;
     json_t *images = need(json_array()), *volumes = need(json_array());
@@ -64,10 +74,11 @@ static void answer(struct call *c) {
                              "RefCount", shape_integer(r->users, v->name)));
         create_push(volumes, j);
     }
-    call_answer(c, 200,
-                json_pack("{s:I, s:o, s:O, s:o, s:n}", "LayersSize", (json_int_t) r->usage->bytes,
-                          "Images", images, "Containers", r->containers, "Volumes", volumes,
-                          "BuildCache"));
+    json_t *all = need(json_pack("{s:I, s:o, s:O, s:o, s:n}", "LayersSize",
+                                 (json_int_t) r->usage->bytes, "Images", images, "Containers",
+                                 r->containers, "Volumes", volumes, "BuildCache"));
+    keep_wanted(c, all);
+    call_answer(c, 200, all);
 }
 
 static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeListAnswer *volumes) {

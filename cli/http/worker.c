@@ -96,6 +96,7 @@ static int dial(struct worker *w, const char *url, struct err *err) {
     w->orlop.loop = &w->loop;
     list_init(&w->orlop.execs);
     list_init(&w->orlop.consoles);
+    list_init(&w->orlop.readers);
     (void) !getrandom(w->orlop.id, sizeof w->orlop.id, 0); /* 16 bytes never come short */
     return bus_dial(w->bus, url, &ops, w, &w->orlop.conn, err);
 }

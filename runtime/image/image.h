@@ -202,6 +202,9 @@ struct image_removed {
 };
 must_use int image_remove(struct image_store *s, const char *name, const struct strv *in_use,
                           bool force, struct image_removed *ret, struct err *err);
+/* The name alone: an image without any stays, until it is pruned. */
+must_use int image_untag(struct image_store *s, const char *name, struct image_removed *ret,
+                         struct err *err);
 void image_removed_fini(struct image_removed *r);
 
 /* ---- care.c ---- */

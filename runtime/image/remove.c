@@ -109,6 +109,36 @@ static int change_index(struct image_store *s, const char *hex, const char *full
     return r;
 }
 
+static int drop_name(struct image_store *s, const char *hex, const char *full,
+                     struct image_removed *ret, struct err *err) {
+    struct image_index x = {0};
+    int r = image__index_copy(&s->index, &x);
+    if (r == 0) r = untag(&x, hex, full, &ret->untagged);
+    r = r < 0 ? err_set(err, r, "remove the name") : image__store_swap(s, &x, err);
+    image__index_fini(&x);
+    return r;
+}
+
+int image_untag(struct image_store *s, const char *name, struct image_removed *ret,
+                struct err *err) {
+    auto_free char *full = NULL;
+    struct image_entry e = {0};
+    struct image_removed out = {0};
+    pthread_mutex_lock(&s->ingest);
+    int r = image__store_find(s, name, &e, &full, err);
+    if (r == 0) {
+        pthread_mutex_lock(&s->mutex);
+        r = drop_name(s, e.hex, full, &out, err);
+        pthread_mutex_unlock(&s->mutex);
+    }
+    pthread_mutex_unlock(&s->ingest);
+    if (r < 0)
+        image_removed_fini(&out);
+    else
+        *ret = out;
+    return r;
+}
+
 int image_remove(struct image_store *s, const char *name, const struct strv *in_use, bool force,
                  struct image_removed *ret, struct err *err) {
     auto_free char *full = NULL;

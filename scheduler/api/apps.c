@@ -289,6 +289,10 @@ static bool has_service(const struct state *s, const char *of, const char *name)
 void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__TaskListRequest *r = (const void *) req;
     struct err why = {0};
+    if (r->containers && !r->n_services) {
+        api__container_list(s, stream, r);
+        return;
+    }
     for (size_t i = 0; i < r->n_services && !why.code; i++)
         if (*tenant_bare(r->app) || !has_service(&s->state, r->app, r->services[i]))
             (void) names_check(&s->state, r->app, r->services[i], &why);

@@ -21,6 +21,8 @@ void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
 void api__app_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_outline(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__container_list(struct sched *s, struct bus_stream *stream,
+                         const Orlop__TaskListRequest *r);
 void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

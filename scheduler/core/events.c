@@ -141,7 +141,8 @@ static void write_text(struct event *e, const struct change *c) {
 }
 
 static int32_t end_signal(const struct task *t) {
-    int number = t->more->orders.kill ? SIGKILL : words_signal(t->def->def->stop_signal, NULL);
+    int number = t->more->orders.kill ? SIGKILL : t->more->orders.stop_signal;
+    if (!number) number = words_signal(t->def->def->stop_signal, NULL);
     return number > 0 ? number : 0;
 }
 

@@ -72,6 +72,7 @@ struct sched {
     int64_t applied_ns;        /* what the last entry took behind its last change, or without any */
     struct map tenants_images; /* tenant -> what registries have given it: api/image_given.h */
     struct list event_readers; /* api/events.c */
+    unsigned listings;         /* api/listing.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */
 };
 

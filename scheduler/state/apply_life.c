@@ -73,10 +73,20 @@ static int order_kill(struct task *t) {
     return orders ? 0 : -ENOMEM;
 }
 
+static int order_signal(struct task *t, int32_t signal) {
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (orders) orders->stop_signal = signal;
+    return orders ? 0 : -ENOMEM;
+}
+
 static int order_stop(struct life *l) {
     int r = 0;
-    for (struct task *t = oldest(l->svc, l->slot); t && !r; t = t->newer)
-        if (!rule_final(t)) r = order_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
+    for (struct task *t = oldest(l->svc, l->slot); t && !r; t = t->newer) {
+        if (rule_final(t)) continue;
+        r = order_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
+        if (!r && l->r->signal && l->s->rules >= RULES_STOP_SIGNAL)
+            r = order_signal(t, l->r->signal);
+    }
     return r;
 }
 

@@ -94,6 +94,6 @@ list_all("list-of-one-service", containers)
 subprocess.run(["orlop", "-f", compose, "down"], check=True, capture_output=True)
 began = time.monotonic(), cpu_ms(scheduler)
 with concurrent.futures.ThreadPoolExecutor(16) as pool:
-    list(pool.map(create, (f"c{n}" for n in range(containers // 5))))
+    list(pool.map(create, (f"c{n}" for n in range(containers))))
 print(f"made by themselves in {time.monotonic() - began[0]:.1f} s; CPU of the scheduler {(cpu_ms(scheduler) - began[1]) / 1000:.1f} s")
-list_all("list-of-containers-by-themselves", containers // 5)
+list_all("list-of-containers-by-themselves", containers)

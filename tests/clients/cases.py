@@ -1,6 +1,7 @@
 """What scripts do with python3-docker, and what they expect of Docker. Arguments: parts of names of cases; none: all."""
-import io, sys, tarfile, time, traceback
+import concurrent.futures, io, subprocess, sys, tarfile, time, traceback
 import docker
+from docker import types
 from docker.types import IPAMConfig, IPAMPool
 
 client = docker.from_env()
@@ -175,20 +176,146 @@ def execs_and_attaching():
     detached = api.exec_create(c.id, ["sh", "-c", "until [ -e /go ]; do sleep .1; done; exit 5"])
     api.exec_start(detached, detach=True)
     assert api.exec_inspect(detached)["Running"] and api.exec_inspect(detached)["Pid"]
+    same(api.inspect_container(c.id)["ExecIDs"], [detached["Id"]])
+    ends = client.events(decode=True, filters={"event": "exec_die", "label": "execID=" + detached["Id"]})
     c.exec_run("touch /go")
-    while api.exec_inspect(detached)["Running"]:
-        time.sleep(0.05)
-    same(api.exec_inspect(detached)["ExitCode"], 5)
+    same((next(ends)["Actor"]["Attributes"]["exitCode"], api.exec_inspect(detached)["ExitCode"]), ("5", 5))
     next(c.logs(stream=True, follow=True))
     assert c.attach(logs=True).startswith(b"early")
     typed = c.attach_socket(params={"stdin": 1, "stdout": 1, "stream": 1, "detachKeys": "ctrl-x,q"})._sock
     typed.sendall(b"a\n")
     assert typed.recv(100).startswith(b"a")
+    second = c.attach_socket(params={"stdout": 1, "stream": 1})._sock
+    typed.sendall(b"both\n")
+    next(b for b in iter(lambda: second.recv(100), b"") if b"both" in b)
     typed.sendall(b"\x18q")
     while typed.recv(100):
         pass
     c.pause()
     same((status(c.exec_run, "true"), status(c.start)), (409, 409))
+
+
+@case
+def a_terminal_that_nobody_is_at():
+    c = idle(tty=True)
+    c.resize(12, 78)
+    same(said(c, "until stty size </proc/1/fd/0 | grep 78; do sleep .1; done"), "12 78")
+
+
+@case
+def signals_and_processes():
+    since = time.time()
+    c = client.containers.run("busybox", ["sh", "-c", "trap 'exit 5' USR1; echo ready; sleep inf & wait"], detach=True)
+    next(c.logs(stream=True, follow=True))
+    top = c.top(ps_args="aux")
+    row = dict(zip(top["Titles"], top["Processes"][0]))
+    assert (row["USER"], row["TTY"]) == ("root", "?") and row["STAT"][0] in "RSD" and int(row["VSZ"]) > int(row["RSS"]) > 0, row
+    c.exec_run("echo a")
+    c.kill("WINCH")
+    api._raise_for_status(api._post(api._url("/containers/{0}/stop", c.id), params={"signal": "USR1", "t": 100}))
+    same(c.wait()["StatusCode"], 5)
+    told = api.events(since=since, until=time.time(), filters={"container": c.id}, decode=True)
+    same([e["Action"] + e["Actor"]["Attributes"].get("signal", "") for e in told],
+         ["create", "start", "top", "exec_create: echo a", "exec_start: echo a", "exec_die", "kill28", "kill10", "die", "stop"])
+    same(next(api.events(since=since, filters={"event": "exec_die"}, decode=True))["id"], c.id)  # the past of who stays, too
+
+
+@case
+def links_and_files_of_etc():
+    serve(name="db", environment={"K": "v"}, ports={"80/tcp": None})
+    c = idle(name="app", links={"db": "my-db"}, environment={"MY_DB_NAME": "own"})
+    same(said(c, "echo $MY_DB_ENV_K $MY_DB_NAME $MY_DB_PORT; wget -qO- http://$MY_DB_PORT_80_TCP_ADDR/"), "v own tcp://my-db:80\nhere")
+    same((c.attrs["HostConfig"]["Links"], [v for v in c.attrs["Config"]["Env"] if "MY_DB" in v]), (["/db:/app/my-db"], ["MY_DB_NAME=own"]))
+    api.remove_container("app/my-db", link=True)
+    c.reload()
+    same((c.attrs["HostConfig"]["Links"], names()), (None, ["app", "db"]))
+    same(said(c, "echo 127.0.0.9 more >>/etc/hosts; grep more /etc/hosts"), "127.0.0.9 more")
+    same(said(c, "cat /sys/class/net/eth0/address"), c.attrs["NetworkSettings"]["MacAddress"])
+    assert "Read-only" in said(idle(read_only=True), "echo >>/etc/hosts")
+
+
+@case
+def what_has_no_effect_is_told_and_kept():
+    net = client.networks.create("side", ipam=IPAMConfig(options={"a": "b"}))
+    made = api.create_container("busybox", environment={"UNSET": None}, healthcheck={"test": "true"},
+                                host_config=api.create_host_config(isolation="default", volume_driver="other", cpuset_mems="0"))
+    same(made["Warnings"], ["CpusetMems has no effect with Orlop"])
+    net.connect(made["Id"], driver_opt={"k": "v"})
+    c = api.inspect_container(made)
+    same([c["HostConfig"].get(k) for k in ("Isolation", "VolumeDriver", "CpusetMems", "Annotations")], ["default", "other", "0", None])
+    same((c["Config"]["Env"][0], c["Config"]["Healthcheck"]), ("UNSET", {"Test": ["CMD-SHELL", "true"]}))
+    same((c["NetworkSettings"]["Networks"]["side"]["DriverOpts"], net.attrs["IPAM"]["Options"]), ({"k": "v"}, {"a": "b"}))
+    same(status(client.containers.create, "busybox", volume_driver="other", volumes=["/v"]), 400)
+    same(status(client.containers.create, "busybox", volumes=["/tmp:/x", "/var:/x/"]), 400)
+    same(status(client.containers.create, "busybox", nano_cpus=9999 * 10**9), 400)
+    same(api._post_json(api._url("/containers/{0}/update", c["Id"]), data={"NanoCpus": 9999 * 10**9}).status_code, 400)
+    same(status(client.networks.create, "six", ipam=IPAMConfig(pool_configs=[IPAMPool(subnet="fd00::/64")])), 400)
+
+
+@case
+def images_that_are_made():
+    before = len(api.images())
+    api.import_image_from_data(tar_of("a", b"b"), repository="flat", changes=["USER 5", 'CMD ["a"]'])
+    config = api.inspect_image("flat")["Config"]
+    same((config["User"], config["Cmd"]), ("5", ["a"]))
+    same(status(api.import_image_from_data, tar_of("a", b"b"), changes=["RUN a"]), 400)
+    api.remove_image("flat")
+    same(len(api.images()), before)
+    unnamed = client.containers.create("busybox", "true", labels={"a": "b"}).commit()
+    same((unnamed.attrs["Parent"], unnamed.tags, unnamed.labels), (api.inspect_image("busybox")["Id"], [], {"a": "b"}))
+    same(client.containers.run(unnamed.id, "echo runs"), b"runs\n")
+    same(status(api.remove_image, unnamed.id), 409)  # that one has ended, and needs it
+    same([i["Id"] for i in api.images(filters={"dangling": True})], [unnamed.id])
+
+
+@case
+def starts_that_fail():
+    same(status(client.containers.create, "busybox", network="nowhere"), 400)  # at a 404 clients pull the image
+    c = client.containers.create("busybox", "nothing")
+    same(status(c.start), 500)
+    assert "not found" in api.inspect_container(c.id)["State"]["Error"]
+    client.networks.create("side", ipam=IPAMConfig(pool_configs=[IPAMPool(subnet="10.98.0.0/24")]))
+    fixed = dict(host_config=api.create_host_config(network_mode="side"), networking_config={"EndpointsConfig": {"side": api.create_endpoint_config(ipv4_address="10.98.0.9")}})
+    api.start(api.create_container("busybox", "sleep inf", **fixed))
+    second, third = (api.create_container("busybox", "sleep inf", **fixed) for _ in range(2))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        starts = [pool.submit(status, api.start, c) for c in (second, third)]
+        while "Pending" not in api.containers(all=True, filters={"id": third["Id"]})[0]["Status"] and not starts[1].done():
+            pass
+        api.remove_container(third, force=True)
+        same([s.result() for s in starts], [500, 500])
+    same(api.inspect_container(second)["State"]["Running"], False)
+
+
+@case
+def a_long_list():
+    subprocess.run(["orlop", "-p", "many", "-f", "-", "create"], check=True, capture_output=True, text=True,
+                   input="services: {a: {image: busybox, scale: 200, volumes: ['data:/d'], labels: {l: %s}}}\nvolumes: {data: {}}" % ("x" * 8000))
+    client.containers.create("busybox", name="last")
+    listed = api.containers(all=True)
+    same([c["Names"][0] for c in listed], ["/last"] + ["/many-a-%d" % n for n in range(1, 201)])
+    same((listed[-1]["Mounts"][0]["Name"], listed[-1]["HostConfig"]["NetworkMode"]), ("many_data", "many_default"))
+    same((len(api.containers(limit=70)), api.containers(), names(label="com.docker.compose.container-number=130")), (70, [], ["many-a-130"]))
+    subprocess.run(["orlop", "-p", "many", "down"], check=True, capture_output=True)
+
+
+@case
+def a_service_is_shown_as_it_was_sent():
+    task = types.TaskTemplate(types.ContainerSpec("busybox", privileges=types.Privileges(selinux_disable=True)),
+                              resources=types.Resources(cpu_reservation=3500000), restart_policy=types.RestartPolicy("any", delay=5),
+                              placement=types.Placement(platforms=[("mips", "linux")]))
+    net = client.networks.create("side", driver="overlay")
+    id = api.create_service(task, networks=["side"], update_config=types.UpdateConfig(delay=5))
+    shown = api.inspect_service(id)
+    spec = shown["Spec"]
+    same([spec["TaskTemplate"][k] for k in ("Resources", "RestartPolicy", "Placement")], [task[k] for k in ("Resources", "RestartPolicy", "Placement")])
+    same((spec["Networks"], spec["UpdateConfig"]["Delay"], spec["TaskTemplate"]["ContainerSpec"]["Image"]), ([{"Target": net.id}], 5, "busybox"))
+    same(("RollbackConfig" in spec, "RollbackConfig" in api.inspect_service(id, insert_defaults=True)["Spec"]), (False, True))
+    assert shown["CreatedAt"] > "2"
+    while not (tasks := api.tasks({"service": id["ID"]})):
+        pass
+    assert "node.platform.arch" in tasks[0]["Status"]["Err"], tasks
+    api.remove_service(id)
 
 
 @case
@@ -216,6 +343,10 @@ def events():
 def a_swarm_is_there():
     same(api.init_swarm("127.0.0.1"), api.info()["Swarm"]["NodeID"])
     same(status(api.leave_swarm), 503)
+    node = client.nodes.list()[0]
+    node.update({**node.attrs["Spec"], "Name": "mine"})
+    same(api.inspect_node(node.id)["Spec"], {**node.attrs["Spec"], "Name": "mine"})
+    same(status(node.remove, force=True), 400)
 
 
 failed = False

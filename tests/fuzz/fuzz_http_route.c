@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Paths, filters and the query of a build, of clients of Docker's API. The first byte chooses. */
+/* Paths, filters, arguments of ps and the query of a build, of clients of Docker's API. The first byte chooses. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
 #include "cli/docker/build.h"
 #include "cli/docker/keys.h"
+#include "cli/docker/ps.h"
 #include "cli/http/route.h"
 #include "runtime/base/mem.h"
 
@@ -59,6 +60,17 @@ static void keys(const char *text) {
     buf_fini(&passed);
 }
 
+static void ps(const char *text) {
+    Orlop__TaskUsage u = ORLOP__TASK_USAGE__INIT;
+    Orlop__Process p = ORLOP__PROCESS__INIT, *all[] = {&p};
+    struct err err = {0};
+    u.processes = all;
+    u.n_processes = 1;
+    json_t *table = docker_ps(&u, text, &err);
+    ensure(table || err.code < 0);
+    json_decref(table);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 1 || size > 4096) return 0;
     auto_free char *text = mem_strndup((const char *) data + 1, size - 1);
@@ -67,6 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         build(text);
     else if (data[0] == 'k')
         keys(text);
+    else if (data[0] == 'p')
+        ps(text);
     else if (data[0] % 2)
         path(text);
     else

@@ -3,7 +3,7 @@
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/docker.sh"
 NODE_PATH=$("$test_root/tests/clients/install" --path)/node_modules
-[ -d "$NODE_PATH" ] && [ -d "$unpacked" ] || { echo "SKIP: needs what tests/clients/install fetches"; exit 77; }
+[ -d "$NODE_PATH" ] && [ -d "$unpacked" ] || unfetched
 # Nothing of theirs outside the test's folder, and no socket but the test's. Ryuk is an image of a registry.
 mkdir "$test_dir/home" "$test_dir/work" && cd "$test_dir/work" || fail "a folder"
 export NODE_PATH HOME=$test_dir/home TMPDIR=$test_dir/home TESTCONTAINERS_RYUK_DISABLED=true

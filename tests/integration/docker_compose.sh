@@ -3,7 +3,7 @@
 # ORLOP_DOCKER_COMPOSE=long, or names of tests as arguments: the Compose files that those tests write, too.
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/docker.sh"
-docker compose version >/dev/null 2>&1 || { echo "SKIP: needs what tests/clients/install fetches"; exit 77; }
+docker compose version >/dev/null 2>&1 || unfetched
 [ "${ORLOP_DOCKER_COMPOSE-}" != long ] || set -- compose lifecycle life oneoff policies replicas volumes confinement
 orlop dev --detach --docker-api || fail "dev --docker-api"
 import busybox nginx redis shop-api

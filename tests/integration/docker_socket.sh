@@ -64,7 +64,7 @@ $1"
 check '
 plain = {"Image": "busybox", "Cmd": ["true"]}
 changes = [("POST", "/containers/create", plain), ("POST", "/networks/create", {"Name": "n"}), ("POST", "/volumes/create", {"Name": "v"}),
-           ("DELETE", "/volumes/other_safe"), ("DELETE", "/networks/other_default"), ("DELETE", "/images/busybox"),
+           ("DELETE", "/volumes/other_safe"), ("DELETE", "/networks/other_default"), ("DELETE", "/images/busybox?force=1"),
            ("POST", "/images/busybox/tag?repo=x"), ("POST", "/secrets/create", {"Name": "s", "Data": "eA=="}), ("POST", "/build/prune?all=1"),
            ("POST", "/containers/other-db-1/stop"), ("DELETE", "/containers/other-db-1?force=1"),
            ("GET", "/containers/other-db-1/archive?path=/jewel")]

@@ -8,5 +8,12 @@ PATH=$ORLOP_BUILD/cli:$unpacked/bin:$PATH
 if [ -d "$unpacked" ]; then
     mkdir -p "$DOCKER_CONFIG" && ln -s "$unpacked/libexec/docker/cli-plugins" "$DOCKER_CONFIG/"
 fi
+# unfetched: the test cannot do without what tests/clients/install fetches. With CI=true nobody reads that it was skipped.
+unfetched() {
+    [ "${CI-}" != true ] || fail "tests/clients/install has not fetched its clients"
+    echo "SKIP: needs what tests/clients/install fetches"
+    exit 77
+}
+[ -d "$unpacked" ] || [ "${CI-}" != true ] || unfetched # other tests would leave parts out
 ask() { curl -sS --unix-socket "$ORLOP_RUN_DIR/docker.sock" "$@"; }
 quiet() { "$@" >"$test_dir/out" 2>&1 || fail "$*: $(tail -n 40 "$test_dir/out")"; }

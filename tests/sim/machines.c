@@ -40,6 +40,12 @@ int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__Ke
     return -ESRCH;
 }
 
+const char *prepare_etc_file(const struct paths *p, const char *task, const char *target,
+                             char buf[static PREPARE_PATH_MAX + 16]) {
+    (void) target;
+    return prepare_private_dir(p, task, buf);
+}
+
 const char *prepare_private_dir(const struct paths *p, const char *sandbox,
                                 char buf[static PREPARE_PATH_MAX]) {
     (void) p;

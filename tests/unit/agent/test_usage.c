@@ -26,6 +26,8 @@ static void test_stat(void **state) {
     assert_int_equal(s.terminal, 34816);
     assert_int_equal(s.cpu_ticks, 200);
     assert_int_equal(s.start_ticks, 9001);
+    assert_true(s.state == 'S' && s.session == 42 && s.threads == 1);
+    assert_true(s.virtual_bytes == 1000 && s.resident_pages == 200);
     assert_false(process_parse_stat("", &s));
     assert_false(process_parse_stat("42 (sh) S 7", &s));
 }

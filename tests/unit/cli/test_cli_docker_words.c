@@ -10,8 +10,9 @@
 #include <stdlib.h>
 
 #include "cli/docker/event.h"
+#include "cli/docker/inspect.h"
 #include "cli/docker/listed.h"
-#include "cli/docker/process.h"
+#include "cli/docker/ps.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -72,20 +73,49 @@ static struct docker_around build(struct world *w) {
     return (struct docker_around){.app = &w->app, .networks = w->nets, .n_networks = 2};
 }
 
+static json_t *listed(struct world *w) {
+    Orlop__NetworkListAnswer networks = ORLOP__NETWORK_LIST_ANSWER__INIT;
+    Orlop__VolumeListAnswer volumes = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    struct docker_index x;
+    struct buf text;
+    struct dump d = {.to = &text};
+    networks.networks = w->nets, networks.n_networks = 2;
+    docker_index_init(&x, &networks, &volumes);
+    buf_init(&text, 1 << 20);
+    dump_raw(&d, "{");
+    docker_write_listed(&d, &w->task, &x);
+    dump_raw(&d, "}");
+    dump_flush(&d);
+    json_t *j = json_loads(buf_str(&text), JSON_REJECT_DUPLICATES, NULL);
+    if (!j) fail_msg("no JSON: %s", buf_str(&text));
+    buf_fini(&text);
+    docker_index_fini(&x);
+    return j;
+}
+
 static void test_a_listed_container_says_where_it_is_reached(void **state) {
     struct world w;
-    struct docker_around x = build(&w);
-    json_t *j = docker_listed_container(&w.task, &x);
+    Orlop__TaskPlaces places = ORLOP__TASK_PLACES__INIT;
+    Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[] = {&mount, &mount};
+    Orlop__KeyValue own = ORLOP__KEY_VALUE__INIT, taken = own, *labels[] = {&own, &taken};
+    (void) build(&w);
+    own.key = "a\"", own.value = "\\\n", taken.key = "com.docker.compose.oneoff";
+    w.task.labels = labels, w.task.n_labels = 2, w.task.places = &places;
+    mount.kind = ORLOP__MOUNT__KIND__VOLUME, mount.source = "data", mount.target = "/d";
+    places.networks = &w.net.name, places.n_networks = 1;
+    places.expose = w.exposes, places.n_expose = 1, places.mounts = mounts, places.n_mounts = 2;
+    json_t *j = listed(&w);
     (void) state;
     expect(j, "Names 0", "\"/shop-web-1\"");
     expect(j, "State", "\"running\"");
     expect(j, "HostConfig NetworkMode", "\"shop_default\"");
     expect(j, "NetworkSettings Networks shop_default IPAddress", "\"10.80.3.254\"");
-    expect(j, "NetworkSettings Networks shop_default NetworkID", "\"shop_default\"");
+    expect(j, "Mounts 1 Name", "\"data\"");
+    expect(j, "Labels a\"", "\"\\\\\\n\"");
     assert_int_equal(
         json_object_size(json_object_get(json_object_get(j, "NetworkSettings"), "Networks")), 1);
     expect(j, "Ports 0",
-           "{\"IP\":\"0.0.0.0\",\"PrivatePort\":80,\"PublicPort\":8080,\"Type\":\"tcp\"}");
+           "{\"PrivatePort\":80,\"PublicPort\":8080,\"Type\":\"tcp\",\"IP\":\"0.0.0.0\"}");
     expect(j, "Ports 1", "{\"PrivatePort\":9000,\"Type\":\"tcp\"}");
     expect(j, "Labels com.docker.compose.oneoff", "\"False\"");
     expect(j, "Labels com.docker.compose.config-hash", "\"7\"");
@@ -143,11 +173,18 @@ static void test_processes_are_texts_below_titles(void **state) {
     Orlop__Process p = ORLOP__PROCESS__INIT, *all[] = {&p};
     (void) state;
     p.pid = 42, p.user = "root", p.command = "sleep inf", u.processes = all, u.n_processes = 1;
-    json_t *j = docker_processes(&u);
+    json_t *j = docker_ps(&u, "", NULL);
     expect(j, "Titles", "[\"UID\",\"PID\",\"PPID\",\"C\",\"STIME\",\"TTY\",\"TIME\",\"CMD\"]");
     expect(j, "Processes 0 1", "\"42\"");
     expect(j, "Processes 0 7", "\"sleep inf\"");
     json_decref(j);
+    p.command = "/bin/sleep a/b", p.resident_bytes = 4096, p.memory_permille = 15;
+    j = docker_ps(&u, "-eopid,comm  -o rss=KIB,%mem", NULL);
+    expect(j, "Titles", "[\"PID\",\"COMMAND\",\"KIB\",\"%MEM\"]");
+    expect(j, "Processes 0", "[\"42\",\"sleep\",\"4\",\"1.5\"]");
+    json_decref(j);
+    static const char *const wrong[] = {"-o", "-o user", "-o pid,wchan", "-L", "--sort=rss"};
+    for (size_t i = 0; i < array_len(wrong); i++) assert_null(docker_ps(&u, wrong[i], NULL));
 }
 
 int main(void) {

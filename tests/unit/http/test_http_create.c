@@ -283,16 +283,17 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
         {"{\"Image\":\"a\",\"HostConfig\":{\"CgroupParent\":\"/x\"}}", "CgroupParent"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"Links\":[\"b\"]}}", "HostConfig.Links"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"VolumesFrom\":[\"b\"]}}", "HostConfig.VolumesFrom"},
-        {"{\"Image\":\"a\",\"HostConfig\":{\"VolumeDriver\":\"x\"}}", "HostConfig.VolumeDriver"},
+        {"{\"Image\":\"a\",\"HostConfig\":{\"VolumeDriver\":\"x\",\"Binds\":[\"/v\"]}}",
+         "HostConfig.VolumeDriver"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"Binds\":[\"a\"]}}", "HostConfig.Binds"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"PortBindings\":{\"x/tcp\":null}}}",
          "HostConfig.PortBindings"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"Memory\":\"x\"}}", "HostConfig.Memory"},
         {"{\"Image\":\"a\",\"HostConfig\":{\"NetworkMode\":\"container:b\"}}",
          "HostConfig.NetworkMode"},
-        {"{\"Image\":\"a\",\"NetworkingConfig\":{\"EndpointsConfig\":{\"n\":{\"DriverOpts\":{\"a\":"
-         "\"b\"}}}}}",
-         "NetworkingConfig.EndpointsConfig.n.DriverOpts"},
+        {"{\"Image\":\"a\",\"NetworkingConfig\":{\"EndpointsConfig\":{\"n\":{\"IPAMConfig\":"
+         "{\"IPv6Address\":\"fd00::9\"}}}}}",
+         "NetworkingConfig.EndpointsConfig.n.IPAMConfig.IPv6Address"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "cli/http/dump.h"
+#include "cli/docker/dump.h"
 #include "cli/http/route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"

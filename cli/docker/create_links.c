@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `--link`: a name for another container, and variables that tell of that one. They have the name where Docker has an address:
+ * they are made once, and the other may have another address at each start. */
+#include <ctype.h>
+#include <errno.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "create.h"
+#include "create_parts.h"
+#include "proto/limits.h"
+#include "proto/value.h"
+#include "runtime/base/mem.h"
+
+/* LINK: "db", "db:alias"; as Docker gives it back, "/db:/web/alias". */
+static const char *alias_of(const json_t *link) {
+    const char *text = json_string_value(link), *colon = strchr(text, ':'),
+               *alias = colon ? colon + 1 : text;
+    return strrchr(alias, '/') ? strrchr(alias, '/') + 1 : alias;
+}
+
+/* --- names ------------------------------------------------------------------------------------- */
+
+static void add_link(json_t *list, const char *name, const json_t *link) {
+    json_t *one = need(json_sprintf("%s:%s", name + (*name == '/'), alias_of(link)));
+    size_t i = 0;
+    while (i < json_array_size(list) && !json_equal(json_array_get(list, i), one)) i++;
+    if (i == json_array_size(list)) create_push(list, json_incref(one));
+    json_decref(one);
+}
+
+int create_links(const json_t *host, json_t *networking, const json_t *others, json_t *service,
+                 struct err *err) {
+    json_t *list = need(json_array()), *endpoint, *each;
+    const char *key;
+    size_t i;
+    create_set(service, "external_links", list);
+    json_array_foreach(json_object_get(host, "Links"), i, each) {
+        auto_free char *name = create_first_word(each);
+        const json_t *other;
+        if (create_find_other(others, "Links", name, &other, err) < 0) return -EINVAL;
+        add_link(list, shape_text(other, "Name"), each);
+    }
+    json_object_foreach(json_object_get(networking, "EndpointsConfig"), key, endpoint) {
+        json_array_foreach(json_object_get(endpoint, "Links"), i, each) { /* it may come later */
+            auto_free char *name = create_first_word(each);
+            add_link(list, name, each);
+        }
+    }
+    return 0;
+}
+
+json_t *docker_shown_links(const json_t *sent, const Orlop__Service *s, const char *name) {
+    json_t *list = need(json_array()), *each;
+    size_t i;
+    json_array_foreach(sent, i, each) {
+        for (size_t k = 0; k < s->n_external_links; k++) {
+            const Orlop__KeyValue *link = s->external_links[k];
+            if (str_eq(link->key, alias_of(each)))
+                create_push(list, json_sprintf("/%s:/%s/%s", link->value, name, link->key));
+        }
+    }
+    if (json_array_size(list)) return list;
+    json_decref(list);
+    return json_null();
+}
+
+/* --- variables --------------------------------------------------------------------------------- */
+
+struct linked {
+    Orlop__Service *service;
+    struct arena *arena;
+    const char *alias;
+};
+
+static void capitals(char *text) {
+    for (; *text; text++) *text = *text == '-' ? '_' : (char) toupper((unsigned char) *text);
+}
+
+/* ALIAS_PART[_MORE]. The container's own variables count first. */
+static void set(const struct linked *l, const char *part, const char *more, const char *value) {
+    Orlop__Service *s = l->service;
+    auto_free char *head = need(mem_printf("%s_%s", l->alias, part));
+    capitals(head);
+    auto_free char *key = need(mem_printf("%s%s%s", head, *more ? "_" : "", more));
+    for (size_t i = 0; i < s->n_environment; i++)
+        if (str_eq(s->environment[i]->key, key)) return;
+    if (s->n_environment < LIMIT_LIST && value_variable(key, NULL) == 0)
+        create_add_pair(&s->environment, &s->n_environment, key, value, l->arena);
+}
+
+/* PORT: "80/tcp". */
+static void set_port(const struct linked *l, const char *port, bool first) {
+    auto_free char *number = need(mem_strndup(port, strcspn(port, "/")));
+    const char *protocol = strchr(port, '/') ? strchr(port, '/') + 1 : "tcp";
+    auto_free char *part = need(mem_printf("PORT_%s_%s", number, protocol)),
+                   *url = need(mem_printf("%s://%s:%s", protocol, l->alias, number));
+    if (first) set(l, "PORT", "", url);
+    set(l, part, "", url);
+    set(l, part, "ADDR", l->alias);
+    set(l, part, "PORT", number);
+    set(l, part, "PROTO", protocol);
+}
+
+static void set_all(const struct linked *l, const json_t *config) {
+    json_t *ports = json_object_get(config, "ExposedPorts"), *each;
+    auto_free char *name = need(mem_printf("/%s/%s", l->service->container_name, l->alias));
+    const char *port, *lowest = NULL;
+    size_t i;
+    set(l, "NAME", "", name);
+    json_object_foreach(ports, port, each) {
+        if (!lowest || strverscmp(port, lowest) < 0) lowest = port;
+    }
+    json_object_foreach(ports, port, each) {
+        set_port(l, port, port == lowest);
+    }
+    json_array_foreach(json_object_get(config, "Env"), i, each) {
+        const char *text = json_string_value(each), *equals = strchr(text, '=');
+        auto_free char *key = need(mem_strndup(text, strcspn(text, "=")));
+        if (equals && !str_eq(key, "HOME") && !str_eq(key, "PATH")) set(l, "ENV", key, equals + 1);
+    }
+}
+
+void create_link_variables(Orlop__Service *s, const json_t *host, const json_t *others,
+                           struct arena *a) {
+    size_t own = s->n_environment, i;
+    json_t *each;
+    json_array_foreach(json_object_get(host, "Links"), i, each) {
+        auto_free char *name = create_first_word(each);
+        set_all(&(struct linked){s, a, alias_of(each)},
+                json_object_get(json_object_get(others, name), "Config"));
+    }
+    docker_set_note(s, DOCKER_NOTE_LINKED, json_integer((json_int_t) (s->n_environment - own)), a);
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "labels.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "create.h"
+#include "create_parts.h"
+#include "inspect.h"
+#include "runtime/base/str.h"
+
+static void add(struct docker_labels *l, const char *key, const char *value) {
+    l->added[l->n_added].key = key;
+    l->added[l->n_added++].value = value;
+}
+
+/* Docker Compose takes for its own what has a hash: here the revision of the app, which is another one after each change. */
+void docker_labels_init(struct docker_labels *l, const Orlop__TaskInfo *t) {
+    l->of = t;
+    l->n_added = 0;
+    if (docker_made(t->service_labels, t->n_service_labels, NULL)) return;
+    if (swarm_made(t->service_labels, t->n_service_labels)) {
+        swarm_service_id(t->app, t->service, l->other);
+        add(l, "com.docker.swarm.node.id", t->node);
+        add(l, "com.docker.swarm.service.id", l->other);
+        add(l, "com.docker.swarm.service.name", t->service);
+        add(l, "com.docker.swarm.task.id", t->task);
+        return;
+    }
+    snprintf(l->slot, sizeof l->slot, "%u", t->slot);
+    snprintf(l->other, sizeof l->other, "%u", (unsigned) t->revision);
+    add(l, "com.docker.compose.container-number", l->slot);
+    add(l, "com.docker.compose.project", t->app);
+    add(l, "com.docker.compose.service", t->service);
+    add(l, "com.docker.compose.config-hash", l->other);
+    add(l, "com.docker.compose.oneoff", t->oneoff ? "True" : "False");
+}
+
+const char *docker_labels_added(const struct docker_labels *l, const char *key) {
+    for (size_t i = 0; i < l->n_added; i++)
+        if (str_eq(l->added[i].key, key)) return l->added[i].value;
+    return NULL;
+}
+
+static bool is_key(const char *key, const char *wish, size_t n) {
+    return strncmp(key, wish, n) == 0 && !key[n];
+}
+
+bool docker_labels_have(const struct docker_labels *l, const char *wish) {
+    size_t n = strcspn(wish, "=");
+    const char *value = NULL;
+    for (size_t i = 0; !value && i < l->n_added; i++)
+        if (is_key(l->added[i].key, wish, n)) value = l->added[i].value;
+    for (size_t i = 0; !value && i < l->of->n_labels; i++)
+        if (is_key(l->of->labels[i]->key, wish, n)) value = l->of->labels[i]->value;
+    return value && (!wish[n] || str_eq(wish + n + 1, value));
+}
+
+json_t *docker_labels(const Orlop__TaskInfo *t) {
+    json_t *all = docker_pairs(t->labels, t->n_labels);
+    struct docker_labels l;
+    docker_labels_init(&l, t);
+    for (size_t i = 0; i < l.n_added; i++)
+        create_set(all, l.added[i].key, json_string(l.added[i].value));
+    return all;
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Clients compare the specification of a service with what they have sent. Where a manifest is coarser, or has other words, the
+ * label SWARM_MADE has the member as it was sent. Who may only look sees that, so variables and arguments are not among them. */
+#include "cli/cli.h"
+#include "create_parts.h"
+#include "runtime/base/mem.h"
+#include "service.h"
+
+static const char *const members[] = {"TaskTemplate.ContainerSpec.Image",
+                                      "TaskTemplate.ContainerSpec.Secrets",
+                                      "TaskTemplate.ContainerSpec.Configs",
+                                      "TaskTemplate.ContainerSpec.Privileges.SELinuxContext",
+                                      "TaskTemplate.Resources.Limits.NanoCPUs",
+                                      "TaskTemplate.Resources.Reservations.NanoCPUs",
+                                      "TaskTemplate.RestartPolicy.Delay",
+                                      "TaskTemplate.RestartPolicy.MaxAttempts",
+                                      "TaskTemplate.RestartPolicy.Window",
+                                      "TaskTemplate.Placement",
+                                      "UpdateConfig.Delay",
+                                      "UpdateConfig.Monitor",
+                                      "RollbackConfig.Delay",
+                                      "RollbackConfig.Monitor",
+                                      "Networks"};
+
+json_t *swarm_get(const json_t *from, const char *path) {
+    size_t n = strcspn(path, ".");
+    json_t *v = json_object_getn(from, path, n);
+    return v && path[n] ? swarm_get(v, path + n + 1) : v;
+}
+
+void swarm_put(json_t *to, const char *path, json_t *value) {
+    size_t n = strcspn(path, ".");
+    if (!path[n]) {
+        create_set(to, path, value);
+        return;
+    }
+    if (!json_is_object(json_object_getn(to, path, n)))
+        ensure(json_object_setn_new(to, path, n, json_object()) == 0);
+    swarm_put(json_object_getn(to, path, n), path + n + 1, value);
+}
+
+static const Orlop__KeyValue *label_of(const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_service_labels; i++)
+        if (str_eq(s->service_labels[i]->key, SWARM_MADE)) return s->service_labels[i];
+    return NULL;
+}
+
+void swarm_keep_sent(Orlop__App *app, const json_t *spec, struct arena *a) {
+    Orlop__Service *s = app->services[0];
+    create_add_label(s, SWARM_MADE, "", a);
+    json_t *shown = swarm_spec(app, s), *kept = need(json_object());
+    for (size_t i = 0; i < array_len(members); i++) {
+        json_t *sent = swarm_get(spec, members[i]);
+        if ((json_is_integer(sent) || !create_is_default(sent)) &&
+            !json_equal(sent, swarm_get(shown, members[i])))
+            swarm_put(kept, members[i], json_incref(sent));
+    }
+    auto_free char *text = need(json_dumps(kept, JSON_COMPACT | JSON_SORT_KEYS));
+    s->service_labels[s->n_service_labels - 1]->value = need(arena_strdup(a, text));
+    json_decref(kept);
+    json_decref(shown);
+}
+
+/* A Compose file may have written the label, too. */
+void swarm_add_sent(json_t *spec, const Orlop__Service *s) {
+    const Orlop__KeyValue *label = label_of(s);
+    json_t *text = label ? json_loads(label->value, 0, NULL) : NULL,
+           *kept = text ? shape_read(text, swarm_service_shape, NULL) : NULL;
+    for (size_t i = 0; kept && i < array_len(members); i++) {
+        json_t *sent = swarm_get(kept, members[i]);
+        if (sent) swarm_put(spec, members[i], json_incref(sent));
+    }
+    json_decref(kept);
+    json_decref(text);
+}

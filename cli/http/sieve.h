@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+/* cli/http/sieve.h - which containers a client means in a list. [any] Pure. */
+#ifndef ORLOP_CLI_HTTP_SIEVE_H
+#define ORLOP_CLI_HTTP_SIEVE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "api.pb-c.h"
+
+struct sieve {
+    json_t *filters;                                /* route_filters; NULL: none */
+    bool ended;                                     /* those, too */
+    const Orlop__TaskInspectAnswer *before, *since; /* what the filters name; NULL: nothing */
+    const Orlop__ImageInfo *ancestor;
+};
+
+bool sieve_passes(const struct sieve *s, const Orlop__TaskInfo *t);
+
+#endif
