@@ -5,13 +5,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/prepare/microvm.h"
+#include "agent/prepare/volume_lock.h"
 #include "agent/prepare/volumes.h"
 #include "proto/defaults.h"
 #include "proto/tenant.h"
@@ -101,11 +101,13 @@ static int make(const char *path, uint64_t bytes, struct err *err) {
     return r;
 }
 
+/* A lock of its own: a large one takes a minute, and a tenant says how large. */
 static int make_once(const char *path, uint64_t bytes, struct stat *ret, struct err *err) {
-    static pthread_mutex_t making = PTHREAD_MUTEX_INITIALIZER;
-    pthread_mutex_lock(&making);
-    int r = access(path, F_OK) < 0 ? make(path, bytes, err) : 0;
-    pthread_mutex_unlock(&making);
+    struct volume_lock lock;
+    int r = volume_lock(&lock, path, err);
+    if (r < 0) return r;
+    r = access(path, F_OK) < 0 ? make(path, bytes, err) : 0;
+    volume_unlock(&lock);
     if (r == 0 && stat(path, ret) < 0) r = err_set(err, -errno, "the disk %s", path);
     return r;
 }

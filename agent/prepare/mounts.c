@@ -462,7 +462,7 @@ static int set_owner(const struct mounts *m, const Orlop__ContentUse *u, struct 
     f->uid = u->uid;
     f->gid = u->gid;
     if (!u->of_user) return 0;
-    int r = user_lookup(m->out->fds[m->out->spec.fd_root], m->out->merged.user, &who, err);
+    int r = user_lookup_outside(m->out->fds[m->out->spec.fd_root], m->out->merged.user, &who, err);
     if (r < 0) return err_wrap(err, r, "owner of %s", u->target);
     f->uid = who.uid;
     f->gid = who.gid;

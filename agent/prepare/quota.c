@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "runtime/base/fd.h"
+#include "runtime/base/reopen.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
 
@@ -116,10 +117,11 @@ static int move_folder(int dir, uint32_t project, int depth, uint64_t *bytes) {
 static int move_entry(int dir, const char *name, uint32_t project, int depth, uint64_t *bytes) {
     struct stat st;
     struct fsxattr x;
-    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return -errno;
+    auto_fd int seen = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (seen < 0 || fstat(seen, &st) < 0) return -errno;
     if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) return 0;
-    auto_fd int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) return -errno;
+    auto_fd int fd = reopen_to_read(seen);
+    if (fd < 0) return fd;
     *bytes += (uint64_t) st.st_blocks * 512 / (S_ISDIR(st.st_mode) ? 1 : st.st_nlink);
     if (S_ISDIR(st.st_mode)) {
         int r = set_project(fd, project);

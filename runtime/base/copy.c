@@ -13,6 +13,7 @@
 
 #include "fd.h"
 #include "mem.h"
+#include "reopen.h"
 #include "str.h"
 #include "sys.h"
 
@@ -55,11 +56,12 @@ static int copy_bytes(int from, int to) {
 }
 
 static int copy_file(int from_dir, int to_dir, const char *name) {
-    auto_fd int from = openat(from_dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    if (from < 0) return -errno;
+    auto_fd int seen = openat(from_dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
-    if (fstat(from, &st) < 0) return -errno;
+    if (seen < 0 || fstat(seen, &st) < 0) return -errno;
     if (!S_ISREG(st.st_mode)) return 0; /* swapped meanwhile */
+    auto_fd int from = reopen_to_read(seen);
+    if (from < 0) return from;
     auto_fd int to =
         openat(to_dir, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (to < 0) return -errno;

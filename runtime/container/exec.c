@@ -13,12 +13,14 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "cgroup.h"
 #include "handover.h"
 #include "limits.h"
+#include "mounts.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -85,6 +87,32 @@ static int enter(struct child *c, struct err *err) {
     return c->root < 0 ? err_set(err, -errno, "the container's root") : 0;
 }
 
+static bool is_null(int fd) {
+    struct stat st;
+    return fstat(fd, &st) == 0 && S_ISCHR(st.st_mode) && st.st_rdev == makedev(1, 3);
+}
+
+/* The container's; or, where it has removed that, one that is in no tree. */
+static int open_own_null(int root, struct err *err) {
+    auto_fd int fd = sys_open_in_root(root, "/dev/null", O_RDWR | O_NONBLOCK | O_NOCTTY, 0);
+    if (fd >= 0 && is_null(fd) && fcntl(fd, F_SETFL, 0) == 0) return steal_fd(&fd);
+    auto_fd int fs = mounts__new_fs("tmpfs", NULL, 0, err);
+    if (fs < 0) return fs;
+    bool made = mknodat(fs, "null", S_IFCHR | 0666, makedev(1, 3)) == 0;
+    int null = made ? openat(fs, "null", O_RDWR | O_CLOEXEC) : -1;
+    return null < 0 ? err_set(err, -errno, "make a null device") : null;
+}
+
+/* Streams to nowhere come as the node's /dev/null, whose owner and mode root of a container could change by them. */
+static int leave_null(struct child *c, struct err *err) {
+    for (int i = 0; i < 3; i++) {
+        if (!is_null(c->process.stdio[i])) continue;
+        if (c->null < 0 && (c->null = open_own_null(c->root, err)) < 0) return c->null;
+        c->process.stdio[i] = c->null;
+    }
+    return 0;
+}
+
 static int copy_limits(struct child *c, struct err *err) {
     for (int i = 0; i < RLIM_NLIMITS; i++)
         if (syscall(SYS_prlimit64, 0, i, &c->limits[i], NULL) < 0)
@@ -117,6 +145,7 @@ static const struct child_phase exec_phases[] = {
     {"oom", child__set_oom_score},
     {"namespaces", enter},
     {"user", child__look_up_user},
+    {"stdio", leave_null},
     {"stdio", child__stdio},
     {"limits", copy_limits},
     {"user", child__become},

@@ -2,6 +2,8 @@
 /* What of /proc and /sys the workload must not see or write. Both were mounted a moment ago by this
  * process and nobody else has been there: no symlink is followed on the way, and files are covered
  * by the null device that rootfs.c proved to be one. */
+#include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
@@ -83,11 +85,34 @@ static int make_read_only(int root, const char *path, struct err *err) {
     return mounts__move(m, target, err);
 }
 
+/* The kernel has one owner and one mode of /proc/meminfo and its like for all mounts, the node's too, and lets root of any
+ * container change them. Links lead to what is a process's own. */
+static int guard_proc(int root, struct err *err) {
+    _Alignas(struct dirent64) char entries[4096];
+    char path[sizeof "proc/" + NAME_MAX];
+    auto_fd int proc =
+        sys_openat2(root, "proc", O_RDONLY | O_DIRECTORY, 0, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
+    if (proc < 0) return err_set(err, proc, "open /proc");
+    ssize_t n;
+    while ((n = getdents64(proc, entries, sizeof entries)) > 0) {
+        for (ssize_t at = 0; at < n;) {
+            const struct dirent64 *e = (const void *) (entries + at);
+            at += e->d_reclen;
+            if (e->d_type == DT_LNK || *e->d_name == '.' || isdigit((unsigned char) *e->d_name))
+                continue;
+            snprintf(path, sizeof path, "proc/%.*s", NAME_MAX, e->d_name);
+            int r = make_read_only(root, path, err);
+            if (r < 0) return r;
+        }
+    }
+    return n < 0 ? err_set(err, -errno, "read /proc") : 0;
+}
+
 int masks__apply(struct child *c, struct err *err) {
     auto_fd int empty = -1;
-    int r = 0;
+    int r = c->spec->guard_proc ? guard_proc(c->root, err) : 0;
     bool usual = !c->spec->privileged;
-    for (size_t i = 0; usual && r == 0 && i < array_len(read_only); i++)
+    for (size_t i = 0; usual && !c->spec->guard_proc && r == 0 && i < array_len(read_only); i++)
         r = make_read_only(c->root, read_only[i], err);
     for (size_t i = 0; usual && r == 0 && i < array_len(masked); i++)
         r = mask(c, &empty, open_plain(c->root, masked[i]), masked[i], err);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
+#include "runtime/base/reopen.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
 #include "runtime/base/words.h"
@@ -17,6 +18,7 @@
 
 struct lines {
     int fd;
+    bool outside; /* of the cgroup that keeps devices from being opened */
     size_t at, end, total;
     char buf[USER_LINE_MAX];
     char line[USER_LINE_MAX];
@@ -63,13 +65,13 @@ static bool fields(char *line, char **f, size_t n) {
 /* An image's file may be a FIFO or a device: never wait for it, never read what is no file. */
 static int open_lines(int root, const char *path, struct lines *l) {
     l->at = l->end = l->total = 0;
-    l->fd = sys_open_in_root(root, path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
-    if (l->fd == -ENOENT || l->fd == -ENOTDIR) return 0; /* an image without: ids are numbers */
+    auto_fd int fd =
+        sys_open_in_root(root, path, l->outside ? O_PATH : O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+    if (fd == -ENOENT || fd == -ENOTDIR) return 0; /* an image without: ids are numbers */
+    if (fd < 0) return fd;
     struct stat st;
-    if (l->fd >= 0 && (fstat(l->fd, &st) < 0 || !S_ISREG(st.st_mode))) {
-        fd_close(&l->fd);
-        return -EINVAL;
-    }
+    if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode)) return -EINVAL;
+    l->fd = l->outside ? reopen_to_read(fd) : steal_fd(&fd);
     return l->fd < 0 ? l->fd : 1;
 }
 
@@ -161,14 +163,24 @@ static int lookup_group(int root, struct lines *l, const char *group, const char
     return r < 0 ? r : 0;
 }
 
-int user_lookup(int root, const char *user, struct user_identity *ret, struct err *err) {
+static int lookup(int root, const char *user, bool outside, struct user_identity *ret,
+                  struct err *err) {
     struct words_user w;
     int r = words_user(user, &w, err);
     if (r < 0) return r;
     struct lines l;
+    l.outside = outside;
     char name[USER_NAME_MAX] = "";
     *ret = (struct user_identity){.home = "/"};
     r = lookup_user(root, &l, *w.user ? w.user : "0", ret, name, err);
     if (r < 0) return r;
     return lookup_group(root, &l, w.group, name, ret, err);
+}
+
+int user_lookup(int root, const char *user, struct user_identity *ret, struct err *err) {
+    return lookup(root, user, false, ret, err);
+}
+
+int user_lookup_outside(int root, const char *user, struct user_identity *ret, struct err *err) {
+    return lookup(root, user, true, ret, err);
 }

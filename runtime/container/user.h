@@ -38,5 +38,8 @@ struct user_identity {
 /* ROOT is the container's root directory. -EINVAL: malformed or not found, the sentence says which.
  */
 must_use int user_lookup(int root, const char *user, struct user_identity *ret, struct err *err);
+/* The same for who is not in the container's cgroup, and so could open every device: runtime/base/reopen.h. */
+must_use int user_lookup_outside(int root, const char *user, struct user_identity *ret,
+                                 struct err *err);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/reopen.h"
 #include "runtime/base/str.h"
 #include "tar.h"
 #include "tree.h"
@@ -60,16 +61,8 @@ static int put_content(struct packer *p, int fd, uint64_t size) {
     return 0;
 }
 
-/* What FD is was looked at; this opens the same, and nothing else. */
-static int reopen(int fd, int flags) {
-    char path[40];
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    int r = open(path, flags | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    return r < 0 ? -errno : r;
-}
-
 static int put_file(struct packer *p, int top, const struct stat *st) {
-    auto_fd int fd = reopen(top, O_RDONLY);
+    auto_fd int fd = reopen_to_read(top);
     if (fd < 0) return say(p, fd, "open");
     int r = put_header(p, st, '0', (uint64_t) st->st_size);
     return r < 0 ? r : put_content(p, fd, (uint64_t) st->st_size);

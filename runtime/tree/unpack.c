@@ -131,9 +131,11 @@ static int open_at_place(const struct unpacker *u, const char *path, int len) {
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
 }
 
+/* What has no blocks at all is the kernel's memory, too: /dev/mqueue. */
 static bool is_refused(const struct unpacker *u, int folder) {
     struct statfs fs;
-    return u->how->disks_only && (fstatfs(folder, &fs) < 0 || fs.f_type == TMPFS_MAGIC);
+    return u->how->disks_only &&
+           (fstatfs(folder, &fs) < 0 || fs.f_type == TMPFS_MAGIC || fs.f_blocks == 0);
 }
 
 /* `tar c a/b/file` has no member for a and b. */
@@ -281,7 +283,10 @@ static int take_member(struct unpacker *u) {
     auto_fd int folder = open_folder(u, u->path, !u->how->changes, &name);
     if (folder < 0) return folder;
     if (u->how->changes && str_starts(name, WHITEOUT)) {
-        r = fd_remove_tree(folder, name + sizeof WHITEOUT - 1);
+        const char *gone = name + sizeof WHITEOUT - 1;
+        if (str_eq(gone, ".") || str_eq(gone, ".."))
+            return err_say(u->err, -EBADMSG, "'%.200s' leads out of where it belongs", u->path);
+        r = fd_remove_tree(folder, gone);
         return r < 0 && r != -ENOENT ? say(u, r, "remove what is meant by") : take_content(u, -1);
     }
     if (u->m.type == '5') r = make_folder(u, folder, name);

@@ -67,6 +67,10 @@ grep -q 'node\.\|globex' events && fail "a tenant sees what is not its own: $(ca
 as_tenant acme exec -T web sh -c 'i=0; while touch /dev/mqueue/$i; do i=$((i + 1)); done 2>/dev/null; [ $i -gt 0 ]' || fail "acme has no queue"
 on 1 orlop exec -T web touch /dev/mqueue/own || fail "a tenant has taken all message queues"
 as_tenant acme exec -T web sh -c 'rm /dev/mqueue/*'
+: >queue
+as_tenant acme cp queue web:/dev/mqueue/ 2>/dev/null && fail "the agent has made a queue for a tenant"
+# The modes of these files are the machine's.
+expect "a tenant's /proc/meminfo" 1 "$(as_tenant acme exec -T web grep -c ' /proc/meminfo ro,' /proc/self/mountinfo)"
 
 # What is another's is not there: the same words as for what nobody has.
 id() { as_tenant "$1" task inspect shop-web-1 | sed -n 's/.*"task": *"\([0-9.]*\)".*/\1/p' | head -n 1; }

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #include "agent/network/portholder.h"
+#include "agent/prepare/microvm.h"
 #include "agent/prepare/volume_lock.h"
 #include "agent/prepare/volumes.h"
 #include "manifest.pb-c.h"
@@ -109,6 +111,51 @@ static void test_each_volume_has_its_lock(void **state) {
     volume_unlock(&lock);
     assert_int_equal(volumes_make(slow, "app", -1, "/data", &err), 0);
     assert_int_equal(volumes_remove(dir, "slow", &err), 0);
+}
+
+/* NAME if a new machine has got that volume. */
+static void *give_to_machine(void *name) {
+    static struct microvm_node node;
+    char volume[128];
+    struct err err = {0};
+    Orlop__Service s = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    Orlop__Mount m = ORLOP__MOUNT__INIT;
+    Orlop__Volume v = ORLOP__VOLUME__INIT, *all[] = {&v};
+    m.source = v.key = name;
+    v.size_bytes = 4 << 20;
+    task.spec = &s;
+    task.volumes = all;
+    task.n_volumes = 1;
+    const struct prepare_input in = {.task = &task, .microvm = &node};
+    struct microvm vm = {.in = &in, .out = prepared_new(), .private_dir = dir};
+    snprintf(volume, sizeof volume, "%s/%s", dir, m.source);
+    bool has = microvm_begin(&vm, &err) == 0 && microvm_add_volume(&vm, volume, &m, &err) == 0;
+    prepared_free(vm.out);
+    return has ? name : NULL;
+}
+
+/* A lease on its file holds the first one up. */
+static void test_a_disk_waits_for_no_other(void **state) {
+    char slow[] = "slow", other[] = "other", path[VOLUMES_DISK_MAX];
+    struct err err = {0};
+    pthread_t thread;
+    sigset_t io;
+    void *made;
+    (void) state;
+    sigemptyset(&io);
+    sigaddset(&io, SIGIO);
+    assert_int_equal(pthread_sigmask(SIG_BLOCK, &io, NULL), 0);
+    assert_int_equal(volumes_make_disk(in_dir(slow), "", path, &err), 0);
+    make_file("slow/disk.new", "", 0600);
+    auto_fd int lease = open(in_dir("slow/disk.new"), O_RDONLY | O_CLOEXEC);
+    assert_int_equal(fcntl(lease, F_SETLEASE, F_RDLCK), 0);
+    assert_int_equal(pthread_create(&thread, NULL, give_to_machine, slow), 0);
+    assert_int_equal(sigwaitinfo(&io, NULL), SIGIO);
+    bool passed = give_to_machine(other) && access(path, F_OK) < 0;
+    (void) fcntl(lease, F_SETLEASE, F_UNLCK);
+    assert_int_equal(pthread_join(thread, &made), 0);
+    assert_true(passed && made);
 }
 
 static void test_a_volume_is_a_folder_or_a_disk(void **state) {
@@ -310,7 +357,8 @@ int main(void) {
         T(test_each_volume_has_its_lock),      T(test_a_volume_is_a_folder_or_a_disk),
         T(test_a_filled_volume_is_left_alone), T(test_list_and_remove),
         T(test_half_removed_is_no_volume),     T(test_made_by_hand_and_again_only_as_before),
-        T(test_holder_of_a_port_is_named),     T(test_holder_is_who_has_the_address),
+        T(test_a_disk_waits_for_no_other),     T(test_holder_of_a_port_is_named),
+        T(test_holder_is_who_has_the_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,6 +53,30 @@ static void test_spawn_and_exec_are_in_their_cgroup(void **state) {
     assert_int_equal(r, 0);
 }
 
+/* Root inside could give the node's away, or close it to everybody. */
+static void test_exec_never_has_the_nodes_null(void **state) {
+    (void) state;
+    need_rig();
+    static struct rig_result got;
+    struct rig_spec s;
+    struct container_process p;
+    struct exec_case c;
+    struct stat ours;
+    char nodes[64];
+    assert_int_equal(stat("/dev/null", &ours), 0);
+    snprintf(nodes, sizeof nodes, "<%ju %ju>", (uintmax_t) ours.st_dev, (uintmax_t) ours.st_ino);
+    rig_spec_init(&rig, &s, SH("sleep 1000"));
+    start_sleeper(&s, &p);
+    exec_sh(&c, "cat; stat -L -c '%t:%T <%d %i>' /proc/self/fd/0; rm -f /dev/null");
+    for (int i = 0; i < 2; i++) { /* the second time it has none of its own */
+        run_exec(&p, &c, &got);
+        assert_int_equal(got.failed, 0);
+        assert_has(got.out, "1:3 <");
+        assert_not(got.out, nodes);
+    }
+    end_sleeper(&s, &p);
+}
+
 static void test_exec_terminal_has_size_and_own_devpts_r4(void **state) {
     (void) state;
     need_rig();
@@ -196,6 +220,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spawn_and_exec_are_in_their_cgroup),
         cmocka_unit_test(test_exec_terminal_has_size_and_own_devpts_r4),
+        cmocka_unit_test(test_exec_never_has_the_nodes_null),
         cmocka_unit_test(test_exec_after_the_end_is_refused),
         cmocka_unit_test(test_exec_shares_namespaces_root_and_confinement_r10),
         cmocka_unit_test(test_exec_missing_program_is_reported),

@@ -53,6 +53,22 @@ static void test_spawn_kernel_files_are_masked_r13(void **state) {
     assert_has(res.err, "/proc/sys/kernel/core_pattern: Read-only file system");
 }
 
+/* Its files' modes are the machine's: each is read-only. */
+static void test_spawn_guarded_proc_keeps_its_modes(void **state) {
+    (void) state;
+    need_rig();
+    struct rig_spec s;
+    rig_spec_init(
+        &rig, &s,
+        SH("cd /proc; m=$(cat self/mountinfo); for f in [!0-9]*; do [ -L $f ] && continue;"
+           " case $m in *\" /proc/$f ro,\"*) ;; *) echo open $f;; esac; done;"
+           "grep -c MemTotal meminfo; echo 500 >self/oom_score_adj && echo own"));
+    s.spec.guard_proc = true;
+    run(&s);
+    assert_int_equal(res.failed, 0);
+    assert_string_equal(res.out, "1\nown\n");
+}
+
 static void test_spawn_dev_has_the_harmless_nodes(void **state) {
     (void) state;
     need_rig();
@@ -305,6 +321,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spawn_mounts_are_the_expected_ones),
         cmocka_unit_test(test_spawn_kernel_files_are_masked_r13),
+        cmocka_unit_test(test_spawn_guarded_proc_keeps_its_modes),
         cmocka_unit_test(test_spawn_dev_has_the_harmless_nodes),
         cmocka_unit_test(test_spawn_devices_are_nodes_of_its_own),
         cmocka_unit_test(test_spawn_devices_on_kernel_places_are_refused),

@@ -183,6 +183,20 @@ static void test_lookup_in_odd_files(void **state) {
     assert_int_equal(id.uid, 7);
 }
 
+/* A socket stands for a device: who tries to open it hears ENXIO. */
+static void test_lookup_from_outside_opens_files_only(void **state) {
+    (void) state;
+    struct user_identity id;
+    struct err e;
+    (void) unlinkat(root, "etc/passwd", 0);
+    assert_int_equal(mknodat(root, "etc/passwd", S_IFSOCK | 0644, 0), 0);
+    assert_int_equal(user_lookup_outside(root, "app", &id, &e), -EINVAL);
+    assert_int_equal(unlinkat(root, "etc/passwd", 0), 0);
+    put("etc/passwd", "app:x:7:8::/:/bin/sh\n");
+    assert_int_equal(user_lookup_outside(root, "app", &id, &e), 0);
+    assert_int_equal(id.gid, 8);
+}
+
 static void test_lookup_long_lines_are_no_lines(void **state) {
     (void) state;
     static char text[20000];
@@ -204,6 +218,7 @@ int main(void) {
         cmocka_unit_test(test_split_user_strings_r9),
         cmocka_unit_test(test_lookup_users_of_an_image),
         cmocka_unit_test(test_lookup_in_odd_files),
+        cmocka_unit_test(test_lookup_from_outside_opens_files_only),
         cmocka_unit_test(test_lookup_long_lines_are_no_lines),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -316,6 +316,9 @@ static void test_takes_away(void **state) {
     member(&b, '0', "./.wh.gone", "", "");
     member(&b, '0', "./new", "", "n");
     assert_int_equal(take(&b, -1, "d", &err), 0);
+    buf_reset(&b);
+    member(&b, '0', "./.wh...", "", "");
+    assert_int_equal(take(&b, -1, "d", &err), -EBADMSG);
     changes = false;
     assert_int_equal(access("d/old", F_OK), -1);
     holds("d/new", "n");
