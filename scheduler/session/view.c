@@ -8,6 +8,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/tenants.h"
 #include "scheduler/state/volname.h"
@@ -291,6 +292,50 @@ static void add_endpoints(struct build *b, Orlop__ViewService *out, const struct
     }
 }
 
+/* Once for a service: a node may have many of its tasks, and few with a port of its own. */
+static size_t list_holders(const struct node *n, const struct service *svc,
+                           const Orlop__Service **ret) {
+    size_t count = 0;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (t->service == svc && t->holds && !rule_final(t) && rule_has_host_port(t->def))
+            ret[count++] = t->def->def;
+    }
+    return count;
+}
+
+static bool is_held(const Orlop__Port *port, const Orlop__Service *const *holders, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        for (size_t k = 0; k < holders[i]->n_ports; k++) {
+            const Orlop__Port *p = holders[i]->ports[k];
+            if (p->host && p->published == port->published && p->protocol == port->protocol &&
+                str_eq(p->host_ip, port->host_ip))
+                return true;
+        }
+    return false;
+}
+
+/* A node gives a port of mode host to any task of the service that is there, also of an older revision. But only one that was
+ * placed with that port has kept others away who have the same: a tenant has no other. */
+static void add_ports(struct build *b, Orlop__ViewService *out, const struct service *svc,
+                      const struct spec_service *wanted) {
+    const Orlop__Service *d = wanted->def;
+    out->ports = d->ports;
+    out->n_ports = d->n_ports;
+    if (!tenant_len(svc->app->name) || !rule_has_host_port(wanted)) return;
+    auto_free const Orlop__Service **holders = mem_array(b->r->node->n_tasks + 1, sizeof *holders);
+    out->ports = arena_alloc(&b->arena, d->n_ports * sizeof *out->ports);
+    out->n_ports = 0;
+    if (!holders || !out->ports) {
+        b->error = -ENOMEM;
+        return;
+    }
+    size_t n = list_holders(b->r->node, svc, holders);
+    for (size_t i = 0; i < d->n_ports; i++)
+        if (!d->ports[i]->host || is_held(d->ports[i], holders, n))
+            out->ports[out->n_ports++] = d->ports[i];
+}
+
 static void add_on_network(struct build *b, const struct service *svc, const struct vip *v) {
     const struct state *s = b->r->s;
     const struct spec *spec;
@@ -315,10 +360,8 @@ static void add_on_network(struct build *b, const struct service *svc, const str
     out->n_links = def ? def->def->n_external_links : 0;
     const struct spec_service *wanted = rule_wanted(svc);
     if (wanted && !rule_oneoff_over(svc) && rule_has_ports(svc) &&
-        is_outer(s, spec, wanted, v->network)) {
-        out->ports = wanted->def->ports;
-        out->n_ports = wanted->def->n_ports;
-    }
+        is_outer(s, spec, wanted, v->network))
+        add_ports(b, out, svc, wanted);
     out->depends_done = wanted && state__has_fact(svc, wanted->hash);
     add_endpoints(b, out, svc, v->network);
     if (!b->error && index_set(&b->sent_services, out->id, b) < 0) b->error = -ENOMEM;

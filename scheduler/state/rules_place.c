@@ -155,7 +155,7 @@ static int has_ports(const struct node *n, const struct service *svc,
     return 0;
 }
 
-static bool has_host_port(const struct spec_service *def) {
+bool rule_has_host_port(const struct spec_service *def) {
     for (size_t i = 0; i < def->def->n_ports; i++)
         if (def->def->ports[i]->host) return true;
     return false;
@@ -170,8 +170,8 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
                        n->name);
     int r = rule_allows(n, def, why);
     uint32_t most = p ? p->max_replicas_per_node : 0;
-    if (r < 0 || (!most && !has_host_port(def))) return r; /* a count takes long */
-    if (!has_host_port(def) && has_fewer(svc, n, most, more)) return 0;
+    if (r < 0 || (!most && !rule_has_host_port(def))) return r; /* a count takes long */
+    if (!rule_has_host_port(def) && has_fewer(svc, n, most, more)) return 0;
     uint32_t here = count_on(svc, n, &holder) + more;
     r = has_ports(n, svc, def, here, holder, why);
     if (r < 0) return r;

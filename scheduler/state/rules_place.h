@@ -12,6 +12,7 @@
 /* One address and port of the host. STRANGERS: they are of two tenants, or of one and of none. */
 bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
                      bool strangers);
+bool rule_has_host_port(const struct spec_service *def);
 /* Its constraints hold, N takes new ones, and has not too many of its replicas, nor one that has the port of N
  * that it wants. MORE: replicas that N is about to get. */
 must_use int rule_belongs(const struct node *n, const struct service *svc,
