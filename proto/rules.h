@@ -34,6 +34,7 @@
  *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
  *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
+ *          no update goes back to an app that was being removed
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -76,6 +77,7 @@ enum {
     RULES_ONEOFFS_RUN_ONCE = 7,
     RULES_ADDRESSES_COUNT = 7,
     RULES_BACK_IN_QUOTA = 7,
+    RULES_NO_WAY_BACK = 7,
     RULES_LARGE_NETWORKS = 7,
     RULES_NETWORKS_GROW = 7,
     RULES_MANY_NODES = 7,

@@ -206,7 +206,9 @@ static bool take_update(struct state *s, struct service *svc, struct spec *old,
     if (forced && !edited && svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK)
         update_begin(s, svc, NULL);
     if (edited && update_goes_home(svc, def)) return false;
-    if (edited) update_begin(s, svc, old);
+    /* What is being removed may still serve, but others may have its ports by now. */
+    bool given_up = svc->app->removing && s->rules >= RULES_NO_WAY_BACK;
+    if (edited) update_begin(s, svc, given_up ? NULL : old);
     if (edited || state_spec_of(svc) == svc->app->spec || update_can_return(s, svc, NULL))
         return edited;
     update_end(svc); /* what the one before needs has gone with this revision */
