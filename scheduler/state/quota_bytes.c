@@ -117,8 +117,8 @@ static int refuse_memory(const char *what, const char *tenant, size_t bytes, siz
 int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q, struct err *why) {
     const char *tenant = q->spec->app->tenant;
     size_t more = unpacked(s, q->spec), room = q->oneoff ? 0 : makes_room(q->app, unpacked);
-    if (!*tenant || more <= room) return 0;
-    size_t own = more - room, all = own;
+    size_t own = more, all = more;
+    if (!*tenant) return 0;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
@@ -126,10 +126,14 @@ int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
         all += n;
         if (str_eq(a->spec->app->tenant, tenant)) own += n;
     }
+    own -= room;
+    all -= room;
+    /* Also for who makes room: changes that are on their way together each count the same, and are merged. */
     if (more > ONE) return refuse_memory("this app of tenant ", tenant, more, ONE, why);
     if (own > OWN)
         return refuse_memory("all revisions of the apps of tenant ", tenant, own, OWN, why);
-    return all > ALL ? refuse_memory("the apps of all tenants", "", all, ALL, why) : 0;
+    if (all <= ALL || more <= room) return 0;
+    return refuse_memory("the apps of all tenants", "", all, ALL, why);
 }
 
 size_t quota_bytes_runs_left(const struct state *s, const char *tenant) {

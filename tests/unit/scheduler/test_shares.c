@@ -288,6 +288,15 @@ static void test_apps_count_as_they_are_in_memory(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, 0);
     s.web.image = "image:2";
     expect(tenancy_up(f, &s), -EDQUOT, "of the schedulers' memory; at most 160");
+
+    /* Who is above its share does not get further by the room that each change makes. */
+    struct app *a = state_app(&f->state, "acme@shop");
+    char dir[] = "/a";
+    a->spec->arena.used = 1 << 20;
+    for (s.web.working_dir = dir; a->n_history < STATE_HISTORY; dir[1]++)
+        assert_int_equal(tenancy_up(f, &s).code, 0);
+    a->spec->arena.used = 2 * QUOTA_BYTES_TENANT;
+    expect(tenancy_up(f, &s), -EDQUOT, "of the schedulers' memory; at most 160");
 }
 
 /* No scheduler would start again. */
