@@ -7,9 +7,11 @@
 #include "handlers.h"
 #include "proto/check_service.h"
 #include "proto/docker_socket.h"
+#include "proto/join.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/rules.h"
 #include "socket.h"
 
 struct asker {
@@ -32,14 +34,43 @@ static bool has_outside_volume(const Orlop__App *app, const Orlop__Service *d) {
     return false;
 }
 
-/* What D has that leads out of its app; NULL: nothing. */
-static const char *way_out(const Orlop__App *app, const Orlop__Service *d) {
+/* What D itself has that leads out of its app; NULL: nothing. */
+static const char *own_way_out(const Orlop__App *app, const Orlop__Service *d) {
     const char *what = check_opens_node(d);
     if (what) return what;
     if (docker_socket_wanted(d) && d->docker_api != ORLOP__SERVICE__DOCKER_API__APP)
         return "a docker.sock that shows more";
-    if (*d->pid_of || *d->network_of || *d->ipc_of) return "another service's namespace";
     return has_outside_volume(app, d) ? "a volume that is not the app's own" : NULL;
+}
+
+/* Who is in D has all that O has mounted, by /proc/PID/root. */
+static bool leads_out_by(const Orlop__Service *d, const Orlop__App *app, const Orlop__Service *o) {
+    return str_eq(o->pid_of, d->name) && own_way_out(app, o);
+}
+
+/* Such a one is beside T, or is to come. */
+static bool sees_way_out(const struct task *t) {
+    const Orlop__App *now = t->service->app->spec->app;
+    char id[STATE_CONTAINER_MAX];
+    for (size_t i = 0; i < now->n_services; i++)
+        if (leads_out_by(t->def->def, now, now->services[i])) return true;
+    if (!t->node) return false;
+    list_each (it, &t->node->tasks) {
+        const struct task *o = list_entry(it, struct task, node_link);
+        const char *joined = join_container(o->def->def->pid_mode);
+        if (rule_final(o)) continue;
+        if (joined && str_eq(joined, task_container(t, id))) return true;
+        if (o->service->app == t->service->app &&
+            leads_out_by(t->def->def, o->spec->app, o->def->def))
+            return true;
+    }
+    return false;
+}
+
+static const char *way_out(const Orlop__App *app, const Orlop__Service *d) {
+    const char *what = own_way_out(app, d);
+    bool joins = *d->pid_of || *d->network_of || *d->ipc_of;
+    return !what && joins ? "another service's namespace" : what;
 }
 
 static int check_no_way_out(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
@@ -99,6 +130,11 @@ static int own_container(const struct asker *k, char **app, char **task) {
     if (!is_own(k, t)) return absent(k, *task);
     int r = t->node == k->own->node ? check_inside(k, t->spec->app, t->def->def, k->why)
                                     : check_no_way_out(k, t->spec->app, t->def->def, k->why);
+    if (r == 0 && t != k->own && sees_way_out(t))
+        r = err_say(k->why, -EPERM,
+                    "service %s has `docker_api: app`, and %s leads out of it: by a container "
+                    "that shares its PID namespace",
+                    k->own->service->name, t->service->name);
     if (r == 0) r = own_app(k, app);
     return r < 0 ? r : set_text(k, task, t->id);
 }

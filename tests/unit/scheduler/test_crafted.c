@@ -10,10 +10,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "bus.pb-c.h"
 #include "proto/check.h"
 #include "runtime/base/mem.h"
+#include "scheduler/api/socket.h"
 #include "scheduler/plan/foresee.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/session/view.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/net.h"
@@ -456,6 +459,138 @@ static void test_what_has_gone_back_is_scaled_as_it_is(void **state) {
     }
 }
 
+static void publish_8080(struct shop *s, bool host) {
+    s->port.published = 8080;
+    s->port.host = host;
+    s->web.ports = s->ports;
+    s->web.n_ports = s->web.replicas = 1;
+}
+
+/* It serves on while what depends on it ends, and its port is free for others. */
+static void test_nothing_goes_back_to_what_was_removed(void **state) {
+    struct fixture *f = *state;
+    struct shop s, other;
+    Orlop__AppRemoveRequest down = ORLOP__APP_REMOVE_REQUEST__INIT;
+    tenancy_shop_init(&s, "acme");
+    tenancy_shop_init(&other, "");
+    publish_8080(&s, false);
+    publish_8080(&other, false);
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    const struct service *svc = tenancy_run_task(f, "acme@shop", 1)->service;
+    down.request = tenancy_request(f);
+    down.app = "acme@shop";
+    assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &down).text, "");
+    assert_string_equal(tenancy_up(f, &other).text, "");
+    s.web.n_ports = 0;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    assert_null(svc->update.good);
+}
+
+static size_t ports_told(const struct node *n, const char *app) {
+    struct view_sent sent = {0};
+    struct view_shared shared = {0};
+    const struct view_request r = {
+        .s = n->state, .node = n, .full = true, .sent = &sent, .shared = &shared};
+    struct list parts;
+    struct arena a;
+    size_t ports = 0;
+    bool any;
+    list_init(&parts);
+    arena_init(&a, 1 << 20);
+    assert_int_equal(view_build(&r, &parts, &any), 0);
+    const struct view_part *p = list_entry(parts.next, struct view_part, link);
+    const Orlop__AgentDown *m = arena_unpack(&a, &orlop__agent_down__descriptor, p->data, p->len);
+    for (size_t i = 0; i < m->wanted->n_services; i++)
+        if (strcmp(m->wanted->services[i]->app, app) == 0) ports += m->wanted->services[i]->n_ports;
+    arena_fini(&a);
+    view_free_parts(&parts);
+    view_sent_fini(&sent);
+    view_shared_fini(&shared);
+    return ports;
+}
+
+static void test_a_port_of_a_node_is_for_who_was_placed_with_it(void **state) {
+    struct fixture *f = *state;
+    struct shop s, other;
+    struct node *second;
+    assert_int_equal(state__add_node(&f->state, "second", &second), 0);
+    assert_int_equal(state__take_inventory(second, NULL), 0);
+    assert_int_equal(tenancy_set(f, tenancy_tenant("other"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    tenancy_shop_init(&other, "other");
+    s.web.replicas = 1;
+    publish_8080(&other, true);
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    const struct node *n = tenancy_run_task(f, "acme@shop", 1)->node;
+    assert_string_equal(tenancy_up(f, &other).text, "");
+    tenancy_run_task(f, "other@shop", 1);
+    publish_8080(&s, true);
+    other.web.image = "image:2"; /* an update as such takes no port away */
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    assert_string_equal(tenancy_up(f, &other).text, "");
+    assert_int_equal(ports_told(n, "acme@shop"), 0);
+    assert_int_equal(ports_told(n, "other@shop"), 1);
+    s.port.host = false;
+    s.port.published++;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    assert_int_equal(ports_told(n, "acme@shop"), 1);
+}
+
+/* --- docker_api: app ------------------------------------------------------------------------- */
+
+static int enter(const struct task *own, const struct task *t) {
+    Orlop__ExecRequest r = ORLOP__EXEC_REQUEST__INIT;
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    r.task = t->id;
+    int e = socket__app_narrow(own->service->app->state, own, ORLOP__METHOD__EXEC, &r.base, &a,
+                               &(struct err){0});
+    arena_fini(&a);
+    return e;
+}
+
+/* /proc/PID/root shows all that the other one has mounted. */
+static void test_no_container_is_entered_that_sees_one_which_may_do_more(void **state) {
+    struct fixture *f = *state;
+    struct shop s, side;
+    Orlop__Dependency on = ORLOP__DEPENDENCY__INIT, *list[] = {&on};
+    char id[STATE_CONTAINER_MAX], mode[2 * STATE_CONTAINER_MAX];
+    tenancy_shop_init(&s, "");
+    tenancy_shop_init(&side, "");
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    const struct task *own = tenancy_run_task(f, "shop", 1);
+    Orlop__Service *both[] = {&s.web, &side.web};
+    s.app.services = both;
+    s.app.n_services = 2;
+    on.service = side.web.pid_of = "web";
+    on.condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+    side.web.name = "side";
+    side.web.depends_on = list;
+    side.web.n_depends_on = 1;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    const struct task *harmless = tenancy_run_task(f, "shop", 2);
+    assert_int_equal(enter(own, harmless), 0);
+
+    tenancy_shop_init(&side, "");
+    side.app.name = side.network.name = "debug";
+    snprintf(side.web.pid_mode = mode, sizeof mode, "container:%s", task_container(harmless, id));
+    assert_string_equal(tenancy_up(f, &side).text, "");
+    struct task *debugger = tenancy_run_task(f, "debug", 1);
+    assert_int_equal(enter(own, harmless), -EPERM);
+    debugger->status.state = ORLOP__TASK_STATE__COMPLETE;
+    assert_int_equal(enter(own, harmless), 0);
+
+    side.web.name = "side";
+    side.web.pid_mode = "";
+    side.web.pid_of = "web";
+    side.web.depends_on = list;
+    side.web.n_depends_on = 1;
+    side.mount.kind = ORLOP__MOUNT__KIND__BIND;
+    side.mount.source = "/etc";
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    assert_int_equal(enter(own, harmless), -EPERM);
+}
+
 /* --- what it costs --------------------------------------------------------------------------- */
 
 static void test_runs_by_hand_have_a_share_of_the_memory(void **state) {
@@ -574,6 +709,9 @@ int main(void) {
         T(test_services_that_were_renamed_count_while_they_rest),
         T(test_a_service_goes_back_within_the_quotas),
         T(test_what_has_gone_back_is_scaled_as_it_is),
+        T(test_nothing_goes_back_to_what_was_removed),
+        T(test_a_port_of_a_node_is_for_who_was_placed_with_it),
+        T(test_no_container_is_entered_that_sees_one_which_may_do_more),
         T(test_runs_by_hand_have_a_share_of_the_memory),
         T(test_constraints_are_few_and_short),
         T(test_dependencies_are_few),
