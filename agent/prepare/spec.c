@@ -68,6 +68,11 @@ static char *assignment(struct arena *a, const char *key, const char *value,
     return s;
 }
 
+/* Its service has a name that people never see. */
+static bool is_run_of_job(const Orlop__TaskSpec *task) {
+    return task->spec && task->spec->oneoff && task->spec->oneoff->run;
+}
+
 /* What the placeholders of a service's texts mean for one of its tasks. */
 struct own_names {
     struct template_values values;
@@ -79,7 +84,7 @@ static const struct template_values *own_names(const Orlop__TaskSpec *task, stru
     o->host[sizeof o->host - 1] = '\0';
     snprintf(o->slot, sizeof o->slot, "%u", task->slot);
     o->values = (struct template_values){{
-        [TEMPLATE_SERVICE_NAME] = task->service,
+        [TEMPLATE_SERVICE_NAME] = is_run_of_job(task) ? task->spec->oneoff->service : task->service,
         [TEMPLATE_NODE_ID] = task->node,
         [TEMPLATE_NODE_HOSTNAME] = o->host,
         [TEMPLATE_TASK_ID] = task->task,
@@ -240,8 +245,11 @@ int spec_content(const Orlop__TaskSpec *task, const struct spec_merged *m, const
 }
 
 const char *spec_task_name(const Orlop__TaskSpec *task, char buf[static SPEC_NAME_MAX]) {
-    snprintf(buf, SPEC_NAME_MAX, "%.63s-%.63s-%u", tenant_bare(task->app), task->service,
-             task->slot);
+    if (is_run_of_job(task))
+        snprintf(buf, SPEC_NAME_MAX, "%s", task->spec->container_name);
+    else
+        snprintf(buf, SPEC_NAME_MAX, "%.63s-%.63s-%u", tenant_bare(task->app), task->service,
+                 task->slot);
     return buf;
 }
 

@@ -46,7 +46,7 @@ must_use int spec_merge(struct arena *a, const Orlop__TaskSpec *task,
 must_use int spec_content(const Orlop__TaskSpec *task, const struct spec_merged *m,
                           const Orlop__Content *c, struct buf *ret, struct err *err);
 
-/* <app>-<service>-<slot>, the name that people see. */
+/* <app>-<service>-<slot>, the name that people see; of a job <app>-<service>-run-<number>. */
 enum { SPEC_NAME_MAX = 160 };
 const char *spec_task_name(const Orlop__TaskSpec *task, char buf[static SPEC_NAME_MAX]);
 /* As people know it: the container_name of the file, or that one. */
