@@ -64,11 +64,19 @@ static struct service *service_of(const struct app *a, const char *name) {
     return a ? map_get(&a->services, name) : NULL;
 }
 
+/* T, of the copy, has made room, and had not in S. */
+static bool is_victim(const struct state *s, const struct task *t) {
+    const struct task *was = t && t->node && preemption_left_for(t) ? state_task(s, t->id) : NULL;
+    return was && !preemption_left_for(was);
+}
+
 static int add_service(struct dry *y, const struct state *s, const char *name) {
     const struct service *was = service_of(y->before, name), *is = service_of(y->after, name);
     for (uint32_t slot = 1; slot <= SLOTS_MAX; slot++) {
         const struct task *old = was ? rule_newest(s, was, slot) : NULL;
         const struct task *new = is ? rule_newest(y->d.s, is, slot) : NULL;
+        if (old && y->after && is_victim(s, state_task(y->d.s, old->id)))
+            continue; /* add_victims() says more of it */
         if (old && old->forget) old = NULL;
         if (new && (new->forget || is->removed || slot > rule_replicas(is))) new = NULL;
         if (!old && !new &&slot > (was ? rule_replicas(was) : 0) &&
@@ -79,7 +87,7 @@ static int add_service(struct dry *y, const struct state *s, const char *name) {
     return 0;
 }
 
-/* T, of the copy, has made room, and had not before. It may be of any app. */
+/* T may be of any app. */
 static int add_preempted(struct dry *y, const struct task *t) {
     const struct task *next = rule_newest(y->d.s, t->service, t->slot);
     const char *app = t->service->app->name;
@@ -104,11 +112,10 @@ static int add_victims(struct dry *y, const struct state *s) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&y->d.s->tasks, &i, NULL, &value);) {
-        const struct task *t = value, *was = preemption_left_for(t) ? state_task(s, t->id) : NULL;
-        bool may_know =
-            was && y->after &&
-            (!tenant_len(y->after->name) || tenant_same(y->after->name, t->service->app->name));
-        if (may_know && t->node && !preemption_left_for(was)) r = add_preempted(y, t);
+        const struct task *t = value;
+        if (!y->after || !is_victim(s, t)) continue;
+        if (!tenant_len(y->after->name) || tenant_same(y->after->name, t->service->app->name))
+            r = add_preempted(y, t);
     }
     return r;
 }

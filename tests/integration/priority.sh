@@ -37,6 +37,10 @@ expect_code 0 orlop -f shop.yaml up --dry-run
 expect_match "the dry run" "shop-box-1 +Created on $node" "$out"
 expect_match "its victim" "batch-box-1 +Preempted on $node: for shop-box-1, which has priority 10; it waits for room" "$out"
 expect "nobody has left yet" "$first" "$(orlop -f batch.yaml ps -q --status running)"
+sed 's/^  box:/  urgent:/; 1,2d' shop.yaml | cat batch.yaml - >both.yaml
+expect_code 0 orlop -f both.yaml up --dry-run
+expect_match "a victim of the same app" "batch-box-1 +Preempted on $node: for batch-urgent-1" "$out"
+expect "is named once" 1 "$(grep -c 'Container batch-box-1' <<<"$out")"
 
 expect_code 0 orlop -f shop.yaml up
 runs shop || fail "shop does not run: $(orlop -f shop.yaml why)"
