@@ -8,8 +8,13 @@
 #include "siphash.h"
 #include "str.h"
 
-/* index[] holds 1 + the entry's number, 0 = free. A deleted entry keeps its place in the index
+/* index[] holds 1 + the entry's number, 0 = free; and in the bits that this leaves, more of its hash: in a large map
+ * each look at another entry is a wait for memory. A deleted entry keeps its place in the index
  * until the next rebuild, so probing never has to move anything. */
+
+static uint32_t tag_of(uint64_t hash, size_t index_cap) {
+    return (uint32_t) (hash & ~(index_cap - 1));
+}
 
 static uint64_t hash_of(const char *key) {
     return siphash_secret(key, strlen(key));
@@ -26,7 +31,9 @@ static struct map_entry *find(const struct map *m, const char *key, uint64_t has
     if (!m->index_cap) return NULL;
     for (size_t i = hash & (m->index_cap - 1);; i = (i + 1) & (m->index_cap - 1)) {
         if (!m->index[i]) return NULL;
-        struct map_entry *e = &m->entries[m->index[i] - 1];
+        uint32_t number = m->index[i] ^ tag_of(hash, m->index_cap);
+        if (number >= m->index_cap) continue;
+        struct map_entry *e = &m->entries[number - 1];
         if (e->key && e->hash == hash && str_eq(e->key, key)) return e;
     }
 }
@@ -34,7 +41,7 @@ static struct map_entry *find(const struct map *m, const char *key, uint64_t has
 static void index_entry(uint32_t *index, size_t cap, uint64_t hash, uint32_t number) {
     size_t i = hash & (cap - 1);
     while (index[i]) i = (i + 1) & (cap - 1);
-    index[i] = number;
+    index[i] = tag_of(hash, cap) | number;
 }
 
 /* Make room for one more: drop deleted entries, grow, index anew. */
