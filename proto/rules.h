@@ -31,6 +31,7 @@
  *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
  *          services have schedules, or scale by themselves
  *          a stop may name its signal
+ *          a move that is called off ends the successor that has no node yet
  *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
  *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
@@ -72,6 +73,7 @@ enum {
     RULES_ONE_KEY = 7,
     RULES_MANAGERS = 7,
     RULES_MANY_TASKS = 7,
+    RULES_MOVE_CALLED_OFF = 7,
     RULES_ONEOFFS_STAY_GONE = 7,
     RULES_PORTS_OF_OTHERS = 7,
     RULES_ONEOFFS_RUN_ONCE = 7,

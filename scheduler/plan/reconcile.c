@@ -100,7 +100,7 @@ static bool waits_no_longer(const struct work *w, const struct task *t) {
 
 static void pending(struct work *w, const struct task *t) {
     const struct node *joined; /* each slot waits for its own */
-    if (!rule_current(t))
+    if (!rule_current(t) || rule_is_called_off(t))
         plan__stop(w->p, t, false);
     else if ((w->gate == GATE_OPEN || waits_no_longer(w, t)) && !w->slots[t->slot].held &&
              (!w->stuck || t->preemption) && rule_joined_node(t, &joined, NULL) == 0)

@@ -25,6 +25,12 @@ bool rule_blocks(const struct task *old) {
     return !rule_slot_free(old) && !update_starts_first(old);
 }
 
+bool rule_is_called_off(const struct task *t) {
+    const struct task *old = !t->node && t->older ? rule_beside(t->service, t->slot, t) : NULL;
+    return old && rules_are(t->service, RULES_MOVE_CALLED_OFF) && rule_settled(old) &&
+           rule_runs_well(old) && rule_blocks(old);
+}
+
 /* Slots with two tasks that live. */
 static uint32_t doubled(const struct service *svc) {
     struct slots seen = {0};
@@ -168,7 +174,7 @@ int rule_may_stop(const struct state *s, const struct task *t, struct err *why) 
         return err_say(why, -ECANCELED, "task %s is stopping", t->id);
     if (rule_final(t) && !t->holds) return err_say(why, -ECANCELED, "task %s has ended", t->id);
     if (t->want == ORLOP__WANT__WANT_DRAIN) return 0;
-    if (rule_wants(t->service, t->slot) && rule_current(t))
+    if (rule_wants(t->service, t->slot) && rule_current(t) && !rule_is_called_off(t))
         return err_say(why, -ECANCELED, "task %s is wanted", t->id);
     if (rule_final(t) || !t->node || !t->node->up) return 0;
     return err_say(why, -EBUSY, "task %s is not drained", t->id);
