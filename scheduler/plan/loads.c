@@ -54,8 +54,9 @@ int loads_take(struct loads *l, const struct node *n, const struct service *svc,
 
 struct load load_of(const struct spec_service *def) {
     const struct room_for room = rule_room(def);
-    return (struct load){room.cpu_millis, room.memory_bytes, def->task_bytes, 1,
-                         spec_is_global(def)};
+    return (struct load){room.cpu_millis,     room.memory_bytes,
+                         def->task_bytes,     1,
+                         spec_is_global(def), rule_is_light(room.memory_bytes)};
 }
 
 static uint64_t mates_key(const struct node *n, const struct service *svc) {

@@ -31,7 +31,7 @@ struct loads {
 /* These wrap below 0, and back when they are added. */
 struct load {
     uint64_t cpu_millis, memory_bytes, told_bytes;
-    uint32_t tasks, global;
+    uint32_t tasks, global, light;
 };
 
 void loads_fini(struct loads *l);
@@ -51,6 +51,7 @@ static inline void load_add(struct load *to, const struct load *one, int32_t by)
     to->told_bytes += sign * one->told_bytes;
     to->tasks += (uint32_t) sign * one->tasks;
     to->global += (uint32_t) sign * one->global;
+    to->light += (uint32_t) sign * one->light;
 }
 
 /* Before the next two. L may be NULL in all three. -ENOMEM. */

@@ -34,7 +34,7 @@ enum {
     SIZE_BITS = 13, /* of quarters of a processor, and of 256 MiB */
     RANK_EMPTY = 1 << 2 * SIZE_BITS,
     RANK_CROWDED = 2 * RANK_EMPTY,
-    CROWD_LEAST = 64, /* tasks; and more than one for each sixteenth of a processor */
+    CROWD_LEAST = 64, /* light tasks; and more than one for each sixteenth of a processor */
 };
 
 static uint32_t at_most(uint64_t n, unsigned bits) {
@@ -44,7 +44,7 @@ static uint32_t at_most(uint64_t n, unsigned bits) {
 uint32_t place__rank(const struct filling *f, bool pack) {
     uint32_t tasks = at_most(f->has.tasks, TASKS_BITS);
     if (!pack) return place__permille(f) << TASKS_BITS | tasks;
-    if (tasks >= CROWD_LEAST && tasks * UINT64_C(1000) / 16 >= f->cpu_millis)
+    if (f->has.light >= CROWD_LEAST && f->has.light * UINT64_C(1000) / 16 >= f->cpu_millis)
         return RANK_CROWDED + tasks;
     if (f->has.tasks != f->has.global) return 1000 - place__permille(f);
     return RANK_CROWDED - 1 -
@@ -121,7 +121,7 @@ static bool joins(const struct spec_service *mate, const struct service *svc) {
 }
 
 bool place__is_joined(const struct place *p) {
-    const struct spec_service *now = spec_find(p->svc->app->spec, p->svc->name);
+    const struct spec_service *now = state_def_in(p->svc->app->spec, p->svc);
     return now && now->shared;
 }
 

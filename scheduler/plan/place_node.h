@@ -29,8 +29,11 @@ struct filling {
 struct filling place__filling(const struct node *n);
 static inline struct load place__has(const struct node *n) {
     return (struct load){n->cpu_reserved_millis + n->cpu_claimed_millis,
-                         n->memory_reserved_bytes + n->memory_claimed_bytes, n->told_bytes,
-                         (uint32_t) n->n_tasks, (uint32_t) n->n_global};
+                         n->memory_reserved_bytes + n->memory_claimed_bytes,
+                         n->told_bytes,
+                         (uint32_t) n->n_tasks,
+                         (uint32_t) n->n_global,
+                         (uint32_t) n->n_light};
 }
 
 static inline uint32_t place__part(uint64_t part, uint64_t whole) {

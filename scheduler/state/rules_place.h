@@ -23,6 +23,10 @@ struct room_for {
     uint64_t cpu_millis, memory_bytes;
 };
 struct room_for rule_room(const struct spec_service *def);
+/* So little memory is reserved for a task that this says nothing of how many a node can bear. */
+static inline bool rule_is_light(uint64_t memory_bytes) {
+    return memory_bytes < 16 << 20;
+}
 /* N for rule_fits() and rule_hears() alone, as T (may be NULL) sees it: without its own claim. */
 struct node rule_node_for(const struct node *n, const struct task *t);
 /* Beside what is reserved and claimed on N. */

@@ -161,6 +161,7 @@ struct node {
     size_t n_tasks;    /* that hold */
     uint64_t cpu_reserved_millis, memory_reserved_bytes;
     size_t n_global;    /* of those: every node has one */
+    size_t n_light;     /* of those: rule_is_light */
     struct list claims; /* struct preemption.link: room that is kept for pending tasks */
     uint64_t cpu_claimed_millis, memory_claimed_bytes;
     struct list stirred; /* in state.derived.stirred */

@@ -302,12 +302,14 @@ static void account(struct node *n, const struct task *t, int sign) {
     if (sign > 0) {
         n->n_tasks++;
         n->n_global += spec_is_global(t->def);
+        n->n_light += rule_is_light(memory);
         n->cpu_reserved_millis += cpu;
         n->memory_reserved_bytes += memory;
         n->told_bytes += t->def->task_bytes;
     } else {
         n->n_tasks--;
         n->n_global -= spec_is_global(t->def);
+        n->n_light -= rule_is_light(memory);
         n->cpu_reserved_millis -= cpu;
         n->memory_reserved_bytes -= memory;
         n->told_bytes -= t->def->task_bytes;

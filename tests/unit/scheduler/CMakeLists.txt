@@ -9,6 +9,7 @@ orlop_unit_test(test_place SOURCES test_place.c LIBS orlop_test_state)
 target_link_options(test_place PRIVATE -Wl,--wrap=fit_pick) # it compares by itself, and says the seed
 orlop_unit_test(test_preemption SOURCES test_preemption.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_packing SOURCES test_packing.c LIBS orlop_test_state)
+target_compile_definitions(test_packing PRIVATE RECORDED="${CMAKE_CURRENT_SOURCE_DIR}/packing.txt")
 orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_bounds SOURCES test_bounds.c LIBS orlop_scheduler_testlib)
 foreach(name test_tenants test_quota test_shares test_crafted)
