@@ -69,7 +69,7 @@ static void trouble_of_end(const struct task *t, struct err *ret) {
 
 /* Asking once for each spec: ten thousand pending replicas wait for the same. */
 static void waiting_of(struct describe *d, const struct task *t, struct err *ret) {
-    if (d->waiting_def != t->def || t->preemption) {
+    if (d->waiting_def != t->def || t->more->preemption) {
         d->waiting = (struct err){0};
         int r = plan_waiting(d->s, t, d->acked_idx, &d->waiting);
         if (r == -ENOMEM) err_set(&d->waiting, r, "look");

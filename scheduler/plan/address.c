@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "runtime/base/str.h"
 #include "scheduler/state/blocks.h"
@@ -68,52 +69,59 @@ static uint32_t in_block(const struct search *x, uint32_t block, bool used) {
     return 0;
 }
 
-/* The blocks with room that nodes have of a network, by node and then by address. */
+/* The blocks with room that nodes have of a network. Those of a node are by address, in the part that its number leads to. */
 struct owned {
-    size_t n;
-    struct {
-        uint32_t node, address;
-    } blocks[];
+    uint32_t mask;
+    uint32_t *ends;   /* of the parts */
+    uint64_t *blocks; /* index_pair(node, address) */
 };
 
-static int by_node(const void *a, const void *b) {
-    const uint32_t *x = a, *y = b; /* both fields */
-    if (x[0] != y[0]) return x[0] < y[0] ? -1 : 1;
-    return x[1] < y[1] ? -1 : x[1] > y[1];
+static int by_value(const void *a, const void *b) {
+    uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
+    return x < y ? -1 : x > y;
+}
+
+/* Each plan does this for each network, and most parts have one block or none: so they are counted, not sorted. */
+static void list_owned(const struct network *n, struct owned *o) {
+    const struct block *b;
+    for (struct blocks_walk w = {0}; (b = blocks_next(n, &w));)
+        o->ends[b->owner & o->mask] += b->held != UINT16_MAX;
+    for (uint32_t i = 0, begin = 0; i <= o->mask; i++) {
+        uint32_t count = o->ends[i];
+        o->ends[i] = begin;
+        begin += count;
+    }
+    for (struct blocks_walk w = {0}; (b = blocks_next(n, &w));)
+        if (b->held != UINT16_MAX)
+            o->blocks[o->ends[b->owner & o->mask]++] = index_pair(b->owner, b->address);
+    for (uint32_t i = 0, begin = 0; i <= o->mask; begin = o->ends[i++])
+        if (o->ends[i] - begin > 1)
+            qsort(&o->blocks[begin], o->ends[i] - begin, sizeof *o->blocks, by_value);
 }
 
 static const struct owned *owned_of(const struct search *x) {
     struct owned *o = index_get(&x->p->owned, x->n->id);
-    const struct block *b;
     if (o) return o;
-    o = arena_alloc(&x->p->arena, sizeof *o + x->n->blocks.n * sizeof o->blocks[0]);
+    size_t most = blocks_most(x->n), parts = 1;
+    while (parts < 4 * most && parts <= STATE_NODES_MAX) parts *= 2;
+    o = arena_alloc(&x->p->arena, sizeof *o + most * sizeof *o->blocks + parts * sizeof *o->ends);
     if (!o || index_set(&x->p->owned, x->n->id, o) < 0) {
         x->p->error = -ENOMEM;
         return NULL;
     }
-    o->n = 0;
-    for (size_t i = 0; (b = index_next(&x->n->blocks, &i));) {
-        if (b->held == UINT16_MAX) continue;
-        o->blocks[o->n].node = b->owner;
-        o->blocks[o->n++].address = b->address;
-    }
-    qsort(o->blocks, o->n, sizeof o->blocks[0], by_node);
+    o->mask = (uint32_t) parts - 1;
+    o->blocks = (uint64_t *) (o + 1);
+    o->ends = memset(o->blocks + most, 0, parts * sizeof *o->ends);
+    list_owned(x->n, o);
     return o;
 }
 
 static uint32_t in_own(const struct search *x, bool used) {
     const struct owned *o = owned_of(x);
-    uint32_t address = 0, number = x->node->number;
-    size_t from = 0, to = o ? o->n : 0;
-    while (from < to) { /* its first one */
-        size_t middle = (from + to) / 2;
-        if (o->blocks[middle].node < number)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    for (; o && !address && from < o->n && o->blocks[from].node == number; from++)
-        address = in_block(x, o->blocks[from].address, used);
+    if (!o) return 0;
+    uint32_t address = 0, number = x->node->number, part = number & o->mask;
+    for (uint32_t i = part ? o->ends[part - 1] : 0; !address && i < o->ends[part]; i++)
+        if (o->blocks[i] >> 32 == number) address = in_block(x, (uint32_t) o->blocks[i], used);
     return address;
 }
 

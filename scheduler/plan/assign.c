@@ -8,6 +8,7 @@
 #include "gate.h"
 #include "place.h"
 #include "preempt.h"
+#include "proto/check_bounds.h"
 #include "proto/join.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -25,17 +26,23 @@ static const struct task *predecessor(const struct task *t) {
     return NULL;
 }
 
+/* N is the I-th network of T. */
+static int address_in(struct plan *p, const struct task *t, const struct node *node, size_t i,
+                      const struct network *n, uint32_t *ret, struct err *why) {
+    if (str_to_ipv4(t->def->def->networks[i]->ipv4_address, ret) == 0)
+        return net_address_free(p->s, n, *ret, t->service, why);
+    *ret = address_take(p, n, node, t->service);
+    return *ret ? 0 : address_none(p, n, why);
+}
+
 static int choose_address(struct plan *p, const struct task *t, const struct node *node, size_t i,
                           Orlop__TaskAddress *out, struct err *why) {
-    const Orlop__ServiceNetwork *sn = t->def->def->networks[i];
-    const struct network *n = state_network_of(p->s, t->spec, sn->network);
-    if (!n) return err_say(why, -ENOENT, "network %s does not exist any more", sn->network);
+    const char *key = t->def->def->networks[i]->network;
+    const struct network *n = state_network_of(p->s, t->spec, key);
+    if (!n) return err_say(why, -ENOENT, "network %s does not exist any more", key);
     orlop__task_address__init(out);
     out->network = n->id;
-    if (str_to_ipv4(sn->ipv4_address, &out->address) == 0)
-        return net_address_free(p->s, n, out->address, t->service, why);
-    out->address = address_take(p, n, node, t->service);
-    return out->address ? 0 : address_none(p, n, why);
+    return address_in(p, t, node, i, n, &out->address, why);
 }
 
 /* The node that has the files with which T goes on. */
@@ -210,45 +217,67 @@ bool plan__assign(struct plan *p, const struct task *t) {
     return true;
 }
 
-/* Appends to E the node and the addresses of T. */
-static int choose_for_many(struct plan *p, const struct task *t, Orlop__EntryTasksMake *e) {
-    const struct node *n;
-    int r = choose_node(p, t, &n, NULL);
-    for (size_t i = 0; i < e->n_networks && !r; i++) {
-        Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT;
-        r = choose_address(p, t, n, i, &address, NULL);
-        e->networks[i] = r < 0 ? e->networks[i] : address.network;
-        e->addresses[e->n_addresses + i] = address.address;
+/* Appends to E up to MOST of SLOTS; their nodes are the last steps of the plan. */
+static int choose_nodes(struct plan *p, struct task *t, const uint32_t *slots, size_t most,
+                        Orlop__EntryTasksMake *e) {
+    while (e->n_slots < most) {
+        const struct node *n;
+        t->slot = slots[e->n_slots];
+        int r = choose_node(p, t, &n, NULL);
+        if (!r) r = loads_add(&p->loads, n, t->service, t->def);
+        if (r < 0) return r;
+        __builtin_prefetch(&n->number); /* that is why the addresses come afterwards */
+        e->slots[e->n_slots++] = t->slot;
     }
-    if (!r) r = loads_add(&p->loads, n, t->service, t->def);
-    if (r < 0) return r;
-    e->slots[e->n_slots++] = t->slot;
-    e->nodes[e->n_nodes++] = n->number;
-    e->n_addresses += e->n_networks;
     return 0;
+}
+
+/* E ends before the first one that gets no address. */
+static int choose_addresses(struct plan *p, const struct task *t, Orlop__EntryTasksMake *e) {
+    const struct network *nets[CHECK_NETWORKS_MAX];
+    const size_t first = p->loads.n - e->n_slots;
+    int r = 0;
+    for (size_t k = 0; k < e->n_networks && !r; k++) {
+        nets[k] = state_network_of(p->s, t->spec, t->def->def->networks[k]->network);
+        e->networks[k] = nets[k] ? nets[k]->id : 0;
+        r = nets[k] ? 0 : -ENOENT;
+    }
+    while (!r && e->n_nodes < e->n_slots) {
+        const struct node *n = p->loads.steps[first + e->n_nodes].node;
+        for (size_t k = 0; k < e->n_networks && !r; k++)
+            r = address_in(p, t, n, k, nets[k], &e->addresses[e->n_nodes * e->n_networks + k],
+                           NULL);
+        if (!r) e->nodes[e->n_nodes++] = n->number;
+    }
+    while (e->n_slots > e->n_nodes) {
+        const struct node *n = p->loads.steps[first + --e->n_slots].node;
+        if (loads_take(&p->loads, n, t->service, t->def) < 0) r = -ENOMEM;
+    }
+    e->n_addresses = e->n_nodes * e->n_networks;
+    return r;
 }
 
 size_t plan__make(struct plan *p, const struct service *svc, const uint32_t *slots, size_t n) {
     size_t room = p->n < PLAN_ENTRIES_MAX ? PLAN_MANY_MAX - p->n_many : 0,
            most = n < room ? n : room;
     Orlop__EntryTasksMake m = ORLOP__ENTRY_TASKS_MAKE__INIT, *e;
+    static const struct task_more nothing;
     struct task t = {.service = (struct service *) (uintptr_t) svc, /* as each will be */
                      .spec = state_spec_of(svc),
-                     .def = rule_wanted(svc)};
+                     .def = rule_wanted(svc),
+                     .more = &nothing};
     m.n_networks = t.def->def->n_networks;
     m.slots = arena_alloc(&p->arena, (2 * most + (most + 1) * m.n_networks + 1) * sizeof *m.slots);
-    int r = m.slots ? 0 : -ENOMEM;
-    if (!r) {
-        m.nodes = m.slots + most;
-        m.networks = m.nodes + most;
-        m.addresses = m.networks + m.n_networks;
+    if (!m.slots) {
+        p->error = -ENOMEM;
+        return 0;
     }
-    while (!r && m.n_slots < most) {
-        t.slot = slots[m.n_slots];
-        r = choose_for_many(p, &t, &m);
-    }
-    if (r == -ENOMEM) p->error = r;
-    if (!r && most < n) p->full = true;
+    m.nodes = m.slots + most;
+    m.networks = m.nodes + most;
+    m.addresses = m.networks + m.n_networks;
+    if (choose_nodes(p, &t, slots, most, &m) == -ENOMEM) p->error = -ENOMEM;
+    if (choose_addresses(p, &t, &m) == -ENOMEM) p->error = -ENOMEM;
+    if (m.n_slots == most && most < n) p->full = true;
     e = m.n_slots ? plan__add(p, ORLOP__ENTRY__WHAT_TASKS_MAKE, m.base.descriptor) : NULL;
     if (!e) return 0;
     m.app = svc->app->name;

@@ -8,11 +8,14 @@
 #include "fit_ask.h"
 #include "runtime/base/mem.h"
 
-enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
+enum {
+    LEAVES_A_MARK = 32, /* that are scanned in the time of one */
+    SCANS_A_SWEEP = 3,  /* after so many for one service there is one */
+};
 
 /* What a node is to the service at hand. */
 struct local {
-    uint16_t turn;       /* of another one: all is 0 */
+    uint16_t turn;       /* of another one: it is to be looked up */
     int16_t mates, more; /* its replicas there; those of them that the plan gives */
     int16_t near;        /* beside PLACE_NEUTRAL */
 };
@@ -44,12 +47,16 @@ struct fit {
     const struct fit_answers *answers[FIT_QUESTIONS];
     uint32_t most; /* on a node; 0: any number */
     bool joined, has_ports, may_have_home;
+    const struct mates *avoided[2 * LIMIT_LEANINGS]; /* those of them that are looked up */
+    size_t n_avoided;
+    bool is_new; /* there is nothing to look up: it is on no node, nor are those */
     uint16_t turn;
     struct local *locals;              /* by row */
     uint32_t *zone_mates[SPREADS_MAX]; /* by zone */
 
     uint32_t surprises; /* leaves that were not as good as they said */
-    uint16_t *scanned;  /* by class: the turn in which all of its leaves were looked at */
+    uint32_t scans;
+    uint16_t *scanned; /* by class: the turn in which all of its leaves were looked at */
 
     bool heaped; /* the heaps hold nothing worse than the truth */
     struct head *heads;
@@ -88,16 +95,26 @@ static int make(struct state *s) {
 
 /* --- what the service has where -------------------------------------------------------------- */
 
-static struct local local_of(const struct fit *f, uint32_t row) {
-    return f->locals[row].turn == f->turn ? f->locals[row] : (struct local){.turn = f->turn};
+static inline struct local look_up(const struct fit *f, uint32_t row) {
+    uint32_t number = f->nodes.number_of[row];
+    int near = 0;
+    for (size_t i = 0; i < f->n_avoided; i++)
+        near += derived_mate(f->avoided[i], number)->count > 0;
+    return (struct local){.turn = f->turn,
+                          .mates = (int16_t) derived_mate(&f->svc->mates, number)->count,
+                          .near = (int16_t) near};
 }
 
-/* The true one for a leaf that has KEY. Without a branch: there is no telling which nodes have mates. */
+static inline struct local local_of(const struct fit *f, uint32_t row) {
+    if (f->locals[row].turn == f->turn) return f->locals[row];
+    return f->is_new ? (struct local){.turn = f->turn} : look_up(f, row);
+}
+
+/* The true one for a leaf that has KEY. */
 static inline uint64_t true_key(const struct fit *f, uint64_t key) {
-    const struct local l = f->locals[fit_row_in(key)];
-    const int valid = -(l.turn == f->turn), most = f->leanings.apart ? INT16_MAX : 0;
-    uint64_t near = (uint8_t) (PLACE_NEUTRAL + (l.near & valid)),
-             mates = (uint16_t) (l.mates & valid & most);
+    const struct local l = local_of(f, fit_row_in(key));
+    uint64_t near = (uint8_t) (PLACE_NEUTRAL + l.near),
+             mates = f->leanings.apart ? (uint16_t) l.mates & INT16_MAX : 0;
     return near << FIT_NEAR_SHIFT | mates << FIT_MATES_SHIFT |
            (key & ((UINT64_C(1) << FIT_MATES_SHIFT) - 1));
 }
@@ -129,58 +146,73 @@ static void count_step(struct fit *f, uint32_t row, int32_t by) {
     count_in_zones(f, f->nodes.rows[row].class, (uint32_t) by);
 }
 
-/* Those on nodes that are down are in no zone. What a node had that was removed has all gone again. */
-static void count_journal(struct fit *f, const struct mates *m) {
+/* Those on nodes that are down are in no zone. The service keeps its sums by class where these take less room than its table. */
+static int count_zones(struct fit *f, struct service *svc) {
     const struct fit_nodes *x = &f->nodes;
-    uint32_t *of_class = f->scratch;
-    bool zones = f->answers[FIT_ZONE];
-    if (zones) memset(of_class, 0, (x->n_classes + 1) * sizeof *of_class);
-    for (uint32_t i = 0; i < m->n; i++) {
-        uint32_t number = (uint32_t) abs(m->numbers[i]);
-        int by = m->numbers[i] > 0 ? 1 : -1;
-        if (number > x->last_number) continue;
-        struct local *l = &f->locals[x->row_of[number]];
-        int had = l->mates & -(l->turn == f->turn);
-        *l = (struct local){.turn = f->turn, .mates = (int16_t) (had + by)};
-        if (zones) of_class[x->class_of[number]] += (uint32_t) by;
-    }
-    for (uint32_t c = 0; zones && c < x->n_classes; c++) count_in_zones(f, c, of_class[c]);
-}
-
-static int count_mates(struct fit *f, const struct loads *l, struct service *svc) {
-    if (derived_mates(svc) < 0) return -ENOMEM;
-    if (!++f->turn) memset(f->locals, 0, f->nodes.n_rows * sizeof *f->locals);
+    const struct mates *m = &svc->mates;
     for (size_t i = 0; i < SPREADS_MAX; i++) {
         const struct fit_answers *a = f->answers[FIT_ZONE + i];
         memset(f->zone_mates[i], 0, (a ? a->n_values : 1) * sizeof(uint32_t));
     }
-    count_journal(f, &svc->mates);
+    if (!f->answers[FIT_ZONE]) return 0;
+    if (x->n_classes <= m->mask) {
+        if (derived_mates_by_class(svc, x->n_classes + 1) < 0) return -ENOMEM;
+        for (uint32_t c = 0; c < x->n_classes; c++) count_in_zones(f, c, m->of_class[c]);
+        return 0;
+    }
+    for (const struct mate *at = m->table; at <= m->table + m->mask; at++)
+        if (at->count && x->class_of[at->node] < x->n_classes)
+            count_in_zones(f, x->class_of[at->node], at->count);
+    return 0;
+}
+
+/* Nodes that have a service which is avoided are only worse than their leaves say: that can wait until one comes to the top. */
+static bool can_wait(const struct fit *f, const struct loads *l, size_t leaning) {
+    return f->leanings.services[leaning].avoid && !loads_last(l, f->leanings.services[leaning].svc);
+}
+
+static int count_mates(struct fit *f, const struct loads *l, struct service *svc) {
+    if (derived_mates(svc) < 0 || count_zones(f, svc) < 0) return -ENOMEM;
+    if (!++f->turn) {
+        memset(f->locals, 0, f->nodes.n_rows * sizeof *f->locals);
+        f->turn++;
+    }
+    f->n_avoided = 0;
+    for (size_t i = 0; i < f->leanings.n_services; i++) {
+        struct service *other = f->leanings.services[i].svc;
+        if (derived_mates(other) < 0) return -ENOMEM;
+        if (can_wait(f, l, i)) f->avoided[f->n_avoided++] = &other->mates;
+    }
+    f->is_new = !svc->mates.used && !f->n_avoided;
     for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before)
         count_step(f, f->nodes.row_of[l->steps[i - 1].node->number], l->steps[i - 1].by);
     return 0;
 }
 
 /* A node that has what is preferred is better than its plain leaf says: it is marked at once. */
-static int count_neighbours(struct fit *f, const struct loads *l, struct service *svc, bool avoid) {
-    struct fit_nodes *x = &f->nodes;
-    uint32_t *of_row = f->scratch;
-    if (derived_mates(svc) < 0) return -ENOMEM;
+static void count_neighbour(struct fit *f, uint32_t row, bool avoid) {
+    struct local here = local_of(f, row);
+    here.near = (int16_t) (here.near + (avoid ? 1 : -1));
+    f->locals[row] = here;
+    if (here.near < 0 || f->nodes.rows[row].marked) fit_nodes_mark(&f->nodes, row, key_of(f, row));
+}
+
+static void count_neighbours(struct fit *f, const struct loads *l, const struct service *svc,
+                             bool avoid) {
+    enum { NOTED = 1 << 30 }; /* beside its count: the row is in ROWS */
+    const struct fit_nodes *x = &f->nodes;
+    const struct mates *m = &svc->mates;
+    uint32_t *of_row = f->scratch, *rows = of_row + x->n_rows, n = 0;
     memset(of_row, 0, x->n_rows * sizeof *of_row);
-    for (uint32_t i = 0; i < svc->mates.n; i++) {
-        uint32_t number = (uint32_t) abs(svc->mates.numbers[i]);
-        if (number <= x->last_number)
-            of_row[x->row_of[number]] += svc->mates.numbers[i] > 0 ? 1 : UINT32_MAX;
+    for (const struct mate *at = m->table; at <= m->table + m->mask; at++)
+        if (at->count) of_row[rows[n++] = x->row_of[at->node]] = NOTED + at->count;
+    for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before) {
+        uint32_t row = x->row_of[l->steps[i - 1].node->number];
+        if (!of_row[row]) of_row[rows[n++] = row] = NOTED;
+        of_row[row] += (uint32_t) l->steps[i - 1].by;
     }
-    for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before)
-        of_row[x->row_of[l->steps[i - 1].node->number]] += (uint32_t) l->steps[i - 1].by;
-    for (uint32_t row = 0; row < x->n_rows; row++) {
-        if (!of_row[row]) continue;
-        struct local here = local_of(f, row);
-        here.near = (int16_t) (here.near + (avoid ? 1 : -1));
-        f->locals[row] = here;
-        if (here.near < 0 || x->rows[row].marked) fit_nodes_mark(x, row, key_of(f, row));
-    }
-    return 0;
+    for (uint32_t i = 0; i < n; i++)
+        if (of_row[rows[i]] != NOTED) count_neighbour(f, rows[i], avoid);
 }
 
 static bool has_host_port(const Orlop__Service *def) {
@@ -193,20 +225,21 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     const Orlop__Service *def = p->def->def;
     struct leanings *l = &f->leanings;
     place__leanings(p, l);
+    f->svc = p->svc;
     int r = fit_ask(&f->nodes, p, l, f->answers);
     if (!r) r = count_mates(f, p->loads, (struct service *) (uintptr_t) p->svc);
-    if (!r) fit_nodes_unmark(&f->nodes);
-    for (size_t i = 0; i < l->n_services && !r; i++)
-        r = count_neighbours(f, p->loads, l->services[i].svc, l->services[i].avoid);
     if (r < 0) return r;
-    f->svc = p->svc;
+    fit_nodes_unmark(&f->nodes);
+    for (size_t i = 0; i < l->n_services; i++)
+        if (!can_wait(f, p->loads, i))
+            count_neighbours(f, p->loads, l->services[i].svc, l->services[i].avoid);
     f->def = p->def;
     f->one = load_of(p->def);
     f->most = def->placement ? def->placement->max_replicas_per_node : 0;
     f->joined = joined;
     f->has_ports = has_host_port(def);
     f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests;
-    f->surprises = 0;
+    f->surprises = f->scans = 0;
     f->heaped = false;
     return 0;
 }
@@ -265,6 +298,11 @@ static void make_groups(struct fit *f, uint32_t *ret) {
     }
 }
 
+static void order_heads(struct fit *f, struct group *g) {
+    for (uint32_t k = g->n / 2u; k--;) sink_head(&f->heads[g->first], g->n, k);
+    g->best = f->heads[g->first];
+}
+
 static void make_heaps(struct fit *f) {
     uint32_t *group_of = f->scratch, first = 0;
     make_groups(f, group_of);
@@ -278,11 +316,7 @@ static void make_heaps(struct fit *f) {
         struct group *g = &f->groups[group_of[c] - 1];
         f->heads[g->first + g->n++] = (struct head){mates_around(f, 1, c), c, root_of(f, c)};
     }
-    for (uint32_t i = 0; i < f->n_groups; i++) {
-        struct group *g = &f->groups[i];
-        for (uint32_t k = g->n / 2u; k--;) sink_head(&f->heads[g->first], g->n, k);
-        g->best = f->heads[g->first];
-    }
+    for (uint32_t i = 0; i < f->n_groups; i++) order_heads(f, &f->groups[i]);
     for (uint32_t i = f->n_groups / 2; i--;) sink_group(f->groups, f->n_groups, i);
     f->heaped = true;
 }
@@ -293,8 +327,8 @@ static uint64_t scan(const struct fit *f, uint32_t class) {
     const struct fit_twig *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
     uint64_t best = FIT_OUT;
     for (uint32_t i = 0; i < c->n; i++) {
-        if (leaves[i].key == FIT_OUT) continue;
-        uint64_t key = true_key(f, leaves[i].key) | -(uint64_t) fit_lacks(&leaves[i], &least);
+        if (leaves[i].key >= best || fit_lacks(&leaves[i], &least)) continue;
+        uint64_t key = true_key(f, leaves[i].key);
         best = key < best ? key : best;
     }
     return best;
@@ -307,6 +341,7 @@ static bool is_worth_a_scan(struct fit *f, const struct head *h) {
         f->scanned[h->class] == f->turn)
         return false;
     f->scanned[h->class] = f->turn;
+    f->scans++;
     return true;
 }
 
@@ -320,6 +355,22 @@ static uint64_t look_again(struct fit *f, const struct head *h) {
     if (key == h->key) return key;
     if (leaf == h->key) fit_nodes_mark(x, row, key);
     return fit_root(x, h->class);
+}
+
+/* Class after class has had to be scanned: so are all of the group at the top that may be the best, and sink together. */
+static void sweep(struct fit *f) {
+    struct group *g = &f->groups[0];
+    struct head *heap = &f->heads[g->first], best = {.mates = UINT32_MAX};
+    for (struct head *h = heap; h < heap + g->n; h++) {
+        if (!head_less(h, &best)) continue;
+        uint64_t key = scan(f, h->class);
+        if (key == FIT_OUT) continue; /* it leaves the heap when it is at the top */
+        if (key > h->key) h->key = key;
+        if (head_less(h, &best)) best = *h;
+    }
+    order_heads(f, g);
+    sink_group(f->groups, f->n_groups, 0);
+    f->scans++;
 }
 
 /* One step for the group at the top. True: the head at its top is the best of all. */
@@ -400,6 +451,7 @@ static const struct node *best(struct fit *f, const struct place *p) {
     uint32_t but = NO_ROW;
     if (!f->heaped) make_heaps(f);
     for (f->picked = NO_ROW; f->n_groups && f->picked == NO_ROW;) {
+        if (f->scans == SCANS_A_SWEEP) sweep(f);
         if (!settle(f)) continue;
         uint32_t row = fit_row_in(f->groups[0].best.key);
         if (x->rows[row].node == p->but) but = row;

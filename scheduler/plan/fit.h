@@ -7,7 +7,8 @@
  *          sinks. So only nodes that come to the top are looked at, be it for one replica or for thousands.
  * Thread   [loop].
  * Owns     nothing: the state has the index (state/derived.h), and it is made when there is none.
- * Limits   another service costs O(its replicas + classes), without a look at a task; each replica then O(log nodes).
+ * Limits   another service costs O(classes), and a look at those of its nodes that would be best without it, never at a task;
+ *          each replica then O(log nodes). What it prefers costs O(nodes that have that).
  * See      place_search(), which says what is right: tests and the simulator compare the two
  */
 #ifndef ORLOP_SCHEDULER_PLAN_FIT_H

@@ -16,7 +16,7 @@ enum {
     MARKED_MANY = 8, /* one row of so many: all trees anew are cheaper than a path for each */
 };
 
-_Static_assert(STATE_NODES_MAX < UINT16_MAX, "rows and numbers have 16 bits");
+_Static_assert(2 * STATE_NODES_MAX < UINT16_MAX, "rows, leaves and numbers have 16 bits");
 
 /* --- trees ----------------------------------------------------------------------------------- */
 
@@ -34,12 +34,13 @@ static struct fit_twig join(struct fit_twig a, struct fit_twig b) {
 }
 
 static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
-    struct fit_twig *tree = &x->twigs[r->tree], twig = leaf_of(r, key);
+    struct fit_twig *tree = &x->twigs[x->classes[r->class].tree], twig = leaf_of(r, key);
     for (uint32_t i = r->leaf; i > 1; i /= 2) {
         tree[i] = twig;
         twig = join(twig, tree[i ^ 1]);
     }
     tree[1] = twig;
+    x->classes[r->class].lowest = twig.key;
 }
 
 static void grow_trees(struct fit_nodes *x) {
@@ -47,6 +48,7 @@ static void grow_trees(struct fit_nodes *x) {
         struct fit_twig *tree = &x->twigs[x->classes[c].tree];
         for (size_t i = x->classes[c].n - 1; i > 0; i--)
             tree[i] = join(tree[2 * i], tree[2 * i + 1]);
+        x->classes[c].lowest = tree[1].key;
     }
 }
 
@@ -68,7 +70,7 @@ static void unmark(struct fit_nodes *x, bool all_trees) {
         if (i + AHEAD < x->n_marked) fit_expect(x, x->marked[i + AHEAD]);
         r->marked = false;
         if (all_trees)
-            x->twigs[r->tree + r->leaf] = leaf_of(r, key);
+            x->twigs[x->classes[r->class].tree + r->leaf] = leaf_of(r, key);
         else
             set_path(x, r, key);
     }
@@ -103,8 +105,11 @@ uint64_t fit_nodes_dig(const struct fit_nodes *x, uint32_t class, const struct l
 
 /* --- rows ------------------------------------------------------------------------------------ */
 
-static void note_class(struct fit_nodes *x, const struct fit_row *r) {
-    x->class_of[r->number] = r->up ? r->class : (uint16_t) x->n_classes;
+static void note_class(struct fit_nodes *x, uint32_t row) {
+    uint16_t *at = &x->class_of[x->number_of[row]],
+             class = x->rows[row].up ? x->rows[row].class : (uint16_t) x->n_classes;
+    x->derived->division += *at != class;
+    *at = class;
 }
 
 static void read_row(struct fit_nodes *x, uint32_t row) {
@@ -115,7 +120,7 @@ static void read_row(struct fit_nodes *x, uint32_t row) {
     x->n_up += (uint32_t) n->up - r->up;
     r->up = n->up;
     r->takes = n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
-    note_class(x, r);
+    note_class(x, row);
     note_marked(x, row);
 }
 
@@ -146,10 +151,11 @@ void fit_nodes_load(struct fit_nodes *x, uint32_t row, const struct load *one, i
 /* By the class of each row. */
 static void plant(struct fit_nodes *x) {
     uint32_t at = 0;
+    x->derived->division++;
     memset(x->classes, 0, x->n_classes * sizeof *x->classes);
     for (uint32_t i = 0; i < x->n_rows; i++) {
         struct fit_row *r = &x->rows[x->by_size[i]];
-        r->leaf = x->classes[r->class].n++;
+        r->leaf = (uint16_t) x->classes[r->class].n++;
     }
     for (uint32_t c = 0; c < x->n_classes; c++) {
         x->classes[c].tree = at;
@@ -158,9 +164,8 @@ static void plant(struct fit_nodes *x) {
     for (uint32_t i = 0; i <= x->last_number; i++) x->class_of[i] = (uint16_t) x->n_classes;
     for (uint32_t i = 0; i < x->n_rows; i++) {
         struct fit_row *r = &x->rows[i];
-        r->tree = x->classes[r->class].tree;
-        r->leaf += x->classes[r->class].n;
-        note_class(x, r);
+        r->leaf = (uint16_t) (r->leaf + x->classes[r->class].n);
+        note_class(x, i);
         note_marked(x, i);
     }
     unmark(x, true);
@@ -260,10 +265,11 @@ static int sort_by_size(struct fit_nodes *x) {
     return 0;
 }
 
-int fit_nodes_init(struct fit_nodes *x, const struct state *s) {
+int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     size_t n = map_len(&s->nodes);
     void *value;
     ensure(n);
+    x->derived = &s->derived;
     x->pack = s->placing.pack;
     x->rows = mem_array(n, sizeof *x->rows);
     for (size_t i = 0; x->rows && map_next(&s->nodes, &i, NULL, &value);) {
@@ -271,23 +277,25 @@ int fit_nodes_init(struct fit_nodes *x, const struct state *s) {
         x->rows[x->n_rows++] = (struct fit_row){.filling = place__filling(node),
                                                 .cpu_millis = placing_cpu_millis(node),
                                                 .memory_bytes = placing_memory_bytes(node),
-                                                .node = node,
-                                                .number = (uint16_t) node->number};
+                                                .node = node};
         if (node->number > x->last_number) x->last_number = node->number;
     }
     x->row_of = mem_array((size_t) x->last_number + 1, sizeof *x->row_of);
     x->class_of = mem_array((size_t) x->last_number + 1, sizeof *x->class_of);
+    s->derived.class_of = x->class_of;
+    x->number_of = mem_array(n, sizeof *x->number_of);
     x->by_size = mem_array(n, sizeof *x->by_size);
     x->loaded = mem_array(n, sizeof *x->loaded);
     x->marked = mem_array(n, sizeof *x->marked);
     x->classes = mem_array(n, sizeof *x->classes);
     x->twigs = mem_array(2 * n, sizeof *x->twigs);
-    if (!x->rows || !x->row_of || !x->class_of || !x->by_size || !x->loaded || !x->marked ||
-        !x->classes || !x->twigs || sort_by_size(x) < 0)
+    if (!x->rows || !x->row_of || !x->class_of || !x->number_of || !x->by_size || !x->loaded ||
+        !x->marked || !x->classes || !x->twigs || sort_by_size(x) < 0)
         return -ENOMEM;
     x->n_classes = 1;
     for (uint32_t i = 0; i < x->n_rows; i++) {
-        x->row_of[x->rows[i].number] = (uint16_t) i;
+        x->number_of[i] = (uint16_t) x->rows[i].node->number;
+        x->row_of[x->number_of[i]] = (uint16_t) i;
         read_row(x, i);
     }
     plant(x);
@@ -302,6 +310,7 @@ void fit_nodes_fini(struct fit_nodes *x) {
     mem_free(x->loaded);
     mem_free(x->by_size);
     mem_free(x->class_of);
+    mem_free(x->number_of);
     mem_free(x->row_of);
     mem_free(x->rows);
 }

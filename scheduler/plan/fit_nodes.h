@@ -27,8 +27,7 @@ struct fit_row {
     uint64_t cpu_millis, memory_bytes; /* that may be reserved */
     const struct node *node;
     uint32_t rank;
-    uint32_t tree, leaf; /* in fit_nodes.twigs, tree + leaf */
-    uint16_t number, class;
+    uint16_t class, leaf; /* in the tree of that */
     bool up, takes;
     bool loaded, marked; /* it is in that list */
 };
@@ -41,6 +40,7 @@ struct fit_twig {
 /* Its tree has the root at 1, and the leaves from N on. */
 struct fit_class {
     uint32_t tree, n;
+    uint64_t lowest; /* the root's key once more: each service reads all of them */
 };
 
 /* The answers to a question, as numbers below N_VALUES. */
@@ -50,12 +50,14 @@ struct fit_answers {
 };
 
 struct fit_nodes {
+    struct derived *derived; /* it hears of class_of */
     bool pack;
     struct fit_row *rows;
     uint32_t n_rows, n_up, last_number;
-    uint16_t *row_of;   /* by number */
-    uint16_t *class_of; /* by number; n_classes: it is down, or there is none */
-    uint16_t *by_size;  /* rows */
+    uint16_t *row_of;    /* by number */
+    uint16_t *number_of; /* by row; close together */
+    uint16_t *class_of;  /* by number; n_classes: it is down, or there is none */
+    uint16_t *by_size;   /* rows */
     struct fit_class *classes;
     uint32_t n_classes;
     struct fit_twig *twigs;
@@ -67,7 +69,7 @@ struct fit_nodes {
 };
 
 /* X is zeroed; it needs fit_nodes_fini after -ENOMEM, too. */
-must_use int fit_nodes_init(struct fit_nodes *x, const struct state *s);
+must_use int fit_nodes_init(struct fit_nodes *x, struct state *s);
 void fit_nodes_fini(struct fit_nodes *x);
 
 /* All rows are as the state has them. Their leaves follow with fit_nodes_unmark, as after the next one. */
@@ -99,12 +101,12 @@ static inline uint64_t fit_plain_key(const struct fit_nodes *x, uint32_t row) {
 }
 
 static inline uint64_t fit_leaf(const struct fit_nodes *x, uint32_t row) {
-    return x->twigs[x->rows[row].tree + x->rows[row].leaf].key;
+    return x->twigs[x->classes[x->rows[row].class].tree + x->rows[row].leaf].key;
 }
 
 /* The lowest key in CLASS, with room or without. */
 static inline uint64_t fit_root(const struct fit_nodes *x, uint32_t class) {
-    return x->twigs[x->classes[class].tree + 1].key;
+    return x->classes[class].lowest;
 }
 
 /* ROW is soon looked at. The rows of a large cluster are more than a processor keeps at hand. */

@@ -103,7 +103,7 @@ static void pending(struct work *w, const struct task *t) {
     if (!rule_current(t) || rule_is_called_off(t))
         plan__stop(w->p, t, false);
     else if ((w->gate == GATE_OPEN || waits_no_longer(w, t)) && !w->slots[t->slot].held &&
-             (!w->stuck || t->preemption) && rule_joined_node(t, &joined, NULL) == 0)
+             (!w->stuck || t->more->preemption) && rule_joined_node(t, &joined, NULL) == 0)
         w->stuck |= !plan__assign(w->p, t);
     else
         preempt_give_up(w->p, t);
@@ -140,7 +140,6 @@ static void fill_many(struct work *w) {
         if (!t && rule_wishes(&w->wish, slot)) empty[n++] = slot;
     }
     size_t made = n < PLAN_MANY_MIN ? 0 : plan__make(w->p, w->svc, empty, n);
-    if (w->p->full) made = n; /* the next plan has the rest */
     for (size_t i = 0; i < made; i++) w->slots[empty[i]].made = true;
 }
 
@@ -204,6 +203,7 @@ static void look(struct work *w, bool may_leave) {
         if (x->beside && may_leave) let_go(w->p, x->beside);
     }
     fill_many(w);
+    if (w->p->full) return; /* the next plan follows at once */
     for (uint32_t slot = 1; slot <= w->replicas; slot++)
         if (rule_wishes(&w->wish, slot)) one_slot(w, slot);
     plan__roll(w);
@@ -295,19 +295,33 @@ static int mark_needed(const struct app *a, struct map *needed) {
     return 0;
 }
 
+/* In a large app these come first, and as a rule fill the plan: so the tasks of the others are not looked at for each one. */
+static bool is_being_filled(const struct service *svc) {
+    if (svc->app->n_tasks < PLAN_MANY_MAX) return false;
+    uint32_t replicas = rule_replicas(svc);
+    return replicas >= PLAN_MANY_MIN && !state_newest(svc, replicas);
+}
+
+static int services(struct plan *p, const struct app *a, const struct map *needed, bool filled) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (is_being_filled(svc) != filled) continue;
+        r = service(p, svc, !leaving(svc) || !map_get(needed, svc->name));
+        if (svc->oneoff) remove_ended(p, svc);
+    }
+    return r;
+}
+
 int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
-    void *value;
     plan__grow_networks(p, a);
     if (p->full) return p->error;
     int r = mark_needed(a, &needed);
     p->looked += a->n_tasks;
-    for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        bool may_leave = !leaving(svc) || !map_get(&needed, svc->name);
-        r = service(p, svc, may_leave);
-        if (svc->oneoff) remove_ended(p, svc);
-    }
+    if (!r) r = services(p, a, &needed, true);
+    if (!r) r = services(p, a, &needed, false);
     map_fini(&needed);
     if (!r && a->spec->app->remove_ended && !a->removing) remove_ended_app(p, a);
     if (!r && a->removing && a->n_tasks == 0) plan__delete_app(p, a);

@@ -210,14 +210,14 @@ static const struct routes *routes_of(struct view_shared *v, const struct state 
     v->routes_idx = s->applied_idx;
     struct routes *r = index_get(&v->networks, n->id);
     if (r) return r;
-    r = mem_alloc(sizeof *r + n->blocks.n * BLOCK_SIZE * sizeof r->each[0]);
+    r = mem_alloc(sizeof *r + blocks_most(n) * BLOCK_SIZE * sizeof r->each[0]);
     if (!r || index_set(&v->networks, n->id, r) < 0) {
         mem_free(r);
         return NULL;
     }
     r->n = 0;
     buf_init(&r->packed, BYTES_MAX);
-    for (size_t i = 0; (k = index_next(&n->blocks, &i));) {
+    for (struct blocks_walk w = {0}; (k = blocks_next(n, &w));) {
         if (n->prefix_len <= BLOCK_PREFIX)
             add_route(r, s, k->address, BLOCK_PREFIX, k->owner);
         else

@@ -172,6 +172,20 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
     return assign(s, t, n, e->addresses, e->n_addresses, why);
 }
 
+/* The nodes of a large cluster are more than a processor keeps at hand. For the tasks behind the I-th, each link of the way from
+ * a number to what assign() reads is asked for a few tasks before it is followed. */
+static void expect_nodes(const struct state *s, const Orlop__EntryTasksMake *e, size_t i) {
+    enum { AHEAD = 2, LINE = 64 };
+    if (i + 3 * AHEAD >= e->n_nodes) return;
+    index_expect(&s->numbers, e->nodes[i + 3 * AHEAD]);
+    const struct node *n = state_node_numbered(s, e->nodes[i + 2 * AHEAD]);
+    for (size_t at = 0; n && at < sizeof *n; at += LINE) __builtin_prefetch((const char *) n + at);
+    n = state_node_numbered(s, e->nodes[i + AHEAD]);
+    if (!n) return;
+    __builtin_prefetch(&n->inventory->cpu_millis);
+    __builtin_prefetch(n->tasks.prev);
+}
+
 /* What is refused of it is planned again: it counts as done when one task was made. */
 int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct err *why) {
     Orlop__TaskAddress addresses[CHECK_NETWORKS_MAX], *list[CHECK_NETWORKS_MAX];
@@ -188,6 +202,7 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct er
     }
     for (size_t i = 0; i < e->n_slots && r != -ENOMEM; i++) {
         struct node *n = state_node_numbered(s, e->nodes[i]);
+        expect_nodes(s, e, i);
         r = create(s, svc, e->slots[i], "", NULL);
         made += r == 0;
         if (r < 0 || !n || n->mod > e->planned_idx) continue;

@@ -6,8 +6,36 @@
 #include "changes.h"
 #include "runtime/base/mem.h"
 
+/* Blocks are given away one after the other, so they are kept side by side. */
+enum { PAGE_BLOCKS = 8, PAGE_ADDRESSES = PAGE_BLOCKS * BLOCK_SIZE };
+
+static struct block *page_of(const struct network *n, uint32_t address) {
+    return index_get(&n->blocks, address / PAGE_ADDRESSES);
+}
+
+static size_t place_of(uint32_t address) {
+    return address % PAGE_ADDRESSES / BLOCK_SIZE;
+}
+
 const struct block *blocks_of(const struct network *n, uint32_t address) {
-    return index_get(&n->blocks, blocks_first(address));
+    const struct block *page = page_of(n, address);
+    return page && page[place_of(address)].held ? &page[place_of(address)] : NULL;
+}
+
+size_t blocks_most(const struct network *n) {
+    return n->blocks.n * PAGE_BLOCKS;
+}
+
+const struct block *blocks_next(const struct network *n, struct blocks_walk *w) {
+    for (;;) {
+        if (!w->left) {
+            w->page = index_next(&n->blocks, &w->pos);
+            if (!w->page) return NULL;
+            w->left = PAGE_BLOCKS;
+        }
+        const struct block *b = &w->page[PAGE_BLOCKS - w->left--];
+        if (b->held) return b;
+    }
 }
 
 _Static_assert(STATE_NODES_MAX <= UINT16_MAX && BLOCK_SIZE == 16, "struct block");
@@ -53,29 +81,32 @@ static void set_holder(struct state *s, struct network *n, struct block *b, uint
 }
 
 int blocks_take(struct state *s, struct network *n, uint32_t address, const struct node *node) {
-    struct block *b = index_get(&n->blocks, blocks_first(address));
-    if (!b) {
-        b = mem_zalloc(sizeof *b);
-        if (!b || index_set(&n->blocks, blocks_first(address), b) < 0) {
-            mem_free(b);
+    struct block *page = page_of(n, address);
+    if (!page) {
+        page = mem_array(PAGE_BLOCKS, sizeof *page);
+        if (!page || index_set(&n->blocks, address / PAGE_ADDRESSES, page) < 0) {
+            mem_free(page);
             return -ENOMEM;
         }
-        b->address = blocks_first(address);
     }
+    struct block *b = &page[place_of(address)];
+    b->address = blocks_first(address);
     ensure(!b->holders[address - b->address]);
     set_holder(s, n, b, address, node->number);
     return 0;
 }
 
 void blocks_leave(struct state *s, struct network *n, uint32_t address) {
-    struct block *b = index_get(&n->blocks, blocks_first(address));
-    if (!b) return;
-    set_holder(s, n, b, address, 0);
-    if (!b->held) mem_free(index_del(&n->blocks, b->address));
+    struct block *page = page_of(n, address);
+    if (!blocks_of(n, address)) return;
+    set_holder(s, n, &page[place_of(address)], address, 0);
+    for (size_t i = 0; i < PAGE_BLOCKS; i++)
+        if (page[i].held) return;
+    mem_free(index_del(&n->blocks, address / PAGE_ADDRESSES));
 }
 
 void blocks_fini(struct network *n) {
-    void *b;
-    for (size_t i = 0; (b = index_next(&n->blocks, &i));) mem_free(b);
+    void *page;
+    for (size_t i = 0; (page = index_next(&n->blocks, &i));) mem_free(page);
     index_fini(&n->blocks);
 }

@@ -32,6 +32,14 @@ uint32_t blocks_holder(const struct network *n, uint32_t address);
 /* The block of ADDRESS; NULL: nobody has anything of it. */
 const struct block *blocks_of(const struct network *n, uint32_t address);
 
+/* All of which somebody has something, in no order; NULL at the end. W is zeroed at first. There are at most blocks_most. */
+struct blocks_walk {
+    const struct block *page;
+    size_t pos, left;
+};
+const struct block *blocks_next(const struct network *n, struct blocks_walk *w);
+size_t blocks_most(const struct network *n);
+
 static inline uint32_t blocks_first(uint32_t address) {
     return address & ~(uint32_t) (BLOCK_SIZE - 1);
 }

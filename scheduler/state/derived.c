@@ -6,7 +6,7 @@
 #include "rules.h"
 #include "runtime/base/mem.h"
 
-enum { MATES_SPARE = 16 };
+enum { MATES_LEAST = 8 };
 
 void derived_stir(struct node *n) {
     struct derived *d = &n->state->derived;
@@ -19,48 +19,76 @@ void derived_forget(struct state *s) {
     list_each_safe (it, &d->stirred) list_del(it);
     d->fit_free(d->fit);
     d->fit = NULL;
+    d->class_of = NULL;
+    d->division++;
 }
 
 void derived_forget_mates(struct service *svc) {
-    mem_free(svc->mates.numbers);
+    mem_free(svc->mates.table);
+    mem_free(svc->mates.of_class);
     svc->mates = (struct mates){0};
 }
 
-static int add(struct mates *m, int32_t number) {
-    if (m->n == m->cap) {
-        int32_t *more = mem_resize(m->numbers, 2 * (size_t) m->cap, sizeof *more);
-        if (!more) return -ENOMEM;
-        m->numbers = more;
-        m->cap *= 2;
-    }
-    m->numbers[m->n++] = number;
+/* Without the nodes that have none any more; at most half full. */
+static int renew(struct mates *m) {
+    struct mates next = *m;
+    uint32_t cap = MATES_LEAST;
+    next.used = 0;
+    for (uint32_t i = 0; m->table && i <= m->mask; i++) next.used += m->table[i].count > 0;
+    while (cap < 2 * next.used) cap *= 2;
+    next.mask = cap - 1;
+    next.table = mem_array(cap, sizeof *next.table);
+    if (!next.table) return -ENOMEM;
+    for (uint32_t i = 0; m->table && i <= m->mask; i++)
+        if (m->table[i].count) *derived_mate(&next, m->table[i].node) = m->table[i];
+    mem_free(m->table);
+    *m = next;
     return 0;
 }
 
-/* A journal that is mostly of the past is written anew when it is next asked for. */
+static int count(struct mates *m, uint32_t number, int by) {
+    struct mate *at = derived_mate(m, number);
+    m->used += !at->node;
+    *at = (struct mate){(uint16_t) number, (uint16_t) (at->count + by)};
+    return m->used > m->mask - m->mask / 4 ? renew(m) : 0;
+}
+
 void derived_task(struct task *t) {
+    const struct derived *d = &t->service->app->state->derived;
     struct mates *m = &t->service->mates;
     bool is = t->holds && !rule_final(t);
     if (is == t->mate) return;
     t->mate = is;
-    if (!m->numbers) return;
-    int32_t number = (int32_t) t->node->number;
-    m->gone += !is;
-    if (m->gone > m->n / 4 + MATES_SPARE || add(m, is ? number : -number) < 0)
-        derived_forget_mates(t->service);
+    if (!m->table) return;
+    if (m->of_class && m->division == d->division) {
+        uint16_t *around = &m->of_class[d->class_of[t->node->number]];
+        *around = (uint16_t) (*around + (is ? 1 : -1));
+    }
+    if (count(m, t->node->number, is ? 1 : -1) < 0) derived_forget_mates(t->service);
 }
 
 int derived_mates(struct service *svc) {
     struct mates *m = &svc->mates;
-    if (m->numbers) return 0;
-    m->numbers = mem_array(MATES_SPARE, sizeof *m->numbers);
-    if (!m->numbers) return -ENOMEM;
-    m->cap = MATES_SPARE;
+    if (m->table) return 0;
+    if (renew(m) < 0) return -ENOMEM;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!t->mate || add(m, (int32_t) t->node->number) == 0) continue;
+        if (!t->mate || count(m, t->node->number, 1) == 0) continue;
         derived_forget_mates(svc);
         return -ENOMEM;
     }
+    return 0;
+}
+
+int derived_mates_by_class(struct service *svc, uint32_t n) {
+    const struct derived *d = &svc->app->state->derived;
+    struct mates *m = &svc->mates;
+    if (m->of_class && m->division == d->division) return 0;
+    mem_free(m->of_class);
+    m->of_class = mem_array(n, sizeof *m->of_class);
+    if (!m->of_class) return -ENOMEM;
+    m->division = d->division;
+    for (uint32_t i = 0; i <= m->mask; i++)
+        if (m->table[i].count) m->of_class[d->class_of[m->table[i].node]] += m->table[i].count;
     return 0;
 }

@@ -20,11 +20,16 @@ struct service;
 struct state;
 struct task;
 
-/* Where the tasks of a service are that hold and have not ended, as a journal: a node's number when one has come, its
- * negative when one has gone. */
+struct mate {
+    uint16_t node, count; /* its number; 0: the place is free */
+};
+
+/* How many tasks of a service each node has that hold and have not ended. */
 struct mates {
-    int32_t *numbers; /* NULL: not known */
-    uint32_t n, cap, gone;
+    struct mate *table; /* open addressing; NULL: not known */
+    uint32_t mask, used;
+    uint16_t *of_class; /* the same for each class of nodes, */
+    uint64_t division;  /* while this is that of struct derived */
 };
 
 struct derived {
@@ -32,7 +37,9 @@ struct derived {
     void (*fit_free)(struct fit *);
     struct list
         stirred; /* struct node.stirred: what they have, or whether they take any, is new to it */
-    uint64_t plans; /* that have asked it */
+    uint64_t plans;           /* that have asked it */
+    const uint16_t *class_of; /* the index's, by a node's number */
+    uint64_t division;        /* rises with each change of that */
 };
 
 /* What N has, or whether it takes any, has changed. */
@@ -44,5 +51,16 @@ void derived_task(struct task *t);
 /* Makes svc->mates known. -ENOMEM. */
 must_use int derived_mates(struct service *svc);
 void derived_forget_mates(struct service *svc);
+/* Makes mates.of_class known, after derived_mates. All of class_of is below N. -ENOMEM. */
+must_use int derived_mates_by_class(struct service *svc, uint32_t n);
+
+/* The place of a node, or the free one that it would have. Numbers come in runs, which an odd factor scatters.
+ * In a table as large as the cluster no two meet. */
+static inline struct mate *derived_mate(const struct mates *m, uint32_t number) {
+    uint32_t i = number * 40503 & m->mask;
+    /* While it is another's. One branch for both ends: there is no telling which it will be. */
+    while ((uint64_t) m->table[i].node * (m->table[i].node ^ number) > 0) i = (i + 1) & m->mask;
+    return &m->table[i];
+}
 
 #endif

@@ -15,7 +15,7 @@
 
 const Orlop__Choice *preemption_choice(const struct service *svc) {
     static const Orlop__Choice none = ORLOP__CHOICE__INIT;
-    const struct spec_service *newest = spec_find(state_newest_spec(svc), svc->name);
+    const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
     return newest && newest->def->choice ? newest->def->choice : &none;
 }
 
@@ -83,15 +83,16 @@ bool preemption_is_leaving(const struct claimant *c, const struct task *t) {
 /* --- the rows -------------------------------------------------------------------------------- */
 
 void preemption__free(struct task *t) {
-    struct preemption *p = t->preemption;
-    if (p && p->node) {
+    struct preemption *p = t->more->preemption;
+    if (!p) return;
+    if (p->node) {
         p->node->cpu_claimed_millis -= p->room.cpu_millis;
         p->node->memory_claimed_bytes -= p->room.memory_bytes;
         list_del(&p->link);
         derived_stir(p->node);
     }
     mem_free(p);
-    t->preemption = NULL;
+    task__more(t)->preemption = NULL; /* it has its own already */
 }
 
 void preemption__give_up(struct task *t) {
@@ -101,16 +102,18 @@ void preemption__give_up(struct task *t) {
 int preemption__mark(struct task *t, const char *left_for) {
     size_t len = strlen(left_for) + 1;
     preemption__free(t);
-    t->preemption = mem_zalloc(sizeof *t->preemption + len);
-    if (!t->preemption) return -ENOMEM;
-    t->preemption->task = t;
-    memcpy(t->preemption->left_for, left_for, len);
+    struct task_more *more = task__more(t);
+    struct preemption *p = more ? mem_zalloc(sizeof *p + len) : NULL;
+    if (!p) return -ENOMEM;
+    p->task = t;
+    memcpy(p->left_for, left_for, len);
+    more->preemption = p;
     return 0;
 }
 
 int preemption__claim(struct task *t, struct node *n) {
     if (preemption__mark(t, "") < 0) return -ENOMEM;
-    struct preemption *p = t->preemption;
+    struct preemption *p = t->more->preemption;
     p->node = n;
     p->room = rule_room(t->def);
     n->cpu_claimed_millis += p->room.cpu_millis;

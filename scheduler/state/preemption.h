@@ -24,11 +24,11 @@ struct preemption {
 };
 
 static inline const struct preemption *preemption_claim(const struct task *t) {
-    return t->preemption && t->preemption->node ? t->preemption : NULL;
+    return t->more->preemption && t->more->preemption->node ? t->more->preemption : NULL;
 }
 /* NULL: T is no victim. */
 static inline const char *preemption_left_for(const struct task *t) {
-    return t->preemption && !t->preemption->node ? t->preemption->left_for : NULL;
+    return t->more->preemption && !t->more->preemption->node ? t->more->preemption->left_for : NULL;
 }
 
 /* What the newest revision says of SVC; never NULL. */

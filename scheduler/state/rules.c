@@ -62,6 +62,7 @@ bool rule_meets(const struct node *n, const char *constraint) {
 
 int rule_allows(const struct node *n, const struct spec_service *def, struct err *why) {
     const Orlop__Placement *p = def->def->placement;
+    if (!microvm_wanted(def->def) && !def->for_managers && !(p && p->n_constraints)) return 0;
     const struct constraint_node is = seen_as(n);
     if (microvm_wanted(def->def) && str_empty(n->inventory->microvms))
         return err_say(why, -ENOSPC, "%s wants micro-VMs; node %s runs none: %s", def->def->name,

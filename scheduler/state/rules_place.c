@@ -88,18 +88,11 @@ static uint32_t count_on(const struct service *svc, const struct node *n,
     return here;
 }
 
-/* count_on() and MORE are surely below MOST. Where the service's journal is not much longer than the node's list, it is read much faster. */
+/* count_on() and MORE are surely below MOST; without a look at the node's tasks. */
 static bool has_fewer(const struct service *svc, const struct node *n, uint32_t most,
                       uint32_t more) {
-    enum { NUMBERS_A_TASK = 128, FEW_TASKS = 8 };
-    if (n->n_tasks < FEW_TASKS || more >= most ||
-        derived_mates((struct service *) (uintptr_t) svc) < 0 ||
-        svc->mates.n > n->n_tasks * NUMBERS_A_TASK)
-        return false;
-    const int32_t number = (int32_t) n->number, *v = svc->mates.numbers;
-    int32_t here = 0;
-    for (uint32_t i = 0; i < svc->mates.n; i++) here += (v[i] == number) - (v[i] == -number);
-    return (uint32_t) here < most - more;
+    return more < most && derived_mates((struct service *) (uintptr_t) svc) == 0 &&
+           derived_mate(&svc->mates, n->number)->count < most - more;
 }
 
 /* "0.0.0.0" and "::" are all of a machine's, and one of IPv6 has many spellings. */
@@ -193,7 +186,7 @@ static int is_where_it_must(const struct state *s, const struct task *t, const s
 }
 
 static int has_room_for(const struct node *n, const struct task *t, struct err *why) {
-    if (!t->preemption) return rule_fits(n, t->def, why);
+    if (!t->more->preemption) return rule_fits(n, t->def, why);
     const struct node seen = rule_node_for(n, t);
     return rule_fits(&seen, t->def, why);
 }

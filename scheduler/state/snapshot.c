@@ -124,8 +124,8 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->renew = t->renew;
     out->forget = t->forget;
     out->move = t->move;
-    if (preemption_claim(t)) out->claim = t->preemption->node->name;
-    if (preemption_left_for(t)) out->preempted_for = t->preemption->left_for;
+    if (preemption_claim(t)) out->claim = t->more->preemption->node->name;
+    if (preemption_left_for(t)) out->preempted_for = t->more->preemption->left_for;
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
     out->root = (char *) (uintptr_t) task_root(t);
     out->addresses = task_addresses_in(t, a);

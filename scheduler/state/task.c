@@ -98,7 +98,7 @@ static int set_text(char **at, const char *text) {
     return 0;
 }
 
-static struct task_more *own_more(struct task *t) {
+struct task_more *task__more(struct task *t) {
     struct task_more *more = t->more == &no_more ? mem_dup(&no_more, sizeof no_more)
                                                  : (struct task_more *) (uintptr_t) t->more;
     if (more) t->more = more;
@@ -116,12 +116,12 @@ void task__fini(struct task *t) {
     free_text(t->status.command);
     free_text(t->more->health_output);
     free_text(t->more->last_end);
-    if (t->more != &no_more) mem_free(own_more(t));
+    if (t->more != &no_more) mem_free(task__more(t));
     if (t->addresses != &t->only_address) mem_free(t->addresses);
 }
 
 Orlop__TaskOrders *task__orders(struct task *t) {
-    struct task_more *more = own_more(t);
+    struct task_more *more = task__more(t);
     return more ? &more->orders : NULL;
 }
 
@@ -136,7 +136,7 @@ int task__set_orders(struct task *t, const Orlop__TaskOrders *orders) {
 
 int task__set_root(struct task *t, const char *root) {
     if (str_eq(root, task_root(t))) return 0;
-    struct task_more *more = own_more(t);
+    struct task_more *more = task__more(t);
     if (!more) return -ENOMEM;
     snprintf(more->root, sizeof more->root, "%s", root);
     set_head(t);
@@ -158,7 +158,7 @@ static bool says_more(const Orlop__TaskStatus *m) {
 
 static int set_more(struct task *t, const Orlop__TaskStatus *from) {
     if (t->more == &no_more && !says_more(from)) return 0;
-    struct task_more *to = own_more(t);
+    struct task_more *to = task__more(t);
     if (!to) return -ENOMEM;
     to->signal = from->signal;
     to->last_exit_known = from->last_exit_known;

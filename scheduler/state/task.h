@@ -44,6 +44,7 @@ struct task_status {
 struct task_more {
     char root[STATE_TASK_ID_MAX]; /* "": the task itself */
     Orlop__TaskOrders orders;
+    struct preemption *preemption; /* preemption.h; NULL: it has no part in one */
     /* The rest of TaskStatus. */
     char *health_output, *last_end;
     int64_t last_ended_unix_ms;
@@ -71,8 +72,7 @@ struct task {
     bool holds : 1;  /* addresses and resources are accounted to it */
     bool mate : 1;   /* it is in service.mates */
     struct task_status status;
-    const struct task_more *more;  /* never NULL */
-    struct preemption *preemption; /* preemption.h; NULL: it has no part in one */
+    const struct task_more *more; /* never NULL */
     uint64_t generation;
     int64_t ready_ms;  /* it runs well since then; 0: it does not */
     char *id;          /* the key of state.tasks */
@@ -107,6 +107,7 @@ Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
 void task__init(struct task *t, char *id);
 void task__fini(struct task *t);
 /* To be changed. NULL: no memory. */
+struct task_more *task__more(struct task *t);
 Orlop__TaskOrders *task__orders(struct task *t);
 must_use int task__set_orders(struct task *t, const Orlop__TaskOrders *orders);
 /* ROOT is the first of those whose files T goes on with: they are one container. */

@@ -39,7 +39,7 @@ static void addresses_have_one_holder(const struct state *s) {
     const struct network *n;
     const struct block *b;
     for (size_t i = 0; (n = index_next(&s->networks, &i));)
-        for (size_t k = 0; (b = index_next(&n->blocks, &k));)
+        for (struct blocks_walk w = {0}; (b = blocks_next(n, &w));)
             for (size_t at = 0; at < BLOCK_SIZE; at++) {
                 ensure(!b->holders[at] == !(b->held >> at & 1));
                 counted += b->holders[at] != 0;
@@ -188,6 +188,15 @@ static bool excused(const struct state *s, const struct service *svc) {
     return false;
 }
 
+/* It reserves what no node has left. */
+static bool lacks_room(const struct state *s, const struct task *t) {
+    void *n;
+    if (t->node || !rule_lives(t) || !t->def->def->resources) return false;
+    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &n);)
+        if (rule_fits(n, t->def, NULL) == 0) return false;
+    return true;
+}
+
 /* Each slot has a current task that is ready, unless one has failed for good. */
 static int settled(const struct state *s, const struct service *svc, struct err *why) {
     if (svc->removed)
@@ -199,7 +208,7 @@ static int settled(const struct state *s, const struct service *svc, struct err 
     struct slots seen = {0};
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        paused |= rule_paused(t); /* an update waits for it */
+        paused |= rule_paused(t) || lacks_room(s, t); /* an update waits for it */
         failed |= rule_current(t) && rule_final(t) && !rule_replaceable(t) && !rule_ready(t);
         failed |= rule_current(t) && t->status.failures >= UPDATE_FAILURES; /* again and again */
         bool serves = rule_is_left(t) || (rule_current(t) && rule_ready(t));

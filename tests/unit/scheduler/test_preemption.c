@@ -86,7 +86,7 @@ static void test_a_tenant_takes_from_its_own_alone(void **state) {
     const struct task *admins = run(f, "", "a", 300, 0), *others = run(f, "other", "b", 300, 0),
                       *own = run(f, "acme", "c", 300, 5),
                       *large = run(f, "acme", "large", 600, 1000);
-    assert_null(large->preemption);
+    assert_null(large->more->preemption);
     assert_int_equal(claim(f, large, "n1", own, others), -ESTALE);
     assert_int_equal(claim(f, large, "n1", own, admins), -ESTALE);
     assert_true(rule_lives(own));
@@ -112,7 +112,7 @@ static void test_a_claim_is_done_whole_or_not_at_all(void **state) {
     assert_int_equal(claim(f, t, "n1", a, equal), -ESTALE);
     assert_int_equal(claim(f, t, "n2", a, b), -EHOSTDOWN);
     assert_int_equal(claim(f, equal, "n1", a, b), -ECANCELED);
-    assert_true(rule_lives(a) && rule_lives(b) && !t->preemption);
+    assert_true(rule_lives(a) && rule_lives(b) && !t->more->preemption);
     assert_int_equal(claim(f, t, "n1", a, b), 0);
     assert_int_equal(a->node->cpu_claimed_millis, 600);
     assert_int_equal(claim(f, t, "", NULL, NULL), 0);
