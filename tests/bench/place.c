@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 /* What the planner costs, in this process: NODES unequal machines in 40 racks of 5 zones, SERVICES of very unequal size,
  * REPLICAS in all, of which 30 % spread by zone, 10 % by zone and rack, 20 % want a disk, 20 % have a limit for each
- * node. Prints, by CPU time:
+ * node, 10 % avoid another service. Prints:
  *
  *   batches   choices of a node per second, one service after the other
  *   one p99   the same for one replica of any service, when nine of ten are there, each applied before the next; its p99 in us
- *   planned   replicas per second from nothing to assigned: entries, addresses and apply included; no log
- *   bytes     of memory for each task
- *   packed    as batches, in a cluster that packs */
+ *   planned   replicas per second from nothing to assigned: addresses, entries as bytes, and apply included; no log
+ *   bytes     of memory for each task, after that
+ *   packed    as batches, in a cluster that packs
+ *
+ * By CPU time, the kernel's included. A single choice has the wall clock's where that is less: to ask for CPU time is a system call.
+ * Small clusters are filled several times, for at most SECONDS. For a profile, a last argument says which of them to
+ * measure: b(atches), p(acked), a(pplied), 1. */
 #include <malloc.h>
 #include <math.h>
 #include <stdio.h>
@@ -18,7 +22,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/blocks.h"
+#include "scheduler/state/apply.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "tests/lib/made.h"
@@ -27,8 +31,8 @@ enum {
     APP_SERVICES = 20,
     APP_REPLICAS = 10000,
     LINE = 200,
-    SINGLES_MAX = 20000,
-    BATCHED_LEAST = 500000
+    SINGLES = 20000,
+    REPLICAS_LEAST = 1000000
 };
 
 struct service_of {
@@ -49,10 +53,14 @@ static uint32_t below(uint32_t n) {
     return (uint32_t) (chance >> 32) % n;
 }
 
-static double cpu_s(void) {
+static double seconds_of(clockid_t clock) {
     struct timespec t;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    clock_gettime(clock, &t);
     return (double) t.tv_sec + (double) t.tv_nsec * 1e-9;
+}
+
+static double cpu_s(void) {
+    return seconds_of(CLOCK_THREAD_CPUTIME_ID);
 }
 
 /* --- the cluster ----------------------------------------------------------------------------- */
@@ -103,13 +111,15 @@ static void describe_services(uint32_t replicas) {
         snprintf(d->app, sizeof d->app, "a%u", apps);
         snprintf(d->name, sizeof d->name, "s%u", in_app++);
         uint32_t how = below(10);
-        char more[80] = "";
+        char more[128] = "";
         if (how < 4) strcat(more, " spread=node.labels.zone");
         if (how < 1) strcat(more, " spread=node.labels.rack");
         if (how >= 8)
             snprintf(more, sizeof more, " per_node=%u",
                      2 + d->replicas / (n_nodes / 4 + 1) + below(3));
         if (below(10) < 2) strcat(more, " where=node.labels.disk==ssd");
+        if (below(10) < 1 && in_app > 1)
+            snprintf(more + strlen(more), 32, " avoid=service==s%u", below(in_app - 1));
         snprintf(d->line, sizeof d->line, "service %s replicas=%u cpu=%u memory=%u net=n%s",
                  d->name, d->replicas, below(2 * mean + 1), 1 + below(2 * mean * 3 + 1), more);
     }
@@ -117,12 +127,12 @@ static void describe_services(uint32_t replicas) {
 }
 
 static void add_app(struct state *s, uint32_t first) {
-    size_t number = map_len(&s->apps); /* the pools are from 10.80 on */
-    ensure(number < 128 + 80);
+    size_t number = map_len(&s->apps);
     const char *lines[1 + APP_SERVICES];
     char network[LINE];
     size_t n = 0;
-    snprintf(network, sizeof network, "network n subnet=10.%zu.0.0/16", (128 + number) % 256);
+    snprintf(network, sizeof network, "network n subnet=%zu.%zu.0.0/16", 100 + number / 256,
+             number % 256);
     lines[n++] = network;
     for (uint32_t i = first; i < n_services && (i == first || !services[i].first); i++)
         lines[n++] = services[i].line;
@@ -158,11 +168,11 @@ static const struct node *choose(const struct place *x) {
     return n;
 }
 
-/* All of it is one plan, and the index is made in it. Small clusters are filled several times. */
+/* All of it is one plan, and the index is made in it. */
 static double in_batches(bool pack) {
     uint64_t chosen = 0;
     double spent = 0;
-    while (chosen < BATCHED_LEAST && spent < seconds) {
+    while (chosen < REPLICAS_LEAST && spent < seconds) {
         struct state s;
         struct loads loads = {0};
         make(&s);
@@ -179,78 +189,35 @@ static double in_batches(bool pack) {
     return (double) chosen / spent;
 }
 
-/* Plans until everything has its place, or time is up. */
-static uint64_t plan_all(struct state *s, double until) {
-    struct plan *p = mem_alloc(sizeof *p);
+static void apply_as_bytes(struct state *s, struct plan *p) {
+    Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
+    size_t len;
+    b.time_unix_ms = s->now_ms + 1;
+    b.entries = p->entries;
+    b.n_entries = p->n;
+    auto_free uint8_t *data = pb_pack(&b.base, &len);
+    ensure(data && apply_bytes(s, s->applied_idx + 1, data, len) == 0);
+}
+
+/* Plans until nothing is left to do. */
+static void plan_all(struct state *s) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
     ensure(p);
     for (uint32_t i = 0; i < n_services; i++)
-        for (bool more = services[i].first; more && cpu_s() < until;) {
+        for (bool more = services[i].first; more;) {
             plan_init(p, s, s->now_ms, UINT64_MAX);
             ensure(plan_app(p, state_app(s, services[i].app)) == 0);
             more = p->n > 0;
-            struct err why;
-            if (more) ensure(made_apply_all(s, p->entries, p->n, &why) == 0);
+            if (more) apply_as_bytes(s, p);
             plan_fini(p);
         }
-    mem_free(p);
+}
+
+static uint64_t count_placed(const struct state *s) {
     uint64_t placed = 0;
-    void *t;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);)
-        placed += ((struct task *) t)->node != NULL;
+    void *n;
+    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &n);) placed += ((struct node *) n)->n_tasks;
     return placed;
-}
-
-static double planned(void) {
-    struct state s;
-    make(&s);
-    double begin = cpu_s();
-    uint64_t placed = plan_all(&s, begin + seconds);
-    double rate = (double) placed / (cpu_s() - begin);
-    state_fini(&s);
-    return rate;
-}
-
-/* One more replica of D, on N. */
-static void put(struct state *s, struct service_of *d, const struct node *n) {
-    static uint32_t hosts;
-    const struct service *svc = state_service(s, d->app, d->name);
-    const struct network *net = state_network_of(s, svc->app->spec, "n");
-    Orlop__EntryTaskCreate c = ORLOP__ENTRY_TASK_CREATE__INIT;
-    Orlop__EntryTaskAssign a = ORLOP__ENTRY_TASK_ASSIGN__INIT;
-    Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *list[] = {&address};
-    c.app = svc->app->name;
-    c.service = svc->name;
-    c.slot = ++d->placed;
-    c.revision = svc->app->spec->revision;
-    c.mod = svc->mod;
-    made_apply(s, ORLOP__ENTRY__WHAT_TASK_CREATE, &c);
-    address.network = net->id;
-    do address.address = net->subnet + 2 + hosts++ % 60000;
-    while (blocks_holder(net, address.address));
-    a.task = rule_newest(s, svc, c.slot)->id;
-    a.node = n->name;
-    a.mod = n->mod;
-    a.addresses = list;
-    a.n_addresses = 1;
-    made_apply(s, ORLOP__ENTRY__WHAT_TASK_ASSIGN, &a);
-}
-
-/* Nine of ten replicas, where the planner puts them. */
-static uint64_t fill(struct state *s) {
-    uint64_t filled = 0;
-    for (uint32_t i = 0; i < n_services; i++) {
-        struct loads loads = {0};
-        const struct place x = place_of(s, &services[i], &loads);
-        while (loads.n < services[i].replicas * 9 / 10 && choose(&x)) filled++;
-        for (uint32_t k = 0; k < loads.n; k++) put(s, &services[i], loads.steps[k].node);
-        loads_fini(&loads);
-    }
-    return filled;
-}
-
-static int compare(const void *a, const void *b) {
-    double x = *(const double *) a, y = *(const double *) b;
-    return x < y ? -1 : x > y;
 }
 
 static size_t allocated(void) {
@@ -258,45 +225,117 @@ static size_t allocated(void) {
     return m.uordblks + m.hblkhd; /* large tables are mapped */
 }
 
-static void one_at_a_time(double *ret_rate, double *ret_p99_us, double *ret_bytes) {
-    static double us[SINGLES_MAX];
-    struct state s;
-    size_t n = 0;
-    make(&s);
-    size_t before = allocated();
-    uint64_t filled = fill(&s);
-    *ret_bytes = (double) (allocated() - before) / (double) filled;
-    for (size_t tries = 0; tries < SINGLES_MAX && tries < 10 * (size_t) n_services; tries++) {
+/* Memory goes back to the kernel after each round: a small cluster, too, pays for pages that are new. */
+static double planned(double *ret_bytes) {
+    uint64_t placed = 0;
+    double spent = 0;
+    while (placed < REPLICAS_LEAST && spent < seconds) {
+        struct state s;
+        make(&s);
+        malloc_trim(0);
+        size_t before = allocated();
+        double begin = cpu_s();
+        plan_all(&s);
+        spent += cpu_s() - begin;
+        placed += count_placed(&s);
+        *ret_bytes = (double) (allocated() - before) / (double) count_placed(&s);
+        state_fini(&s);
+    }
+    return (double) placed / spent;
+}
+
+/* Replicas more of D, where the steps of L say. */
+static void put(struct state *s, struct service_of *d, const struct loads *l) {
+    static uint32_t slots[APP_REPLICAS], nodes[APP_REPLICAS], addresses[APP_REPLICAS];
+    const struct service *svc = state_service(s, d->app, d->name);
+    struct network *net = state_network_of(s, svc->app->spec, "n");
+    Orlop__EntryTasksMake e = ORLOP__ENTRY_TASKS_MAKE__INIT;
+    for (uint32_t i = 0; i < l->n; i++) {
+        slots[i] = ++d->placed;
+        nodes[i] = l->steps[i].node->number;
+        addresses[i] = net->subnet + 2 + (uint32_t) svc->app->n_tasks + i;
+    }
+    e.app = svc->app->name;
+    e.service = svc->name;
+    e.mod = svc->mod;
+    e.planned_idx = s->applied_idx;
+    e.slots = slots;
+    e.nodes = nodes;
+    e.addresses = addresses;
+    e.n_slots = e.n_nodes = e.n_addresses = l->n;
+    e.networks = &net->id;
+    e.n_networks = 1;
+    if (l->n) made_apply(s, ORLOP__ENTRY__WHAT_TASKS_MAKE, &e);
+    ensure(net->n_users >= svc->app->n_tasks); /* all are assigned */
+}
+
+/* Nine of ten replicas, where the planner puts them. */
+static void fill(struct state *s) {
+    for (uint32_t i = 0; i < n_services; i++) {
+        struct loads loads = {0};
+        const struct place x = place_of(s, &services[i], &loads);
+        services[i].placed = 0;
+        while (loads.n < services[i].replicas * 9 / 10 && choose(&x)) continue;
+        put(s, &services[i], &loads);
+        loads_fini(&loads);
+    }
+}
+
+/* Ten for each service, on average. Their times go to US, behind the N that are there. */
+static size_t add_singles(struct state *s, double us[static SINGLES], size_t n) {
+    for (size_t tries = 0; n < SINGLES && tries < 10 * (size_t) n_services; tries++) {
         struct loads loads = {0};
         struct service_of *d = &services[below(n_services)];
         if (d->placed == d->replicas) continue;
-        const struct place x = place_of(&s, d, &loads);
-        double begin = cpu_s();
+        const struct place x = place_of(s, d, &loads);
+        double cpu = cpu_s(), begin = seconds_of(CLOCK_MONOTONIC);
         const struct node *found = choose(&x);
         loads_fini(&loads);
-        us[n++] = (cpu_s() - begin) * 1e6;
-        if (found) put(&s, d, found);
+        double wall = seconds_of(CLOCK_MONOTONIC) - begin;
+        us[n++] = fmin(wall, cpu_s() - cpu) * 1e6;
+        if (found) put(s, d, &(struct loads){.steps = &(struct load_step){.node = found}, .n = 1});
     }
-    double sum = 0;
+    return n;
+}
+
+static int compare(const void *a, const void *b) {
+    double x = *(const double *) a, y = *(const double *) b;
+    return x < y ? -1 : x > y;
+}
+
+static double one_at_a_time(double *ret_p99_us) {
+    static double us[SINGLES];
+    double sum = 0, until = cpu_s() + seconds;
+    size_t n = 0;
+    while (n < SINGLES / 2 && cpu_s() < until) {
+        struct state s;
+        make(&s);
+        fill(&s);
+        n = add_singles(&s, us, n);
+        state_fini(&s);
+    }
     for (size_t i = 0; i < n; i++) sum += us[i];
     qsort(us, n, sizeof *us, compare);
-    *ret_rate = (double) n / sum * 1e6;
     *ret_p99_us = us[n * 99 / 100];
-    state_fini(&s);
+    return (double) n / sum * 1e6;
 }
 
 int main(int argc, char **argv) {
     uint32_t replicas = 0, limit = 0;
-    if (argc != 5 || str_to_u32(argv[1], STATE_NODES_MAX, &n_nodes) < 0 ||
+    if (argc < 5 || argc > 6 || str_to_u32(argv[1], STATE_NODES_MAX, &n_nodes) < 0 ||
         str_to_u32(argv[2], 1 << 24, &replicas) < 0 ||
         str_to_u32(argv[3], 1 << 16, &n_services) < 0 || str_to_u32(argv[4], 3600, &limit) < 0) {
-        fprintf(stderr, "usage: bench_place NODES REPLICAS SERVICES SECONDS\n");
+        fprintf(stderr, "usage: bench_place NODES REPLICAS SERVICES SECONDS [bpa1]\n");
         return 2;
     }
     seconds = limit;
     describe_services(replicas);
-    double one, p99, bytes, batches = in_batches(false), packed = in_batches(true), all = planned();
-    one_at_a_time(&one, &p99, &bytes);
+    const char *only = argc > 5 ? argv[5] : "bpa1";
+    double p99 = 0, bytes = 0;
+    double batches = strchr(only, 'b') ? in_batches(false) : 0;
+    double packed = strchr(only, 'p') ? in_batches(true) : 0;
+    double all = strchr(only, 'a') ? planned(&bytes) : 0;
+    double one = strchr(only, '1') ? one_at_a_time(&p99) : 0;
     printf("%.0f %.0f %.1f %.0f %.0f %.0f\n", batches, one, p99, all, bytes, packed);
     free(services);
     return 0;
