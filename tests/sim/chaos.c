@@ -6,9 +6,10 @@
 
 #include "check.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 #include "sim.h"
 
-enum { SECOND = 1000000, REST_MAX_S = 1500, CREATIONS_MAX = 400 };
+enum { SECOND = 1000000, REST_MAX_S = 1500, CREATIONS_MAX = 400, PERIOD_S = 20 };
 
 static void write_line(const char *fmt, ...) printf_like(1, 2);
 static void write_line(const char *fmt, ...) {
@@ -27,6 +28,22 @@ static const char *pick(const char *const *v, size_t n) {
     return v[sim_below((uint32_t) n)];
 }
 
+/* A job, and two services that want more room than there is: a node has it for two. */
+static void apply_jobs(const char *app) {
+    static const char *const how[] = {
+        "", "", " overlap=allow", " overlap=replace", " deadline=8000", " timeout=3000"};
+    static const char *const leanings[] = {"", " prefer=service==api", " avoid=service==db"};
+    write_line("network default");
+    write_line("service db net=default restart=always");
+    write_line("service migrate net=default schedule=@every_%us keep=1 restart=no%s", PERIOD_S,
+               pick(how, 6));
+    write_line("service api net=default replicas=%u memory=1500 restart=always",
+               1 + sim_below(2 * sim.machines));
+    write_line("service web net=default replicas=%u memory=1500 restart=always priority=5%s",
+               sim_below(2 + sim.machines), pick(leanings, 3));
+    write_line("apply %s", app);
+}
+
 /* db <- migrate (one-shot) <- api <- web, of changing images, sizes, policies and conditions. */
 static void apply_app(const char *app) {
     static const char *const policies[] = {"always", "always", "on-failure", "on-failure:3", "no"};
@@ -39,6 +56,10 @@ static void apply_app(const char *app) {
                                           " ratio=400 monitor=5000 delay=3000",
                                           " partition=stop"};
     static const char *const forced[] = {"", "", "", "", " force=db", " again=db", " again=api"};
+    if (sim.jobs && str_eq(app, "one")) {
+        apply_jobs(app);
+        return;
+    }
     write_line("network default");
     if (sim_below(3)) write_line("network back internal");
     write_line("volume data");
@@ -223,7 +244,20 @@ static void stop_agent(bool halt) {
     for (int i = 1; i < 40; i++) sim_after_us(SIM_WORLD, i * SECOND, agent_started_again, NULL);
 }
 
+/* The leader looks 5 ms after the second, and its entry takes a little more. */
+static void kill_leader_at_moment(int64_t away_us) {
+    chaos_run_for(PERIOD_S * SECOND - sim.now_us % (PERIOD_S * SECOND) + sim_below(12000));
+    for (unsigned i = 0; i < sim.schedulers; i++)
+        if (sim_scheds[i] && sim_scheds[i] == sim_leader()) sim_at(i);
+    sim_sched_die();
+    sim_after_us(SIM_WORLD, away_us, start_sched, NULL);
+}
+
 static void fault(void) {
+    if (sim.jobs && sim_below(20) == 0) {
+        kill_leader_at_moment(sim_delay_us(5000, 30 * SECOND));
+        return;
+    }
     sim_at(sim_below(sim.machines));
     switch (sim_below(26)) {
     case 0:
@@ -327,8 +361,9 @@ static void start_stopped(void) {
     if (!sim_agent) sim_agent_start();
 }
 
-void chaos_begin(uint64_t seed, bool chaos, unsigned schedulers) {
+void chaos_begin(uint64_t seed, bool chaos, unsigned schedulers, bool jobs) {
     sim_reset(seed);
+    sim.jobs = jobs;
     sim.chaos = chaos;
     sim.machines = sim.schedulers = schedulers;
     if (chaos && seed % 3 == 0) sim.machines = 2 + seed / 3 % 2;
@@ -351,7 +386,6 @@ void chaos_begin(uint64_t seed, bool chaos, unsigned schedulers) {
 }
 
 static void peace(void) {
-    struct err why = {0};
     sim_say("peace");
     sim.chaos = sim.lossy = false;
     each_machine(heal_machine);
@@ -359,6 +393,10 @@ static void peace(void) {
         for (unsigned s = 0; s < 600 && !sim_client_idle(); s++) chaos_run_for(SECOND);
         if (sim_client_idle()) write_line("mode n%u active", i + 1);
     }
+}
+
+static void comes_to_rest(void) {
+    struct err why = {0};
     unsigned created = check.created;
     for (int64_t s = 0; s < REST_MAX_S; s += 10) {
         chaos_run_for(10 * SECOND);
@@ -374,8 +412,15 @@ static void peace(void) {
                      sim_client_idle() ? why.text : "a write is not answered");
 }
 
+/* All is well, but for the leader's death: that moment is not missed. */
+static void leader_dies_in_peace(void) {
+    check.on_time = true;
+    kill_leader_at_moment(sim_below(3 * SECOND));
+    comes_to_rest();
+}
+
 void chaos_run(uint64_t seed, unsigned steps) {
-    chaos_begin(seed, true, seed % 12 == 3 ? 3 : 1);
+    chaos_begin(seed, true, seed % 12 == 3 ? 3 : 1, seed % 10 == 9);
     apply_app("one");
     for (unsigned i = 0; i < steps; i++) {
         chaos_run_for(pause_us());
@@ -385,4 +430,6 @@ void chaos_run(uint64_t seed, unsigned steps) {
             fault();
     }
     peace();
+    comes_to_rest();
+    if (sim.jobs) leader_dies_in_peace();
 }

@@ -11,7 +11,7 @@ void chaos_run(uint64_t seed, unsigned steps);
 
 /* The parts that golden traces use, too. */
 /* New machines, as many as schedulers; everything runs. */
-void chaos_begin(uint64_t seed, bool chaos, unsigned schedulers);
+void chaos_begin(uint64_t seed, bool chaos, unsigned schedulers, bool jobs);
 void chaos_run_for(int64_t us); /* with the agent looked at after each event */
 void chaos_power_loss(void);    /* nothing is started again */
 void chaos_wipe(void);

@@ -76,6 +76,7 @@ extern struct check_world {
     int64_t leader_us;     /* the last LeaderStart */
     uint64_t known_idx;    /* of what people were told */
     unsigned created;
+    bool on_time; /* no scheduler is away for as long as from one moment of a job to the next */
     struct check_node nodes[SIM_MACHINES];
 } check;
 #define CHECK_HERE (&check.nodes[sim.machine])
@@ -83,6 +84,9 @@ extern struct check_world {
 struct check_service {                      /* what ever was, as long as the service has this id */
     bool started, healthy, completed, idle; /* idle: no replica was wanted of it */
     uint64_t went_back;                     /* the generation whose update was rolled back */
+    /* Of a job. */
+    int64_t ran_for_s, last_s;
+    uint64_t runs, told; /* of a run: its containers; runs and skipped moments up to last_s */
 };
 
 struct check_endpoint {
@@ -93,6 +97,14 @@ struct check_endpoint {
 /* In files that know the scheduler's tables; the agent's have the same names. */
 #ifdef ORLOP_SCHEDULER_STATE_STATE_H
 extern struct state check_truth;
+
+/* check_jobs.c: jobs and priorities. */
+void check_job_due(const Orlop__EntryJobDue *e);
+void check_job_runs(const struct service *run);
+void check_run_has_task(const struct task *t);
+void check_moments(void);
+void check_preempted(const struct task *t);
+must_use int check_jobs_rest(struct err *why);
 #endif
 
 void check_reset(void);

@@ -10,6 +10,7 @@
 #include "runtime/base/mem.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/slots.h"
@@ -59,6 +60,7 @@ static void created(const struct change *c) {
     const struct service *svc = c->service;
     check.created++;
     within_wanted(c);
+    check_run_has_task(c->task);
     struct check_task *t = mem_zalloc(sizeof *t);
     if (check_task(c->task->id)) sim_violated("I13", "task id %s is used again", c->task->id);
     snprintf(t->id, sizeof t->id, "%s", c->task->id);
@@ -126,7 +128,7 @@ static void draining(const struct change *c) {
                   !rule_paused(t) && t->status.health != ORLOP__HEALTH__HEALTH_STARTING &&
                   t->status.health != ORLOP__HEALTH__HEALTH_UNHEALTHY;
     struct slots seen = {0};
-    if (!served || !rule_wants(c->service, t->slot)) return;
+    if (!served || !rule_wants(c->service, t->slot) || preemption_left_for(t)) return;
     successor_stands(t);
     list_each (it, &c->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
@@ -180,11 +182,14 @@ static void updating(const struct change *c) {
 
 static const char *kind_text(enum change_kind k) {
     static const char *const names[] = {
-        "?",        "applied",  "scaled",     "restarted", "removing", "deleted",    "created",
-        "assigned", "draining", "stop",       "state",     "health",   "restarted",  "gone",
-        "deleted",  "fact",     "registered", "synced",    "up",       "down",       "leader",
-        "oom",      "update",   "labels",     "told",      "network",  "no network", "paused",
-        "mode",     "members",  "joined",     "left",      "removed",  "moving",
+        "?",          "applied",   "scaled",     "restarted",    "removing",   "deleted",
+        "created",    "assigned",  "draining",   "stop",         "state",      "health",
+        "restarted",  "gone",      "deleted",    "fact",         "registered", "synced",
+        "up",         "down",      "leader",     "oom",          "update",     "labels",
+        "told",       "network",   "no network", "paused",       "mode",       "members",
+        "joined",     "left",      "removed",    "moving",       "silent",     "restored",
+        "run",        "preempted", "placing",    "run of a job", "no run",     "job told",
+        "autoscaled", "limit",
     };
     return names[k];
 }
@@ -239,6 +244,12 @@ static void on_change(void *ctx, const struct change *c) {
         return;
     case CHANGE_UPDATE:
         updating(c);
+        return;
+    case CHANGE_TASK_PREEMPTED:
+        check_preempted(c->task);
+        return;
+    case CHANGE_JOB_RUN:
+        check_job_runs(c->service);
         return;
     case CHANGE_FACT:
         check_service(c->service->id)->completed = true;
@@ -404,11 +415,15 @@ void check_committed(uint64_t idx, const uint8_t *data, size_t len) {
     const struct client *c = id ? state_client(&check_truth, id->client.data) : NULL;
     uint64_t before = c ? c->number : 0;
     changes_of_clients = 0;
+    for (size_t i = 0; i < b->n_entries; i++)
+        if (b->entries[i]->what_case == ORLOP__ENTRY__WHAT_JOB_DUE)
+            check_job_due(b->entries[i]->job_due);
     ensure(apply_bytes(&check_truth, idx, data, len) == 0);
     if (id) written(id, before, changes_of_clients);
     arena_fini(&a);
     statuses_rise();
     note_idle();
+    if (sim.jobs) check_moments();
     invariants_check(&check_truth);
 }
 

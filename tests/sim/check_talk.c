@@ -142,6 +142,7 @@ static int schedulers_at_rest(struct err *why) {
 int check_rest(struct err *why) {
     int r = schedulers_at_rest(why);
     if (r == 0) r = invariants_at_rest(&check_truth, why);
+    if (r == 0 && sim.jobs) r = check_jobs_rest(why);
     unsigned was = sim.machine;
     for (unsigned i = 0; i < sim.machines && r == 0; i++) {
         sim_at(i);

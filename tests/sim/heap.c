@@ -129,3 +129,7 @@ char *mem_printf(const char *fmt, ...) {
     va_end(ap);
     return mem_strdup(text);
 }
+
+void mem_keep_large(bool keep) {
+    (void) keep; /* nothing is mapped */
+}

@@ -291,10 +291,10 @@ bool sim_sandbox_exit(const char *task, int wait_status) {
 
 /* --- a start --------------------------------------------------------------------------------- */
 
-/* Workloads named migrate... do their work and end, those of images named bad end at once; the
+/* Workloads named migrate..., and runs of jobs, do their work and end, those of images named bad end at once; the
  * others run until they are told to stop. */
 static void plan_life(struct sandbox *s) {
-    bool job = strstr(s->service, "migrate") != NULL;
+    bool job = strstr(s->service, "migrate") || str_starts(s->service, "run-");
     if (job) die_later(s, 50000, 4000000, sim_chance(120) ? 1 << 8 : 0);
     if (s->bad)
         die_later(s, 1000, 3000000, 1 << 8);

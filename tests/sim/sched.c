@@ -5,6 +5,7 @@
 #include "check.h"
 #include "runtime/base/mem.h"
 #include "scheduler/loop.h"
+#include "scheduler/periodic.h"
 #include "sim.h"
 
 struct sched *sim_scheds[SIM_MACHINES];
@@ -18,6 +19,7 @@ void sim_sched_start(void) {
     struct sched *s = mem_zalloc(sizeof *s);
     uv_loop_t *loop = mem_zalloc(sizeof *loop);
     int r = sched_init(s, loop, &paths, &err);
+    if (r == 0 && sim.jobs) periodic_start(mem_alloc(sizeof(struct periodic)), s);
     if (r == 0) r = store_open(loop, "/sim/raft", &sched_store_ops, s, &s->store, &err);
     if (r < 0) sim_violated("scheduler starts", "%s", err.text);
     sim_sched = s;

@@ -169,7 +169,7 @@ int script_run(const char *path) {
         fprintf(stderr, "%s cannot be read\n", path);
         return -1;
     }
-    chaos_begin(0, false, strstr(text, "\n$ schedulers 3\n") ? 3 : 1);
+    chaos_begin(0, false, strstr(text, "\n$ schedulers 3\n") ? 3 : 1, strstr(text, " schedule="));
     here = 0;
     buf_init(&story, FILE_MAX);
     sim.story = &story;
