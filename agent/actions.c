@@ -265,7 +265,7 @@ static const char *volume_going(const struct agent *a, const struct task *t) {
     const Orlop__TaskSpec *s = t->st->spec;
     for (size_t i = 0; i < s->n_volumes; i++) {
         const char *name = s->volumes[i]->name;
-        if (strv_has(astore_volumes_gone(a->core.store), name) || strv_has(&a->volumes_going, name))
+        if (strv_has(astore_volumes_gone(a->core.store), name) || map_get(&a->volumes_going, name))
             return name;
     }
     return NULL;

@@ -15,10 +15,12 @@ void actions_release(struct task *t);
 void actions_sweep(struct agent *a);          /* after the first list */
 void actions_remove_volumes(struct agent *a); /* volumes_gone that nobody uses any more */
 void actions_delete_files(struct agent *a, const char *task); /* its last lines are sent */
+/* Looks at all tasks: for many names there is rec_volume_holders. */
 bool actions_volume_in_use(const struct agent *a, const char *name);
 /* Nothing is started with volume NAME until it is let go; false: it is claimed already. */
 bool actions_claim_volume(struct agent *a, const char *name);
 void actions_release_volume(struct agent *a, const char *name);
+void actions_forget_volumes(struct agent *a); /* the agent ends */
 /* T is there or has another state: its log may have to be sent on. */
 void actions_forward_log(struct agent *a, struct task *t);
 

@@ -267,21 +267,18 @@ bool actions_volume_in_use(const struct agent *a, const char *name) {
 }
 
 bool actions_claim_volume(struct agent *a, const char *name) {
-    if (strv_has(&a->volumes_going, name)) return false;
-    for (size_t i = 0; i < a->volumes_going.n; i++) {
-        if (a->volumes_going.v[i][0]) continue;
-        char *copy = mem_strdup(name);
-        if (!copy) return false;
-        mem_free(a->volumes_going.v[i]);
-        a->volumes_going.v[i] = copy;
-        return true;
-    }
-    return strv_add(&a->volumes_going, name) == 0;
+    return !map_get(&a->volumes_going, name) && map_set(&a->volumes_going, name, a) == 0;
 }
 
 void actions_release_volume(struct agent *a, const char *name) {
-    for (size_t i = 0; i < a->volumes_going.n; i++)
-        if (str_eq(a->volumes_going.v[i], name)) a->volumes_going.v[i][0] = 0;
+    (void) map_del(&a->volumes_going, name);
+}
+
+void actions_forget_volumes(struct agent *a) {
+    void *id;
+    for (size_t i = 0; map_next(&a->volumes_held, &i, NULL, &id);) mem_free(id);
+    map_fini(&a->volumes_held);
+    map_fini(&a->volumes_going);
 }
 
 static void volume_run(uv_work_t *w) {
@@ -312,16 +309,39 @@ static void volume_done(uv_work_t *w, int status) {
     mem_free(j);
 }
 
+/* It is being removed, or who had it at the last look still has. */
+static bool is_settled(const struct agent *a, const char *name) {
+    const char *id = map_get(&a->volumes_held, name);
+    const struct task *t = id ? rec_task(&a->core.rec, id) : NULL;
+    return (t && t->st && task_holds(t)) || map_get(&a->volumes_going, name);
+}
+
+static void remove_volume(struct agent *a, const char *name, const struct task *holder) {
+    mem_free(map_del(&a->volumes_held, name));
+    if (holder && map_set(&a->volumes_held, name, core_must(mem_strdup(holder->id))) < 0)
+        core_fatal("no memory for a job", -ENOMEM);
+    if (holder || !actions_claim_volume(a, name)) return;
+    struct volume_job *j = core_must(mem_zalloc(sizeof *j));
+    j->agent = a;
+    j->name = core_must(mem_strdup(name));
+    core_queue(&a->core, CORE_REMOVALS, j->name, &j->work, volume_run, volume_done);
+}
+
+/* After every event, and a tenant chooses how many wait, for how long, and how many its tasks have. So these are
+ * looked at only for news, and once for all. */
 void actions_remove_volumes(struct agent *a) {
     const struct strv *gone = astore_volumes_gone(a->core.store);
+    struct map holders = {0};
+    bool looked = false;
     if (!a->core.rec.keeper_up || a->core.stop != CORE_RUNS) return;
     for (size_t i = 0; i < gone->n; i++) {
-        if (actions_volume_in_use(a, gone->v[i]) || !actions_claim_volume(a, gone->v[i])) continue;
-        struct volume_job *j = core_must(mem_zalloc(sizeof *j));
-        j->agent = a;
-        j->name = core_must(mem_strdup(gone->v[i]));
-        core_queue(&a->core, CORE_REMOVALS, j->name, &j->work, volume_run, volume_done);
+        if (is_settled(a, gone->v[i])) continue;
+        if (!looked && rec_volume_holders(&a->core.rec, &holders) < 0)
+            core_fatal("no memory for a job", -ENOMEM);
+        looked = true;
+        remove_volume(a, gone->v[i], map_get(&holders, gone->v[i]));
     }
+    map_fini(&holders);
 }
 
 /* ---- leftovers of nobody ---- */

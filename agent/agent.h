@@ -38,8 +38,9 @@ struct agent {
     struct alease *lease;
     struct docker_sockets docker;
 
-    bool swept, sweeping;      /* leftovers of nobody were, are looked for */
-    struct strv volumes_going; /* removals under way */
+    bool swept, sweeping;     /* leftovers of nobody were, are looked for */
+    struct map volumes_going; /* removals under way, by name */
+    struct map volumes_held;  /* those that have to wait: name -> the id of a task that holds it */
 };
 
 #endif

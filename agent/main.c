@@ -504,7 +504,7 @@ static void free_all(struct process *p) {
     struct agent *a = &p->agent;
     schedulers_free(a->schedulers);
     core_fini(&a->core);
-    strv_fini(&a->volumes_going);
+    actions_forget_volumes(a);
     astore_free(a->core.store);
     net_free(a->net);
     microvm_node_fini(&a->microvm);

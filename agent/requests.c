@@ -83,7 +83,7 @@ static void run(uv_work_t *w) {
 }
 
 static Orlop__VolumeInfo *describe(const struct volumes_request *q, const struct volumes_info *i,
-                                   struct arena *a) {
+                                   const struct map *holders, struct arena *a) {
     char path[PATHS_FULL_MAX + VOLUMES_PATH_MAX];
     Orlop__VolumeInfo *v = arena_alloc(a, sizeof *v);
     if (!v) return NULL;
@@ -92,7 +92,7 @@ static Orlop__VolumeInfo *describe(const struct volumes_request *q, const struct
     v->app = i->app;
     v->created_unix_ms = i->created_unix_ms;
     v->size_bytes = i->bytes;
-    v->in_use = actions_volume_in_use(q->agent, v->name);
+    v->in_use = map_get(holders, v->name) != NULL;
     const Orlop__VolumeCreateRequest *made = i->made;
     if (made) {
         v->labels = made->labels;
@@ -110,9 +110,11 @@ static void answer_list(struct volumes_request *q) {
     struct arena a;
     arena_init(&a, 64 << 20);
     Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
-    m.volumes = arena_alloc(&a, (q->n + 1) * sizeof *m.volumes);
+    struct map holders = {0};
+    if (rec_volume_holders(&q->agent->core.rec, &holders) == 0)
+        m.volumes = arena_alloc(&a, (q->n + 1) * sizeof *m.volumes);
     for (size_t i = 0; m.volumes && i < q->n; i++) {
-        Orlop__VolumeInfo *v = describe(q, &q->list[i], &a);
+        Orlop__VolumeInfo *v = describe(q, &q->list[i], &holders, &a);
         if (!v) break;
         m.volumes[m.n_volumes++] = v;
     }
@@ -120,6 +122,7 @@ static void answer_list(struct volumes_request *q) {
         bus_answer_pb(q->stream, &m.base);
     else
         bus_fail(q->stream, ENOMEM, "no memory for the list of volumes");
+    map_fini(&holders);
     arena_fini(&a);
 }
 
@@ -175,7 +178,7 @@ static int check_create(const struct agent *a, const Orlop__VolumeCreateRequest 
         return err_say(err, -EINVAL, "volume %s: its labels and options take more than %d KiB",
                        m->name, VOLUMES_MADE_BYTES >> 10);
     if (strv_has(astore_volumes_gone(a->core.store), m->name) ||
-        strv_has(&a->volumes_going, m->name))
+        map_get(&a->volumes_going, m->name))
         return err_say(err, -EAGAIN, "volume %s is still being removed", m->name);
     Orlop__Volume v = ORLOP__VOLUME__INIT;
     v.name = v.key = m->name;

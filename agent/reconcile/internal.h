@@ -65,7 +65,7 @@ const struct task *rec__blocker(const struct rec *r, const struct task *t);
 const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const struct task *t);
 /* A service whose namespaces T shares, and that has ended since T runs, or does not run yet;
  * NULL. */
-const char *rec__missing_mate(const struct rec *r, const struct task *t);
+const char *rec__missing_mate(const struct rec *r, struct task *t);
 bool rec__dependants_live(const struct rec *r, const struct task *t);
 int64_t rec__start_ms(const struct task *t);
 int64_t rec__grace_ms(const struct task *t);

@@ -189,6 +189,10 @@ const struct task *rec_predecessor(const struct rec *r, const struct task *t,
 const struct task *rec_first_replica(const struct rec *r, const struct task *t, const char *service,
                                      const struct task *next);
 
+/* The name of each volume in use -> a struct task that holds it, until the next step. RET: map_fini, also after
+ * -ENOMEM. */
+must_use int rec_volume_holders(const struct rec *r, struct map *ret);
+
 struct task *rec_task(const struct rec *r, const char *id); /* NULL: unknown, or deleted */
 /* Sandboxes of another store that are not deleted yet. */
 size_t rec_strays(const struct rec *r);

@@ -176,17 +176,19 @@ const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const stru
     return NULL;
 }
 
-/* The task of SERVICE in T's slot for which FITS holds. */
+/* The task of SERVICE in T's slot for which FITS holds: the first from *AT on, which is then its place. */
 static const struct task *mate(const struct rec *r, const struct task *t, const char *service,
-                               bool (*fits)(const struct task *o, const struct task *t)) {
+                               bool (*fits)(const struct task *o, const struct task *t),
+                               size_t *at) {
     void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
+    for (size_t i = *at; map_next(&r->tasks, &i, NULL, &value); *at = i) {
         const struct task *o = value;
         if (o->st && o->st->spec->slot == t->st->spec->slot &&
             str_eq(o->st->spec->service, service) && str_eq(o->st->spec->app, t->st->spec->app) &&
             fits(o, t))
             return o;
     }
+    *at = 0;
     return NULL;
 }
 
@@ -202,7 +204,7 @@ static bool is_joined(const struct task *o, const struct task *t) {
 }
 
 const struct task *rec_mate(const struct rec *r, const struct task *t, const char *service) {
-    return mate(r, t, service, can_be_joined);
+    return mate(r, t, service, can_be_joined, &(size_t){0});
 }
 
 /* In the app of T, the last task of SERVICE with SLOT that was assigned before NEXT. */
@@ -234,13 +236,29 @@ const struct task *rec_first_replica(const struct rec *r, const struct task *t, 
     return last_before(r, t, service, 1, false, next);
 }
 
-const char *rec__missing_mate(const struct rec *r, const struct task *t) {
+/* Each that runs is asked at every event: so first where its mate was, and only then from the beginning. */
+const char *rec__missing_mate(const struct rec *r, struct task *t) {
     const char *joined[JOIN_MAX];
     size_t n = join_services(t->st->spec->spec, joined);
-    for (size_t i = 0; i < n; i++)
-        if (!mate(r, t, joined[i], t->state == TASK_RUNNING ? is_joined : can_be_joined))
-            return joined[i];
+    bool (*fits)(const struct task *, const struct task *) =
+        t->state == TASK_RUNNING ? is_joined : can_be_joined;
+    for (size_t i = 0; i < n; i++) {
+        size_t *at = &t->run.mates[i];
+        if (*at && mate(r, t, joined[i], fits, at)) continue;
+        if (!mate(r, t, joined[i], fits, at)) return joined[i];
+    }
     return NULL;
+}
+
+int rec_volume_holders(const struct rec *r, struct map *ret) {
+    void *value;
+    int e = 0;
+    for (size_t i = 0; e == 0 && map_next(&r->tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        for (size_t k = 0; e == 0 && t->st && task_holds(t) && k < t->st->spec->n_volumes; k++)
+            e = map_set(ret, t->st->spec->volumes[k]->name, value);
+    }
+    return e;
 }
 
 static bool depends_on(const struct task *o, const struct task *t) {

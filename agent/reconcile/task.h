@@ -15,6 +15,7 @@
 
 #include "agent.pb-c.h"
 #include "agent/store/store.h"
+#include "proto/join.h"
 #include "proto/limits.h"
 #include "runtime/base/list.h"
 #include "runtime/base/sm.h"
@@ -99,6 +100,7 @@ struct attempt {
     uint64_t oom_kills;      /* processes of it that the kernel killed */
     bool freezing, paused;   /* it may be frozen; it is */
     int64_t freeze_check_ms; /* asked again then whether it is */
+    size_t mates[JOIN_MAX];  /* where among the tasks those were last whose namespaces it shares */
 
     /* On its way out. */
     int64_t drain_check_ms;

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Work on the agent's loop grows with the sum of what a tenant has, never with the product. Counted in names that
+ * are compared. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <fcntl.h>
+#include <stdio.h>
+
+#include "agent/actions.h"
+#include "agent/requests.h"
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "streams.h"
+#include "world.h"
+
+enum { MANY = 100, EACH = 10 }; /* comparisons for each of them, at most */
+
+static struct world w;
+static struct agent agent;
+static _Thread_local size_t compared;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+int __real_strcmp(const char *a, const char *b);
+int __wrap_strcmp(const char *a, const char *b);
+const struct strv *__wrap_astore_volumes_gone(const struct astore *s);
+
+int __wrap_strcmp(const char *a, const char *b) {
+    compared++;
+    return __real_strcmp(a, b);
+}
+
+const struct strv *__wrap_astore_volumes_gone(const struct astore *s) {
+    (void) s;
+    return &w.tables.volumes_gone;
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
+    requests_open(&agent, s, ORLOP__METHOD__VOLUME_LIST, body, len);
+}
+
+static int set_up(void **state) {
+    (void) state;
+    world_init(&w, 1);
+    world_list(&w, NULL, 0);
+    agent = (struct agent){.logs = (void *) &agent}; /* it is not about to end */
+    if (streams_open(serve) < 0) return -1;
+    agent.core.loop = &streams.loop;
+    snprintf(agent.core.paths.state, sizeof agent.core.paths.state, "%s", streams.dir);
+    core_init_threads(&agent.core);
+    return 0;
+}
+
+static int tear_down(void **state) {
+    (void) state;
+    actions_forget_volumes(&agent);
+    world_fini(&w);
+    return streams_close();
+}
+
+/* Task 1.1.<i> has acme@v<i>. */
+static void run_with_volumes(void) {
+    char id[32], volume[32];
+    for (unsigned i = 0; i < MANY; i++) {
+        snprintf(id, sizeof id, "1.1.%u", i);
+        snprintf(volume, sizeof volume, "acme@v%u", i);
+        world_run(&w, &(struct world_task){.id = id, .service = "web", .volume = volume});
+    }
+    agent.core.rec = w.rec; /* borrowed */
+}
+
+static void on_list(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) ctx, (void) s;
+    streams_append(body, len);
+}
+
+static void test_a_list_of_volumes_looks_at_the_tasks_once(void **state) {
+    (void) state;
+    static const struct bus_stream_ops ops = {.data = on_list, .closed = streams_on_closed};
+    const Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    struct bus_stream *s;
+    char path[128];
+    run_with_volumes();
+    for (unsigned i = 1; i <= MANY; i++) { /* the last is nobody's */
+        snprintf(path, sizeof path, "%s/volumes/acme@v%u/_data", streams.dir, i);
+        assert_int_equal(fd_mkdirs(AT_FDCWD, path, 0700), 0);
+    }
+    compared = 0;
+    assert_int_equal(
+        bus_request_pb(streams.conn, ORLOP__METHOD__VOLUME_LIST, &q.base, &ops, NULL, &s), 0);
+    bus_end(s);
+    streams_run_until(streams_closed);
+    assert_in_range(compared, 0, EACH * MANY);
+    Orlop__VolumeListAnswer *m =
+        orlop__volume_list_answer__unpack(NULL, streams.out_len, (const uint8_t *) streams.out);
+    assert_non_null(m);
+    assert_int_equal(m->n_volumes, MANY);
+    snprintf(path, sizeof path, "acme@v%d", MANY);
+    for (size_t i = 0; i < m->n_volumes; i++)
+        assert_int_equal(m->volumes[i]->in_use, !str_eq(m->volumes[i]->name, path));
+    orlop__volume_list_answer__free_unpacked(m, NULL);
+}
+
+static void test_volumes_that_wait_for_their_removal_cost_an_event_little(void **state) {
+    (void) state;
+    char name[32];
+    run_with_volumes();
+    for (unsigned i = 0; i < 2 * MANY; i++) { /* in use, then under way */
+        snprintf(name, sizeof name, "acme@v%u", i);
+        assert_int_equal(strv_add(&w.tables.volumes_gone, name), 0);
+        if (i >= MANY) assert_true(actions_claim_volume(&agent, name));
+    }
+    for (int event = 0; event < 2; event++) {
+        compared = 0;
+        actions_remove_volumes(&agent);
+        assert_in_range(compared, 0, EACH * MANY);
+        assert_int_equal(agent.core.jobs, 0);
+    }
+}
+
+static void test_who_shares_a_namespace_costs_an_event_little(void **state) {
+    (void) state;
+    char id[32], service[32];
+    for (unsigned i = 0; i < MANY; i++) {
+        snprintf(service, sizeof service, "web%u", i);
+        snprintf(id, sizeof id, "1.1.%u", i);
+        world_run(&w, &(struct world_task){.id = id, .service = service});
+        snprintf(id, sizeof id, "1.2.%u", i);
+        world_run(&w, &(struct world_task){.id = id, .service = "side", .shares = service});
+    }
+    compared = 0;
+    world_tick(&w, 1);
+    assert_in_range(compared, 0, EACH * MANY);
+    struct task *t = rec_task(&w.rec, "1.2.7");
+    t->run.mates[0] += 5; /* as when tasks before it are deleted */
+    world_tick(&w, 1);
+    world_expect(&w, "");
+    world_exited(&w, "1.1.7", 1, 0);
+    assert_int_equal(t->state, TASK_STOPPING);
+}
+
+int main(void) {
+#define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        T(test_a_list_of_volumes_looks_at_the_tasks_once),
+        T(test_volumes_that_wait_for_their_removal_cost_an_event_little),
+        T(test_who_shares_a_namespace_costs_an_event_little),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
