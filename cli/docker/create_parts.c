@@ -142,6 +142,10 @@ json_t *create_restart(const json_t *v) {
 json_t *create_logging(const json_t *v) {
     json_t *options = json_object_get(v, "Config"), *out = need(json_object());
     if (*shape_text(v, "Type")) create_set(out, "driver", json_string(shape_text(v, "Type")));
-    if (!create_is_default(options)) create_set(out, "options", json_deep_copy(options));
+    if (create_is_default(options)) return out;
+    json_t *rest = need(json_deep_copy(options));
+    (void) json_object_del(rest, "labels"); /* for those who read it: details.h */
+    (void) json_object_del(rest, "env");
+    create_set(out, "options", rest);
     return out;
 }

@@ -6,6 +6,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/cli.h"
+#include "cli/docker/details.h"
 #include "cli/docker/service.h"
 #include "cli/duration.h"
 #include "cli/link/container.h"
@@ -27,6 +28,7 @@ struct logs {
     bool follow, stamps, tty, attached;
     bool streams[3]; /* asked for: 1 stdout, 2 stderr */
     bool within[3];  /* a line whose end has not come */
+    char *details;   /* of a container, before each line; NULL: not asked for */
     /* Of a service, with `details`: each line says whose it is. */
     char service[SWARM_ID_MAX];
     json_t *nodes; /* task -> its node */
@@ -44,6 +46,7 @@ static void fini(struct call *c) {
     map_fini(&l->places);
     json_decref(l->nodes);
     buf_fini(&l->early);
+    mem_free(l->details);
     mem_free(l->app);
     mem_free(l->name);
     mem_free(l);
@@ -75,12 +78,13 @@ static void write_line(struct call *c, const Orlop__LogLine *line) {
                                    "docker.swarm.task.id=%s ",
                                    shape_text(l->nodes, line->task), l->service, line->task))
                  : NULL;
+    const char *details = whose ? whose : l->within[stream] ? NULL : l->details;
     l->within[stream] = line->partial && !l->nodes; /* a client wants to know it of each frame */
-    size_t n = strlen(stamp), more = whose ? strlen(whose) : 0;
+    size_t n = strlen(stamp), more = details ? strlen(details) : 0;
     const uint32_t head[2] = {htonl(stream << 24), htonl((uint32_t) (n + more + line->text.len))};
     if (!l->tty) http_write(c->http, head, sizeof head);
     http_write(c->http, stamp, n);
-    if (whose) http_write(c->http, whose, more);
+    if (details) http_write(c->http, details, more);
     http_write(c->http, line->text.data, line->text.len);
 }
 
@@ -229,6 +233,12 @@ static void begin(struct call *c) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     if (t->spec && t->spec->logging && str_eq(t->spec->logging->driver, "none")) {
         call_refuse(c, 501, "configured logging driver does not support reading");
+        return;
+    }
+    if (t->spec && route_flag(http_query(c->http, "details"), false) &&
+        !(l->details = docker_details(t->spec))) {
+        call_refuse(c, 400, "details: the labels and variables have more than %d bytes",
+                    DOCKER_DETAILS_MAX);
         return;
     }
     l->app = need(mem_strdup(t->info->app));

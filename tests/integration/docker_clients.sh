@@ -1,5 +1,7 @@
 #!/bin/bash
-# Testcontainers and Dev Containers, as npm has them, do their common work by Docker's API.
+# Testcontainers and Dev Containers, as npm has them, and Debian's Prometheus do their common work by Docker's API.
+# Packages come by the network, which the namespace of node.sh does not have.
+[ "${NODE_INSIDE-}" = 1 ] || "$(dirname "$0")/../../deploy/images/build" prometheus >/dev/null || exit 1
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/docker.sh"
 NODE_PATH=$("$test_root/tests/clients/install" --path)/node_modules
@@ -14,6 +16,41 @@ orlop dev --detach --docker-api || fail "dev --docker-api"
 import busybox
 node "$test_root/tests/clients/testcontainers.js" || fail "Testcontainers"
 expect "nothing is left" "" "$(docker ps -a --format '{{.Names}} {{.Command}} {{.Status}}')"
+
+quiet docker run --name marked -l 'z=a b/ü' -l no=1 -e V=1 --log-opt labels=z,none --log-opt env=V busybox echo line
+expect "no warning" line "$(cat "$test_dir/out")"
+expect "logs --details" "V=1,z=a+b%2F%C3%BC line" "$(docker logs --details marked)"
+quiet docker rm marked
+
+# Prometheus finds what to scrape by a socket that may only look, and by labels.
+import prometheus
+mkdir "$test_dir/watched" && cd "$test_dir/watched" || fail "a folder"
+cat >compose.yaml <<'YAML'
+services:
+  prometheus:
+    image: prometheus
+    user: root
+    ports: ["127.0.0.1:9090:9090"]
+    volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "./prometheus.yml:/etc/prometheus/prometheus.yml:ro"]
+  web:
+    image: busybox
+    command: [sh, -c, "echo 'visits 7' >/tmp/metrics; exec httpd -f -p 8000 -h /tmp"]
+    stop_signal: SIGKILL
+    expose: [8000]
+    labels: {scrape: "yes"}
+    deploy: {replicas: 2}
+YAML
+cat >prometheus.yml <<'YAML'
+global: {scrape_interval: 1s}
+scrape_configs:
+  - job_name: found
+    docker_sd_configs: [{host: "unix:///var/run/docker.sock", refresh_interval: 1s, filters: [{name: label, values: [scrape=yes]}]}]
+    relabel_configs: [{source_labels: [__meta_docker_container_label_com_docker_compose_service], target_label: service}]
+YAML
+quiet orlop up
+scraped() { curl -s -G --data-urlencode 'query=sum(visits{service="web"})' http://127.0.0.1:9090/api/v1/query | grep -q ',"14"\]'; }
+wait_until 90 scraped || fail "Prometheus: $(curl -s http://127.0.0.1:9090/api/v1/targets; orlop logs --tail 10 prometheus)"
+quiet orlop down -v
 
 devcontainer() { node "$NODE_PATH/@devcontainers/cli/devcontainer.js" "$1" --workspace-folder . "${@:2}"; }
 # project NAME SETTINGS: a folder with that .devcontainer/devcontainer.json is the current one.
