@@ -218,6 +218,7 @@ static void explain_replicas(struct why *w, const struct service *svc) {
     struct err last = {0};
     size_t first = w->n;
     unsigned alike = 0, untold = 0;
+    const struct task *left = NULL;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         struct err trouble;
@@ -235,12 +236,16 @@ static void explain_replicas(struct why *w, const struct service *svc) {
             continue;
         alike = str_eq(trouble.text, last.text) ? alike + 1 : 1;
         last = trouble;
-        if (has_room && alike <= ALIKE_MAX)
+        if (has_room && alike <= ALIKE_MAX) {
             explain_task(w, t);
-        else
+        } else {
             untold++;
+            left = t;
+        }
     }
-    if (untold)
+    if (untold == 1) /* counting it would take a line as well */
+        explain_task(w, left);
+    else if (untold)
         say(w, describe_printf(&w->d, "%s: and %u more; `orlop ps -a %s` lists them", svc->name,
                                untold, svc->name));
 }

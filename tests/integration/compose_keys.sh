@@ -246,11 +246,12 @@ expect_match "its names" "gate" "$(in_ beside cat /etc/hosts)"
 expect_match "its extra_hosts" "10.9.8.7.peer" "$(in_ beside cat /etc/hosts)"
 expect_match "its search domain" "search vpn.example" "$(in_ beside cat /etc/resolv.conf)"
 expect "names are found" answer "$(in_ beside wget -qO- http://vpn/)"
-before=$(ns vpn net)
+pid() { orlop inspect --format '{{.State.Pid}}' k-vpn-1; } # a new namespace may get the number of the old one
+before=$(pid)
 in_ vpn kill -9 -1 >/dev/null 2>&1
 in_ vpn kill 1 >/dev/null 2>&1
-again() { now=$(ns vpn net 2>/dev/null) && [ "$now" ] && [ "$now" != "$before" ] && shares 2>/dev/null; }
-wait_until 30 again || fail "after a restart of vpn: $before, $(ns vpn net), $(ns beside net), $(ns inside net): $(orlop why)"
+again() { now=$(pid) && [ "$now" -gt 0 ] && [ "$now" != "$before" ] && shares 2>/dev/null; }
+wait_until 30 again || fail "after a restart of vpn: $before, $(pid); $(ns vpn net), $(ns beside net), $(ns inside net): $(orlop why)"
 wait_until 30 answers || fail "the published port after a restart"
 expect_code 1 orlop scale beside=2
 expect_match "replica by replica" "shares the network of vpn" "$out"
