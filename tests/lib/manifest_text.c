@@ -231,7 +231,7 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
         Orlop__Placement *p = placement(m, s);
         p->constraints = append(m, p->constraints, p->n_constraints++, keep(m, value));
     } else if (str_eq(key, "isolation")) {
-        s->isolation = value;
+        s->isolation = keep(m, value);
     } else if (str_eq(key, "priority") || str_eq(key, "prefer") || str_eq(key, "avoid")) {
         choice(m, s, key, value);
     } else if (str_eq(key, "per_node")) {
