@@ -6,9 +6,11 @@ foreach(t IN ITEMS disk documents garbage gunzip unpack import store)
 endforeach()
 orlop_unit_test(test_image_pull SOURCES test_pull.c LIBS image_archive)
 orlop_unit_test(test_image_damage SOURCES test_damage.c LIBS image_archive orlop_test_damage)
-orlop_unit_test(test_agent_images SOURCES test_agent_images.c ../fetch/server.c LIBS image_archive orlop_agent_images orlop_test_authority)
-set_target_properties(test_agent_images PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests) # finds orlop-fetch from there
-add_dependencies(test_agent_images orlop-fetch orlop-import)
+foreach(name IN ITEMS test_agent_images test_tenant_images)
+  orlop_unit_test(${name} SOURCES ${name}.c images_rig.c ../fetch/server.c LIBS image_archive orlop_agent_images orlop_test_authority)
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests) # finds orlop-fetch from there
+  add_dependencies(${name} orlop-fetch orlop-import)
+endforeach()
 # The store and the registry are played.
 orlop_unit_test(test_pull_order SOURCES test_pull_order.c ${PROJECT_SOURCE_DIR}/agent/images/pull.c LIBS orlop_proto PkgConfig::libuv)
 orlop_unit_test(test_image_confine SOURCES test_confine.c LIBS image_archive orlop_image_confine)
