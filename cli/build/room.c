@@ -215,6 +215,8 @@ int room_run(const struct room *room, const char *program, const struct strv *ar
     set_environment(env);
     set_environment(&logins);
     ensure(setenv("TMPDIR", room->own, 1) == 0);
+    /* crun makes a file at each start, in /tmp whatever TMPDIR says, and leaves it when a build is cut off just then. */
+    ensure(setenv("_LIBCONTAINER_STATEDIR", room->own, 1) == 0);
     int r = program_spawn(self, all.v, fds, array_len(fds), false, &pid);
     set_environment(&old);
     strv_fini(&old);
