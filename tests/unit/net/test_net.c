@@ -410,7 +410,8 @@ static uint32_t remembered_s(void) {
 /* They do not count any more, and the kernel has one table for all. */
 static void test_a_tenants_ended_connections_are_soon_forgotten(void **state) {
     (void) state;
-    char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
+    static char acme[] = "acme";
+    char *none = w.view->networks.v[0]->tenant;
     int ends[2];
     w.view->networks.v[0]->tenant = acme;
     w.view->networks.v[0]->connections = 32;
