@@ -27,6 +27,12 @@ def ask(method, target, body=""):
     return answer
 
 
+def size_of(target, room=bytearray(1 << 20)):
+    """Read to its last byte and not kept: to join megabytes is Python's time, not the answer's."""
+    with send("GET", target) as s:
+        return sum(iter(lambda: s.recv_into(room), 0))
+
+
 def worker():
     pid = holder
     while children := open(f"/proc/{pid}/task/{pid}/children").read().split():
@@ -47,11 +53,12 @@ def result(name, value, unit, aim):
 
 
 def list_all(name, count):
-    assert len(json.loads(ask("GET", "/containers/json?all=1"))) == count
+    whole = ask("GET", "/containers/json?all=1")
+    assert len(json.loads(whole)) == count
     rounds, pid = [], worker()
     for _ in range(5):
         before = time.monotonic() * 1000, cpu_ms(pid), cpu_ms(scheduler)
-        ask("GET", "/containers/json?all=1")
+        assert size_of("/containers/json?all=1") > len(whole) * 0.99  # its ages change
         rounds.append([b - a for a, b in zip(before, (time.monotonic() * 1000, cpu_ms(pid), cpu_ms(scheduler)))])
     wall, own, theirs = map(statistics.median, zip(*rounds))
     print(f"{name}: CPU of the worker {own:.0f} ms, of the scheduler {theirs:.0f} ms; the worker's peak {mib('VmHWM'):.0f} MiB")

@@ -7,7 +7,7 @@ client = docker.from_env(timeout=60)
 api = client.api
 SHELL = """r() { docker run --rm "$@"; }; up() { docker run -d --init "$@" busybox sleep inf >/dev/null; }
 i() { docker inspect -f "{{json $2}}" "$1"; }; has() { i "$(docker create "${@:2}" busybox true 2>/dev/null)" "$1"; }
-q() { "$@" >/dev/null 2>&1; }; soon() { until eval "$1" >/dev/null 2>&1; do sleep .2; done; }; dc() { docker compose "$@"; }
+q() { "$@" >/dev/null 2>&1; }; soon() { until eval "$1" >/dev/null 2>&1; do [ $SECONDS -lt 120 ] || exit; sleep .2; done; }; dc() { docker compose "$@"; }
 told() { docker events --since "$BEGUN" --until "$(date +%s.%N)" --format '{{.Action}}' "$@"; }
 """
 
