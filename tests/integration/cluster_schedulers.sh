@@ -83,8 +83,9 @@ kept=$written
 # Two of three are lost for good.
 export ORLOP_CONFIG_DIR=$test_dir/config
 on 1 orlop context create far --host "$(address 1)" --token "$(on 1 orlop token create --role admin 2>/dev/null)" >/dev/null || fail "context"
-machine_kill 2
 machine_kill 3
+write 1 # it needs machine 1, which hears by that that the context counts
+machine_kill 2
 refused() { on 1 orlop recover >"$test_dir/out" 2>&1; grep -q "gives up" "$test_dir/out"; }
 wait_until 30 refused || fail "recover without names: $(cat "$test_dir/out")"
 expect_code 0 on 1 orlop node ls
