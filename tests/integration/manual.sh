@@ -61,7 +61,7 @@ run() {
     case $1 in
     README) # in a clone, where `orlop` is not in the PATH
         one_node
-        mkdir -p "$test_dir/clone/build" && ln -s "$ORLOP_BUILD" "$test_dir/clone/build/release"
+        mkdir -p "$test_dir/clone/build" && ln -s "$ORLOP_BUILD" "$test_dir/clone/build/quick"
         PATH=${PATH//"$ORLOP_BUILD/cli:"/} page_run "$test_root/README.md" "$test_dir/clone"
         ;;
     cluster) no_node && fresh 1 nginx && fresh 2 && fresh 3 && page_run "$file" ;;
