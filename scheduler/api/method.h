@@ -9,6 +9,7 @@
 #ifndef ORLOP_SCHEDULER_API_METHOD_H
 #define ORLOP_SCHEDULER_API_METHOD_H
 
+#include "proto/flow.h"
 #include "scheduler/core/roles.h"
 
 enum method_effect {
@@ -57,6 +58,8 @@ struct method {
     enum method_node node;
     const ProtobufCMessageDescriptor *request;
     method_handler handler;
+    enum flow flow;
+    const ProtobufCMessageDescriptor *answer; /* NULL: bytes, or it is not for clients */
 };
 
 struct methods {

@@ -49,11 +49,21 @@ static bool takes_a_tenant(const struct method *m) {
     return r == 0;
 }
 
+static bool is_for_people(const struct method *m) {
+    return (m->need == NEED_READ || m->need == NEED_WRITE) &&
+           m->number != ORLOP__METHOD__FOR_TENANT;
+}
+
 static const char *fault_of(const struct method *m) {
     bool by_node = m->by == BY_NODE || m->by == BY_TRUSTED_NODE;
     bool for_tenants = m->tenants == TENANTS_MAY || m->tenants == TENANTS_BY_ADMIN;
     if (!m->need || !m->effect || !m->tenants || !m->by || !m->node || !m->request || !m->handler)
         return "a column is not said";
+    if (!m->flow) return "its flow is not said";
+    if (!m->answer != (m->flow == FLOW_DOWNLOAD || m->flow == FLOW_PIPE || m->flow == FLOW_INNER))
+        return "its flow and its answer do not agree";
+    if ((m->flow != FLOW_INNER) != is_for_people(m))
+        return "FLOW_INNER is for what people do not ask, and for all of that";
     if (by_node != (m->node != NODE_NONE))
         return "NODE_NONE is for what no node answers, and for all of that";
     if (m->effect == METHOD_WRITES && m->need == NEED_READ)
