@@ -31,6 +31,7 @@
  *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
  *          services have schedules, or scale by themselves
  *          a stop may name its signal
+ *          there are webhooks
  *          a move that is called off ends the successor that has no node yet
  *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
@@ -61,6 +62,7 @@ enum {
     RULES_PERIODIC = 7,
     RULES_RENAME = 7,
     RULES_STOP_SIGNAL = 7,
+    RULES_WEBHOOKS = 7,
     RULES_TOKENS_END = 7,
     RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
     RULES_VOLUMES_ON_NODES = 7,

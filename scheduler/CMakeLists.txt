@@ -8,6 +8,7 @@ add_library(orlop_scheduler_core STATIC
   state/derived.c state/placing.c state/preemption.c
   state/apply_identity.c
   plan/grow.c state/net_growth.c
+  state/webhooks.c
   plan/due.c plan/figures.c plan/scaling.c state/apply_job.c state/apply_scale.c state/job_app.c state/jobs.c state/scale.c
   state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
   state/apply_restore.c state/apply_room.c state/apply_run.c state/restore_running.c

@@ -125,6 +125,13 @@ static void set_timer(struct sched *s, int64_t now) {
     ensure(uv_timer_start(&s->plan_timer, on_plan_timer, in, 0) == 0);
 }
 
+static void count_plan(struct sched_plans *plans, int64_t us) {
+    int64_t most = SCHED_PLAN_FIRST_US;
+    plans->n++;
+    plans->cpu_us += (uint64_t) us;
+    for (size_t i = 0; i < SCHED_PLAN_BUCKETS; i++, most *= 10) plans->within[i] += us <= most;
+}
+
 static void plan(struct sched *s) {
     if (!s->ready || s->planning || s->closing) return;
     struct plan *p = mem_alloc(sizeof *p);
@@ -145,6 +152,7 @@ static void plan(struct sched *s) {
     plan_fini(p);
     mem_free(p);
     int64_t us = (times_cpu_ns() - began_ns) / 1000;
+    count_plan(&s->plans, us);
     if (us >= PLAN_LONG_US) log_info("plan.long", "cpu_us=%lld", (long long) us);
     set_timer(s, now);
 }
@@ -379,6 +387,7 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
     list_init(&s->held);
     list_init(&s->log_readers);
     list_init(&s->event_readers);
+    list_init(&s->gatherings);
     state_init(&s->state);
     state_observe(&s->state, observe, s);
     s->clock_offset_ms = clock_unix_ms() - clock_mono_ms();

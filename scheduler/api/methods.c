@@ -5,6 +5,7 @@
 
 #include "handlers.h"
 #include "images.pb-c.h"
+#include "metrics.pb-c.h"
 #include "rpc.pb-c.h"
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/cluster.h"
@@ -104,6 +105,24 @@ static const struct method rows[] = {
      &orlop__attach_request__descriptor, api__attach, FLOW_TALK, &orlop__exec_output__descriptor},
     {ORLOP__METHOD__COPY, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_NODE, NODE_SLOW,
      &orlop__copy_request__descriptor, api__copy, FLOW_TALK, &orlop__exec_output__descriptor},
+
+    /* Figures, forwarded ports, webhooks. */
+    {ORLOP__METHOD__USAGE_HISTORY, NEED_READ, METHOD_LOOKS, TENANTS_MAY, BY_NODE, NODE_QUICK,
+     &orlop__usage_history_request__descriptor, not_here, FLOW_ONE,
+     &orlop__usage_history_answer__descriptor},
+    {ORLOP__METHOD__METRICS, NEED_READ, METHOD_LOOKS, TENANTS_MAY, BY_LEADER_OR_THIS, NODE_NONE,
+     &orlop__metrics_request__descriptor, not_here, FLOW_DOWNLOAD, NULL},
+    {ORLOP__METHOD__NODE_COUNTERS, NEED_PEER, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_QUICK,
+     &orlop__node_counters_request__descriptor, not_here, FLOW_INNER, NULL},
+    {ORLOP__METHOD__PORT_FORWARD, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_NODE, NODE_SLOW,
+     &orlop__port_forward_request__descriptor, not_here, FLOW_PIPE, NULL},
+    {ORLOP__METHOD__WEBHOOK_ADD, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__webhook_add_request__descriptor, not_here, FLOW_ONE, &orlop__write_answer__descriptor},
+    {ORLOP__METHOD__WEBHOOK_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__webhook_remove_request__descriptor, not_here, FLOW_ONE,
+     &orlop__write_answer__descriptor},
+    {ORLOP__METHOD__WEBHOOK_LIST, NEED_WRITE, METHOD_READS, TENANTS_NEVER, BY_LEADER, NODE_NONE,
+     &orlop__empty__descriptor, not_here, FLOW_ONE, &orlop__webhook_list_answer__descriptor},
 
     /* Images. */
     {ORLOP__METHOD__IMAGE_IMPORT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_TRUSTED_NODE,

@@ -19,10 +19,17 @@
 
 struct agents;
 struct cluster;
+struct couriers;
 struct events;
 struct figures;
 struct methods;
 struct seal;
+
+/* The processor time of the plans that this process has made. */
+enum { SCHED_PLAN_BUCKETS = 6, SCHED_PLAN_FIRST_US = 100 }; /* each ten times the one before */
+struct sched_plans {
+    uint64_t n, cpu_us, within[SCHED_PLAN_BUCKETS];
+};
 
 struct sched {
     uv_loop_t *loop;
@@ -35,6 +42,7 @@ struct sched {
     struct agents *agents;
     struct cluster *cluster;
     struct events *events;
+    struct couriers *couriers;     /* of webhooks; NULL: nothing is sent */
     const struct figures *figures; /* periodic.c has them; NULL: nothing is measured */
     struct seal *seal;             /* NULL: what goes into the log stays plain */
 
@@ -52,6 +60,7 @@ struct sched {
     size_t plan_from;      /* the place in APPS of the one that filled the last plan; 0: none did */
     uint64_t acked_idx;    /* as of the last look */
     unsigned restores;     /* 1 and those that this process has seen */
+    struct sched_plans plans;
 
     struct map deleted; /* app -> struct sched_deleted, the last ones */
 
@@ -72,6 +81,7 @@ struct sched {
     int64_t applied_ns;        /* what the last entry took behind its last change, or without any */
     struct map tenants_images; /* tenant -> what registries have given it: api/image_given.h */
     struct list event_readers; /* api/events.c */
+    struct list gatherings;    /* struct share: api/gather.h */
     unsigned listings;         /* api/listing.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */
 };

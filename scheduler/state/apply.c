@@ -21,6 +21,7 @@
 #include "shares.h"
 #include "stay.h"
 #include "tenants.h"
+#include "webhooks.h"
 
 enum { ANSWER_MAX = 64 << 10 };
 
@@ -45,6 +46,10 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
         return apply__content_create(s, e->content_create, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_REMOVE)
         return apply__content_remove(s, e->content_remove, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_WEBHOOK_ADD)
+        return apply__webhook_add(s, e->webhook_add, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE)
+        return apply__webhook_remove(s, e->webhook_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_LIFE)
         return apply__app_life(s, e->app_life, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RUN) return apply__app_run(s, e->app_run, why);
@@ -92,6 +97,7 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return contents_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return contents_may_remove(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_WEBHOOK_ADD) return webhooks_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return admit_network(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
@@ -280,6 +286,10 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return client_write(s, e, e->content_create->request, why);
     case ORLOP__ENTRY__WHAT_CONTENT_REMOVE:
         return client_write(s, e, e->content_remove->request, why);
+    case ORLOP__ENTRY__WHAT_WEBHOOK_ADD:
+        return client_write(s, e, e->webhook_add->request, why);
+    case ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE:
+        return client_write(s, e, e->webhook_remove->request, why);
     case ORLOP__ENTRY__WHAT_NETWORK_CREATE:
         return client_write(s, e, e->network_create->request, why);
     case ORLOP__ENTRY__WHAT_NETWORK_REMOVE:

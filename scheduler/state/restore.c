@@ -23,6 +23,7 @@
 #include "tables.h"
 #include "tenants.h"
 #include "update.h"
+#include "webhooks.h"
 
 #define BAD(err, ...) err_say((err), -EBADMSG, "snapshot: " __VA_ARGS__)
 
@@ -309,6 +310,11 @@ static int get_content(struct state *s, const Orlop__StoredContent *m, struct er
     return r < 0 && r != -ENOMEM ? BAD(err, "a secret or config is damaged") : r;
 }
 
+static int get_webhook(struct state *s, const Orlop__StoredWebhook *m, struct err *err) {
+    int r = webhooks_restore(s, m, err);
+    return r < 0 && r != -ENOMEM ? BAD(err, "a webhook is damaged") : r;
+}
+
 static int get_image(struct state *s, const Orlop__ImageName *m, struct err *err) {
     int r = images_take(s, m, err);
     return r < 0 && r != -ENOMEM ? BAD(err, "the name of an image is damaged") : r;
@@ -354,6 +360,7 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->clients, m->n_clients, get_client);
     EACH(m->facts, m->n_facts, get_fact);
     EACH(m->contents, m->n_contents, get_content);
+    EACH(m->webhooks, m->n_webhooks, get_webhook);
     EACH(m->images, m->n_images, get_image);
     if (!r) r = identities_restore(s, m, err);
     for (size_t i = 0; i < m->n_resting && !r; i++) r = net_restore_rest(s, m->resting[i]);

@@ -17,6 +17,7 @@
 #include "runtime/base/str.h"
 #include "scale.h"
 #include "tenants.h"
+#include "webhooks.h"
 
 /* A list of N new messages of TYPE in OUT->FIELD. */
 #define NEW_LIST(a, out, field, n, type)                                                           \
@@ -374,6 +375,7 @@ int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
     if (!r) r = put_resting(&a, s, &m);
     if (!r) r = put_volumes(&a, s, &m);
     if (!r) r = put_contents(&a, s, &m);
+    if (!r) r = webhooks_put(&a, s, &m);
     if (!r) r = members_list(s, &a, &m.members, &m.n_members);
     m.next_member = s->next_member;
     if (!r) r = identities_put(&a, s, &m);

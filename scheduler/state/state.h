@@ -325,6 +325,7 @@ struct state {
     size_t n_volumes_gone;
     struct map contents; /* contents.h */
     size_t contents_bytes;
+    struct map webhooks;                      /* webhooks.h */
     struct map images;                        /* images.h */
     struct map tenants;                       /* tenants.h */
     struct member members[STATE_MEMBERS_MAX]; /* members.h; none: one that nobody can join */

@@ -14,6 +14,7 @@
 #include "runtime/base/str.h"
 #include "tenants.h"
 #include "update.h"
+#include "webhooks.h"
 
 static void free_task(struct task *t);
 
@@ -61,6 +62,7 @@ void state_fini(struct state *s) {
     for (size_t i = 0; map_next(&s->homes, &i, NULL, &value);) mem_free(value);
     map_fini(&s->homes);
     images_fini(s);
+    webhooks_fini(s);
     tenants_fini(s);
     index_fini(&s->numbers);
     map_fini(&s->contents);

@@ -13,6 +13,7 @@
 
 #include "cli/link/client.h"
 #include "cli/link/context.h"
+#include "metrics.pb-c.h"
 #include "rpc.pb-c.h"
 #include "runtime/base/mem.h"
 
@@ -192,6 +193,13 @@ static const struct row {
     ROW(NODE_REMOVE, node_remove_request),
     ROW(NODE_REBALANCE, node_rebalance_request),
     ROW(TASK_USAGE, task_usage_request),
+    ROW(USAGE_HISTORY, usage_history_request),
+    ROW(METRICS, metrics_request),
+    ROW(NODE_COUNTERS, node_counters_request),
+    ROW(PORT_FORWARD, port_forward_request),
+    ROW(WEBHOOK_ADD, webhook_add_request),
+    ROW(WEBHOOK_REMOVE, webhook_remove_request),
+    ROW(WEBHOOK_LIST, empty),
     ROW(RAFT, raft_message),
     ROW(MEMBER_HELLO, member_hello),
     ROW(LOG_KEY, log_key),
