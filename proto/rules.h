@@ -37,6 +37,7 @@
  *          addresses count as it has them; its updates go back within its quotas
  *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
  *          no update goes back to an app that was being removed
+ *          services have routes; nodes are named for their proxy; the log has certificates
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -87,6 +88,7 @@ enum {
     RULES_MANY_NODES = 7,
     RULES_RETURNING_TELLS = 7,
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
+    RULES_ROUTES = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -54,6 +54,12 @@ struct astore_object {
 void astore_hold(struct astore_object *o);
 void astore_release(struct astore_object *o);
 
+/* ViewProxy. */
+struct astore_proxy {
+    uint32_t http_port, https_port; /* 0: this node runs none */
+    char thumbprint[48];
+};
+
 struct astore_info {
     bool amended; /* some task has been: astore_task.amended */
     uint8_t id[ASTORE_ID_BYTES];
@@ -63,9 +69,10 @@ struct astore_info {
     bool new_boot; /* this astore_open raised it */
     char boot_id[ASTORE_BOOT_ID_MAX];
     uint64_t inc, idx;
-    uint32_t number;                /* of this machine among others; 0: it is alone */
-    struct host_ip address;         /* by which they reach it */
-    struct pools pools;             /* of the cluster */
+    uint32_t number;        /* of this machine among others; 0: it is alone */
+    struct host_ip address; /* by which they reach it */
+    struct pools pools;     /* of the cluster */
+    struct astore_proxy proxy;
     uint64_t torn_bytes;            /* undone at open: a write that a power loss cut short */
     char damage[ASTORE_DAMAGE_MAX]; /* what was put aside at open, a sentence; "" = nothing */
 };

@@ -102,6 +102,8 @@ const char *events_kind(const struct change *c) {
         [CHANGE_TASK_MOVING] = "task.moving",
         [CHANGE_TASK_PREEMPTED] = "task.preempted",
         [CHANGE_PLACING] = "node.placement",
+        [CHANGE_ROUTING] = "route.settings",
+        [CHANGE_CERTIFICATE] = "route.certificate",
         [CHANGE_UPDATE] = "service.update",
         [CHANGE_AUTOSCALED] = "service.scaled",
         [CHANGE_JOB_RUN] = "job.run",

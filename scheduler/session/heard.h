@@ -47,6 +47,12 @@ struct agents_taken {
     size_t n;
 };
 
+/* ProxyStatus. */
+struct agents_proxy {
+    uint64_t idx;
+    char fault[ERR_TEXT_MAX];
+};
+
 /* Since when a node owes the acknowledgement of IDX. One that always has more to do is busy, not stuck; one that only
  * creeps is: all others wait for it. */
 struct agents_lag {
@@ -67,6 +73,7 @@ struct agent { /* a node as far as we hear of it */
     uint64_t memory_used_bytes;
     struct agents_firewall firewall;
     struct agents_taken taken;
+    struct agents_proxy proxy;
     struct shares_requests shares[AGENTS_SHARE__COUNT];
     struct map crowded; /* tenants of which it has said so since crowded_ms */
     int64_t crowded_ms;

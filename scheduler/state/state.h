@@ -265,6 +265,8 @@ enum change_kind {
     CHANGE_JOB_TOLD, /* its schedule has begun or is stopped, or a run is to end */
     CHANGE_AUTOSCALED,
     CHANGE_NETWORK_GROWN, /* TEXT: its subnet */
+    CHANGE_ROUTING,       /* TEXT says how it is now */
+    CHANGE_CERTIFICATE,   /* TEXT: for which host it was given or refused */
     CHANGE_TENANT_LIMIT,  /* not of the log: it has reached a share; TEXT says which */
 };
 
@@ -333,6 +335,7 @@ struct state {
     uint64_t next_member, members_idx; /* idx: of their last change */
     struct identities identities;
     struct placing placing;
+    struct routing *routing; /* routing.h; NULL: nobody has said anything of it */
     struct derived derived;
     state_observer observer;
     void *observer_ctx;

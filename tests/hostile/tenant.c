@@ -222,6 +222,8 @@ static const struct row {
     ROW(FOR_TASK, for_task),
     ROW(JOB_RUN, job_run_request),
     ROW(JOB_LIST, job_list_request),
+    ROW(ROUTE_SET, route_set_request),
+    ROW(ROUTE_LIST, route_list_request),
     ROW(APP_OUTLINE, app_spec_request),
     ROW(TENANT_SET, tenant_set_request),
     ROW(TENANT_REMOVE, tenant_remove_request),
