@@ -36,6 +36,7 @@ struct agent {
     struct asession *session;
     struct schedulers *schedulers;
     struct alease *lease;
+    struct asnapshots *snapshots;
     struct docker_sockets docker;
 
     bool swept, sweeping;     /* leftovers of nobody were, are looked for */

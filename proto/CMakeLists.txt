@@ -2,7 +2,8 @@
 orlop_protobuf(orlop_pb_keeper keeper.proto)
 orlop_protobuf(orlop_pb_guest guest.proto)
 target_link_libraries(orlop_pb_guest PUBLIC orlop_pb_keeper)
-orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto images.proto metrics.proto rpc.proto store.proto)
+orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto images.proto metrics.proto rpc.proto store.proto
+  snapshot.proto snapshot_api.proto)
 target_link_libraries(orlop_pb PUBLIC PkgConfig::libprotobuf_c)
 orlop_protobuf(orlop_pb_sim sim.proto)
 target_link_libraries(orlop_pb_sim PUBLIC orlop_pb)

@@ -38,6 +38,7 @@
  *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
  *          no update goes back to an app that was being removed
  *          services have routes; nodes are named for their proxy; the log has certificates
+ *          apps have snapshots, and their files are swapped
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -87,6 +88,7 @@ enum {
     RULES_NETWORKS_GROW = 7,
     RULES_MANY_NODES = 7,
     RULES_RETURNING_TELLS = 7,
+    RULES_SNAPSHOTS = 7,
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_ROUTES = 7,
     RULES_NEWEST = RULES_RENAME,

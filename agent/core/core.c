@@ -143,10 +143,10 @@ void core_queue(struct core *c, enum core_work kind, const char *of, uv_work_t *
 }
 
 void core_init_threads(struct core *c) {
-    static const size_t places[] = {[CORE_TASKS] = THREADS_TASKS,
-                                    [CORE_REMOVALS] = THREADS_REMOVALS,
-                                    [CORE_LOOKS] = THREADS_LOOKS,
-                                    [CORE_WALKS] = THREADS_WALKS};
+    static const size_t places[] = {
+        [CORE_TASKS] = THREADS_TASKS,         [CORE_REMOVALS] = THREADS_REMOVALS,
+        [CORE_LOOKS] = THREADS_LOOKS,         [CORE_WALKS] = THREADS_WALKS,
+        [CORE_SNAPSHOTS] = THREADS_SNAPSHOTS, [CORE_MOMENTS] = THREADS_MOMENTS};
     for (size_t i = 0; i < CORE_WORKS; i++) threads_init(&c->threads[i], c->loop, places[i]);
 }
 

@@ -25,7 +25,16 @@ enum core_stop {
     CORE_HALTS,  /* SIGUSR1: sandboxes end, nothing of ours stays in the kernel */
 };
 
-enum core_work { CORE_TASKS, CORE_REMOVALS, CORE_LOOKS, CORE_WALKS, CORE_WORKS }; /* threads.h */
+/* threads.h */
+enum core_work {
+    CORE_TASKS,
+    CORE_REMOVALS,
+    CORE_LOOKS,
+    CORE_WALKS,
+    CORE_SNAPSHOTS,
+    CORE_MOMENTS,
+    CORE_WORKS
+};
 
 struct core_ops {
     void (*perform)(void *ctx, const struct rec_action *action);

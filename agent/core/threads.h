@@ -17,14 +17,16 @@
 
 /* Of tenants, and as many of others. */
 enum {
-    THREADS_TASKS = 4,    /* what makes tasks, and clears up behind them */
-    THREADS_REMOVALS = 2, /* of files and volumes: as long as there are files */
-    THREADS_IMAGES = 2,   /* requests for images, and their bytes: the store may be busy */
-    THREADS_LOGS = 2,     /* logs that are opened, from their ends backwards */
-    THREADS_LOOKS = 2,    /* what runs, and what there is */
-    THREADS_WALKS = 2,    /* sizes and changes of files: as long as there are files */
+    THREADS_TASKS = 4,     /* what makes tasks, and clears up behind them */
+    THREADS_REMOVALS = 2,  /* of files and volumes: as long as there are files */
+    THREADS_IMAGES = 2,    /* requests for images, and their bytes: the store may be busy */
+    THREADS_LOGS = 2,      /* logs that are opened, from their ends backwards */
+    THREADS_LOOKS = 2,     /* what runs, and what there is */
+    THREADS_WALKS = 2,     /* sizes and changes of files: as long as there are files */
+    THREADS_SNAPSHOTS = 2, /* captures and restores: as long as there are bytes */
+    THREADS_MOMENTS = 2,   /* what a snapshot does while containers stand still */
     THREADS_ALL = 2 * (THREADS_TASKS + THREADS_REMOVALS + THREADS_IMAGES + THREADS_LOGS +
-                       THREADS_LOOKS + THREADS_WALKS)
+                       THREADS_LOOKS + THREADS_WALKS + THREADS_SNAPSHOTS + THREADS_MOMENTS)
 };
 
 enum { THREADS_WAITING_MAX = 128 }; /* of one tenant in one kind, for threads_admit */

@@ -134,6 +134,7 @@ struct task_parts {
     struct machine *booting;      /* machines.c: a micro-VM whose workload does not run yet */
     struct log_forward *forward;  /* logs/forward.c: while lines may have to be sent on */
     struct docker_socket *docker; /* docker_sockets.c: from its start until it is cleaned */
+    bool stilled;                 /* snapshot/still.c: it is frozen for a snapshot */
     struct list untold; /* session/: among those whose status has changed, in that order */
 };
 

@@ -44,6 +44,7 @@ struct sched {
     struct events *events;
     struct couriers *couriers;     /* of webhooks; NULL: nothing is sent */
     const struct figures *figures; /* periodic.c has them; NULL: nothing is measured */
+    struct snapshots *snapshots;   /* periodic.c has them, too */
     struct seal *seal;             /* NULL: what goes into the log stays plain */
 
     uint64_t term;

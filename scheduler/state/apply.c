@@ -356,6 +356,11 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return apply__update_step(s, e->update_step, why);
     case ORLOP__ENTRY__WHAT_ROUTE_SET:
     case ORLOP__ENTRY__WHAT_CERTIFICATE:
+    case ORLOP__ENTRY__WHAT_SNAP_ADD:
+    case ORLOP__ENTRY__WHAT_SNAP_COPY:
+    case ORLOP__ENTRY__WHAT_SNAP_REMOVE:
+    case ORLOP__ENTRY__WHAT_SWAP_BEGIN:
+    case ORLOP__ENTRY__WHAT_SWAP_STEP:
     case ORLOP__ENTRY__WHAT__NOT_SET:
     case _ORLOP__ENTRY__WHAT__CASE_IS_INT_SIZE:
         break;

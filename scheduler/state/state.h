@@ -125,6 +125,7 @@ struct service {
     uint64_t fresh_from;    /* --force-recreate: older tasks' files are not gone on with */
     uint64_t restarted_idx; /* idx of the last raise: the same for all that it took along */
     bool removed;           /* not in app->spec any more */
+    bool held;              /* no task of it is wanted while its files are swapped: swaps.h */
     struct slots resting;   /* of its replicas: stopped by people, or emptied */
     uint32_t n_resting;
     struct vip *vips; /* one for each network */
@@ -267,7 +268,11 @@ enum change_kind {
     CHANGE_NETWORK_GROWN, /* TEXT: its subnet */
     CHANGE_ROUTING,       /* TEXT says how it is now */
     CHANGE_CERTIFICATE,   /* TEXT: for which host it was given or refused */
-    CHANGE_TENANT_LIMIT,  /* not of the log: it has reached a share; TEXT says which */
+    CHANGE_SNAP_TAKEN,    /* TEXT: its name */
+    CHANGE_SNAP_REMOVED,
+    CHANGE_SNAP_FAILED,  /* not of the log: one of a schedule; TEXT says why */
+    CHANGE_SWAP,         /* another phase; TEXT says which */
+    CHANGE_TENANT_LIMIT, /* not of the log: it has reached a share; TEXT says which */
 };
 
 /* Told while an entry is applied; all pointers are borrowed for the call. */
@@ -330,6 +335,7 @@ struct state {
     struct map webhooks;                      /* webhooks.h */
     struct map images;                        /* images.h */
     struct map tenants;                       /* tenants.h */
+    struct snaps *snaps;                      /* snaps.h; NULL: there has never been one */
     struct member members[STATE_MEMBERS_MAX]; /* members.h; none: one that nobody can join */
     size_t n_members;
     uint64_t next_member, members_idx; /* idx: of their last change */
