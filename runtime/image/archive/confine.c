@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/capability.h>
 #include <linux/mount.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
@@ -44,13 +45,21 @@ static const struct confinement reader = {
         "restart_syscall", "rt_sigaction", "rt_sigprocmask", "rt_sigreturn", "sched_yield",
         "sendto", "sigaltstack", "tgkill", "uname", NULL}};
 
+/* libarchive keeps the whole map of a file with holes, in ten times the bytes that the archive has for it. */
+static int bound_memory(struct err *err) {
+    const struct rlimit most = {(rlim_t) IMAGE_READER_MIB << 20, (rlim_t) IMAGE_READER_MIB << 20};
+    if (!IMAGE_READER_IS_BOUNDED || setrlimit(RLIMIT_DATA, &most) == 0) return 0;
+    return errno == EPERM ? 0 : err_set(err, -errno, "limit its memory"); /* it has less */
+}
+
 int image__confine(const char *store, const char *stage, int *ret_store, int *ret_stage,
                    struct err *err) {
     auto_fd int all = open_apart(store, MOUNT_ATTR_RDONLY, err);
     if (all < 0) return all;
     auto_fd int own = open_apart(stage, 0, err);
     if (own < 0) return own;
-    int r = confine_self(&reader, err);
+    int r = bound_memory(err);
+    if (r == 0) r = confine_self(&reader, err);
     if (r < 0) return r;
     *ret_store = steal_fd(&all);
     *ret_stage = steal_fd(&own);

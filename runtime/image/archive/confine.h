@@ -14,6 +14,13 @@
 
 #include "runtime/base/err.h"
 
+enum { IMAGE_READER_MIB = 512 }; /* of memory */
+#if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
+enum { IMAGE_READER_IS_BOUNDED = 0 }; /* their shadow is larger than any limit */
+#else
+enum { IMAGE_READER_IS_BOUNDED = 1 };
+#endif
+
 /* A reader of archives. *RET_STORE and *RET_STAGE are the directories of those names; paths lead nowhere after this.
  * Standard output and error, which may be the agent's log, lead nowhere either. */
 must_use int image__confine(const char *store, const char *stage, int *ret_store, int *ret_stage,

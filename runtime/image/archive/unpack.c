@@ -224,6 +224,17 @@ static int unpack_entry(struct image_unpack *u, struct image_tar *t, struct arch
     return image__unpack_node(u, t, e, name, err);
 }
 
+/* They take room as its data does: on xfs any number of blocks. */
+static uint64_t xattr_bytes(struct archive_entry *e) {
+    const char *name = NULL;
+    const void *value = NULL;
+    uint64_t all = 0;
+    (void) archive_entry_xattr_reset(e);
+    for (size_t n = 0; archive_entry_xattr_next(e, &name, &value, &n) == 0;)
+        all += n + (name ? strlen(name) : 0);
+    return all;
+}
+
 static int unpack_all(struct image_unpack *u, struct image_tar *t, struct err *err) {
     char path[IMAGE_PATH_BYTES_MAX + 1];
     struct archive_entry *e = NULL;
@@ -233,6 +244,7 @@ static int unpack_all(struct image_unpack *u, struct image_tar *t, struct err *e
         if (!raw) return err_set(err, -EBADMSG, "an entry of the archive has no name");
         r = image__path_clean(raw, path, err);
         if (r == 0) r = image__budget_entry(u->budget, err);
+        if (r == 0) r = image__budget_bytes(u->budget, xattr_bytes(e), err);
         if (r < 0) return r;
         if (is_metadata(path)) continue;
         r = unpack_entry(u, t, e, path, err);

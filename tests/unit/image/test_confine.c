@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/ptrace.h>
 #include <sys/socket.h>
@@ -175,10 +176,27 @@ static void nothing_else(void **state) {
     }
 }
 
+static int take_memory(size_t mib) {
+    void *p = mmap(NULL, mib << 20, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return p == MAP_FAILED ? -1 : 0;
+}
+static int take_what_zstd_may_need(void) {
+    return take_memory(256);
+}
+static int take_too_much(void) {
+    return take_memory(IMAGE_READER_MIB);
+}
+
+static void bounded_memory(void **state) {
+    assert_int_equal(confined(*state, take_what_zstd_may_need), 0);
+    assert_int_equal(confined(*state, take_too_much), IMAGE_READER_IS_BOUNDED ? ENOMEM : 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(layer, setup, teardown),
         cmocka_unit_test_setup_teardown(nothing_else, setup, teardown),
+        cmocka_unit_test_setup_teardown(bounded_memory, setup, teardown),
     };
     if (geteuid() != 0) return 77;
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -413,6 +413,22 @@ static void test_unpack_depth_through_symlinks_is_bounded(void **state) {
     buf_fini(&tar);
 }
 
+/* On xfs a file without a byte may have megabytes of them. */
+static void test_unpack_counts_extended_attributes(void **state) {
+    static const char value[600];
+    struct box *b = box_of(state);
+    struct buf tar;
+    buf_init(&tar, 1 << 20);
+    for (const char *type = "05"; *type; type++) {
+        archive_add_pax(&tar, "SCHILY.xattr.user.x", value, sizeof value);
+        archive_add(&tar, &(struct tar_entry){*type, type, .data = NULL});
+    }
+    archive_end(&tar);
+    b->limits.bytes = 2 * sizeof value;
+    assert_int_equal(unpack_tar(b, &tar), -EFBIG);
+    buf_fini(&tar);
+}
+
 static void test_unpack_over_the_limits_stops(void **state) {
     struct box *b = box_of(state);
     b->limits.entries = 3;
@@ -488,6 +504,7 @@ int main(void) {
         T(test_unpack_names_are_bytes),
         T(test_unpack_long_and_deep_names_are_bounded),
         T(test_unpack_depth_through_symlinks_is_bounded),
+        T(test_unpack_counts_extended_attributes),
         T(test_unpack_over_the_limits_stops),
         T(test_unpack_layer_without_its_end),
         T(test_unpack_damaged_archive_is_refused),
