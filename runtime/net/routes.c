@@ -221,12 +221,20 @@ static void add_part(struct net_reached *f, const struct netlink_route *r) {
         f->more = true;
 }
 
+/* Counted among the host's, each task that ends would have all tables loaded anew. Its link may have gone just now. */
+static bool leads_to_a_task(const struct netlink_route *r) {
+    char name[IF_NAMESIZE];
+    if (!is_narrow(r)) return false;
+    if (r->protocol == RTPROT_BOOT) return true;
+    return r->link && (!if_indextoname(r->link, name) || names_is_task_link(name));
+}
+
 static int find_reached(const struct nlmsghdr *h, void *arg) {
     struct near *f = arg;
     struct netlink_route r;
     if (netlink_parse_route(h, &r) < 0 || r.type != RTN_UNICAST || r.prefix_len < ROUTES_WIDEST)
         return 0;
-    if (r.protocol == OVERLAY_PROTOCOL || (is_narrow(&r) && r.protocol == RTPROT_BOOT)) return 0;
+    if (r.protocol == OVERLAY_PROTOCOL || leads_to_a_task(&r)) return 0;
     if (value_subnets_meet(r.subnet, r.prefix_len, f->cfg->task_pool, f->cfg->task_pool_prefix) &&
         r.prefix_len > f->cfg->task_pool_prefix)
         add_part(&f->found, &r);

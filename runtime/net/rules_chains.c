@@ -216,6 +216,12 @@ static void leave(struct buf *out, const struct net_config *cfg) {
  * other: a frame with whatever sender and target. */
 #define NO_FRAMES "udp dport " OWN_PORTS " drop\n"
 
+/* Conntrack does not know by which device a packet comes: a neighbour of the host who guesses one port would have a
+ * part in what two tasks say to each other. TCP has its sequence numbers, and pays no look into a set. */
+#define NO_FORGED_DATAGRAMS                                                                        \
+    "    meta l4proto udp meta iifgroup & 0xffff0000 != 0x4f520000 oifgroup @ours " SOURCE_IS_OURS \
+    " drop\n"
+
 /* Who may pass through the host. What has been answered was judged when it began: first, for it is
  * nearly every packet. What conntrack cannot place would pass with the address of a task where the
  * other side knows a VIP, and be answered by a reset that ends the connection. */
@@ -245,8 +251,7 @@ static void through(struct buf *out, const struct net_config *cfg, const struct 
                    t->published);
     buf_printf(out,
                "  chain through { type filter hook forward priority %s; policy accept;\n"
-               "%s"
-               "    ct state established,related accept\n"
+               "%s" NO_FORGED_DATAGRAMS "    ct state established,related accept\n"
                "    iifgroup != @ours oifgroup != @ours iifname . oifname @uplink_self accept\n"
                "    iifgroup != @ours oifgroup != @ours meta nfproto ipv4 iifname @uplink drop\n"
                "    iifgroup != @ours oifgroup != @ours accept\n"

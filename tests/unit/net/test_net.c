@@ -194,6 +194,31 @@ static void test_task_address_from_outside_is_refused(void **state) {
     assert_int_equal(world_connect(w.outside2, SOCK_STREAM, addresses[A1], 80), -ECONNREFUSED);
 }
 
+/* A neighbour of the host answers in the place of the task that was asked, before that one does. */
+static void test_a_stranger_has_no_part_in_datagrams_of_tasks(void **state) {
+    (void) state;
+    struct sockaddr_in asker, asked = {.sin_family = AF_INET,
+                                       .sin_port = htons(80),
+                                       .sin_addr.s_addr = htonl(addresses[A2])};
+    socklen_t len = sizeof asker;
+    char got[16] = "";
+    world_enter(w.host); /* as most hosts have it, or loose */
+    world_sysctl("/proc/sys/net/ipv4/conf/all/rp_filter", "0");
+    world_sysctl("/proc/sys/net/ipv4/conf/up1/rp_filter", "0");
+    auto_fd int fd = world_connect(w.task[A1], SOCK_DGRAM, addresses[A2], 80);
+    assert_true(fd >= 0 && world_await(w.udp[A2]));
+    assert_int_equal(getsockname(fd, (struct sockaddr *) &asker, &len), 0);
+
+    world_enter(w.outside2);
+    world_local_address(addresses[A2]);
+    auto_fd int stranger = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(stranger, (struct sockaddr *) &asked, sizeof asked), 0);
+    assert_int_equal(sendto(stranger, "forged", 6, 0, (struct sockaddr *) &asker, len), 6);
+    assert_int_equal(sendto(w.udp[A2], "true", 4, 0, (struct sockaddr *) &asker, len), 4);
+    assert_true(world_await(fd) && recv(fd, got, sizeof got - 1, 0) > 0);
+    assert_string_equal(got, "true");
+}
+
 /* --- connections --- */
 
 static int open_connections(uint32_t address) {
@@ -443,6 +468,7 @@ int main(void) {
         T(test_published_port_keeps_the_clients_address),
         T(test_host_ip_is_honoured_never_widened),
         T(test_task_address_from_outside_is_refused),
+        T(test_a_stranger_has_no_part_in_datagrams_of_tasks),
         T(test_open_ones_are_counted_and_forgotten),
         T(test_a_dead_asker_is_forgotten),
         T(test_udp_leaves_a_gone_task_when_forgotten),

@@ -4,6 +4,7 @@
 #include "net_rig.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "runtime/base/fd.h"
@@ -107,6 +108,26 @@ static void test_the_host_asks_a_task_by_its_own_gateway(void **state) {
     assert_int_equal(from, GW_B);
 }
 
+static bool link_has_gone(void) {
+    return w.n_links_gone > 0;
+}
+
+/* Each time that the tables are loaded anew, all tenants have all of their connections again. */
+static void test_a_tasks_route_is_none_of_the_hosts(void **state) {
+    (void) state;
+    world_delete_link("olg2"); /* the host's routes are looked at, with those of the tasks */
+    dispatch_for(said_something);
+    auto_free char *before = ruleset();
+    char address[STR_IPV4_MAX];
+    auto_free char *rule = mem_printf("ip daddr %s accept", str_from_ipv4(addresses[A1], address));
+    assert_null(strstr(before, rule));
+    w.n_links_gone = 0;
+    world_delete_link("olva1");
+    dispatch_for(link_has_gone);
+    auto_free char *after = ruleset();
+    assert_string_equal(before, after);
+}
+
 #define AT_SITE(t) cmocka_unit_test_setup_teardown(t, site, teardown)
 
 int main(void) {
@@ -116,6 +137,7 @@ int main(void) {
         AT_SITE(test_tasks_follow_a_route_of_the_host_into_the_pool),
         AT_SITE(test_a_wide_route_that_comes_later_counts_for_the_host_alone),
         AT_SITE(test_the_host_asks_a_task_by_its_own_gateway),
+        AT_SITE(test_a_tasks_route_is_none_of_the_hosts),
     };
     return run_net_tests(tests, array_len(tests));
 }
