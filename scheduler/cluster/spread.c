@@ -2,7 +2,7 @@
 /* A node wants an image:
  *
  *   IMAGE_SOURCE ──► a holder is chosen ──► IMAGE_OFFER to it ──► it is ready: the node is told, and is a holder itself
- *                      ▲    │                    └── refused: another one
+ *                      ▲    │                    └── refused, or silent: another one
  *                      │    └── none: all are asked who has it (find.c); all who want it wait for the answer
  *                      └────────┘  nobody: ENOENT
  *
@@ -47,6 +47,7 @@ struct taker {
     char node[HOLDERS_NODE_MAX], not_from[HOLDERS_NODE_MAX];
     struct holder *from, *self; /* NULL: nobody was chosen yet */
     struct bus_stream *offer;   /* to FROM; NULL: it is over, or there was none */
+    uv_timer_t silence;         /* of the offer */
     uint8_t ticket[TICKET_LEN];
     bool told, whole;
 };
@@ -130,12 +131,16 @@ static void close_offer(struct taker *t) {
     t->offer = NULL;
 }
 
+static void on_taker_closed(uv_handle_t *h) {
+    mem_free(h->data);
+}
+
 static void taker_free(struct taker *t) {
     close_offer(t);
     release(t);
     list_del(&t->link);
     t->image->used_ms = clock_mono_ms();
-    mem_free(t);
+    uv_close((uv_handle_t *) &t->silence, on_taker_closed);
 }
 
 /* ---- to the node that asks ---- */
@@ -169,6 +174,7 @@ static void tell(struct taker *t, uint32_t port) {
 /* ---- to the node that has it ---- */
 
 static void serve(struct taker *t);
+static void look_for_others(struct spread_image *i);
 
 static void on_ready(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct taker *t = ctx;
@@ -190,14 +196,21 @@ static void on_offer_closed(void *ctx, struct bus_stream *stream, const struct e
     struct holder *from = t->from;
     holder_ref(from);
     release(t);
-    if (err->code == -ENOENT)
+    if (err->code == -ENOENT || err->code == -ETIMEDOUT)
         from->gone = true;
     else if (err->code == -ENOSYS || err->code == -EOPNOTSUPP)
         from->by_scheduler = true;
     else
         from->not_before_ms = clock_mono_ms() + HOLDERS_REFUSED_MS;
+    bool refuses = !from->gone && !from->by_scheduler;
     holder_unref(from);
+    if (refuses) look_for_others(t->image);
     serve(t);
+}
+
+static void on_offer_silent(uv_timer_t *timer) {
+    struct taker *t = timer->data;
+    if (t->offer && !t->told) bus_fail(t->offer, -ETIMEDOUT, "no answer");
 }
 
 static int offer(struct taker *t, struct bus_conn *node) {
@@ -207,6 +220,7 @@ static int offer(struct taker *t, struct bus_conn *node) {
     m.digest = t->image->digest;
     m.node = t->node;
     m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
+    (void) uv_timer_start(&t->silence, on_offer_silent, FIND_SILENT_MS, 0); /* has a callback */
     return bus_request_pb(node, ORLOP__IMAGES_METHOD__IMAGE_OFFER, &m.base, &ops, t, &t->offer);
 }
 
@@ -241,12 +255,18 @@ static void on_nobody(void *ctx) {
     }
 }
 
-static void look_for_it(struct taker *t) {
+static int ask_all(struct spread_image *i) {
     static const struct find_ops ops = {on_found, on_nobody};
-    struct spread_image *i = t->image;
-    if (i->find) return;
-    if (find_begin(i->sched, i->digest, NULL, &ops, i, &i->find) < 0)
-        refuse(t, -ENOENT, "no machine that is up has image");
+    return i->find ? 0 : find_begin(i->sched, i->digest, NULL, &ops, i, &i->find);
+}
+
+static void look_for_it(struct taker *t) {
+    if (ask_all(t->image) < 0) refuse(t, -ENOENT, "no machine that is up has image");
+}
+
+/* One that is known has not given it, and may never do so: who only keeps a copy is not known until he is asked. */
+static void look_for_others(struct spread_image *i) {
+    if (holders_count(&i->holders) < FOUND_MAX) (void) ask_all(i); /* or there is no other */
 }
 
 /* ---- */
@@ -266,6 +286,7 @@ static void serve(struct taker *t) {
     } else if (!(self = holders_add(&i->holders, t->node))) {
         refuse(t, -ENOMEM, "no memory to look for image");
     } else {
+        if (from->failed) look_for_others(i);
         assign(t, from, self);
         if (from->by_scheduler)
             tell(t, 0);
@@ -327,6 +348,8 @@ void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCM
     }
     t->image = i;
     t->stream = stream;
+    t->silence.data = t;
+    (void) uv_timer_init(s->loop, &t->silence); /* cannot fail */
     snprintf(t->node, sizeof t->node, "%s", m->node);
     snprintf(t->not_from, sizeof t->not_from, "%s", m->not_from);
     list_add_tail(&i->takers, &t->link);

@@ -30,6 +30,9 @@ orlop_unit_test(test_holders SOURCES test_holders.c ${PROJECT_SOURCE_DIR}/schedu
 # The bus is played by the test.
 orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/fetch.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/find.c LIBS orlop_proto PkgConfig::libuv)
 target_include_directories(test_fetch_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
+orlop_unit_test(test_spread_image SOURCES test_spread_image.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/spread.c
+  ${PROJECT_SOURCE_DIR}/scheduler/cluster/find.c ${PROJECT_SOURCE_DIR}/scheduler/cluster/holders.c LIBS orlop_proto PkgConfig::libuv)
+target_include_directories(test_spread_image PRIVATE ${PROJECT_SOURCE_DIR}/scheduler/cluster)
 orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/api/held.c
   ${PROJECT_SOURCE_DIR}/scheduler/api/status.c LIBS orlop_scheduler_core PkgConfig::libuv)
 orlop_unit_test(test_session SOURCES test_session.c ${PROJECT_SOURCE_DIR}/scheduler/session/session.c ${PROJECT_SOURCE_DIR}/scheduler/session/beat.c ${PROJECT_SOURCE_DIR}/scheduler/session/up.c
