@@ -34,6 +34,7 @@ struct snapstore {
     const char *path;          /* one for each tenant; made, with what is above it, by who writes */
     uint64_t keep_free_bytes;  /* -ENOSPC rather than leave less on a file system that is written */
     const atomic_bool *cancel; /* may be NULL */
+    int64_t quiet_ms; /* 0: a second. A file that changed less long ago may be changing still */
 };
 
 struct snapstore_tree {
@@ -60,7 +61,7 @@ struct snapstore_capture;
  * Looks at every file, reads none, and refuses with -ENOSPC what will not fit. */
 must_use int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources,
                              size_t n, struct snapstore_capture **ret, struct err *err);
-/* What begin has estimated: files that the store has not seen, and what the others have grown by. */
+/* What begin has estimated: all of a folder that is new to the store, and what the others have grown by. */
 uint64_t snapstore_room(const struct snapstore_capture *c);
 /* The bulk, while the folders are written. Any number of times: none for folders that nobody writes. */
 must_use int snapstore_warm(struct snapstore_capture *c, struct err *err);

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/snapshot/capture.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "runtime/base/clock.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+enum {
+    WARM_PASSES_MAX = 4,
+    WARM_ENOUGH_BYTES = 64 << 20, /* a pass that stored less leaves little to settle */
+    WARM_ENOUGH_MS = 10,          /* and so does one that wrote back for no longer */
+    IDS_A_JOB = 64,
+};
+
+void snapstore_capture_free(struct snapstore_capture *c) {
+    if (!c) return;
+    crew_free(c->crew);
+    for (size_t i = 0; i < c->n_sources; i++) {
+        scan_forget(&c->sources[i]);
+        fd_close(&c->sources[i].folder);
+        mem_free(c->sources[i].only);
+    }
+    if (c->reflinks >= 0 && fd_remove_tree(c->shelf.work, c->reflinks_name) < 0) {
+        /* a sweep does it */
+    }
+    fd_close(&c->reflinks);
+    chunks_free(c->chunks);
+    shelf_close(&c->shelf);
+    mem_free(c->sources);
+    mem_free(c);
+}
+
+static int run_pass(struct snapstore_capture *c, enum capture_step step, struct err *err) {
+    int r = 0;
+    ensure(c->step <= CAPTURE_WARM);
+    c->step = step;
+    c->pass++;
+    c->flushed = false;
+    for (size_t i = 0; r == 0 && i < c->n_sources; i++) r = scan_source(c, &c->sources[i], err);
+    int waited = crew_wait(c->crew, r < 0 ? NULL : err);
+    if (r == 0) r = waited;
+    if (r < 0) c->step = CAPTURE_OVER;
+    return r;
+}
+
+static int add_source(struct snapstore_capture *c, const struct snapstore_source *from,
+                      struct err *err) {
+    struct source *s = &c->sources[c->n_sources++];
+    struct statfs fs;
+    s->folder = openat(from->folder, ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (s->folder < 0 || fstatfs(s->folder, &fs) < 0) return err_set(err, -errno, "open a folder");
+    s->honest_times = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
+                      fs.f_type == BTRFS_SUPER_MAGIC;
+    if (!from->only) return 0;
+    if (!listing_is_name(from->only)) return err_say(err, -EINVAL, "that is no name of a file");
+    s->only = mem_strdup(from->only);
+    return s->only ? 0 : err_set(err, -ENOMEM, "open a folder");
+}
+
+static int make_reflinks_folder(struct snapstore_capture *c, struct err *err) {
+    int r = shelf_new_name(c->reflinks_name);
+    if (r == 0 && mkdirat(c->shelf.work, c->reflinks_name, 0700) < 0) r = -errno;
+    if (r == 0) c->reflinks = openat(c->shelf.work, c->reflinks_name, O_PATH | O_CLOEXEC);
+    if (r == 0 && c->reflinks < 0) r = -errno;
+    return r < 0 ? err_set(err, r, "write to the store of snapshots") : 0;
+}
+
+static int estimate(struct snapstore_capture *c, struct err *err) {
+    int r = run_pass(c, CAPTURE_BEGIN, err);
+    for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
+        struct source *s = &c->sources[i];
+        uint64_t before = known_load(c, s);
+        c->room_bytes += s->listed_bytes + (s->bytes > before ? s->bytes - before : 0);
+    }
+    return r < 0 ? r : shelf_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
+}
+
+int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources, size_t n,
+                    struct snapstore_capture **ret, struct err *err) {
+    struct snapstore_capture *c = mem_alloc(sizeof *c);
+    if (!c) return err_set(err, -ENOMEM, "begin a snapshot");
+    *c = (struct snapstore_capture){.shelf = SHELF_CLOSED, .reflinks = -1};
+    c->sources = mem_array(n + 1, sizeof *c->sources);
+    int r = c->sources ? shelf_open(&c->shelf, s, SHELF_WRITE, err)
+                       : err_set(err, -ENOMEM, "begin a snapshot");
+    for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
+    if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
+    if (r == 0) r = crew_new(&c->shelf, false, &c->crew, err);
+    if (r == 0) r = estimate(c, err);
+    if (r == 0) r = make_reflinks_folder(c, err);
+    if (r < 0)
+        snapstore_capture_free(c);
+    else
+        *ret = c;
+    return r;
+}
+
+uint64_t snapstore_room(const struct snapstore_capture *c) {
+    return c->room_bytes;
+}
+
+/* What is written during a pass is left for the next, and at last for settle: so again, while passes get shorter. */
+int snapstore_warm(struct snapstore_capture *c, struct err *err) {
+    int64_t before_ms = INT32_MAX;
+    for (int pass = 0; pass < WARM_PASSES_MAX; pass++) {
+        uint64_t had = c->chunks->new_bytes;
+        int64_t began_ms = clock_mono_ms();
+        int r = run_pass(c, CAPTURE_WARM, err);
+        if (r < 0) return r;
+        int64_t took_ms = clock_mono_ms() - began_ms;
+        bool much = c->chunks->new_bytes - had > WARM_ENOUGH_BYTES ||
+                    (c->flushed && took_ms > WARM_ENOUGH_MS);
+        if (!much || took_ms > before_ms * 3 / 4) break;
+        before_ms = took_ms;
+    }
+    return 0;
+}
+
+int snapstore_settle(struct snapstore_capture *c, struct err *err) {
+    return run_pass(c, CAPTURE_SETTLE, err);
+}
+
+/* ---- seal ---- */
+
+static bool is_first_name(const struct source *s, uint32_t entry) {
+    return s->found[entry].inode->entry == entry;
+}
+
+static int read_reflinks(struct snapstore_capture *c, struct err *err) {
+    int r = 0;
+    for (const struct source *s = c->sources; s < c->sources + c->n_sources; s++)
+        for (uint32_t k = 0; r == 0 && k < s->n_found; k++)
+            if (is_first_name(s, k) && s->found[k].inode->reflink)
+                r = content_read_reflink(c, s->found[k].inode, err);
+    return r < 0 ? r : crew_wait(c->crew, err);
+}
+
+static void mark_span(struct chunks *chunks, const struct span *span, struct snapstore_tree *t) {
+    for (uint32_t k = 0; k < span->n; k++) {
+        if (span->chunk[k] == CHUNK_NONE) continue;
+        struct chunk *chunk = &chunks->all[span->chunk[k]];
+        t->bytes += chunk->is.len;
+        if (!chunk->used && span->chunk[k] >= chunks->first_new) t->new_bytes += chunk->is.len;
+        chunk->used = true;
+    }
+}
+
+static void mark_source(struct chunks *chunks, const struct source *s, struct snapstore_tree *t) {
+    *t = (struct snapstore_tree){.files = s->n_found};
+    for (uint32_t k = 0; k < s->n_found; k++)
+        for (const struct span *p = s->found[k].inode->spans; p && is_first_name(s, k); p = p->next)
+            mark_span(chunks, p, t);
+}
+
+static int give_some_ids(const struct crew_job *job, struct hand *h, struct err *err) {
+    struct chunks *chunks = job->ctx;
+    int r = 0;
+    for (size_t k = job->from; r == 0 && k < job->to && k < chunks->n; k++)
+        if (chunks->all[k].used && !chunks->all[k].has_id)
+            r = chunks_give_id(chunks, h, (uint32_t) k, err);
+    return r;
+}
+
+static int give_ids(struct snapstore_capture *c, struct err *err) {
+    struct crew_job job = {.run = give_some_ids, .ctx = c->chunks, .fd = -1};
+    int r = 0;
+    for (job.from = c->chunks->first_new; r == 0 && job.from < c->chunks->n; job.from = job.to) {
+        job.to = job.from + IDS_A_JOB;
+        r = crew_give(c->crew, &job, err);
+    }
+    return r < 0 ? r : crew_wait(c->crew, err);
+}
+
+static void put_inode(const struct chunks *chunks, const struct found *f, struct buf *b) {
+    struct listing_head head = f->inode->head;
+    size_t extra = (size_t) head.xattrs_len + head.data_len;
+    for (const struct span *s = f->inode->spans; s; s = s->next)
+        for (uint32_t k = 0; k < s->n; k++)
+            if (s->chunk[k] != CHUNK_NONE) head.data_len += sizeof(struct listing_piece);
+    listing_put(b, f->depth, f->name, &head);
+    if (extra) buf_add(b, f->inode->extra, extra);
+    for (const struct span *s = f->inode->spans; s; s = s->next)
+        for (uint32_t k = 0; k < s->n; k++) {
+            if (s->chunk[k] == CHUNK_NONE) continue;
+            const struct listing_piece p = {s->place + k, chunks->all[s->chunk[k]].is.id};
+            buf_add(b, &p, sizeof p);
+        }
+}
+
+static int list_source(const struct chunks *chunks, const struct source *s, struct listing *ret,
+                       struct err *err) {
+    struct buf b;
+    buf_init(&b, LISTING_MAX);
+    buf_puts(&b, LISTING_MAGIC);
+    for (uint32_t k = 0; k < s->n_found; k++) {
+        const struct found *f = &s->found[k];
+        if (is_first_name(s, k))
+            put_inode(chunks, f, &b);
+        else
+            listing_put(&b, f->depth, f->name, &(struct listing_head){.size = f->inode->entry});
+    }
+    size_t len = b.len;
+    /* What a restore would refuse is no snapshot. */
+    int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "list the files")
+                              : listing_parse(buf_take(&b), len, ret, err);
+    buf_fini(&b);
+    return r;
+}
+
+static int write_tree(struct snapstore_capture *c, const struct source *s, struct snapstore_id *ret,
+                      struct err *err) {
+    auto_listing struct listing l = {0};
+    int r = list_source(c->chunks, s, &l, err);
+    if (r < 0) return r;
+    r = snapstore__digest(l.data, l.len, ret);
+    if (r < 0) return err_set(err, r, "list the files");
+    r = shelf_put_tree(&c->shelf, ret, l.data, l.len, err);
+    if (r == 0) known_save(&c->shelf, s->folder, s->only, ret, s->found, s->n_found);
+    return r;
+}
+
+int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *ret, struct err *err) {
+    ensure(c->step == CAPTURE_SETTLE);
+    c->step = CAPTURE_SEAL;
+    int r = read_reflinks(c, err);
+    for (size_t i = 0; r == 0 && i < c->n_sources; i++)
+        mark_source(c->chunks, &c->sources[i], &ret[i]);
+    if (r == 0) r = give_ids(c, err);
+    if (r == 0) r = chunks_commit(c->chunks, err);
+    for (size_t i = 0; r == 0 && i < c->n_sources; i++)
+        r = write_tree(c, &c->sources[i], &ret[i].id, err);
+    return r;
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+/* runtime/snapshot/capture.h - what the files of a capture share.
+ *
+ * Role     each step is a pass over all names (scan.c). What a pass has learned stays with the inode, whatever its name
+ *          is by the next one; only the last pass says which names there are.
+ * Thread   the capture's owner; the crew fills spans.
+ */
+#ifndef ORLOP_RUNTIME_SNAPSHOT_CAPTURE_H
+#define ORLOP_RUNTIME_SNAPSHOT_CAPTURE_H
+
+#include <sys/stat.h>
+
+#include "runtime/base/map.h"
+#include "runtime/snapshot/crew.h"
+
+enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEAL, CAPTURE_OVER };
+
+/* Chunks of a file that follow each other. */
+struct span {
+    struct span *next;
+    uint64_t place;
+    uint32_t n;
+    uint32_t chunk[]; /* CHUNK_NONE: zeros */
+};
+
+struct stamp {
+    uint64_t dev, ino;
+    int64_t ctime_s, ctime_ns;
+    uint64_t trusted; /* while its ctime is this, it is what we have read */
+};
+
+struct inode {
+    struct stamp stamp;
+    struct listing_head head; /* a file's data_len is not set */
+    char *extra;              /* xattrs; a symlink's target */
+    struct span *spans;
+    uint64_t reflink; /* not 0: its content is in that file of the capture's, and not read yet */
+    unsigned pass;    /* that has met it last ... */
+    uint32_t entry;   /* ... first under this name */
+};
+
+struct found {
+    char *name;
+    struct inode *inode;
+    unsigned depth;
+};
+
+struct source {
+    int folder;
+    char *only;
+    bool honest_times; /* its file system stamps a write through mmap, once the page is clean */
+    enum { REFLINKS_UNTRIED, REFLINKS_WORK, REFLINKS_FAIL } reflinks;
+    struct map inodes;
+    struct found *found;
+    uint32_t n_found, room;
+    uint64_t bytes, listed_bytes; /* of this pass: in the files, and in their listing */
+};
+
+struct snapstore_capture {
+    struct shelf shelf;
+    struct chunks *chunks;
+    struct crew *crew;
+    struct source *sources;
+    size_t n_sources;
+    enum capture_step step;
+    unsigned pass;
+    uint64_t room_bytes;
+    char reflinks_name[SHELF_NAME_MAX]; /* a folder in work/ */
+    int reflinks;
+    uint64_t n_reflinks;
+    bool flushed; /* this pass has left a file to a reflink */
+};
+
+/* scan.c: one pass. The crew may still be at work after it. */
+must_use int scan_source(struct snapstore_capture *c, struct source *s, struct err *err);
+must_use struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino); /* or a new one */
+void scan_forget(struct source *s);
+
+/* content.c: sees to the bytes of the file FD, as the step wants it. */
+must_use int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
+                          struct err *err);
+must_use int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err);
+must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n);
+void content_forget(struct inode *i);
+
+/* known.c: what the last capture of a folder has learned, for the next. All of it may be lost at any time. */
+/* Returns the bytes of the tree that the folder was last; 0: none is known. */
+uint64_t known_load(struct snapstore_capture *c, struct source *s);
+/* FOUND: one for each entry of the tree, or none. */
+void known_save(const struct shelf *shelf, int folder, const char *only,
+                const struct snapstore_id *tree, const struct found *found, uint32_t n);
+must_use int known_sweep(const struct shelf *shelf);
+
+#endif

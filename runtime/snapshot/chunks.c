@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/snapshot/chunks.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/map.h"
+#include "runtime/base/mem.h"
+
+enum {
+    CHUNKS_MAX = 1 << 26, /* 4 TiB */
+    BLOCK_BYTES = 4096,
+    STRIDE_BYTES = 4 << 20, /* how often room is looked at, and the disk set to work */
+    FILE_NAME_MAX = SHELF_NAME_MAX + 8,
+};
+#define INDEX_MAX ((size_t) CHUNKS_MAX * sizeof(struct chunk_record) + SNAPSTORE_ID_BYTES)
+
+int hand_init(struct hand *h, const struct shelf *s) {
+    *h = (struct hand){.fd = -1, .data = mem_alloc(CHUNK_BYTES)};
+    return h->data ? printer_init(&h->printer, s->key) : -ENOMEM;
+}
+
+void hand_fini(struct hand *h) {
+    printer_fini(&h->printer);
+    mem_free(steal_ptr(&h->data));
+    fd_close(&h->fd);
+}
+
+static const char *file_of(const struct chunks *c, uint32_t segment, const char *end,
+                           char buf[static FILE_NAME_MAX]) {
+    snprintf(buf, FILE_NAME_MAX, "%s.%s", c->segments.v[segment], end);
+    return buf;
+}
+
+/* ---- the two tables ---- */
+
+/* Where KEY, which is LEN bytes at OFFSET of a record, is or would be. All of it counts, and a salt: the ids in a
+ * pack are anybody's choice. */
+static uint32_t *place_of(const struct chunks *c, uint32_t *table, const void *key, size_t offset,
+                          size_t len) {
+    uint64_t hash = c->salt, word;
+    for (size_t i = 0; i < len; i += sizeof word) {
+        memcpy(&word, (const char *) key + i, sizeof word);
+        hash = (hash ^ word) * 0x9e3779b97f4a7c15;
+        hash = (hash ^ hash >> 29) * (c->salt | 1);
+        hash ^= hash >> 32;
+    }
+    for (;; hash++) {
+        uint32_t *p = &table[hash & (2 * c->room - 1)];
+        if (*p == CHUNK_NONE || !memcmp((const char *) &c->all[*p].is + offset, key, len)) return p;
+    }
+}
+
+static uint32_t *place_of_id(const struct chunks *c, const struct snapstore_id *id) {
+    return place_of(c, c->by_id, id, offsetof(struct chunk_record, id), sizeof *id);
+}
+
+static uint32_t *place_of_print(const struct chunks *c, const struct print *print) {
+    return place_of(c, c->by_print, print, offsetof(struct chunk_record, print), sizeof *print);
+}
+
+/* Of twins, which captures side by side make, the first one is found. */
+static void enter(struct chunks *c, uint32_t number) {
+    uint32_t *p = place_of_print(c, &c->all[number].is.print);
+    if (*p == CHUNK_NONE) *p = number;
+    if (!c->all[number].has_id) return;
+    p = place_of_id(c, &c->all[number].is.id);
+    if (*p == CHUNK_NONE) *p = number;
+}
+
+static int grow(struct chunks *c) {
+    uint32_t room = c->room ? 2 * c->room : 256;
+    if (room > CHUNKS_MAX) return -EFBIG;
+    struct chunk *all = mem_resize(c->all, room, sizeof *all);
+    if (all) c->all = all;
+    uint32_t *tables = all ? mem_array(4 * (size_t) room, sizeof *tables) : NULL;
+    if (!tables) return -ENOMEM;
+    memset(tables, 0xff, 4 * (size_t) room * sizeof *tables);
+    mem_free(c->by_id);
+    c->by_id = tables;
+    c->by_print = tables + 2 * (size_t) room;
+    c->room = room;
+    for (uint32_t i = 0; i < c->n; i++) enter(c, i);
+    return 0;
+}
+
+static int append(struct chunks *c, const struct chunk_record *is, bool has_id) {
+    int r = c->n == c->room ? grow(c) : 0;
+    if (r < 0) return r;
+    c->all[c->n] =
+        (struct chunk){.is = *is, .segment = (uint32_t) c->segments.n - 1, .has_id = has_id};
+    enter(c, c->n++);
+    return 0;
+}
+
+uint32_t chunks_find(const struct chunks *c, const struct snapstore_id *id, uint32_t len) {
+    uint32_t number = *place_of_id(c, id);
+    return number != CHUNK_NONE && c->all[number].is.len == len ? number : CHUNK_NONE;
+}
+
+/* ---- what is there ---- */
+
+static int load_index(struct chunks *c, const char *file) {
+    auto_free char *data = NULL;
+    size_t len;
+    char name[SHELF_NAME_MAX];
+    struct chunk_record is;
+    int r = fd_read_file(c->shelf->chunks, file, INDEX_MAX, &data, &len);
+    if (r == 0) r = snapstore__check_sum(data, len);
+    if (r < 0) return r == -EBADMSG ? 0 : r;
+    snprintf(name, sizeof name, "%.*s", (int) strcspn(file, "."), file);
+    r = strv_add(&c->segments, name);
+    for (size_t at = 0; r == 0 && at + sizeof is < len; at += sizeof is) {
+        memcpy(&is, data + at, sizeof is);
+        if (is.len <= CHUNK_BYTES) r = append(c, &is, true);
+    }
+    return r;
+}
+
+static int load(struct chunks *c) {
+    struct strv names = {0};
+    int r = shelf_names(c->shelf->chunks, SIZE_MAX, &names);
+    for (size_t i = 0; r == 0 && i < names.n; i++)
+        if (str_ends(names.v[i], ".index")) r = load_index(c, names.v[i]);
+    strv_fini(&names);
+    return r;
+}
+
+int chunks_open(const struct shelf *s, struct chunks **ret, struct err *err) {
+    auto_chunks struct chunks *c = mem_zalloc(sizeof *c);
+    if (!c) return err_set(err, -ENOMEM, "read the store of snapshots");
+    *c = (struct chunks){.shelf = s, .lock = PTHREAD_MUTEX_INITIALIZER, .new_fd = -1};
+    int r = getrandom(&c->salt, sizeof c->salt, 0) < 0 ? -errno : grow(c);
+    if (r == 0) r = load(c);
+    if (r < 0) return err_set(err, r, "read the store of snapshots");
+    c->first_new = c->n;
+    *ret = steal_ptr(&c);
+    return 0;
+}
+
+void chunks_free(struct chunks *c) {
+    char file[FILE_NAME_MAX];
+    if (!c) return;
+    if (c->new_fd >= 0) /* else a sweep does */
+        (void) unlinkat(c->shelf->chunks, file_of(c, (uint32_t) c->segments.n - 1, "data", file),
+                        0);
+    fd_close(&c->new_fd);
+    strv_fini(&c->segments);
+    mem_free(c->all);
+    mem_free(c->by_id);
+    mem_free(c);
+}
+
+static int fetch(const struct chunks *c, struct hand *h, const struct chunk *k,
+                 struct snapstore_id *ret_id) {
+    char file[FILE_NAME_MAX];
+    if (h->fd < 0 || h->segment != k->segment) {
+        fd_close(&h->fd);
+        h->segment = k->segment;
+        h->fd =
+            openat(c->shelf->chunks, file_of(c, k->segment, "data", file), O_RDONLY | O_CLOEXEC);
+        if (h->fd < 0) return errno == ENOENT ? -EBADMSG : -errno;
+    }
+    ssize_t n = shelf_pread(h->fd, h->data, k->is.len, k->is.at);
+    if (n < 0) return (int) n;
+    return (uint64_t) n == k->is.len ? snapstore__digest(h->data, k->is.len, ret_id) : -EBADMSG;
+}
+
+int chunks_read(const struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
+    struct snapstore_id id;
+    int r = number == CHUNK_NONE ? -EBADMSG : fetch(c, h, &c->all[number], &id);
+    if (r == 0 && !snapstore_id_eq(&id, &c->all[number].is.id)) r = -EBADMSG;
+    if (r == -EBADMSG) return err_say(err, r, "the store of snapshots on this node is damaged");
+    return r < 0 ? err_set(err, r, "read the store of snapshots") : 0;
+}
+
+/* ---- new ones ---- */
+
+static int begin_segment(struct chunks *c) {
+    char name[SHELF_NAME_MAX], file[FILE_NAME_MAX];
+    int r = shelf_new_name(name);
+    if (r == 0) r = strv_add(&c->segments, name);
+    if (r < 0) return r;
+    c->new_fd = openat(c->shelf->chunks, file_of(c, (uint32_t) c->segments.n - 1, "data", file),
+                       O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return c->new_fd < 0 ? -errno : 0;
+}
+
+/* Sets IS->at. Whole chunks begin at a block, so that each gives all its room back when it goes. */
+static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struct err *err) {
+    int r = c->new_fd < 0 ? begin_segment(c) : 0;
+    is->at = c->new_bytes + (is->len == CHUNK_BYTES ? -c->new_bytes % BLOCK_BYTES : 0);
+    if (r == 0) r = append(c, is, has_id);
+    if (r < 0) return err_set(err, r, "add to the store of snapshots");
+    c->new_bytes = is->at + is->len;
+    return 0;
+}
+
+static int write_chunk(const struct chunks *c, const struct hand *h, const struct chunk_record *is,
+                       bool hurry, struct err *err) {
+    uint64_t stride = (is->at + is->len) / STRIDE_BYTES;
+    bool crosses = stride != is->at / STRIDE_BYTES;
+    int r = crosses ? shelf_fits(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
+    if (r < 0) return r;
+    r = shelf_pwrite(c->new_fd, h->data, is->len, is->at);
+    if (r < 0) return err_set(err, r, "write to the store of snapshots");
+    if (crosses && stride > 1 && !hurry) /* a head start; commit hears of failures */
+        (void) sync_file_range(c->new_fd, (off_t) (stride - 2) * STRIDE_BYTES, STRIDE_BYTES,
+                               SYNC_FILE_RANGE_WRITE);
+    return 0;
+}
+
+int chunks_add(struct chunks *c, struct hand *h, uint32_t len, bool hurry, uint32_t *ret_number,
+               struct err *err) {
+    struct chunk_record is = {.len = len};
+    int r = printer_print(&h->printer, h->data, len, &is.print);
+    if (r < 0) return err_set(err, r, "add to the store of snapshots");
+    pthread_mutex_lock(&c->lock);
+    uint32_t number = *place_of_print(c, &is.print);
+    bool is_new = number == CHUNK_NONE;
+    if (is_new) {
+        number = c->n;
+        r = reserve(c, &is, false, err);
+    }
+    pthread_mutex_unlock(&c->lock);
+    *ret_number = number;
+    if (r < 0 || !is_new) return r;
+    if (!hurry && snapstore__digest(h->data, len, &is.id) == 0) {
+        pthread_mutex_lock(&c->lock);
+        c->all[number].is.id = is.id;
+        c->all[number].has_id = true;
+        pthread_mutex_unlock(&c->lock);
+    }
+    return write_chunk(c, h, &is, hurry, err);
+}
+
+int chunks_give_id(struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
+    struct chunk *k = &c->all[number];
+    int r = fetch(c, h, k, &k->is.id);
+    k->has_id = r == 0;
+    return r < 0 ? err_set(err, r, "read back from the store of snapshots") : 0;
+}
+
+int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
+                  uint32_t *ret_number, struct err *err) {
+    struct chunk_record is = {.id = *id, .len = len};
+    if (*place_of_id(c, id) != CHUNK_NONE)
+        return err_say(err, -EBADMSG, "the list of files gives one chunk two lengths");
+    *ret_number = c->n;
+    return reserve(c, &is, true, err);
+}
+
+int chunks_fill(struct chunks *c, struct hand *h, uint32_t number, struct err *err) {
+    struct chunk_record *is = &c->all[number].is;
+    int r = printer_print(&h->printer, h->data, is->len, &is->print);
+    return r < 0 ? err_set(err, r, "add to the store of snapshots")
+                 : write_chunk(c, h, is, false, err);
+}
+
+/* ---- keeping the used ones of a segment, whose chunks are FROM to TO ---- */
+
+static uint32_t count_used(const struct chunks *c, uint32_t from, uint32_t to) {
+    uint32_t n = 0;
+    for (uint32_t i = from; i < to; i++) n += c->all[i].used;
+    return n;
+}
+
+static int write_index(const struct chunks *c, uint32_t from, uint32_t to) {
+    char file[FILE_NAME_MAX];
+    struct buf b;
+    buf_init(&b, INDEX_MAX);
+    for (uint32_t i = from; i < to; i++)
+        if (c->all[i].used) buf_add(&b, &c->all[i].is, sizeof c->all[i].is);
+    int r = snapstore__add_sum(&b);
+    if (r == 0)
+        r = shelf_put(c->shelf, c->shelf->chunks, file_of(c, c->all[from].segment, "index", file),
+                      b.data, b.len);
+    buf_fini(&b);
+    return r;
+}
+
+/* All gaps, not only the new ones: a sweep may have died before it came to them. */
+static int punch_gaps(const struct chunks *c, int fd, uint32_t from, uint32_t to) {
+    uint64_t end = 0;
+    for (uint32_t i = from; i < to; i++) {
+        if (!c->all[i].used) continue;
+        uint64_t first = end + -end % BLOCK_BYTES,
+                 last = c->all[i].is.at / BLOCK_BYTES * BLOCK_BYTES;
+        if (first < last &&
+            fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t) first,
+                      (off_t) (last - first)) < 0 &&
+            errno != EOPNOTSUPP)
+            return -errno;
+        end = c->all[i].is.at + c->all[i].is.len;
+    }
+    return ftruncate(fd, (off_t) end) < 0 ? -errno : 0;
+}
+
+int chunks_commit(struct chunks *c, struct err *err) {
+    int r = 0;
+    if (count_used(c, c->first_new, c->n)) {
+        r = punch_gaps(c, c->new_fd, c->first_new, c->n);
+        if (r == 0 && (fsync(c->new_fd) < 0 || fsync(c->shelf->chunks) < 0)) r = -errno;
+        if (r == 0) r = write_index(c, c->first_new, c->n);
+        if (r == 0) { /* others may count on it from here on */
+            fd_close(&c->new_fd);
+            c->first_new = c->n;
+            c->new_bytes = 0;
+        }
+    }
+    /* Also with nothing new: we may count on an index whose writer has not come this far. */
+    if (r == 0 && fsync(c->shelf->chunks) < 0) r = -errno;
+    return r < 0 ? err_set(err, r, "write to the store of snapshots") : 0;
+}
+
+static uint32_t end_of_segment(const struct chunks *c, uint32_t from) {
+    uint32_t to = from;
+    while (to < c->n && c->all[to].segment == c->all[from].segment) to++;
+    return to;
+}
+
+static int remove_ending(const struct chunks *c, const struct strv *names, const char *end,
+                         const struct map *kept) {
+    char name[SHELF_NAME_MAX];
+    for (size_t i = 0; i < names->n; i++) {
+        snprintf(name, sizeof name, "%.*s", (int) strcspn(names->v[i], "."), names->v[i]);
+        if (str_ends(names->v[i], end) && !map_get(kept, name) &&
+            unlinkat(c->shelf->chunks, names->v[i], 0) < 0)
+            return -errno;
+    }
+    return fsync(c->shelf->chunks) < 0 ? -errno : 0;
+}
+
+/* Needs no room, so it comes first. No index may outlive its data. */
+static int remove_unused_segments(struct chunks *c) {
+    struct map kept = {0};
+    struct strv names = {0};
+    int r = shelf_names(c->shelf->chunks, SIZE_MAX, &names);
+    for (uint32_t from = 0, to; r == 0 && from < c->n; from = to) {
+        to = end_of_segment(c, from);
+        if (count_used(c, from, to)) r = map_set(&kept, c->segments.v[c->all[from].segment], c);
+    }
+    if (r == 0) r = remove_ending(c, &names, ".index", &kept);
+    if (r == 0) r = remove_ending(c, &names, ".data", &kept);
+    strv_fini(&names);
+    map_fini(&kept);
+    return r;
+}
+
+static bool has_slack(const struct chunks *c, const struct stat *st, uint32_t from, uint32_t to) {
+    uint64_t bytes = 0;
+    for (uint32_t i = from; i < to; i++) bytes += c->all[i].is.len;
+    return (uint64_t) st->st_blocks * 512 > bytes + bytes / 16 + CHUNK_BYTES;
+}
+
+static int thin_out(const struct chunks *c, uint32_t from, uint32_t to) {
+    char file[FILE_NAME_MAX];
+    struct stat st;
+    uint32_t used = count_used(c, from, to);
+    if (!used) return 0;
+    auto_fd int fd = openat(c->shelf->chunks, file_of(c, c->all[from].segment, "data", file),
+                            O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) < 0) return errno == ENOENT ? 0 : -errno;
+    if (used == to - from && !has_slack(c, &st, from, to)) return 0;
+    int r = write_index(c, from, to);
+    if (r == 0 && fsync(c->shelf->chunks) < 0) r = -errno;
+    return r < 0 ? r : punch_gaps(c, fd, from, to);
+}
+
+int chunks_prune(struct chunks *c, struct err *err) {
+    int r = remove_unused_segments(c);
+    for (uint32_t from = 0, to; r == 0 && from < c->n; from = to) {
+        to = end_of_segment(c, from);
+        r = thin_out(c, from, to);
+    }
+    return r < 0 ? err_set(err, r, "sweep the store of snapshots") : 0;
+}

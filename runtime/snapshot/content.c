@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The bytes of a file, for a capture.
+ *
+ *            quiet                     being written, reflinks    being written, none
+ *   warm     written back, then read   written back               read
+ *   settle   nothing                   reflinked                  read again; what differs is stored
+ *
+ * A page that is mapped and dirty changes without a trace. Once it was written back, the next write stamps the file. A
+ * reflink waits for dirty pages, too. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/snapshot/capture.h"
+
+enum {
+    SPAN_CHUNKS = 64,
+    REFLINK_MIN_BYTES = 1 << 20, /* less is read sooner than it is written back */
+};
+
+struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n) {
+    struct span *s = mem_alloc(sizeof *s + n * sizeof *s->chunk);
+    if (!s) return NULL;
+    *s = (struct span){.place = place, .n = n};
+    memset(s->chunk, 0xff, n * sizeof *s->chunk);
+    **tail = s;
+    *tail = &s->next;
+    return s;
+}
+
+void content_forget(struct inode *i) {
+    while (i->spans) {
+        struct span *s = i->spans;
+        i->spans = s->next;
+        mem_free(s);
+    }
+}
+
+static int write_back(int fd, uint64_t at, uint64_t len, struct err *err) {
+    if (sync_file_range(fd, (off_t) at, (off_t) len,
+                        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
+                            SYNC_FILE_RANGE_WAIT_AFTER) == 0)
+        return 0;
+    return err_set(err, -errno, "write a file back to its disk");
+}
+
+static bool is_zeros(const uint8_t *p, size_t n) {
+    return !p[0] && !memcmp(p, p + 1, n - 1);
+}
+
+/* FROM: the bytes of the span. TO: whether to write it back first. */
+static int read_span(const struct crew_job *job, struct hand *h, struct err *err) {
+    struct snapstore_capture *c = job->ctx;
+    struct span *s = job->what;
+    int r = job->to ? write_back(job->fd, s->place * CHUNK_BYTES, job->from, err) : 0;
+    for (uint32_t k = 0; r == 0 && k < s->n; k++) {
+        uint32_t len = listing_piece_len(job->from, k);
+        ssize_t n = shelf_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
+        if (n < 0) return err_set(err, (int) n, "read a file");
+        memset(h->data + n, 0, len - (size_t) n); /* it has shrunk, and the next pass sees that */
+        if (!is_zeros(h->data, len))
+            r = chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
+    }
+    return r;
+}
+
+/* The next chunks from *PLACE on that are not all hole, up to *RET_END. 0: there are none. */
+static int next_data(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) {
+    if (*place * CHUNK_BYTES >= size) return 0;
+    off_t from = lseek(fd, (off_t) (*place * CHUNK_BYTES), SEEK_DATA);
+    off_t to = from < 0 ? -1 : lseek(fd, from, SEEK_HOLE);
+    if (to < 0) return errno == ENXIO ? 0 : -errno;
+    if ((uint64_t) from >= size) return 0;
+    uint64_t last = to > from ? (uint64_t) to - 1 : (uint64_t) from;
+    *place = (uint64_t) from / CHUNK_BYTES;
+    *ret_end = (last < size ? last : size - 1) / CHUNK_BYTES + 1;
+    return 1;
+}
+
+/* By the crew, or with H by the caller, who is one of it. */
+static int read_file(struct snapstore_capture *c, struct inode *i, int fd, struct hand *h,
+                     struct err *err) {
+    struct span **tail = &i->spans;
+    struct crew_job job = {.run = read_span, .ctx = c, .fd = fd, .to = i->stamp.trusted};
+    for (uint64_t place = 0, end = 0, n;; place += n) {
+        int r = place < end ? 1 : next_data(fd, i->head.size, &place, &end);
+        if (r <= 0) return r < 0 ? err_set(err, r, "look for the holes of a file") : 0;
+        n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
+        job.what = content_new_span(&tail, place, (uint32_t) n);
+        if (!job.what) return err_set(err, -ENOMEM, "read a file");
+        job.from = (n - 1) * CHUNK_BYTES + listing_piece_len(i->head.size, place + n - 1);
+        r = h ? read_span(&job, h, err) : crew_give(c->crew, &job, err);
+        if (r == 0) r = shelf_go_on(&c->shelf, err);
+        if (r < 0) return r;
+    }
+}
+
+static int open_reflink(const struct snapstore_capture *c, uint64_t number, int flags) {
+    char name[24];
+    snprintf(name, sizeof name, "%llu", (unsigned long long) number);
+    return openat(c->reflinks, name, flags | O_CLOEXEC, 0600);
+}
+
+static bool has_reflinks(const struct snapstore_capture *c, struct source *s, int fd) {
+    if (s->reflinks == REFLINKS_UNTRIED) {
+        const struct file_clone_range first = {.src_fd = fd, .src_length = CHUNK_BYTES};
+        auto_fd int trial = open_reflink(c, 0, O_WRONLY | O_CREAT | O_TRUNC);
+        bool work = trial >= 0 && ioctl(trial, FICLONERANGE, &first) == 0;
+        s->reflinks = work ? REFLINKS_WORK : REFLINKS_FAIL;
+    }
+    return s->reflinks == REFLINKS_WORK;
+}
+
+static int flush_file(const struct crew_job *job, struct hand *h, struct err *err) {
+    (void) h;
+    return write_back(job->fd, 0, 0, err);
+}
+
+static int reflink_file(const struct crew_job *job, struct hand *h, struct err *err) {
+    struct snapstore_capture *c = job->ctx;
+    struct inode *i = job->what;
+    auto_fd int copy = open_reflink(c, i->reflink, O_WRONLY | O_CREAT | O_EXCL);
+    if (copy >= 0 && ioctl(copy, FICLONE, job->fd) == 0) return 0;
+    if (errno == EIO) return err_set(err, -EIO, "write a file back to its disk");
+    i->reflink = 0; /* btrfs refuses those that are marked not to be copied on write */
+    return read_file(c, i, job->fd, h, err);
+}
+
+int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
+                 struct err *err) {
+    struct crew_job job = {.run = flush_file, .ctx = c, .what = i, .fd = fd};
+    if (i->stamp.trusted || i->head.size < REFLINK_MIN_BYTES || !has_reflinks(c, s, fd))
+        return read_file(c, i, fd, NULL, err);
+    c->flushed = true;
+    if (c->step == CAPTURE_SETTLE) {
+        job.run = reflink_file;
+        i->reflink = ++c->n_reflinks;
+    }
+    return crew_give(c->crew, &job, err);
+}
+
+int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err) {
+    auto_fd int fd = open_reflink(c, i->reflink, O_RDONLY);
+    return fd < 0 ? err_set(err, -errno, "open a reflink") : read_file(c, i, fd, NULL, err);
+}

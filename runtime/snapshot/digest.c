@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/snapshot/digest.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+
+static const char digits[] = "0123456789abcdef";
+
+const char *snapstore_id_hex(const struct snapstore_id *id, char buf[static SNAPSTORE_HEX_MAX]) {
+    for (size_t i = 0; i < SNAPSTORE_ID_BYTES; i++) {
+        buf[2 * i] = digits[id->v[i] >> 4];
+        buf[2 * i + 1] = digits[id->v[i] & 15];
+    }
+    buf[SNAPSTORE_HEX_MAX - 1] = 0;
+    return buf;
+}
+
+static int value_of(char digit) {
+    return digit <= '9' ? digit - '0' : digit - 'a' + 10;
+}
+
+int snapstore_id_parse(const char *hex, struct snapstore_id *ret) {
+    if (strspn(hex, digits) != SNAPSTORE_HEX_MAX - 1 || hex[SNAPSTORE_HEX_MAX - 1]) return -EINVAL;
+    for (size_t i = 0; i < SNAPSTORE_ID_BYTES; i++)
+        ret->v[i] = (uint8_t) (value_of(hex[2 * i]) << 4 | value_of(hex[2 * i + 1]));
+    return 0;
+}
+
+int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret) {
+    return EVP_Digest(p, n, ret->v, NULL, EVP_sha256(), NULL) == 1 ? 0 : -ENOMEM;
+}
+
+int snapstore__check_sum(const char *data, size_t len) {
+    struct snapstore_id id;
+    if (len < sizeof id) return -EBADMSG;
+    int r = snapstore__digest(data, len - sizeof id, &id);
+    if (r < 0) return r;
+    return memcmp(&id, data + len - sizeof id, sizeof id) == 0 ? 0 : -EBADMSG;
+}
+
+int snapstore__add_sum(struct buf *b) {
+    struct snapstore_id id;
+    int r = snapstore__digest(b->data, b->len, &id);
+    return r < 0 ? r : buf_add(b, &id, sizeof id);
+}
+
+int printer_init(struct printer *p, const uint8_t key[static PRINT_KEY_BYTES]) {
+    p->ctx = EVP_CIPHER_CTX_new();
+    return p->ctx && EVP_EncryptInit_ex(p->ctx, EVP_aes_128_gcm(), NULL, key, NULL) == 1 ? 0
+                                                                                         : -ENOMEM;
+}
+
+void printer_fini(struct printer *p) {
+    EVP_CIPHER_CTX_free(p->ctx);
+    p->ctx = NULL;
+}
+
+int printer_print(struct printer *p, const void *data, size_t n, struct print *ret) {
+    static const uint8_t nonce[12]; /* always the same: equal chunks shall have equal prints */
+    int len;
+    bool ok = EVP_EncryptInit_ex(p->ctx, NULL, NULL, NULL, nonce) == 1 &&
+              EVP_EncryptUpdate(p->ctx, NULL, &len, data, (int) n) == 1 &&
+              EVP_EncryptFinal_ex(p->ctx, ret->v, &len) == 1 &&
+              EVP_CIPHER_CTX_ctrl(p->ctx, EVP_CTRL_GCM_GET_TAG, PRINT_BYTES, ret->v) == 1;
+    return ok ? 0 : -ENOMEM;
+}

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/snapshot/listing.h"
+
+#include <errno.h>
+#include <linux/limits.h>
+#include <sys/stat.h>
+
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h) {
+    buf_putc(b, (char) depth);
+    buf_add(b, name, strlen(name) + 1);
+    buf_add(b, h, sizeof *h);
+}
+
+void listing_put_xattr(struct buf *b, const char *name, const void *value, uint32_t len) {
+    buf_add(b, name, strlen(name) + 1);
+    buf_add(b, &len, sizeof len);
+    buf_add(b, value, len);
+}
+
+bool listing_is_name(const char *name) {
+    return *name && !str_eq(name, ".") && !str_eq(name, "..") && !strchr(name, '/');
+}
+
+bool listing_keeps_xattr(const char *name) {
+    static const char *const local[] = {"trusted.overlay.origin", "trusted.overlay.impure",
+                                        "trusted.overlay.nlink",  "trusted.overlay.upper",
+                                        "trusted.overlay.uuid",   "security.selinux"};
+    for (size_t i = 0; i < array_len(local); i++)
+        if (str_eq(name, local[i])) return false;
+    if (str_starts(name, "trusted.SGI_")) return false; /* XFS's own view of ACLs */
+    return str_starts(name, "user.") || str_starts(name, "trusted.") ||
+           str_starts(name, "security.") || str_starts(name, "system.posix_acl_");
+}
+
+const struct listing_piece *listing_pieces(const struct listing_head *h, size_t *ret_n) {
+    *ret_n = S_ISREG(h->mode) ? h->data_len / sizeof(struct listing_piece) : 0;
+    return (const struct listing_piece *) listing_data(h);
+}
+
+bool listing_next_xattr(const struct listing_head *h, size_t *at, struct listing_xattr *ret) {
+    const char *p = listing_xattrs(h) + *at;
+    size_t left = h->xattrs_len - *at;
+    size_t name = strnlen(p, left), before = name + 1 + sizeof ret->len;
+    if (name > XATTR_NAME_MAX || before > left) return false;
+    memcpy(&ret->len, p + name + 1, sizeof ret->len);
+    if (ret->len > XATTR_SIZE_MAX || ret->len > left - before) return false;
+    ret->name = p;
+    ret->value = p + before;
+    *at += before + ret->len;
+    return true;
+}
+
+bool listing_next_piece(const struct listing *l, struct listing_cursor *k) {
+    for (; k->entry < l->n; k->entry++, k->next = 0) {
+        const struct listing_head *h = l->entries[k->entry].head;
+        size_t n;
+        const struct listing_piece *p = listing_pieces(h, &n);
+        if (k->next == n) continue;
+        k->id = &p[k->next].id;
+        k->len = listing_piece_len(h->size, p[k->next++].place);
+        return true;
+    }
+    return false;
+}
+
+static bool xattrs_are_sound(const struct listing_head *h) {
+    size_t at = 0;
+    for (struct listing_xattr x; listing_next_xattr(h, &at, &x);)
+        if (!listing_keeps_xattr(x.name)) return false;
+    return at == h->xattrs_len && at <= LISTING_XATTRS_MAX;
+}
+
+static bool count_pieces(struct listing *l, const struct listing_head *h) {
+    size_t n;
+    const struct listing_piece *p = listing_pieces(h, &n);
+    if (h->size > INT64_MAX || h->data_len != n * sizeof *p) return false;
+    uint64_t places = (h->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
+    for (size_t i = 0; i < n; i++) {
+        if (p[i].place >= places || (i && p[i].place <= p[i - 1].place)) return false;
+        l->bytes += listing_piece_len(h->size, p[i].place);
+    }
+    l->pieces += n;
+    return true;
+}
+
+static bool is_linkable(const struct listing *l, uint64_t number) {
+    return number < l->n && l->entries[number].head->mode &&
+           !S_ISDIR(l->entries[number].head->mode);
+}
+
+static bool body_is_sound(struct listing *l, const struct listing_head *h) {
+    if (h->mode & ~(uint32_t) (S_IFMT | 07777) || h->mtime_ns > 999999999 || h->uid == UINT32_MAX ||
+        h->gid == UINT32_MAX || !xattrs_are_sound(h))
+        return false;
+    switch (h->mode & S_IFMT) {
+    case 0:
+        return !h->mode && !h->xattrs_len && !h->data_len && is_linkable(l, h->size);
+    case S_IFREG:
+        return count_pieces(l, h);
+    case S_IFLNK:
+        return h->data_len > 1 && h->data_len <= PATH_MAX &&
+               strnlen(listing_data(h), h->data_len) == h->data_len - 1;
+    case S_IFDIR:
+    case S_IFCHR:
+    case S_IFBLK:
+    case S_IFIFO:
+    case S_IFSOCK:
+        return !h->data_len;
+    default:
+        return false;
+    }
+}
+
+struct parser {
+    struct listing *l;
+    size_t at;
+    uint32_t room;
+    unsigned depth;                         /* of the last entry */
+    uint32_t last[SNAPSTORE_DEPTH_MAX + 2]; /* the way to it */
+};
+
+static bool is_in_place(const struct parser *p, unsigned depth, const struct listing_entry *e) {
+    const struct listing_entry *all = p->l->entries;
+    if (!p->l->n) return depth == 0 && str_eq(e->name, ".") && S_ISDIR(e->head->mode);
+    if (!depth || depth > p->depth + 1 || depth > SNAPSTORE_DEPTH_MAX) return false;
+    if (!listing_is_name(e->name)) return false;
+    return depth > p->depth ? S_ISDIR(all[p->last[p->depth]].head->mode)
+                            : strcmp(all[p->last[depth]].name, e->name) < 0;
+}
+
+static void end_from(struct parser *p, unsigned depth) {
+    for (unsigned d = depth; p->l->n && d <= p->depth; d++) p->l->entries[p->last[d]].end = p->l->n;
+}
+
+static int make_room(struct parser *p) {
+    if (p->l->n < p->room) return 0;
+    if (p->room == LISTING_ENTRIES_MAX) return -EBADMSG;
+    p->room = p->room ? 2 * p->room : 64;
+    struct listing_entry *more = mem_resize(p->l->entries, p->room, sizeof *more);
+    if (more) p->l->entries = more;
+    return more ? 0 : -ENOMEM;
+}
+
+static int parse_entry(struct parser *p) {
+    struct listing *l = p->l;
+    unsigned depth = (uint8_t) l->data[p->at++];
+    struct listing_entry e = {.name = l->data + p->at};
+    size_t left = l->len - p->at, name = strnlen(e.name, left), len = name + 1 + sizeof *e.head;
+    if (name > NAME_MAX || len > left) return -EBADMSG;
+    e.head = (const struct listing_head *) (e.name + name + 1);
+    len += (size_t) e.head->xattrs_len + e.head->data_len;
+    if (len > left || !is_in_place(p, depth, &e) || !body_is_sound(l, e.head)) return -EBADMSG;
+    int r = make_room(p);
+    if (r < 0) return r;
+    end_from(p, depth);
+    e.parent = depth ? p->last[depth - 1] : 0;
+    p->at += len;
+    p->depth = depth;
+    p->last[depth] = l->n;
+    l->entries[l->n++] = e;
+    return 0;
+}
+
+int listing_parse(char *data, size_t len, struct listing *ret, struct err *err) {
+    struct listing l = {.data = data, .len = len};
+    struct parser p = {.l = &l, .at = strlen(LISTING_MAGIC)};
+    int r = len > p.at && len <= LISTING_MAX && !memcmp(data, LISTING_MAGIC, p.at) ? 0 : -EBADMSG;
+    while (r == 0 && p.at < len) r = parse_entry(&p);
+    if (r < 0) {
+        err_set(err, r, "the list of files cannot be read at its entry %u", l.n + 1);
+        listing_fini(&l);
+        return r;
+    }
+    end_from(&p, 0);
+    *ret = l;
+    return 0;
+}
+
+void listing_fini(struct listing *l) {
+    mem_free(l->data);
+    mem_free(l->entries);
+    *l = (struct listing){0};
+}

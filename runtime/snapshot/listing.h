@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+/* runtime/snapshot/listing.h - a tree as bytes, and back.
+ *
+ * Format   LISTING_MAGIC, then an entry for the top and for all below it: a folder before what is in it, names in the order
+ *          of strcmp. Numbers are little-endian.
+ *              entry   depth:1 name NUL head xattrs data
+ *              xattrs  each: name NUL length:4 value
+ *              data    of a symlink: its target, NUL. Of a file: pieces, ascending; what has none is a hole
+ * Thread   [any]. Pure.
+ */
+#ifndef ORLOP_RUNTIME_SNAPSHOT_LISTING_H
+#define ORLOP_RUNTIME_SNAPSHOT_LISTING_H
+
+#include <assert.h>
+
+#include "runtime/base/buf.h"
+#include "runtime/snapshot/snapstore.h"
+
+#define LISTING_MAGIC "orlop tree 1\n"
+
+enum {
+    CHUNK_BYTES = 64 << 10,
+    LISTING_MAX = 512 << 20, /* about 800 GiB in one folder */
+    LISTING_ENTRIES_MAX = 4 << 20,
+    LISTING_XATTRS_MAX = 1 << 20, /* bytes of one entry */
+};
+
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "stored as they are in memory");
+
+struct __attribute__((packed)) listing_head {
+    uint32_t mode; /* with its type. 0: a hard link */
+    uint32_t uid, gid;
+    uint32_t mtime_ns;
+    int64_t mtime_s;
+    uint64_t size; /* of a device: its number. Of a hard link: which earlier entry it is */
+    uint32_t xattrs_len, data_len;
+};
+
+struct __attribute__((packed)) listing_piece {
+    uint64_t place; /* in chunks */
+    struct snapstore_id id;
+};
+
+struct listing_entry {
+    const char *name; /* the top's is "." */
+    const struct listing_head *head;
+    uint32_t parent;
+    uint32_t end; /* the first entry that is not this one or below it */
+};
+
+struct listing {
+    char *data;
+    size_t len;
+    struct listing_entry *entries;
+    uint32_t n;
+    uint64_t pieces, bytes; /* of all files */
+};
+
+/* TAKES DATA, also when it fails. What passes names nothing outside of its top. -EBADMSG. */
+must_use int listing_parse(char *data, size_t len, struct listing *ret, struct err *err);
+void listing_fini(struct listing *l);
+#define auto_listing __attribute__((cleanup(listing_fini)))
+
+/* What is to follow is the caller's to add. */
+void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h);
+void listing_put_xattr(struct buf *b, const char *name, const void *value, uint32_t len);
+bool listing_is_name(const char *name);
+/* False for those that only mean something on the file system or the machine that has them. */
+bool listing_keeps_xattr(const char *name);
+
+static inline const char *listing_xattrs(const struct listing_head *h) {
+    return (const char *) (h + 1);
+}
+static inline const char *listing_data(const struct listing_head *h) {
+    return listing_xattrs(h) + h->xattrs_len;
+}
+const struct listing_piece *listing_pieces(const struct listing_head *h, size_t *ret_n);
+static inline uint32_t listing_piece_len(uint64_t size, uint64_t place) {
+    uint64_t left = size - place * CHUNK_BYTES;
+    return left < CHUNK_BYTES ? (uint32_t) left : CHUNK_BYTES;
+}
+
+struct listing_xattr {
+    const char *name, *value;
+    uint32_t len;
+};
+/* for (size_t at = 0; listing_next_xattr(h, &at, &x);) */
+bool listing_next_xattr(const struct listing_head *h, size_t *at, struct listing_xattr *ret);
+
+/* All pieces of all files: for (struct listing_cursor k = {0}; listing_next_piece(l, &k);) */
+struct listing_cursor {
+    const struct snapstore_id *id;
+    uint32_t len;
+    uint32_t entry;
+    size_t next;
+};
+bool listing_next_piece(const struct listing *l, struct listing_cursor *k);
+
+#endif

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/snapshot/pack.h"
+
+#include <errno.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/snapshot/chunks.h"
+
+static int read_fd(void *ctx, void *data, size_t n, struct err *err) {
+    ssize_t got = fd_read_full(*(int *) ctx, data, n);
+    if (got < 0) return err_set(err, (int) got, "read the snapshot");
+    return (size_t) got < n ? err_say(err, -ENODATA, "the snapshot ends too early") : 0;
+}
+
+static int write_fd(void *ctx, const void *data, size_t n, struct err *err) {
+    int r = fd_write_all(*(int *) ctx, data, n);
+    return r < 0 ? err_set(err, r, "send the snapshot") : 0;
+}
+
+struct snapstore_pipe snapstore_pipe_of(int *fd) {
+    return (struct snapstore_pipe){.read = read_fd, .write = write_fd, .ctx = fd};
+}
+
+struct packer {
+    const struct snapstore_pack *pack;
+    const struct snapstore_pipe *pipe;
+    struct shelf shelf;
+    struct chunks *chunks;
+    struct hand hand;
+    uint64_t lacking_bytes;
+    struct err *err;
+};
+
+static int packer_init(struct packer *p, const struct snapstore *s, const struct snapstore_pack *k,
+                       enum shelf_use use, struct err *err) {
+    *p = (struct packer){
+        .pack = k, .pipe = &k->pipe, .shelf = SHELF_CLOSED, .hand.fd = -1, .err = err};
+    int r = shelf_open(&p->shelf, s, use, err);
+    if (r == 0) r = chunks_open(&p->shelf, &p->chunks, err);
+    if (r == 0 && hand_init(&p->hand, &p->shelf) < 0) r = err_set(err, -ENOMEM, "open the store");
+    return r;
+}
+
+static void packer_fini(struct packer *p) {
+    hand_fini(&p->hand);
+    chunks_free(p->chunks);
+    shelf_close(&p->shelf);
+}
+
+static size_t bits_len(const struct listing *l) {
+    return l->pieces / 8 + 1;
+}
+
+static bool has_bit(const uint8_t *bits, size_t i) {
+    return bits[i / 8] >> i % 8 & 1;
+}
+
+/* ---- send ---- */
+
+/* WANTED is NULL without a dialogue. */
+static int send_chunks(struct packer *p, const struct listing *l, const uint8_t *wanted) {
+    size_t i = 0;
+    for (struct listing_cursor k = {0}; listing_next_piece(l, &k); i++) {
+        uint32_t number = chunks_find(p->chunks, k.id, k.len);
+        if (wanted ? !has_bit(wanted, i) : number != CHUNK_NONE && p->chunks->all[number].used)
+            continue;
+        int r = shelf_go_on(&p->shelf, p->err);
+        if (r == 0) r = chunks_read(p->chunks, &p->hand, number, p->err);
+        if (r == 0) r = p->pipe->write(p->pipe->ctx, p->hand.data, k.len, p->err);
+        if (r < 0) return r;
+        p->chunks->all[number].used = true;
+    }
+    return 0;
+}
+
+static int send_tree(struct packer *p, const struct snapstore_id *id) {
+    auto_listing struct listing l = {0};
+    int r = shelf_read_tree(&p->shelf, id, &l, p->err);
+    const uint64_t len = l.len;
+    if (r == 0) r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
+    if (r == 0) r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
+    if (r < 0) return r;
+    if (!p->pack->dialogue) return send_chunks(p, &l, NULL);
+    auto_free uint8_t *wanted = mem_alloc(bits_len(&l));
+    if (!wanted) return err_set(p->err, -ENOMEM, "send the snapshot");
+    r = p->pipe->read(p->pipe->ctx, wanted, bits_len(&l), p->err);
+    return r < 0 ? r : send_chunks(p, &l, wanted);
+}
+
+int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p, struct err *err) {
+    struct packer packer;
+    int r = packer_init(&packer, s, p, SHELF_READ, err);
+    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = send_tree(&packer, &p->trees[i]);
+    packer_fini(&packer);
+    return r;
+}
+
+/* ---- receive ---- */
+
+static int check_digest(const struct packer *p, const void *data, size_t len,
+                        const struct snapstore_id *id) {
+    struct snapstore_id found;
+    int r = snapstore__digest(data, len, &found);
+    if (r < 0) return err_set(p->err, r, "check the snapshot");
+    if (snapstore_id_eq(&found, id)) return 0;
+    return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged on its way");
+}
+
+/* Memory grows with what has come, not with what is announced. */
+static int receive_listing(struct packer *p, const struct snapstore_id *id, struct listing *ret) {
+    uint64_t len = 0;
+    struct buf b;
+    buf_init(&b, LISTING_MAX);
+    int r = p->pipe->read(p->pipe->ctx, &len, sizeof len, p->err);
+    if (r == 0 && (!len || len > LISTING_MAX))
+        r = err_say(p->err, -EBADMSG, "the snapshot was changed or damaged on its way");
+    while (r == 0 && b.len < len) {
+        uint32_t n = listing_piece_len(len - b.len, 0);
+        r = p->pipe->read(p->pipe->ctx, p->hand.data, n, p->err);
+        if (r == 0 && buf_add(&b, p->hand.data, n) < 0)
+            r = err_set(p->err, buf_error(&b), "receive the snapshot");
+    }
+    if (r == 0) r = check_digest(p, b.data, b.len, id);
+    if (r == 0) r = listing_parse(buf_take(&b), len, ret, p->err);
+    buf_fini(&b);
+    return r;
+}
+
+/* Which pieces will come. */
+static int choose(struct packer *p, const struct listing *l, uint8_t *coming) {
+    uint64_t lacking = 0;
+    size_t i = 0;
+    for (struct listing_cursor k = {0}; listing_next_piece(l, &k); i++) {
+        uint32_t number = chunks_find(p->chunks, k.id, k.len);
+        bool lacks = number == CHUNK_NONE;
+        int r = lacks ? chunks_expect(p->chunks, k.id, k.len, &number, p->err) : 0;
+        if (r < 0) return r;
+        if (lacks) lacking += k.len;
+        if (p->pack->dialogue ? lacks : !p->chunks->all[number].used)
+            coming[i / 8] |= (uint8_t) (1 << i % 8);
+        p->chunks->all[number].used = true;
+    }
+    p->lacking_bytes += lacking;
+    return shelf_fits(&p->shelf, p->shelf.top, lacking + l->len, p->err);
+}
+
+static int receive_chunks(struct packer *p, const struct listing *l) {
+    auto_free uint8_t *coming = mem_zalloc(bits_len(l));
+    int r = coming ? choose(p, l, coming) : err_set(p->err, -ENOMEM, "receive the snapshot");
+    if (r == 0 && p->pack->dialogue) r = p->pipe->write(p->pipe->ctx, coming, bits_len(l), p->err);
+    size_t i = 0;
+    for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(l, &k); i++) {
+        if (!has_bit(coming, i)) continue;
+        uint32_t number = chunks_find(p->chunks, k.id, k.len);
+        r = shelf_go_on(&p->shelf, p->err);
+        if (r == 0) r = p->pipe->read(p->pipe->ctx, p->hand.data, k.len, p->err);
+        if (r == 0) r = check_digest(p, p->hand.data, k.len, k.id);
+        if (r == 0 && number >= p->chunks->first_new)
+            r = chunks_fill(p->chunks, &p->hand, number, p->err);
+    }
+    return r;
+}
+
+/* Tree by tree, so that only one listing is in memory, and what has come need not come again. */
+static int receive_tree(struct packer *p, const struct snapstore_id *id) {
+    auto_listing struct listing l = {0};
+    int r = receive_listing(p, id, &l);
+    if (r == 0) r = receive_chunks(p, &l);
+    if (r == 0) r = chunks_commit(p->chunks, p->err);
+    return r < 0 ? r : shelf_put_tree(&p->shelf, id, l.data, l.len, p->err);
+}
+
+int snapstore_receive(const struct snapstore *s, const struct snapstore_pack *p,
+                      uint64_t *ret_bytes, struct err *err) {
+    struct packer packer;
+    int r = packer_init(&packer, s, p, SHELF_WRITE, err);
+    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = receive_tree(&packer, &p->trees[i]);
+    if (r == 0) *ret_bytes = packer.lacking_bytes;
+    packer_fini(&packer);
+    return r;
+}

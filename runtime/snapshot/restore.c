@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A folder becomes a tree, in three walks: names and bytes; owners, modes and times; sync. A restore into an empty folder is
+ * the difference from nothing. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/sys.h"
+#include "runtime/snapshot/capture.h"
+#include "runtime/snapshot/restore_attrs.h"
+
+enum {
+    PIECES_A_JOB = 64,
+    SYNC_EACH_MAX = 256, /* more are synced with all of their file system */
+};
+
+struct restore {
+    struct shelf shelf;
+    struct chunks *chunks;
+    struct crew *crew;
+    struct listing to, from;
+    bool *touched; /* for each entry of TO */
+    size_t n_touched;
+    int top;
+    struct err *err;
+};
+
+static int fail_on(const struct restore *t, int code, const char *name) {
+    char shown[NAME_MAX + 1];
+    snprintf(shown, sizeof shown, "%s", name);
+    str_make_printable(shown, "");
+    return err_set(t->err, code, "restore \"%.100s\"", shown);
+}
+
+static void touch(struct restore *t, uint32_t entry) {
+    t->n_touched += !t->touched[entry];
+    t->touched[entry] = true;
+}
+
+static int open_below(int dir, const char *name, int flags) {
+    return sys_openat2(dir, name, (unsigned) flags | O_CLOEXEC, flags & O_CREAT ? 0600 : 0,
+                       RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
+}
+
+/* ---- bytes ---- */
+
+static int write_pieces(const struct crew_job *job, struct hand *h, struct err *err) {
+    const struct restore *t = job->ctx;
+    const struct listing_head *head = ((const struct listing_entry *) job->what)->head;
+    size_t n;
+    const struct listing_piece *p = listing_pieces(head, &n);
+    for (size_t k = job->from; k < job->to; k++) {
+        uint32_t len = listing_piece_len(head->size, p[k].place);
+        int r = chunks_read(t->chunks, h, chunks_find(t->chunks, &p[k].id, len), err);
+        if (r < 0) return r;
+        r = shelf_pwrite(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
+        if (r < 0) return err_set(err, r, "restore a file");
+    }
+    if (job->to - job->from < PIECES_A_JOB) return 0;
+    /* A head start; the sync hears of failures. */
+    (void) sync_file_range(job->fd, (off_t) (p[job->from].place * CHUNK_BYTES),
+                           (off_t) PIECES_A_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
+    return shelf_fits(&t->shelf, job->fd, 0, err);
+}
+
+static int punch(int fd, uint64_t place) {
+    return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t) (place * CHUNK_BYTES),
+                     CHUNK_BYTES) < 0
+               ? -errno
+               : 0;
+}
+
+/* Gives the crew each run of pieces that OLD, which may be NULL, has not. */
+static int fill_file(struct restore *t, int fd, struct listing_entry *e,
+                     const struct listing_head *old) {
+    size_t n, n_old = 0, o = 0;
+    const struct listing_piece *p = listing_pieces(e->head, &n);
+    const struct listing_piece *was = old ? listing_pieces(old, &n_old) : NULL;
+    struct crew_job job = {.run = write_pieces, .ctx = t, .what = e, .fd = fd};
+    if (ftruncate(fd, (off_t) e->head->size) < 0) return fail_on(t, -errno, e->name);
+    for (size_t k = 0; k <= n; k++) {
+        uint64_t place = k < n ? p[k].place : (e->head->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
+        int r = 0;
+        while (r == 0 && o < n_old && was[o].place < place) r = punch(fd, was[o++].place);
+        if (r < 0) return fail_on(t, r, e->name);
+        bool there = k < n && o < n_old && was[o].place == place;
+        bool skip = k == n || (there && snapstore_id_eq(&was[o].id, &p[k].id));
+        o += there;
+        job.to = k + !skip;
+        if (!skip && job.to - job.from < PIECES_A_JOB) continue;
+        if (job.to > job.from && (r = crew_give(t->crew, &job, t->err)) < 0) return r;
+        job.from = k + 1;
+    }
+    return 0;
+}
+
+/* ---- names ---- */
+
+static int open_folder_at(const struct restore *t, uint32_t entry) {
+    if (!entry) return open_below(t->top, ".", O_PATH | O_DIRECTORY);
+    auto_fd int above = open_folder_at(t, t->to.entries[entry].parent);
+    return above < 0 ? above : open_below(above, t->to.entries[entry].name, O_PATH | O_DIRECTORY);
+}
+
+static int make_link(const struct restore *t, int dir, const struct listing_entry *e) {
+    const struct listing_entry *first = &t->to.entries[e->head->size];
+    auto_fd int there = open_folder_at(t, first->parent);
+    if (there < 0) return there;
+    return linkat(there, first->name, dir, e->name, 0) < 0 ? -errno : 0;
+}
+
+static int make_special(const struct restore *t, int dir, const struct listing_entry *e) {
+    mode_t type = e->head->mode & S_IFMT;
+    if (!type) return make_link(t, dir, e);
+    if (type == S_IFLNK) return symlinkat(listing_data(e->head), dir, e->name) < 0 ? -errno : 0;
+    return mknodat(dir, e->name, type, e->head->size) < 0 ? -errno : 0;
+}
+
+static bool is_same(const struct listing_head *a, const struct listing_head *b) {
+    return !memcmp(a, b, sizeof *a) && !memcmp(a + 1, b + 1, (size_t) a->xattrs_len + a->data_len);
+}
+
+/* Hard links are always made anew: so a file that stays has no name that it should not have. */
+static bool can_stay(const struct listing_head *old, const struct listing_head *new) {
+    if (S_ISDIR(old->mode) || S_ISREG(old->mode))
+        return (old->mode & S_IFMT) == (new->mode &S_IFMT);
+    return old->mode && is_same(old, new);
+}
+
+static int bring_folder(struct restore *t, int dir, uint32_t entry,
+                        const struct listing_entry *old);
+
+/* OLD: what is there and stays, or NULL. */
+static int bring(struct restore *t, int dir, uint32_t entry, const struct listing_entry *old) {
+    struct listing_entry *e = &t->to.entries[entry];
+    bool same = old && is_same(old->head, e->head);
+    if (!same && e->head->mode) touch(t, entry);
+    if (!old) touch(t, e->parent);
+    if (S_ISDIR(e->head->mode)) {
+        if (!old && mkdirat(dir, e->name, 0700) < 0) return fail_on(t, -errno, e->name);
+        auto_fd int below = open_below(dir, e->name, O_PATH | O_DIRECTORY);
+        return below < 0 ? fail_on(t, below, e->name) : bring_folder(t, below, entry, old);
+    }
+    if (same) return 0;
+    if (S_ISREG(e->head->mode)) {
+        auto_fd int fd = open_below(dir, e->name, O_WRONLY | (old ? O_NONBLOCK : O_CREAT | O_EXCL));
+        return fd < 0 ? fail_on(t, fd, e->name) : fill_file(t, fd, e, old ? old->head : NULL);
+    }
+    int r = make_special(t, dir, e);
+    return r < 0 ? fail_on(t, r, e->name) : 0;
+}
+
+static int bring_folder(struct restore *t, int dir, uint32_t entry,
+                        const struct listing_entry *old) {
+    const struct listing_entry *to = t->to.entries, *from = t->from.entries;
+    uint32_t b = entry + 1, a = old ? (uint32_t) (old - from) + 1 : 0, a_end = old ? old->end : 0;
+    int r = 0;
+    while (r == 0 && (a < a_end || b < to[entry].end)) {
+        int order = a == a_end ? 1 : -1;
+        if (a < a_end && b < to[entry].end) order = strcmp(from[a].name, to[b].name);
+        if (order < 0 || (order == 0 && !can_stay(from[a].head, to[b].head))) {
+            touch(t, entry);
+            r = fd_remove_tree(dir, from[a].name);
+            if (r < 0) return fail_on(t, r, from[a].name);
+        } else {
+            r = bring(t, dir, b, order == 0 ? &from[a] : NULL);
+            b = to[b].end;
+        }
+        if (order <= 0) a = from[a].end;
+        if (r == 0) r = shelf_go_on(&t->shelf, t->err);
+    }
+    return r;
+}
+
+/* ---- the rest ---- */
+
+static int sync_entry(int dir, const struct listing_entry *e) {
+    if (!S_ISDIR(e->head->mode) && !S_ISREG(e->head->mode)) return 0; /* goes with its folder */
+    auto_fd int fd = open_below(dir, e->name, O_RDONLY | O_NONBLOCK);
+    if (fd < 0) return fd;
+    return fsync(fd) < 0 ? -errno : 0;
+}
+
+/* ENTRY, which is in DIR, after all below it. */
+static int each_touched(const struct restore *t, int dir, uint32_t entry,
+                        int (*act)(int dir, const struct listing_entry *e)) {
+    const struct listing_entry *e = &t->to.entries[entry];
+    auto_fd int below = e->end > entry + 1 ? open_below(dir, e->name, O_PATH | O_DIRECTORY) : -1;
+    int r = shelf_go_on(&t->shelf, t->err);
+    for (uint32_t k = entry + 1; r == 0 && k < e->end; k = t->to.entries[k].end)
+        r = below < 0 ? fail_on(t, below, e->name) : each_touched(t, below, k, act);
+    if (r < 0 || !t->touched[entry]) return r;
+    r = act(dir, e);
+    return r < 0 ? fail_on(t, r, e->name) : 0;
+}
+
+static int check_empty(const struct restore *t) {
+    struct strv names = {0};
+    int r = shelf_names(t->top, 0, &names);
+    strv_fini(&names);
+    return r < 0 ? err_set(t->err, r == -EFBIG ? -ENOTEMPTY : r, "restore into a folder") : 0;
+}
+
+static int prepare(struct restore *t, const struct snapstore *s,
+                   const struct snapstore_restore *what) {
+    int r = shelf_open(&t->shelf, s, SHELF_READ, t->err);
+    if (r == 0) r = shelf_read_tree(&t->shelf, &what->tree, &t->to, t->err);
+    if (r == 0)
+        r = what->from ? shelf_read_tree(&t->shelf, what->from, &t->from, t->err) : check_empty(t);
+    if (r == 0 && t->to.bytes > t->from.bytes)
+        r = shelf_fits(&t->shelf, t->top, t->to.bytes - t->from.bytes, t->err);
+    if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
+    if (r == 0) r = crew_new(&t->shelf, what->obey_quotas, &t->crew, t->err);
+    if (r < 0) return r;
+    t->touched = mem_array(t->to.n, sizeof *t->touched);
+    return t->touched ? 0 : err_set(t->err, -ENOMEM, "restore a folder");
+}
+
+static int write_all(struct restore *t) {
+    touch(t, 0);
+    int r = bring_folder(t, t->top, 0, t->from.entries);
+    if (r == 0) r = crew_wait(t->crew, t->err);
+    if (r == 0) r = each_touched(t, t->top, 0, restore_attrs);
+    if (r < 0) return r;
+    if (t->n_touched <= SYNC_EACH_MAX) return each_touched(t, t->top, 0, sync_entry);
+    return syncfs(t->top) < 0 ? err_set(t->err, -errno, "sync what was restored") : 0;
+}
+
+int snapstore_restore(const struct snapstore *s, const struct snapstore_restore *what, int folder,
+                      struct err *err) {
+    auto_fd int top = open_below(folder, ".", O_RDONLY | O_DIRECTORY);
+    if (top < 0) return err_set(err, top, "restore into a folder");
+    struct restore t = {.shelf = SHELF_CLOSED, .top = top, .err = err};
+    int r = prepare(&t, s, what);
+    if (what->obey_quotas) sys_obey_quotas(true);
+    if (r == 0) r = write_all(&t);
+    if (what->obey_quotas) sys_obey_quotas(false);
+    if (r == 0) known_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
+    crew_free(t.crew);
+    chunks_free(t.chunks);
+    listing_fini(&t.to);
+    listing_fini(&t.from);
+    mem_free(t.touched);
+    shelf_close(&t.shelf);
+    return r;
+}

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+/* One pass over a folder that others may be changing, and may have laid out to mislead us: each name is opened by itself
+ * with O_PATH, and what counts is what was opened. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/limits.h>
+#include <stdio.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "runtime/base/clock.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/reopen.h"
+#include "runtime/base/sys.h"
+#include "runtime/snapshot/capture.h"
+
+enum { KEY_MAX = 40, QUIET_MS = 1000 };
+
+struct scan {
+    struct snapstore_capture *capture;
+    struct source *source;
+    char *names, *value; /* XATTR_LIST_MAX, XATTR_SIZE_MAX */
+    struct err *err;
+};
+
+static const char *key_of(uint64_t dev, uint64_t ino, char buf[static KEY_MAX]) {
+    snprintf(buf, KEY_MAX, "%llx:%llx", (unsigned long long) dev, (unsigned long long) ino);
+    return buf;
+}
+
+struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino) {
+    char key[KEY_MAX];
+    struct inode *i = map_get(&s->inodes, key_of(dev, ino, key));
+    if (i) return i;
+    i = mem_zalloc(sizeof *i);
+    if (!i || map_set(&s->inodes, key, i) < 0) {
+        mem_free(i);
+        return NULL;
+    }
+    i->stamp = (struct stamp){.dev = dev, .ino = ino};
+    return i;
+}
+
+static void forget_names(struct source *s) {
+    while (s->n_found) mem_free(s->found[--s->n_found].name);
+    s->bytes = s->listed_bytes = 0;
+}
+
+void scan_forget(struct source *s) {
+    void *value;
+    forget_names(s);
+    for (size_t at = 0; map_next(&s->inodes, &at, NULL, &value);) {
+        struct inode *i = value;
+        content_forget(i);
+        mem_free(i->extra);
+        mem_free(i);
+    }
+    map_fini(&s->inodes);
+    mem_free(steal_ptr(&s->found));
+}
+
+static int fail_at(const struct scan *w, int code, const char *name) {
+    char shown[NAME_MAX + 1];
+    snprintf(shown, sizeof shown, "%s", name);
+    str_make_printable(shown, "");
+    return err_set(w->err, code, "read \"%.100s\"", shown);
+}
+
+static int too_much(const struct scan *w) {
+    return err_say(w->err, -EFBIG, "a folder has more than a snapshot takes: %d files, or 800 GiB",
+                   LISTING_ENTRIES_MAX);
+}
+
+static uint64_t bytes_in(const struct stat *st) {
+    uint64_t on_disk = (uint64_t) st->st_blocks * 512, size = (uint64_t) st->st_size;
+    if (!S_ISREG(st->st_mode)) return 0;
+    return on_disk < size ? on_disk : size;
+}
+
+/* ST is NULL for a further name of an inode. */
+static int add_name(struct scan *w, const char *name, unsigned depth, struct inode *i,
+                    const struct stat *st) {
+    struct source *s = w->source;
+    s->listed_bytes += strlen(name) + 2 + sizeof i->head;
+    if (st) {
+        s->bytes += bytes_in(st);
+        s->listed_bytes += i->head.xattrs_len + i->head.data_len +
+                           bytes_in(st) / CHUNK_BYTES * sizeof(struct listing_piece);
+        i->pass = w->capture->pass;
+        i->entry = s->n_found;
+    }
+    if (s->n_found == LISTING_ENTRIES_MAX || s->listed_bytes > LISTING_MAX) return too_much(w);
+    if (s->n_found == s->room) {
+        struct found *more = mem_resize(s->found, 2 * (size_t) s->room + 64, sizeof *more);
+        if (!more) return fail_at(w, -ENOMEM, name);
+        s->found = more;
+        s->room = 2 * s->room + 64;
+    }
+    char *own = mem_strdup(name);
+    if (!own) return fail_at(w, -ENOMEM, name);
+    s->found[s->n_found++] = (struct found){.name = own, .inode = i, .depth = depth};
+    return 0;
+}
+
+static int read_xattrs(const struct scan *w, int fd, struct buf *b) {
+    char path[40];
+    struct strv names = {0};
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fd); /* flistxattr refuses O_PATH */
+    ssize_t len = listxattr(path, NULL, 0);
+    if (len > 0) len = listxattr(path, w->names, XATTR_LIST_MAX);
+    int r = len < 0 && errno != EOPNOTSUPP ? -errno : 0;
+    for (ssize_t at = 0; r == 0 && at < len; at += (ssize_t) strlen(w->names + at) + 1)
+        if (listing_keeps_xattr(w->names + at)) r = strv_add(&names, w->names + at);
+    strv_sort(&names);
+    for (size_t k = 0; r == 0 && k < names.n; k++) {
+        len = getxattr(path, names.v[k], w->value, XATTR_SIZE_MAX);
+        if (len >= 0)
+            listing_put_xattr(b, names.v[k], w->value, (uint32_t) len);
+        else if (errno != ENODATA)
+            r = -errno;
+    }
+    strv_fini(&names);
+    return r < 0 ? r : buf_error(b);
+}
+
+static int read_target(const struct scan *w, int fd, struct buf *b) {
+    ssize_t len = readlinkat(fd, "", w->value, PATH_MAX - 1);
+    if (len < 0) return -errno;
+    w->value[len] = 0;
+    return buf_add(b, w->value, (size_t) len + 1);
+}
+
+static int read_extra(const struct scan *w, struct inode *i, int fd) {
+    struct buf b;
+    buf_init(&b, LISTING_XATTRS_MAX);
+    int r = read_xattrs(w, fd, &b);
+    i->head.xattrs_len = (uint32_t) b.len;
+    if (r == 0 && S_ISLNK(i->head.mode)) r = read_target(w, fd, &b);
+    i->head.data_len = (uint32_t) b.len - i->head.xattrs_len;
+    mem_free(i->extra);
+    i->extra = b.len ? mem_dup(b.data, b.len) : NULL;
+    if (r == 0 && b.len && !i->extra) r = -ENOMEM;
+    buf_fini(&b);
+    return r;
+}
+
+/* A change within the clock's tick leaves ctime as it is, and a write stamps the file before its bytes arrive. */
+static bool is_quiet(const struct scan *w, const struct stat *st) {
+    int64_t quiet_ms = w->capture->shelf.options.quiet_ms;
+    if (!quiet_ms) quiet_ms = QUIET_MS;
+    if (!st->st_ctim.tv_nsec) quiet_ms += 1000; /* it may count in seconds */
+    int64_t until_ms = clock__ns(CLOCK_REALTIME_COARSE) / 1000000 - quiet_ms;
+    if (st->st_ctim.tv_sec != until_ms / 1000) return st->st_ctim.tv_sec < until_ms / 1000;
+    return st->st_ctim.tv_nsec / 1000000 < until_ms % 1000;
+}
+
+static struct listing_head head_of(const struct stat *st) {
+    struct listing_head h = {.mode = st->st_mode,
+                             .uid = st->st_uid,
+                             .gid = st->st_gid,
+                             .mtime_s = st->st_mtim.tv_sec,
+                             .mtime_ns = (uint32_t) st->st_mtim.tv_nsec};
+    if (S_ISREG(st->st_mode)) h.size = (uint64_t) st->st_size;
+    if (S_ISCHR(st->st_mode) || S_ISBLK(st->st_mode)) h.size = st->st_rdev;
+    return h;
+}
+
+static bool is_unchanged(const struct inode *i, const struct stat *st) {
+    const struct listing_head now = head_of(st);
+    return i->stamp.trusted && i->stamp.ctime_s == st->st_ctim.tv_sec &&
+           i->stamp.ctime_ns == st->st_ctim.tv_nsec &&
+           !memcmp(&now, &i->head, offsetof(struct listing_head, xattrs_len));
+}
+
+static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st, const char *name) {
+    struct snapstore_capture *c = w->capture;
+    if (c->step == CAPTURE_BEGIN) return 0;
+    content_forget(i);
+    i->head = head_of(st);
+    i->stamp.ctime_s = st->st_ctim.tv_sec;
+    i->stamp.ctime_ns = st->st_ctim.tv_nsec;
+    i->stamp.trusted = c->step == CAPTURE_WARM && w->source->honest_times &&
+                       !S_ISDIR(st->st_mode) && is_quiet(w, st);
+    int r = read_extra(w, i, fd);
+    if (r < 0) return fail_at(w, r, name);
+    if (!S_ISREG(st->st_mode) || !st->st_size) return 0;
+    auto_fd int file = reopen_to_read(fd);
+    if (file >= 0) return content_take(c, w->source, i, file, w->err);
+    i->stamp.trusted = false;
+    return file == -EWOULDBLOCK && c->step == CAPTURE_WARM ? 0
+                                                           : fail_at(w, file, name); /* a lease */
+}
+
+static int scan_name(struct scan *w, int dir, const char *name, unsigned depth);
+
+static int scan_folder(struct scan *w, int dir, const char *name, unsigned depth) {
+    struct strv names = {0};
+    if (!depth && w->source->only) return scan_name(w, dir, w->source->only, 1);
+    int r = shelf_names(dir, LISTING_ENTRIES_MAX, &names);
+    if (r == -ENOENT) r = 0; /* it was removed meanwhile */
+    if (r < 0) r = r == -EFBIG ? too_much(w) : fail_at(w, r, name);
+    /* Counted while we are below them, which bounds the names of all levels together. */
+    w->source->listed_bytes += names.n * sizeof(struct listing_head);
+    for (size_t k = 0; r == 0 && k < names.n; k++) {
+        w->source->listed_bytes -= sizeof(struct listing_head);
+        r = scan_name(w, dir, names.v[k], depth + 1);
+    }
+    strv_fini(&names);
+    return r;
+}
+
+static int scan_opened(struct scan *w, int fd, const char *name, unsigned depth) {
+    struct stat st;
+    if (fstat(fd, &st) < 0) return fail_at(w, -errno, name);
+    struct inode *i = scan_inode(w->source, st.st_dev, st.st_ino);
+    if (!i) return fail_at(w, -ENOMEM, name);
+    if (i->pass == w->capture->pass) /* a folder only if it was renamed under our eyes */
+        return S_ISDIR(i->head.mode) || S_ISDIR(st.st_mode) ? 0 : add_name(w, name, depth, i, NULL);
+    int r = learn(w, i, fd, &st, name);
+    if (r == 0) r = add_name(w, name, depth, i, &st);
+    return r == 0 && S_ISDIR(st.st_mode) ? scan_folder(w, fd, name, depth) : r;
+}
+
+static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) {
+    struct stat st;
+    char key[KEY_MAX];
+    int r = shelf_go_on(&w->capture->shelf, w->err);
+    if (r < 0) return r;
+    if (depth > SNAPSTORE_DEPTH_MAX)
+        return err_say(w->err, -ELOOP, "folders are more than %d deep", SNAPSTORE_DEPTH_MAX);
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) == 0) {
+        struct inode *i = map_get(&w->source->inodes, key_of(st.st_dev, st.st_ino, key));
+        if (i && is_unchanged(i, &st))
+            return add_name(w, name, depth, i, i->pass == w->capture->pass ? NULL : &st);
+    }
+    auto_fd int fd = sys_openat2(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0,
+                                 RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
+    if (fd == -ENOENT || fd == -EXDEV) return 0;
+    return fd < 0 ? fail_at(w, fd, name) : scan_opened(w, fd, name, depth);
+}
+
+int scan_source(struct snapstore_capture *c, struct source *s, struct err *err) {
+    auto_free char *space = mem_alloc(XATTR_LIST_MAX + XATTR_SIZE_MAX);
+    if (!space) return err_set(err, -ENOMEM, "read a folder");
+    struct scan w = {
+        .capture = c, .source = s, .names = space, .value = space + XATTR_LIST_MAX, .err = err};
+    forget_names(s);
+    return scan_opened(&w, s->folder, ".", 0);
+}

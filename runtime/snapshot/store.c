@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/snapshot/store.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+int shelf_go_on(const struct shelf *s, struct err *err) {
+    bool cancelled = s->options.cancel && atomic_load(s->options.cancel);
+    return cancelled ? err_say(err, -ECANCELED, "it was cancelled") : 0;
+}
+
+int shelf_fits(const struct shelf *s, int fd, uint64_t bytes, struct err *err) {
+    struct statvfs v;
+    if (fstatvfs(fd, &v) < 0) return err_set(err, -errno, "ask how full the disk is");
+    uint64_t free_bytes = (uint64_t) v.f_bavail * v.f_frsize, keep = s->options.keep_free_bytes;
+    if (free_bytes >= keep && free_bytes - keep >= bytes) return 0;
+    return err_say(
+        err, -ENOSPC,
+        "the disk is too full: %llu MiB are needed, %llu are free, and %llu must stay so",
+        (unsigned long long) (bytes >> 20) + 1, (unsigned long long) free_bytes >> 20,
+        (unsigned long long) keep >> 20);
+}
+
+int shelf_new_name(char ret[static SHELF_NAME_MAX]) {
+    unsigned long long v[2];
+    if (getrandom(v, sizeof v, 0) < 0) return -errno;
+    snprintf(ret, SHELF_NAME_MAX, "%016llx%016llx", v[0], v[1]);
+    return 0;
+}
+
+int shelf_names(int dir, size_t max, struct strv *ret) {
+    DIR *d = fd_entries(dir);
+    if (!d) return -errno;
+    int r = 0;
+    while (r == 0) {
+        errno = 0;
+        const struct dirent *e = readdir(d);
+        if (!e) {
+            r = -errno;
+            break;
+        }
+        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
+            r = ret->n < max ? strv_add(ret, e->d_name) : -EFBIG;
+    }
+    closedir(d);
+    strv_sort(ret);
+    return r;
+}
+
+ssize_t shelf_pread(int fd, void *data, size_t len, uint64_t at) {
+    size_t done = 0;
+    while (done < len) {
+        ssize_t n = pread(fd, (char *) data + done, len - done, (off_t) (at + done));
+        if (n == 0) break;
+        if (n < 0 && errno != EINTR) return -errno;
+        if (n > 0) done += (size_t) n;
+    }
+    return (ssize_t) done;
+}
+
+int shelf_pwrite(int fd, const void *data, size_t len, uint64_t at) {
+    for (size_t done = 0; done < len;) {
+        ssize_t n = pwrite(fd, (const char *) data + done, len - done, (off_t) (at + done));
+        if (n < 0 && errno != EINTR) return -errno;
+        if (n > 0) done += (size_t) n;
+    }
+    return 0;
+}
+
+static int put_as(const struct shelf *s, int dir, const char *name, const void *data, size_t len,
+                  unsigned rename_flags) {
+    char draft[SHELF_NAME_MAX];
+    int r = shelf_new_name(draft);
+    if (r < 0) return r;
+    auto_fd int fd = openat(s->work, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) return -errno;
+    r = fd_write_all(fd, data, len);
+    if (r == 0 && dir != s->known && fsync(fd) < 0) r = -errno; /* no boot trusts another's known */
+    if (r == 0 && renameat2(s->work, draft, dir, name, rename_flags) < 0) r = -errno;
+    if (r < 0) (void) unlinkat(s->work, draft, 0); /* else a sweep does */
+    return r;
+}
+
+int shelf_put(const struct shelf *s, int dir, const char *name, const void *data, size_t len) {
+    return put_as(s, dir, name, data, len, 0);
+}
+
+static int open_folder(int dir, const char *name, bool make, int *ret) {
+    int r = make ? fd_mkdirs(dir, name, 0700) : 0;
+    if (r < 0) return r;
+    *ret = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return *ret < 0 ? -errno : 0;
+}
+
+/* The folders above it may be new as well. */
+static int sync_way_up(int from) {
+    auto_fd int dir = -1;
+    struct stat here, below = {0};
+    for (int r = open_folder(from, ".", false, &dir); r == 0;) {
+        if (fstat(dir, &here) < 0) return -errno;
+        if (below.st_ino && (here.st_dev != below.st_dev || here.st_ino == below.st_ino)) return 0;
+        if (fsync(dir) < 0) return -errno;
+        below = here;
+        auto_fd int done = steal_fd(&dir);
+        r = open_folder(done, "..", false, &dir);
+    }
+    return 0; /* what we may not read we have not made */
+}
+
+/* The key is the last that a new store gets. */
+static int make_key(const struct shelf *s) {
+    uint8_t key[PRINT_KEY_BYTES];
+    if (faccessat(s->top, "key", F_OK, 0) == 0) return 0;
+    if (getrandom(key, sizeof key, 0) < 0) return -errno;
+    int r = sync_way_up(s->top);
+    if (r == 0) r = put_as(s, s->top, "key", key, sizeof key, RENAME_NOREPLACE);
+    if (r < 0 && r != -EEXIST) return r;
+    return fsync(s->top) < 0 ? -errno : 0;
+}
+
+static int read_key(struct shelf *s) {
+    auto_fd int fd = openat(s->top, "key", O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -errno : fd_read_full(fd, s->key, sizeof s->key);
+    if (n < 0) return (int) n;
+    return n == sizeof s->key ? 0 : -EIO;
+}
+
+static int take_lock(int top, enum shelf_use use) {
+    while (flock(top, use == SHELF_SWEEP ? LOCK_EX | LOCK_NB : LOCK_SH) < 0)
+        if (errno != EINTR) return errno == EWOULDBLOCK ? -EBUSY : -errno;
+    return 0;
+}
+
+int shelf_open(struct shelf *s, const struct snapstore *options, enum shelf_use use,
+               struct err *err) {
+    bool make = use == SHELF_WRITE;
+    s->options = *options;
+    s->options.path = NULL;
+    int r = open_folder(AT_FDCWD, options->path, make, &s->top);
+    if (r == 0) r = take_lock(s->top, use);
+    if (r == 0) r = open_folder(s->top, "trees", make, &s->trees);
+    if (r == 0) r = open_folder(s->top, "chunks", make, &s->chunks);
+    if (r == 0) r = open_folder(s->top, "known", make, &s->known);
+    if (r == 0) r = open_folder(s->top, "work", make, &s->work);
+    if (r == 0 && make) r = make_key(s);
+    if (r == 0) r = read_key(s);
+    return r < 0 ? err_set(err, r, "open the store of snapshots %s", options->path) : 0;
+}
+
+void shelf_close(struct shelf *s) {
+    if (s->top >= 0) (void) flock(s->top, LOCK_UN); /* a child that is about to exec shares it */
+    fd_close(&s->trees);
+    fd_close(&s->chunks);
+    fd_close(&s->known);
+    fd_close(&s->work);
+    fd_close(&s->top);
+}
+
+int shelf_read_tree(const struct shelf *s, const struct snapstore_id *id, struct listing *ret,
+                    struct err *err) {
+    char hex[SNAPSTORE_HEX_MAX];
+    auto_free char *data = NULL;
+    size_t len;
+    struct snapstore_id found;
+    int r = fd_read_file(s->trees, snapstore_id_hex(id, hex), LISTING_MAX, &data, &len);
+    if (r == -ENOENT) return err_say(err, r, "the files %.12s are not on this node", hex);
+    if (r == 0) r = snapstore__digest(data, len, &found);
+    if (r < 0) return err_set(err, r, "read the list of files %.12s", hex);
+    if (!snapstore_id_eq(id, &found))
+        return err_say(err, -EBADMSG, "the list of files %.12s is damaged", hex);
+    return listing_parse(steal_ptr(&data), len, ret, err);
+}
+
+int shelf_put_tree(const struct shelf *s, const struct snapstore_id *id, const void *data,
+                   size_t len, struct err *err) {
+    char hex[SNAPSTORE_HEX_MAX];
+    struct timespec now[2];
+    int r = shelf_put(s, s->trees, snapstore_id_hex(id, hex), data, len);
+    clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own time lags */
+    now[1] = now[0];
+    if (r == 0 && (utimensat(s->trees, hex, now, 0) < 0 || fsync(s->trees) < 0)) r = -errno;
+    return r < 0 ? err_set(err, r, "write the list of files") : 0;
+}
+
+int snapstore_look(const struct snapstore *s, const struct snapstore_id *id,
+                   struct snapstore_tree *ret, struct err *err) {
+    auto_shelf struct shelf shelf = SHELF_CLOSED;
+    auto_listing struct listing l = {0};
+    int r = shelf_open(&shelf, s, SHELF_READ, err);
+    if (r == 0) r = shelf_read_tree(&shelf, id, &l, err);
+    if (r == 0) *ret = (struct snapstore_tree){.id = *id, .files = l.n, .bytes = l.bytes};
+    return r;
+}

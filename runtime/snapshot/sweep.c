@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Mark and sweep, with the store to itself. Trees go before their chunks do. */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/snapshot/capture.h"
+
+static bool is_root(const struct snapstore_sweep *what, const struct snapstore_id *id) {
+    for (size_t i = 0; i < what->n_roots; i++)
+        if (snapstore_id_eq(&what->roots[i], id)) return true;
+    return false;
+}
+
+static int mark_tree(const struct shelf *s, struct chunks *chunks, const struct snapstore_id *id,
+                     struct err *err) {
+    auto_listing struct listing l = {0};
+    int r = shelf_read_tree(s, id, &l, err);
+    if (r == -EBADMSG) return 0; /* nothing can be had of it */
+    for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(&l, &k);) {
+        uint32_t number = chunks_find(chunks, k.id, k.len);
+        if (number != CHUNK_NONE) chunks->all[number].used = true;
+    }
+    return r;
+}
+
+static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what, const char *name,
+                      struct snapstore_swept *swept, struct err *err) {
+    const struct shelf *s = chunks->shelf;
+    struct snapstore_id id;
+    struct stat st;
+    if (snapstore_id_parse(name, &id) < 0) return 0;
+    if (is_root(what, &id)) return mark_tree(s, chunks, &id, err);
+    if (fstatat(s->trees, name, &st, 0) < 0) return err_set(err, -errno, "look at %s", name);
+    int64_t ms =
+        st.st_mtim.tv_sec * 1000 + (st.st_mtim.tv_nsec ? st.st_mtim.tv_nsec / 1000000 : 999);
+    if (ms >= what->spare_since_unix_ms) {
+        swept->spared++;
+        return mark_tree(s, chunks, &id, err);
+    }
+    return unlinkat(s->trees, name, 0) < 0 ? err_set(err, -errno, "remove %s", name) : 0;
+}
+
+static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what,
+                       struct snapstore_swept *swept, struct err *err) {
+    const struct shelf *s = chunks->shelf;
+    struct strv names = {0};
+    int r = shelf_names(s->trees, SIZE_MAX, &names);
+    if (r < 0) err_set(err, r, "read the store of snapshots");
+    for (size_t i = 0; r == 0 && i < names.n; i++) {
+        r = shelf_go_on(s, err);
+        if (r == 0) r = judge_tree(chunks, what, names.v[i], swept, err);
+    }
+    strv_fini(&names);
+    if (r == 0 && fsync(s->trees) < 0) r = err_set(err, -errno, "sweep the store of snapshots");
+    return r;
+}
+
+static int sweep_leavings(const struct shelf *s, struct err *err) {
+    struct strv names = {0};
+    int r = shelf_names(s->work, SIZE_MAX, &names);
+    for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->work, names.v[i]);
+    strv_fini(&names);
+    if (r == 0) r = known_sweep(s);
+    return r < 0 ? err_set(err, r, "sweep the store of snapshots") : 0;
+}
+
+int snapstore_sweep(const struct snapstore *s, const struct snapstore_sweep *what,
+                    struct snapstore_swept *ret, struct err *err) {
+    auto_shelf struct shelf shelf = SHELF_CLOSED;
+    auto_chunks struct chunks *chunks = NULL;
+    struct snapstore_swept swept = {0};
+    int r = shelf_open(&shelf, s, SHELF_SWEEP, err);
+    if (r == -ENOENT) {
+        *ret = swept;
+        return 0;
+    }
+    if (r == 0) r = chunks_open(&shelf, &chunks, err);
+    if (r == 0) r = sweep_trees(chunks, what, &swept, err);
+    if (r == 0) r = sweep_leavings(&shelf, err);
+    if (r == 0) r = chunks_prune(chunks, err);
+    if (r < 0) return r;
+    for (const struct chunk *k = chunks->all; k < chunks->all + chunks->n; k++)
+        *(k->used ? &swept.kept_bytes : &swept.freed_bytes) += k->is.len;
+    *ret = swept;
+    return 0;
+}
