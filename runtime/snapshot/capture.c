@@ -14,7 +14,7 @@
 enum {
     WARM_PASSES_MAX = 4,
     WARM_ENOUGH_BYTES = 64 << 20, /* a pass that stored less leaves little to settle */
-    WARM_ENOUGH_MS = 10,          /* and so does one that wrote back for no longer */
+    WARM_ENOUGH_MS = 10,          /* and so does one that made reflinks for no longer */
     IDS_A_JOB = 64,
 };
 
@@ -136,7 +136,7 @@ static int read_reflinks(struct snapstore_capture *c, struct err *err) {
     int r = 0;
     for (const struct source *s = c->sources; s < c->sources + c->n_sources; s++)
         for (uint32_t k = 0; r == 0 && k < s->n_found; k++)
-            if (is_first_name(s, k) && s->found[k].inode->reflink)
+            if (is_first_name(s, k) && s->found[k].inode->reflink.unread)
                 r = content_read_reflink(c, s->found[k].inode, err);
     return r < 0 ? r : crew_wait(c->crew, err);
 }

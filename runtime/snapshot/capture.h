@@ -12,6 +12,7 @@
 
 #include "runtime/base/map.h"
 #include "runtime/snapshot/crew.h"
+#include "runtime/snapshot/reflink.h"
 
 enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEAL, CAPTURE_OVER };
 
@@ -34,9 +35,9 @@ struct inode {
     struct listing_head head; /* a file's data_len is not set */
     char *extra;              /* xattrs; a symlink's target */
     struct span *spans;
-    uint64_t reflink; /* not 0: its content is in that file of the capture's, and not read yet */
-    unsigned pass;    /* that has met it last ... */
-    uint32_t entry;   /* ... first under this name */
+    struct reflink reflink;
+    unsigned pass;  /* that has met it last ... */
+    uint32_t entry; /* ... first under this name */
 };
 
 struct found {

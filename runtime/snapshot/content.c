@@ -2,11 +2,10 @@
 /* The bytes of a file, for a capture.
  *
  *            quiet                     being written, reflinks    being written, none
- *   warm     written back, then read   written back               read
- *   settle   nothing                   reflinked                  read again; what differs is stored
+ *   warm     written back, then read   reflinked                  read
+ *   settle   nothing                   the reflink catches up     read again; what differs is stored
  *
- * A page that is mapped and dirty changes without a trace. Once it was written back, the next write stamps the file. A
- * reflink waits for dirty pages, too. */
+ * A page that is mapped and dirty changes without a trace. Once it was written back, the next write stamps the file. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
@@ -116,35 +115,29 @@ static bool has_reflinks(const struct snapstore_capture *c, struct source *s, in
     return s->reflinks == REFLINKS_WORK;
 }
 
-static int flush_file(const struct crew_job *job, struct hand *h, struct err *err) {
-    (void) h;
-    return write_back(job->fd, 0, 0, err);
-}
-
 static int reflink_file(const struct crew_job *job, struct hand *h, struct err *err) {
     struct snapstore_capture *c = job->ctx;
     struct inode *i = job->what;
-    auto_fd int copy = open_reflink(c, i->reflink, O_WRONLY | O_CREAT | O_EXCL);
-    if (copy >= 0 && ioctl(copy, FICLONE, job->fd) == 0) return 0;
-    if (errno == EIO) return err_set(err, -EIO, "write a file back to its disk");
-    i->reflink = 0; /* btrfs refuses those that are marked not to be copied on write */
-    return read_file(c, i, job->fd, h, err);
+    bool again = c->step == CAPTURE_WARM;
+    auto_fd int copy = open_reflink(c, i->reflink.number, O_RDWR | O_CREAT);
+    int r = copy < 0 ? -errno : reflink_follow(&i->reflink, copy, job->fd, again);
+    if (r == -EIO) return err_set(err, r, "write a file back to its disk");
+    i->reflink.unread = r == 0 && !again;
+    /* btrfs refuses those that are marked not to be copied on write. */
+    return r < 0 ? read_file(c, i, job->fd, h, err) : 0;
 }
 
 int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
                  struct err *err) {
-    struct crew_job job = {.run = flush_file, .ctx = c, .what = i, .fd = fd};
+    const struct crew_job job = {.run = reflink_file, .ctx = c, .what = i, .fd = fd};
     if (i->stamp.trusted || i->head.size < REFLINK_MIN_BYTES || !has_reflinks(c, s, fd))
         return read_file(c, i, fd, NULL, err);
     c->flushed = true;
-    if (c->step == CAPTURE_SETTLE) {
-        job.run = reflink_file;
-        i->reflink = ++c->n_reflinks;
-    }
+    if (!i->reflink.number) i->reflink.number = ++c->n_reflinks;
     return crew_give(c->crew, &job, err);
 }
 
 int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err) {
-    auto_fd int fd = open_reflink(c, i->reflink, O_RDONLY);
+    auto_fd int fd = open_reflink(c, i->reflink.number, O_RDONLY);
     return fd < 0 ? err_set(err, -errno, "open a reflink") : read_file(c, i, fd, NULL, err);
 }

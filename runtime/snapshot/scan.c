@@ -53,6 +53,7 @@ void scan_forget(struct source *s) {
     for (size_t at = 0; map_next(&s->inodes, &at, NULL, &value);) {
         struct inode *i = value;
         content_forget(i);
+        buf_fini(&i->reflink.extents);
         mem_free(i->extra);
         mem_free(i);
     }

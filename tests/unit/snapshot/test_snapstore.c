@@ -170,6 +170,31 @@ static void changes_between_all_steps(void **state) {
     }
 }
 
+/* Where there are reflinks, they are made in warm and only mended later. */
+static void large_files_that_are_being_written(void **state) {
+    (void) state;
+    store.quiet_ms = 3600000;
+    for (unsigned round = 0; round < 4 * rounds; round++) {
+        struct snapstore_capture *c;
+        folders_write("data/table", 0, 2 * MIB + folders_chance(9000));
+        ok(try_begin("data", &c));
+        for (int pass = 0; pass < 2; pass++) {
+            ok(snapstore_warm(c, &err));
+            auto_fd int fd = open("data/table", O_WRONLY | O_CLOEXEC);
+            for (int k = 0; k < 4; k++) folders_write("data/table", folders_chance(2 * MIB), 5000);
+            ok(fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                         (off_t) folders_chance(2 * MIB), 70000));
+            ok(fallocate(fd, 0, (off_t) folders_chance(2 * MIB), 300000));
+            if (folders_chance(2)) ok(ftruncate(fd, (off_t) (MIB + folders_chance(2 * MIB))));
+        }
+        auto_free char *text = folders_describe("data");
+        ok(snapstore_settle(c, &err));
+        folders_write("data/table", 0, MIB);
+        const struct snapstore_tree t = sealed(c);
+        restores_as(&store, &t.id, text);
+    }
+}
+
 static atomic_bool enough;
 
 static void *keep_changing(void *arg) {
@@ -620,6 +645,7 @@ static void what_has_returned_survives_a_power_cut(void **state) {
 int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         TEST(changes_between_all_steps),
+        TEST(large_files_that_are_being_written),
         TEST(changes_during_warm),
         TEST(a_write_through_a_dirty_mapping_is_seen),
         TEST(it_costs_what_has_changed),
