@@ -105,3 +105,23 @@ enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Or
     }
     return PROGRESS_DONE;
 }
+
+bool life_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
+    return s->failed && !str_empty(t->waiting) && str_eq(t->waiting, s->detail);
+}
+
+bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
+                       const char *before) {
+    bool stuck = false;
+    if (!str_eq(t->task, before) || t->current) return false;
+    for (size_t i = 0; i < s->n_tasks; i++) {
+        const Orlop__TaskInfo *other = s->tasks[i];
+        if (!other->newest || has_ended(other)) continue;
+        if (life_is_stuck(s, other))
+            stuck = true;
+        else if (!runs(other) || other->want != ORLOP__WANT__WANT_RUN ||
+                 other->status->health == ORLOP__HEALTH__HEALTH_STARTING)
+            return false; /* it may go on after that one */
+    }
+    return stuck;
+}

@@ -33,4 +33,9 @@ enum life_wait {
 enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Orlop__TaskInfo *t,
                              const char *before);
 
+/* S has failed because T, one of its tasks, cannot begin: as a rule no node has room for it. */
+bool life_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t);
+/* T still runs as BEFORE a restart of it, which takes no more away from a service that has one which is stuck. */
+bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t, const char *before);
+
 #endif

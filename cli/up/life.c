@@ -17,6 +17,7 @@ enum {
     POLL_FIRST_MS = 10,
     POLL_MAX_MS = 200,
     UNKNOWN_MS = 2000, /* another node may take it over */
+    HELD_MS = 2000,    /* the planner may not have come to it yet */
     KEY_MAX = 512,
 };
 
@@ -26,6 +27,7 @@ struct container {
     bool older; /* NAME is its id: another one has its name */
     enum progress_mark mark;
     int64_t unknown_ms;         /* since when its node is down, as we see it; 0: it is not */
+    int64_t held_ms;            /* the same for a restart that does not begin */
     const Orlop__TaskInfo *now; /* of the present look */
     const Orlop__ServiceStatus *of;
 };
@@ -341,7 +343,8 @@ static void see_by_id(struct run *x, struct container *c, struct arena *arena) {
 /* It waits for what cannot come any more. */
 static bool is_hopeless(const struct container *c) {
     if (!c->of || !c->now) return false;
-    return c->of->blocked || (c->of->failed && !c->of->running && !str_empty(c->now->waiting));
+    return c->of->blocked || life_is_stuck(c->of, c->now) ||
+           (c->of->failed && !c->of->running && !str_empty(c->now->waiting));
 }
 
 /* What has to complete is not there while it runs, as with `up`. */
@@ -388,20 +391,29 @@ static int say_failed(struct run *x, const struct container *c) {
                       : c->now->stopped             ? "another command has stopped it meanwhile"
                       : c->now->status              ? c->now->status->reason
                                                     : "";
-    (void) cli_fail(EXIT_DEPLOYMENT, "container %s failed: %s", c->name,
-                    str_empty(why) ? "no reason known" : why);
+    if (c->held_ms)
+        (void) cli_fail(EXIT_DEPLOYMENT,
+                        "container %s is not restarted until all replicas of %s run: %s", c->name,
+                        c->service, c->of->detail);
+    else
+        (void) cli_fail(EXIT_DEPLOYMENT, "container %s failed: %s", c->name,
+                        str_empty(why) ? "no reason known" : why);
     deploy_print_why(x->client, c->app, c->service);
     return EXIT_DEPLOYMENT;
 }
 
-/* Its node is down, and no other takes it over: the order waits there, we do not. */
-static bool is_out_of_reach(struct container *c) {
-    if (!c->now || str_empty(c->now->unknown)) {
-        c->unknown_ms = 0;
-        return false;
-    }
-    if (!c->unknown_ms) c->unknown_ms = clock_mono_ms();
-    return clock_mono_ms() - c->unknown_ms >= UNKNOWN_MS;
+/* It IS so, and has been for MS. */
+static bool lasts(bool is, int64_t *since_ms, int64_t ms) {
+    if (!is || !*since_ms) *since_ms = is ? clock_mono_ms() : 0;
+    return is && clock_mono_ms() - *since_ms >= ms;
+}
+
+/* Its node is down, and no other takes it over, or another replica lacks room: the order waits, we do not. */
+static bool is_out_of_reach(struct container *c, Orlop__LifeVerb verb) {
+    bool held = verb == ORLOP__LIFE_VERB__LIFE_RESTART && c->now && c->of &&
+                life_is_held_back(c->of, c->now, c->before);
+    return lasts(held, &c->held_ms, HELD_MS) ||
+           lasts(c->now && !str_empty(c->now->unknown), &c->unknown_ms, UNKNOWN_MS);
 }
 
 /* One look. -1: look again. */
@@ -428,7 +440,8 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
         if (c->oneoff || c->older) see_by_id(x, c, arena);
         c->mark =
             takes_time(x, verb) ? life_look(verb, wait_of(x, c), c->now, c->before) : PROGRESS_DONE;
-        if (c->mark == PROGRESS_BUSY && ((starts(verb) && is_hopeless(c)) || is_out_of_reach(c)))
+        if (c->mark == PROGRESS_BUSY &&
+            ((starts(verb) && is_hopeless(c)) || is_out_of_reach(c, verb)))
             c->mark = PROGRESS_FAILED;
         busy += c->mark == PROGRESS_BUSY;
     }

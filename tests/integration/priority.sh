@@ -1,6 +1,6 @@
 #!/bin/bash
 # On a node that is full, a priority makes another app leave, and the dry run, `why` and the events say so; a tenant's does not.
-# With overcommit both have room.
+# A restart does not wait for room. With overcommit both have it.
 . "$(dirname "$0")/../lib/node.sh"
 cd "$test_dir" || exit 1
 node_start
@@ -54,6 +54,18 @@ app shop "priority: 20, avoid: [service == other]"
 echo "  other: {image: busybox}" >>shop.yaml
 expect_code 0 orlop -f shop.yaml up box
 expect "the container" "$before" "$(orlop -f shop.yaml ps -q)"
+
+# A restart ends as `up` does while a replica lacks room, and takes none away that runs.
+orlop -f shop.yaml up --scale box=2 box >out 2>&1
+up_code=$?
+[ $up_code != 0 ] || fail "two have room: $(cat out)"
+for what in shop-box-1 box; do
+    expect_code "$up_code" orlop -f shop.yaml restart --wait-timeout 60 $what
+    expect_match "restart $what says why" "box needs [0-9]+ thousandths of a CPU" "$out"
+    [[ $out != *"not all containers are there"* ]] || fail "it has waited: $out"
+    runs shop || fail "the one that ran has gone"
+done
+expect_code 0 orlop -f shop.yaml scale box=1
 
 expect_code 2 orlop node placement --cpu 5%
 expect_code 0 orlop node placement --strategy pack --cpu 200%
