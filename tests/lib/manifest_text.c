@@ -203,6 +203,13 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
         add_gpu(m, s, value);
     } else if (str_eq(key, "memory")) {
         resources(m, s)->memory_reservation_bytes = (uint64_t) number(value) << 20;
+    } else if (str_eq(key, "memory_limit")) {
+        resources(m, s)->memory_limit_bytes = (uint64_t) number(value) << 20;
+    } else if (str_eq(key, "cpu_limit")) {
+        resources(m, s)->cpu_limit_millis = number(value);
+    } else if (str_eq(key, "docker_api")) {
+        ensure(str_eq(value, "all"));
+        s->docker_api = ORLOP__SERVICE__DOCKER_API__ALL;
     } else if (str_eq(key, "root")) {
         resources(m, s)->root_bytes = (uint64_t) number(value) << 20;
     } else if (str_eq(key, "cpu")) {

@@ -158,6 +158,7 @@ static void do_apply(struct scenario *sc, char **w, size_t n) {
         r.create |= str_eq(w[i], "create");
         r.app->ports_at_run |= str_eq(w[i], "ports-at-run");
         if (str_starts(w[i], "from=")) r.origin = w[i] + 5;
+        if (str_starts(w[i], "tenant=")) r.tenant = r.app->tenant = w[i] + 7;
         if (str_starts(w[i], "only=")) only[r.n_only++] = w[i] + 5;
     }
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_APP_APPLY, &r);
@@ -529,7 +530,7 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
 static void command(struct scenario *sc, char **w, size_t n) {
     const char *c = w[0];
     if (command_of_nodes(sc, w, n)) return;
-    if (scenario__periodic(sc, w, n)) return;
+    if (scenario__periodic(sc, w, n) || scenario__who(sc, w, n)) return;
     if (str_eq(c, "service") || str_eq(c, "network") || str_eq(c, "volume"))
         manifest_text_add(&sc->manifest, w, n);
     else if (str_eq(c, "apply"))

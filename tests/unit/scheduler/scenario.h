@@ -5,12 +5,14 @@
  * line.
  *
  *   service|network|volume ...      parts of the next manifest (manifest_text.h)
- *   apply APP [force=SVC] [only=SVC] [from=NODE] [start|create]
+ *   apply APP [force=SVC] [only=SVC] [from=NODE] [tenant=NAME] [start|create]
  *   foresee APP                     the tasks that an apply would end with; nothing changes
  *   scale APP SVC=N...    restart APP [SVC...]    remove APP [volumes|leave]
  *                                   leave: its networks that others are joined to stay
  *   create    delete NETWORK        by hand: the networks collected above it; one
- *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free]    down NODE    up NODE    wipe NODE (an agent with a new store)
+ *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free] [arch=NAME]    down NODE    up NODE    wipe NODE (an agent with a new store)
+ *   admit NODE scheduler|node       it gets a certificate of that role, before `node`
+ *   tenant NAME [tasks=N] [cpu=MILLIS] [memory=MIB] [volumes=N] [ports=N]
  *   mode NODE active|cordoned|draining
  *   away NODE [force]               it is removed
  *   rebalance [dry]

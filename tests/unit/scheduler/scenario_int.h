@@ -30,8 +30,9 @@ void scenario__apply(struct scenario *sc, Orlop__Entry **entries, size_t n);
 void scenario__apply_one(struct scenario *sc, Orlop__Entry__WhatCase what, void *body);
 void scenario__request_id(struct scenario *sc, Orlop__RequestId *id);
 
-/* scenario_periodic.c; false: it is none of its commands. */
+/* scenario_periodic.c, scenario_who.c; false: it is none of their commands. */
 bool scenario__periodic(struct scenario *sc, char **w, size_t n);
+bool scenario__who(struct scenario *sc, char **w, size_t n);
 
 /* scenario_nodes.c: W are the words of a command. */
 void scenario__sync(struct scenario *sc, char **w, size_t n);

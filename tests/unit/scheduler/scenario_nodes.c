@@ -65,6 +65,8 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     for (size_t i = 2; i < n; i++) {
         if (str_starts(w[i], "microvms="))
             inv.microvms = w[i] + strlen("microvms=");
+        else if (str_starts(w[i], "arch="))
+            inv.arch = w[i] + strlen("arch=");
         else if (str_starts(w[i], "disk="))
             inv.rules = RULES_NEWEST, inv.limits_disk = str_eq(w[i], "disk=limited");
         else
