@@ -72,6 +72,10 @@ void *map_get(const struct map *m, const char *key) {
     return e ? e->value : NULL;
 }
 
+void map_expect(const struct map *m, const char *key) {
+    if (m->index_cap) __builtin_prefetch(&m->index[hash_of(key) & (m->index_cap - 1)]);
+}
+
 int map_set(struct map *m, const char *key, void *value) {
     uint64_t hash = hash_of(key);
     struct map_entry *e = find(m, key, hash);

@@ -166,6 +166,7 @@ static void fetch_ahead(const struct service *svc, uint32_t slot) {
         __builtin_prefetch(&both[i]->status.state);
         __builtin_prefetch(&both[i]->generation);
     }
+    if (near && near->node) __builtin_prefetch(&near->node->up);
 }
 
 static int survey(struct work *w) {

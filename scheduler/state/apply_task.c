@@ -83,8 +83,8 @@ int apply__prune_unwanted(struct state *s, struct service *svc) {
 }
 
 /* "<inc>.<idx>.<n>", at the end of BUF. snprintf would take a twentieth of a placement. */
-static const char *next_id(struct state *s, char buf[static STATE_TASK_ID_MAX]) {
-    const uint64_t parts[] = {++s->next_task, s->applied_idx, s->inc};
+static const char *nth_id(const struct state *s, uint64_t n, char buf[static STATE_TASK_ID_MAX]) {
+    const uint64_t parts[] = {n, s->applied_idx, s->inc};
     char *at = buf + STATE_TASK_ID_MAX;
     for (size_t i = 0; i < array_len(parts); i++) {
         uint64_t v = parts[i];
@@ -125,7 +125,7 @@ static int create(struct state *s, struct service *svc, uint32_t slot, const cha
     if (r < 0) return r;
     char id[STATE_TASK_ID_MAX];
     struct task *t;
-    r = state__add_task(s, svc, next_id(s, id), slot, state_spec_of(svc), &t);
+    r = state__add_task(s, svc, nth_id(s, ++s->next_task, id), slot, state_spec_of(svc), &t);
     if (r < 0) return r;
     t->status.state = ORLOP__TASK_STATE__PENDING;
     t->want = ORLOP__WANT__WANT_RUN;
@@ -186,6 +186,13 @@ static void expect_nodes(const struct state *s, const Orlop__EntryTasksMake *e, 
     __builtin_prefetch(n->tasks.prev);
 }
 
+/* So is the table of many tasks. */
+static void expect_task(const struct state *s) {
+    enum { MANY = 1 << 16 };
+    char id[STATE_TASK_ID_MAX];
+    if (map_len(&s->tasks) > MANY) map_expect(&s->tasks, nth_id(s, s->next_task + 2, id));
+}
+
 /* What is refused of it is planned again: it counts as done when one task was made. */
 int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct err *why) {
     Orlop__TaskAddress addresses[CHECK_NETWORKS_MAX], *list[CHECK_NETWORKS_MAX];
@@ -203,6 +210,7 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct er
     for (size_t i = 0; i < e->n_slots && r != -ENOMEM; i++) {
         struct node *n = state_node_numbered(s, e->nodes[i]);
         expect_nodes(s, e, i);
+        expect_task(s);
         r = create(s, svc, e->slots[i], "", NULL);
         made += r == 0;
         if (r < 0 || !n || n->mod > e->planned_idx) continue;
