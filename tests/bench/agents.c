@@ -5,7 +5,7 @@
  *
  * bench_agents ORLOP N work REPLICAS: the same agents pretend to run what they are told. Prints a line "STEP SECONDS
  * SECONDS-UNTIL-THE-LAST-TASK-IS-ON-ITS-NODE SETS CPU-SECONDS-OF-THE-SCHEDULER CPU-SECONDS-OF-THE-AGENTS LONGEST-PLAN-MS SESSIONS-LOST" for each step of work(). Real agents have a
- * machine each: these receive endpoints and routes, but do not read them. */
+ * machine each: these receive endpoints and routes, but do not read them, and have no threads (agents_line.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "agent.pb-c.h"
+#include "agents_line.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "proto/bus/bus.h"
@@ -41,7 +42,8 @@ struct agent {
     struct identity *identity;
     struct bus_conn *conn;
     struct bus_stream *stream;
-    uv_timer_t timer; /* heartbeat, or a new stream */
+    struct line *line; /* in the place of these, for work */
+    uv_timer_t timer;  /* heartbeat, or a new stream */
     char name[16];
     uint8_t store[16];
     uint64_t inc, session, idx, beats;
@@ -68,9 +70,11 @@ static void send_up(struct agent *a, Orlop__AgentUp *m) {
     m->inc = a->inc;
     m->session = a->session;
     if (a->stream && !a->mute) (void) !bus_send_pb(a->stream, &m->base);
+    if (a->line && !a->mute) line_send(a->line, &m->base);
 }
 
-static void say_hello(struct agent *a) {
+static void say_hello(void *ctx) {
+    struct agent *a = ctx;
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__Version acked = ORLOP__VERSION__INIT;
@@ -240,11 +244,15 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     uv_timer_start(&a->timer, on_reopen, REOPEN_MS, 0);
 }
 
+static const struct bus_stream_ops session_ops = {.data = on_data, .closed = on_closed};
+
 static void open_stream(struct agent *a) {
-    static const struct bus_stream_ops ops = {.data = on_data, .closed = on_closed};
-    if (a->stream || a->mute || !bus_conn_is_up(a->conn)) return;
+    if (a->stream || a->mute) return;
     a->session = 0;
-    if (bus_request(a->conn, ORLOP__METHOD__SESSION, NULL, 0, &ops, a, &a->stream) < 0) return;
+    if (a->line) line_open(a->line);
+    if (a->line || !bus_conn_is_up(a->conn)) return;
+    if (bus_request(a->conn, ORLOP__METHOD__SESSION, NULL, 0, &session_ops, a, &a->stream) < 0)
+        return;
     bus_stream_urgent(a->stream);
     say_hello(a);
 }
@@ -254,12 +262,16 @@ static void on_up(void *ctx, struct bus_conn *c) {
     open_stream(ctx);
 }
 
-static void start_agent(struct agent *a) {
+static void start_agent(struct agent *a, bool works) {
     static const struct bus_conn_ops ops = {.up = on_up};
     char url[64];
     memcpy(a->store, a->name, sizeof a->store);
     uv_timer_init(&loop, &a->timer);
     a->timer.data = a;
+    if (works) {
+        a->line = line_dial(&loop, PORT, a->identity, &session_ops, say_hello, a);
+        return;
+    }
     snprintf(url, sizeof url, "tls://127.0.0.1:%d", PORT);
     ensure(bus_new(&loop, &a->bus) == 0 && bus_set_identity(a->bus, a->identity, NULL) == 0);
     ensure(bus_dial(a->bus, url, &ops, a, &a->conn, NULL) == 0);
@@ -604,7 +616,7 @@ int main(int argc, char **argv) {
     ensure(agents);
     make_cluster();
     for (n_agents = 0; n_agents < n;) { /* a few at a time, as machines join */
-        start_agent(&agents[n_agents++]);
+        start_agent(&agents[n_agents++], argc == 5);
         if (n_agents % 100 == 0) ensure(turn(GIVE_UP_MS, all_synced));
     }
     if (argc == 5)
