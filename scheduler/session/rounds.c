@@ -39,17 +39,23 @@ static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t
 
 bool rounds_serve(struct agents *a, int64_t now_ms, bool plans) {
     struct turn t = {.now_ms = now_ms};
+    enum view_news most = VIEW_NEWS_NONE;
     size_t n = 0;
     list_init(&t.served);
-    list_each (it, &a->sessions) {
-        t.unsent_bytes += unsent_bytes(list_entry(it, struct session, link), now_ms);
+    list_each (
+        it,
+        &a->sessions) { /* each answer of a node is a turn: as a rule this is its one walk over all */
+        struct session *s = list_entry(it, struct session, link);
+        t.unsent_bytes += unsent_bytes(s, now_ms);
+        if (most != VIEW_NEWS_OWN && is_due(s, most + 1)) most = session_news(s);
         n++;
     }
     if (!a->round_ms) a->round_ms = now_ms + ROUNDS_PLANS_MS;
     if (!plans || n <= ROUNDS_SETS) a->round_ms = now_ms;
-    (void) serve(a, &t, VIEW_NEWS_OWN, 2); /* the other half is for all: nobody waits for ever */
+    /* The other half is for all: nobody waits for ever. */
+    if (most == VIEW_NEWS_OWN) (void) serve(a, &t, VIEW_NEWS_OWN, 2);
     if (now_ms < a->round_ms) t.sets = ROUNDS_SETS;
-    bool more = serve(a, &t, VIEW_NEWS_OTHERS, 1);
+    bool more = most != VIEW_NEWS_NONE && serve(a, &t, VIEW_NEWS_OTHERS, 1);
     if (!more) a->round_ms = 0;
     list_move_all(&a->sessions, &t.served);
     return more;

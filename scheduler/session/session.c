@@ -154,8 +154,8 @@ void session_push(struct session *s) {
         session_fail(s, -EACCES, "this node was removed from the cluster");
         return;
     }
-    struct view_request r = {st,           n,        s->number,        s->want_full, s->sent_idx,
-                             s->acked_idx, &s->sent, &s->agents->views};
+    struct view_request r = {st,           n,        s->number,         s->want_full,  s->sent_idx,
+                             s->acked_idx, &s->sent, &s->agents->views, s->checked_idx};
     bool any = false;
     int e = view_build(&r, &s->out, &any);
     if (e == -ESTALE) {

@@ -393,9 +393,9 @@ static void add_services(struct build *b) {
     const struct list *head = &b->r->s->services_changed;
     struct list *it = head->next;
     if (!b->r->full) {
+        uint64_t since = b->r->checked > b->r->from ? b->r->checked : b->r->from;
         it = head->prev;
-        while (it != head && list_entry(it, struct service, changed)->ver > b->r->from)
-            it = it->prev;
+        while (it != head && list_entry(it, struct service, changed)->ver > since) it = it->prev;
         it = it->next;
     }
     for (; it != head && !b->error; it = it->next) {

@@ -41,6 +41,7 @@ struct view_request {
     uint64_t acked;         /* full: what it had applied, for volumes_gone */
     struct view_sent *sent; /* in, out */
     struct view_shared *shared;
+    uint64_t checked; /* delta: between FROM and here there was nothing for it; 0: not known */
 };
 
 enum view_news {
