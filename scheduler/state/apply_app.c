@@ -185,6 +185,7 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     m.revision = a->spec->revision;
     m.changed = changed;
     logins_take(&a->logins, logins);
+    apply__note_room(a);
     if (r->create && apply__create_only(s, a, r) < 0) return -ENOMEM;
     if (r->has_timeout && apply__hurry(s, a, r) < 0) return -ENOMEM;
     if (r->renew_volumes && apply__renew_volumes(s, a) < 0) return -ENOMEM;

@@ -124,4 +124,7 @@ must_use int apply__check_room(const struct state *s, const struct quota_nodes *
 must_use int apply__admits_rename(const struct state *s, const struct app *a,
                                   const Orlop__AppLifeRequest *r, struct err *why);
 
+/* After A has got a revision, a one-off or a login: apply_room.c. */
+void apply__note_room(const struct app *a);
+
 #endif

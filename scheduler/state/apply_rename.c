@@ -71,6 +71,7 @@ static int take_along(struct state *s, struct app *a, struct service *svc, struc
         state__touch_task(s, t);
     }
     a->spec = spec_ref(p);
+    apply__note_room(a);
     int r = state__push_history(a, old);
     state__trim_history(a);
     return r;

@@ -51,3 +51,8 @@ int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool s
 int apply__check_room(const struct state *s, const struct quota_nodes *q, struct err *why) {
     return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD ? check(s, q, why) : 0;
 }
+
+void apply__note_room(const struct app *a) {
+    quota_bytes_note(a);
+    quota_nodes_note(a);
+}

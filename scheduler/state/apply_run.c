@@ -143,6 +143,7 @@ int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *w
     }
     svc->oneoff = p;
     logins_take(&a->logins, &logins);
+    apply__note_room(a);
     svc->id = s->next_service++;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);

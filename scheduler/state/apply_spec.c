@@ -290,6 +290,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
         a->spec = spec_ref(p);
+        apply__note_room(a);
         apply__take_scales(s, a, old);
         int r = state__push_history(a, old);
         if (!r) r = apply__take_jobs(s, a, old);

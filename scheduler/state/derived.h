@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/derived.h - what the planner's index (plan/fit.h) must hear of, to last from plan to plan.
+/* scheduler/state/derived.h - what the planner's index (plan/fit.h) must hear of, to last from plan to plan; sums over all apps.
  *
  * Role     no part of the state: it is in no snapshot, no decision depends on what it has kept, and all of it can be made again from the
  *          tables. So nothing here fails; what has no memory is forgotten.
@@ -32,7 +32,17 @@ struct mates {
     uint64_t division;  /* while this is that of struct derived */
 };
 
+/* No less than all apps take together, so that one more need not look at each while it is far from a limit. */
+struct derived_most {
+    bool has_bytes, has_told;
+    uint32_t rules;       /* BYTES holds while these do */
+    size_t nodes;         /* and the other two while there are so many */
+    uint64_t bytes;       /* quota_bytes.h */
+    uint64_t view, tasks; /* quota_nodes.h */
+};
+
 struct derived {
+    struct derived_most most;
     struct fit *fit; /* NULL: not needed yet, or nodes are not what they were */
     void (*fit_free)(struct fit *);
     struct list

@@ -50,10 +50,33 @@ static size_t makes_room(const struct app *a, measure_cb of) {
     return n;
 }
 
+uint64_t quota_bytes_all(const struct state *s) {
+    uint64_t all = 0;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) all += bytes_of(value);
+    return all;
+}
+
+void quota_bytes_note(const struct app *a) {
+    struct derived_most *m = &a->state->derived.most;
+    m->has_bytes &= m->rules == a->state->rules;
+    m->bytes += bytes_of(a);
+}
+
+static bool all_have_room(const struct state *s, size_t more) {
+    struct derived_most *m = (struct derived_most *) (uintptr_t) &s->derived.most;
+    if (!m->has_bytes || m->rules != s->rules || m->bytes + more > QUOTA_BYTES_ALL)
+        m->bytes = quota_bytes_all(s);
+    m->has_bytes = true;
+    m->rules = s->rules;
+    return m->bytes + more <= QUOTA_BYTES_ALL;
+}
+
 /* MORE comes for TENANT, and ROOM goes. */
 static int check(const struct state *s, const char *tenant, size_t more, size_t room,
                  struct err *why) {
     if (s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
+    if (!*tenant && all_have_room(s, more - room)) return 0;
     size_t own = more - room, tenants = own, all = own;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {

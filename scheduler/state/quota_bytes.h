@@ -29,4 +29,9 @@ must_use int quota_bytes_check_memory(const struct state *s, const struct quota_
 /* So many runs of jobs may each app of TENANT get within that memory: for the leader, who writes them unasked. */
 size_t quota_bytes_runs_left(const struct state *s, const char *tenant);
 
+/* After A has got a revision, a one-off or a login. */
+void quota_bytes_note(const struct app *a);
+/* What all apps take. */
+uint64_t quota_bytes_all(const struct state *s);
+
 #endif

@@ -108,12 +108,51 @@ static int check(const struct state *s, const struct told *sum, unsigned part, c
     return 0;
 }
 
+static struct told sum_app(const struct app *a) {
+    const struct quota_nodes present = {.app = a, .spec = a->spec};
+    struct told is = sum_spec(a->state, &present), oneoffs = sum_oneoffs(a->state, a);
+    add(&is, &oneoffs);
+    return is;
+}
+
+void quota_nodes_all(const struct state *s, uint64_t *ret_view, uint64_t *ret_tasks) {
+    struct told all = {0};
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct told one = sum_app(value);
+        add(&all, &one);
+    }
+    *ret_view = all.view;
+    *ret_tasks = all.tasks;
+}
+
+/* What a tenant's app takes also changes as its update goes back: with one of these nothing is known. */
+void quota_nodes_note(const struct app *a) {
+    struct derived_most *m = &a->state->derived.most;
+    m->has_told &= !*a->spec->app->tenant && m->nodes == map_len(&a->state->nodes);
+    if (!m->has_told) return;
+    const struct told more = sum_app(a);
+    m->view += more.view;
+    m->tasks += more.tasks;
+}
+
+static bool is_far_from_full(const struct state *s, struct told next) {
+    struct derived_most *m = (struct derived_most *) (uintptr_t) &s->derived.most;
+    if (map_len(&s->tenants)) return false;
+    if (!m->has_told || m->nodes != map_len(&s->nodes)) quota_nodes_all(s, &m->view, &m->tasks);
+    m->nodes = map_len(&s->nodes);
+    add(&next, &(struct told){m->view, m->tasks});
+    m->has_told = check(s, &next, 4, "", NULL) == 0; /* else much of it may have gone */
+    return m->has_told;
+}
+
 /* NEXT takes the place of what Q's app has, or comes beside it. */
 static int check_beside(const struct state *s, const struct quota_nodes *q, struct told next,
                         struct err *why) {
     const char *tenant = q->spec->app->tenant;
     struct told own = next, all = next;
     void *value;
+    if (!*tenant && is_far_from_full(s, next)) return 0;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         const struct quota_nodes present = {.app = a, .spec = a->spec};

@@ -26,4 +26,9 @@ must_use int quota_nodes_check(const struct state *s, const struct quota_nodes *
 /* The same of SVC as the revision has it that its update goes back to. */
 must_use int quota_nodes_check_back(const struct service *svc, struct err *why);
 
+/* After A has got a revision, a one-off or a login. */
+void quota_nodes_note(const struct app *a);
+/* What all apps take, of what each node is told, and in tasks. */
+void quota_nodes_all(const struct state *s, uint64_t *ret_view, uint64_t *ret_tasks);
+
 #endif

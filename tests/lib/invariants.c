@@ -10,6 +10,8 @@
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/placing.h"
+#include "scheduler/state/quota_bytes.h"
+#include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/rules_place.h"
@@ -160,7 +162,18 @@ void invariants_snapshot(const struct state *s) {
     mem_free(second);
 }
 
+/* Else a scheduler that has just started would refuse what the others take. */
+static void sums_are_no_less(const struct state *s) {
+    const struct derived_most *m = &s->derived.most;
+    uint64_t view, tasks;
+    ensure(!m->has_bytes || m->rules != s->rules || m->bytes >= quota_bytes_all(s));
+    if (!m->has_told || m->nodes != map_len(&s->nodes)) return;
+    quota_nodes_all(s, &view, &tasks);
+    ensure(m->view >= view && m->tasks >= tasks);
+}
+
 void invariants_check(const struct state *s) {
+    sums_are_no_less(s);
     addresses_have_one_holder(s);
     slots_are_kept(s);
     nodes_add_up(s);
