@@ -33,6 +33,8 @@ struct agent {
     struct logs *logs;
     struct log_forwards *forwards;
     struct execs *execs;
+    struct history *history;
+    struct list port_forwards; /* struct share */
     struct asession *session;
     struct schedulers *schedulers;
     struct alease *lease;

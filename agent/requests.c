@@ -12,9 +12,12 @@
 #include "agent/images/images.h"
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
+#include "agent/port_forward.h"
 #include "agent/prepare/confine.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
+#include "agent/usage/counters.h"
+#include "agent/usage/history.h"
 #include "agent/usage/usage.h"
 #include "agent/usage/written.h"
 #include "api.pb-c.h"
@@ -461,10 +464,13 @@ int requests_new(struct agent *a) {
         r = log_forwards_new(a->core.loop, a->core.paths.state, &forward_ops, a, &a->forwards);
     if (r == 0) r = execs_new(a->core.loop, a->klink, &execs_ops, a, &a->execs);
     if (r == 0) r = agent_images_new(a->core.loop, a->images, images_in_use, a, &a->image_requests);
+    if (r == 0) r = history_new(&a->core, &a->history);
+    list_init(&a->port_forwards);
     return r;
 }
 
 void requests_close(struct agent *a) {
+    history_close(steal_ptr(&a->history));
     execs_close(a->execs);
     logs_close(a->logs);
     log_forwards_close(a->forwards);
@@ -492,6 +498,15 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         return;
     case ORLOP__METHOD__TASK_USAGE:
         usage_answer(&a->core, a->images, s, body, len);
+        return;
+    case ORLOP__METHOD__USAGE_HISTORY:
+        history_answer(a->history, s, body, len);
+        return;
+    case ORLOP__METHOD__NODE_COUNTERS:
+        counters_answer(&a->core, s, body, len);
+        return;
+    case ORLOP__METHOD__PORT_FORWARD:
+        port_forward_open(&a->core, &a->port_forwards, s, body, len);
         return;
     case ORLOP__METHOD__EXEC:
         execs_open(a->execs, s, body, len);

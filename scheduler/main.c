@@ -22,10 +22,12 @@
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/group.h"
 #include "scheduler/periodic.h"
+#include "scheduler/webhook/couriers.h"
 
 struct program {
     struct sched sched;
     struct periodic periodic;
+    struct couriers couriers;
     uv_loop_t loop;
     uv_signal_t term, interrupt;
     struct docker_port *docker; /* NULL: none is wanted */
@@ -117,6 +119,7 @@ static void handed_over(void *ctx) {
     docker_port_close(steal_ptr(&p->docker));
     cluster_close(p->sched.cluster);
     periodic_close(&p->periodic);
+    couriers_close(&p->couriers);
     sched_close(&p->sched);
     if (p->sched.bus)
         bus_close(p->sched.bus, bus_closed, p);
@@ -157,6 +160,7 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
     if (!r && bystander_is(paths)) return bystander_run(&p->loop, paths, err);
     if (!r) r = sched_init(&p->sched, &p->loop, paths, err);
     if (!r) periodic_start(&p->periodic, &p->sched);
+    if (!r) couriers_start(&p->couriers, &p->sched);
     if (!r) r = open_seal(p, err);
     if (!r) r = watch_signals(p);
     if (!r) r = open_or_join(p, err);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "cgroup_counters.h"
 #include "cgroup_ops.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -58,6 +59,88 @@ int cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats 
     *ret = (struct cgroup_stats){.memory_limit_bytes = UINT64_MAX};
     int r = read_io(&id, ret);
     return r < 0 ? r : read_limit(&id, ret);
+}
+
+/* --- counters --- */
+
+static void count_file(int dir, const char *file, int64_t per, int64_t *ret) {
+    uint64_t n;
+    if (cgroup__read_u64(dir, file, &n) == 0) *ret = (int64_t) n / per;
+}
+
+/* TEXT: lines of "KEY N", or NULL. */
+static void count_key(const char *text, const char *key, int64_t per, int64_t *ret) {
+    size_t len = strlen(key);
+    for (const char *at = text; at && (at = strstr(at, key)); at += len)
+        if ((at == text || at[-1] == '\n') && at[len] == ' ') {
+            *ret = strtoll(at + len, NULL, 10) / per;
+            return;
+        }
+}
+
+static char *text_of(int dir, const char *file) {
+    char *text = NULL;
+    return fd_read_file(dir, file, STATS_TEXT_MAX, &text, NULL) < 0 ? NULL : text;
+}
+
+static void count_cpu(const struct cgroup_id *id, bool all, int64_t *ret) {
+    bool v1;
+    auto_fd int dir = open_group(id, "cpuacct", &v1);
+    if (dir < 0) return;
+    auto_free char *stat = v1 ? NULL : text_of(dir, "cpu.stat");
+    count_key(stat, "usage_usec", 1, &ret[COUNTER_CPU_USEC]);
+    count_key(stat, "user_usec", 1, &ret[COUNTER_CPU_USER_USEC]);
+    count_key(stat, "system_usec", 1, &ret[COUNTER_CPU_SYSTEM_USEC]);
+    if (v1) count_file(dir, "cpuacct.usage", 1000, &ret[COUNTER_CPU_USEC]);
+    if (!v1 || !all) return;
+    count_file(dir, "cpuacct.usage_user", 1000, &ret[COUNTER_CPU_USER_USEC]);
+    count_file(dir, "cpuacct.usage_sys", 1000, &ret[COUNTER_CPU_SYSTEM_USEC]);
+}
+
+static void count_throttling(const struct cgroup_id *id, int64_t *ret) {
+    bool v1;
+    auto_fd int dir = open_group(id, "cpu", &v1);
+    auto_free char *stat = dir < 0 ? NULL : text_of(dir, "cpu.stat");
+    count_key(stat, "nr_periods", 1, &ret[COUNTER_PERIODS]);
+    count_key(stat, "nr_throttled", 1, &ret[COUNTER_THROTTLED_PERIODS]);
+    count_key(stat, v1 ? "throttled_time" : "throttled_usec", v1 ? 1000 : 1,
+              &ret[COUNTER_THROTTLED_USEC]);
+}
+
+static void count_memory(const struct cgroup_id *id, bool all, int64_t *ret) {
+    bool v1;
+    int64_t idle = 0, *bytes = &ret[COUNTER_MEMORY_BYTES];
+    auto_fd int dir = open_group(id, "memory", &v1);
+    if (dir < 0) return;
+    count_file(dir, v1 ? "memory.usage_in_bytes" : "memory.current", 1, bytes);
+    auto_free char *stat = text_of(dir, "memory.stat");
+    count_key(stat, v1 ? "total_inactive_file" : "inactive_file", 1, &idle);
+    if (*bytes >= 0) ret[COUNTER_WORKING_SET_BYTES] = *bytes > idle ? *bytes - idle : 0;
+    if (!all) return;
+    count_key(stat, v1 ? "total_rss" : "anon", 1, &ret[COUNTER_RSS_BYTES]);
+    count_key(stat, v1 ? "total_cache" : "file", 1, &ret[COUNTER_CACHE_BYTES]);
+    if (v1)
+        count_key(stat, "total_swap", 1, &ret[COUNTER_SWAP_BYTES]);
+    else
+        count_file(dir, "memory.swap.current", 1, &ret[COUNTER_SWAP_BYTES]);
+    auto_free char *events = text_of(dir, v1 ? "memory.oom_control" : "memory.events");
+    count_key(events, "oom_kill", 1, &ret[COUNTER_OOM_KILLS]);
+}
+
+void cgroup_read_counters(const char *parent, const char *name, bool all,
+                          int64_t ret[static COUNTER__COUNT]) {
+    const struct cgroup_id id = {cgroup__forest(), parent, name};
+    struct cgroup_stats io = {0};
+    bool v1;
+    count_cpu(&id, all, ret);
+    count_memory(&id, all, ret);
+    if (!all) return;
+    count_throttling(&id, ret);
+    auto_fd int pids = open_group(&id, "pids", &v1);
+    if (pids >= 0) count_file(pids, "pids.current", 1, &ret[COUNTER_THREADS]);
+    if (read_io(&id, &io) < 0) return;
+    ret[COUNTER_READ_BYTES] = (int64_t) io.read_bytes;
+    ret[COUNTER_WRITTEN_BYTES] = (int64_t) io.written_bytes;
 }
 
 int cgroup_list_processes(const char *parent, const char *name, void (*each)(pid_t pid, void *arg),

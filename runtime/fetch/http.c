@@ -348,6 +348,11 @@ static int add_headers(struct http *h, bool login, struct curl_slist **ret) {
         if (!more) return -ENOMEM;
         *ret = more;
     }
+    for (const char *const *line = h->call->headers; line && *line; line++) {
+        struct curl_slist *more = curl_slist_append(*ret, *line);
+        if (!more) return -ENOMEM;
+        *ret = more;
+    }
     return curl_easy_setopt(h->curl, CURLOPT_HTTPHEADER, *ret) == CURLE_OK ? 0 : -ENOMEM;
 }
 
@@ -505,7 +510,7 @@ int http_do(struct http *h, const struct http_call *c, struct http_answer *ret, 
     for (int i = 0; i <= HTTP_REDIRECTS_MAX; i++) {
         h->elsewhere = !is_registry(h, &p);
         int r = perform(h, url, &p, login, err);
-        if (r < 0 || !is_redirect(ret)) return r;
+        if (r < 0 || c->stays || !is_redirect(ret)) return r;
         r = redirect(h, url, &p, err);
         if (r < 0) return r;
         login = login && r == 0;

@@ -52,6 +52,8 @@ struct http_call {
     const char *authorization; /* the header's value; NULL: none */
     const char *form;          /* for POST; NULL: GET */
     bool head;
+    const char *const *headers; /* more of them, whole; NULL behind the last, or none */
+    bool stays;                 /* a redirect is the answer */
     const char
         *method;      /* "POST", "PUT", "PATCH" with SIZE bytes of the file BODY; NULL: as above */
     const char *type; /* of these; NULL: none */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-fetch: speaks with one registry for the agent (protocol.h says how), apart from it. */
+/* orlop-fetch: speaks with one registry for the agent (protocol.h says how), apart from it; or with the receiver of
+ * a webhook for the scheduler (webhook.h). */
 #include <curl/curl.h>
 #include <errno.h>
 #include <signal.h>
@@ -10,23 +11,33 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/webhook_protocol.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/confine/confine.h"
 #include "runtime/fetch/serve.h"
 #include "runtime/fetch/settings.h"
+#include "runtime/fetch/webhook.h"
 
 static bool agent_is_there(void) {
     char c;
     return recv(FETCH_CONTROL, &c, 1, MSG_PEEK | MSG_DONTWAIT) > 0 || errno == EAGAIN;
 }
 
+struct hosts {
+    const struct fetch_endpoint *e;
+    size_t n;
+    struct fetch_trust *trust;
+};
+
 static int furnish(void *ctx, int root, struct err *err) {
-    struct registry *r = ctx;
-    return fetch_furnish(root, r->endpoints, r->n, &r->trust, err);
+    const struct hosts *h = ctx;
+    return fetch_furnish(root, h->e, h->n, h->trust, err);
 }
 
-static int confine(struct registry *r, struct err *err) {
+static int confine(const struct fetch_endpoint *e, size_t n, struct fetch_trust *ret,
+                   struct err *err) {
+    struct hosts hosts = {e, n, ret};
     const struct confinement c = {
         .calls =
             (const char *const[]){
@@ -47,7 +58,8 @@ static int confine(struct registry *r, struct err *err) {
                 NULL},
         .network = true,
         .furnish = furnish,
-        .ctx = r};
+        .ctx = &hosts};
+    if (curl_global_init(CURL_GLOBAL_ALL) != CURLE_OK) return err_set(err, -ENOMEM, "libcurl");
     return confine_self(&c, err);
 }
 
@@ -61,8 +73,7 @@ static int prepare(struct registry *r, const struct fetch_image *image, struct e
     if (test && str_to_u32(test, UINT16_MAX, &pause_ms) == 0) r->patience.pause_ms = pause_ms;
     r->n = fetch_endpoints(&settings, image->registry, r->endpoints);
     registry_init(r, image);
-    if (curl_global_init(CURL_GLOBAL_ALL) != CURLE_OK) return err_set(err, -ENOMEM, "libcurl");
-    return confine(r, err);
+    return confine(r->endpoints, r->n, &r->trust, err);
 }
 
 int main(int argc, char *argv[]) {
@@ -70,14 +81,15 @@ int main(int argc, char *argv[]) {
     static struct registry registry;
     struct err err = {0};
     int manifest;
-    (void) argv;
+    bool webhook = argc == 2 && str_eq(argv[1], "webhook");
     /* Not to be looked into: it knows a password. */
-    if (argc != 1 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||
-        !agent_is_there()) {
+    if ((argc != 1 && !webhook) || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
+        prctl(PR_SET_DUMPABLE, 0) < 0 || !agent_is_there()) {
         (void) fputs("orlop-fetch is started by `orlop agent`\n", stderr);
         return 2;
     }
     mem_be_thrifty();
+    if (webhook) _exit(webhook_serve(WEBHOOK_CONTROL, confine));
     if (fetch_receive(FETCH_CONTROL, &image, sizeof image, &manifest) <= 0) return 0;
     int r = prepare(&registry, &image, &err);
     if (r < 0) {

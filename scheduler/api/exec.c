@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop exec` and `attach`: which container is meant, and on which node it is. */
+/* `orlop exec`, `attach` and `port-forward`: which container is meant, and on which node it is. */
 #include <errno.h>
 
 #include "handlers.h"
+#include "metrics.pb-c.h"
 #include "proto/tenant.h"
 #include "route.h"
 #include "runtime/base/mem.h"
@@ -87,4 +88,33 @@ void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     }
     out.task = t->id;
     route_one(s, stream, t->node->name, ORLOP__METHOD__ATTACH, &out.base);
+}
+
+/* Of two in a slot the older one: it has shown that it listens. NULL: none is ready. */
+static const struct task *first_ready(const struct service *svc, uint32_t slot) {
+    const struct task *best = NULL;
+    list_each (it, &svc->tasks) { /* oldest first */
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->status.state != ORLOP__TASK_STATE__RUNNING || (slot && t->slot != slot)) continue;
+        if (rule_lives(t) && rule_ready(t) && (!best || t->slot < best->slot)) best = t;
+    }
+    return best;
+}
+
+void api__port_forward(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    Orlop__PortForwardRequest out = *(const Orlop__PortForwardRequest *) (const void *) req;
+    Orlop__ExecRequest which = ORLOP__EXEC_REQUEST__INIT;
+    which.app = out.app;
+    which.service = out.service;
+    which.slot = out.slot;
+    which.task = out.task;
+    struct err err = {0};
+    const struct service *svc = *out.task ? NULL : state_service(&s->state, out.app, out.service);
+    const struct task *t = svc ? first_ready(svc, out.slot) : NULL;
+    if (!t && resolve(&s->state, &which, &t, &err) < 0) {
+        bus_fail(stream, err.code, "%s", err.text);
+        return;
+    }
+    out.task = t->id;
+    route_one(s, stream, t->node->name, ORLOP__METHOD__PORT_FORWARD, &out.base);
 }

@@ -26,6 +26,12 @@ void api__container_list(struct sched *s, struct bus_stream *stream,
 void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__usage_history(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__metrics(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__port_forward(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__webhook_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__webhook_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__webhook_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_label(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__node_rebalance(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

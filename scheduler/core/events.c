@@ -124,6 +124,22 @@ const char *events_kind(const struct change *c) {
     return (size_t) c->kind < array_len(kinds) && kinds[c->kind] ? kinds[c->kind] : "unknown";
 }
 
+const char *events_kind_at(size_t i) {
+    enum { STATES = ORLOP__TASK_STATE__ORPHANED + 1, CHANGES = 256 };
+    /* Those that depend on more than the change, and those of events_tell. */
+    static const char *const others[] = {"task.paused",    "task.unpaused",        "task.healthy",
+                                         "task.unhealthy", "task.health_starting", "image.pulled",
+                                         "image.imported", "image.tagged",         "image.untagged",
+                                         "image.deleted",  "volume.created",       "volume.removed",
+                                         "events.missed"};
+    if (i < STATES) return state_kind((Orlop__TaskState) i);
+    i -= STATES;
+    if (i >= CHANGES) return i - CHANGES < array_len(others) ? others[i - CHANGES] : NULL;
+    if (i == CHANGE_TASK_STATE || i == CHANGE_TASK_PAUSED || i == CHANGE_TASK_HEALTH) return "";
+    const char *kind = events_kind(&(struct change){.kind = (enum change_kind) i});
+    return str_eq(kind, "unknown") ? "" : kind;
+}
+
 /* As much as there is room for; the rest of TO is zeros. */
 #define KEEP(to, text) memcpy(to, text, strnlen(text, sizeof(to) - 1))
 

@@ -30,5 +30,7 @@ bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out);
 /* What the limit was that APP's tenant has reached since SINCE_MS; NULL: none. */
 const char *events_limit(const struct events *e, const char *app, int64_t since_ms);
 const char *events_kind(const struct change *c);
+/* All kinds that there are, from 0 on, with "" between them; NULL behind the last. */
+const char *events_kind_at(size_t i);
 
 #endif

@@ -8,12 +8,12 @@
 #ifndef ORLOP_SCHEDULER_STATE_WEBHOOKS_H
 #define ORLOP_SCHEDULER_STATE_WEBHOOKS_H
 
+#include "proto/webhook_protocol.h"
 #include "state.h"
 
 enum {
     WEBHOOKS_MAX = 16,
     WEBHOOK_KINDS_MAX = 64,
-    WEBHOOK_URL_MAX = 2048,
     WEBHOOK_SECRET_MIN = 24, /* as Standard Webhooks has them */
     WEBHOOK_SECRET_MAX = 64,
 };

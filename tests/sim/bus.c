@@ -303,6 +303,12 @@ int bus_send(struct bus_stream *s, const void *body, size_t len) {
     return 0;
 }
 
+/* Only sessions lack credit here, and they do not ask. */
+bool bus_may_send(struct bus_stream *s, size_t len) {
+    (void) len;
+    return !of_session(s);
+}
+
 int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     size_t len;
     auto_free uint8_t *data = pb_pack(m, &len);

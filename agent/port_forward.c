@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/port_forward.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <sched.h>
+
+#include "agent/core/process.h"
+#include "agent/prepare/spec.h"
+#include "metrics.pb-c.h"
+#include "proto/microvm.h"
+#include "proto/tunnel.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_LOOK_MAX_MS = 100 };
+
+struct port_forward {
+    struct share share;
+    struct bus_stream *stream; /* NULL: over, or the tunnel's */
+    char name[SPEC_NAME_MAX];
+    int netns, fd;
+    uint16_t port;
+    uint32_t addresses[2 + LIMIT_NETWORKS]; /* 0: ::1 */
+    size_t n, next;
+    uv_timer_t
+        timer; /* a connection within one kernel stands at once, unless its program is behind */
+    int64_t began_ms;
+};
+
+static void on_timer_closed(uv_handle_t *h) {
+    mem_free(h->data);
+}
+
+static void end_forward(void *ctx, const struct err *err) {
+    struct port_forward *f = ctx;
+    (void) err;
+    share_give(&f->share);
+    fd_close(&f->netns);
+    fd_close(&f->fd);
+    uv_close((uv_handle_t *) &f->timer, on_timer_closed);
+}
+
+static int socket_within(int netns, int family) {
+    auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+    if (own < 0 || setns(netns, CLONE_NEWNET) < 0) return -errno;
+    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) fd = -errno;
+    ensure(setns(own, CLONE_NEWNET) == 0); /* else all that follows would happen there */
+    return fd;
+}
+
+/* -EINPROGRESS as a rule. */
+static int connect_next(struct port_forward *f) {
+    uint32_t address = f->addresses[f->next++];
+    const struct sockaddr_in in = {
+        .sin_family = AF_INET, .sin_port = htons(f->port), .sin_addr.s_addr = htonl(address)};
+    const struct sockaddr_in6 in6 = {
+        .sin6_family = AF_INET6, .sin6_port = htons(f->port), .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    fd_close(&f->fd);
+    int r = socket_within(f->netns, address ? AF_INET : AF_INET6);
+    if (r >= 0) {
+        f->fd = r;
+        r = address ? connect(f->fd, (const struct sockaddr *) &in, sizeof in)
+                    : connect(f->fd, (const struct sockaddr *) &in6, sizeof in6);
+        if (r < 0) r = -errno;
+    }
+    return !address && r < 0 && r != -EINPROGRESS ? -ECONNREFUSED : r; /* it may have no IPv6 */
+}
+
+static int connect_result(int fd) {
+    int error = 0;
+    socklen_t len = sizeof error;
+    if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 0) <= 0) return -EINPROGRESS;
+    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
+}
+
+static int tell_container(struct bus_stream *s, char *name) {
+    Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
+    m.container = name;
+    return bus_send_pb(s, &m.base);
+}
+
+static void connected(struct port_forward *f) {
+    int r = tell_container(f->stream, f->name);
+    fd_close(&f->netns);
+    if (r == 0 && !tunnel_new(f->timer.loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
+    if (r < 0) {
+        bus_fail(f->stream, r, "the node takes no more now");
+        return;
+    }
+    f->stream = NULL;
+    f->fd = -1;
+}
+
+static void look_at_connect(uv_timer_t *timer) {
+    struct port_forward *f = timer->data;
+    int64_t waited_ms = clock_mono_ms() - f->began_ms;
+    int r = f->next ? connect_result(f->fd) : -ECONNREFUSED;
+    while (r == -ECONNREFUSED && f->next < f->n)
+        if ((r = connect_next(f)) == -EINPROGRESS) r = connect_result(f->fd);
+    if (r == 0)
+        connected(f);
+    else if (r == -ECONNREFUSED)
+        bus_fail(f->stream, r, "nothing listens on port %u in %s", f->port, f->name);
+    else if (r != -EINPROGRESS)
+        bus_fail(f->stream, r, "port %u of %s: %s", f->port, f->name, err_text(r));
+    else if (waited_ms >= FORWARD_CONNECT_MS)
+        bus_fail(f->stream, ETIMEDOUT, "%s takes no connection on port %u", f->name, f->port);
+    else
+        uv_timer_start(
+            timer, look_at_connect,
+            waited_ms < FORWARD_LOOK_MAX_MS ? (uint64_t) waited_ms + 1 : FORWARD_LOOK_MAX_MS, 0);
+}
+
+static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) body;
+    (void) len;
+    uv_timer_stop(&((struct port_forward *) ctx)->timer);
+    bus_fail(s, EPROTO, "nothing is sent before the connection stands");
+}
+
+static void on_early_end(void *ctx, struct bus_stream *s) {
+    on_early_data(ctx, s, NULL, 0);
+}
+
+static void on_early_close(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) s;
+    end_forward(ctx, err);
+}
+
+static int check_forward(const struct task *t, const Orlop__PortForwardRequest *q,
+                         const struct list *places, struct err *why) {
+    char name[SPEC_NAME_MAX];
+    if (!t || !t->st) return err_say(why, -ENOENT, "task %s is not on this node", q->task);
+    const char *app = t->st->spec->app;
+    spec_known_name(t->st->spec, name);
+    if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "%u is no port", q->port);
+    if (microvm_wanted(t->st->spec->spec))
+        return err_say(why, -ENOTSUP,
+                       "%s is a micro-VM, whose network is its own kernel's: publish the port, or "
+                       "ask it from a container beside it",
+                       name);
+    if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
+        return err_say(why, -ESRCH, "%s is not running", name);
+    int all = tenant_len(app) ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
+    if (q->probe || share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
+    if (!tenant_len(app))
+        return err_say(why, -EAGAIN, "its node forwards %d connections already", all);
+    return err_say(why, -EAGAIN,
+                   "its node forwards %d connections for a tenant and %d for all of them, which "
+                   "are taken",
+                   FORWARDS_TENANT_MAX, all);
+}
+
+static int begin_forward(struct core *c, struct list *places, struct bus_stream *s,
+                         const struct task *t, uint16_t port, struct err *why) {
+    static const struct bus_stream_ops ops = {on_early_data, on_early_end, NULL, on_early_close};
+    const Orlop__TaskSpec *spec = t->st->spec;
+    char sandbox[TASK_SANDBOX_MAX];
+    auto_free struct port_forward *f = mem_zalloc(sizeof *f);
+    if (!f) return err_say(why, -ENOMEM, "no memory");
+    *f = (struct port_forward){
+        .stream = s, .fd = -1, .port = port, .addresses = {INADDR_LOOPBACK, 0}, .n = 2};
+    spec_known_name(spec, f->name);
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    auto_fd int proc = process_open(t->run.pid, sandbox);
+    f->netns = proc < 0 ? -1 : openat(proc, "ns/net", O_RDONLY | O_CLOEXEC);
+    if (f->netns < 0) return err_say(why, -ESRCH, "%s ends just now", f->name);
+    for (size_t i = 0; i < spec->n_addresses && f->n < array_len(f->addresses); i++)
+        f->addresses[f->n++] = spec->addresses[i]->address;
+    f->began_ms = clock_mono_ms();
+    share_take(places, &f->share, spec->app);
+    uv_timer_init(c->loop, &f->timer);
+    f->timer.data = f;
+    bus_stream_accept(s, &ops, f);
+    look_at_connect(&steal_ptr(&f)->timer);
+    return 0;
+}
+
+static void answer_probe(struct bus_stream *s, const struct task *t) {
+    char name[SPEC_NAME_MAX];
+    Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
+    spec_known_name(t->st->spec, name);
+    m.container = name;
+    bus_answer_pb(s, &m.base);
+}
+
+void port_forward_open(struct core *c, struct list *places, struct bus_stream *s,
+                       const uint8_t *body, size_t len) {
+    struct arena a;
+    struct err why = {.code = -EBADMSG, .text = "the request does not decode"};
+    arena_init(&a, FORWARD_REQUEST_BYTES);
+    const Orlop__PortForwardRequest *q =
+        arena_unpack(&a, &orlop__port_forward_request__descriptor, body, len);
+    const struct task *t = q ? rec_task(&c->rec, q->task) : NULL;
+    int r = q ? check_forward(t, q, places, &why) : why.code;
+    if (r == 0 && q->probe)
+        answer_probe(s, t);
+    else if (r == 0)
+        r = begin_forward(c, places, s, t, (uint16_t) q->port, &why);
+    if (r < 0) bus_fail(s, r, "%s", why.text);
+    arena_fini(&a);
+}

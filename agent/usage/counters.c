@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/usage/counters.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "agent/prepare/cgroup_name.h"
+#include "metrics.pb-c.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/own_use.h"
+#include "runtime/container/cgroup_counters.h"
+#include "runtime/net/net.h"
+
+enum { COUNTERS_TEXT_MAX = 16 << 20 };
+/* A line of /proc/net/dev has eight numbers for each direction; bytes, packets, errors and drops are the first of them. */
+enum { LINK_NUMBERS = 16, LINK_SENT = 8, LINK_KINDS = 4 };
+
+/* --- [pool] ----------------------------------------------------------------------------------- */
+
+static char *proc_text(const char *path) {
+    char *text = NULL;
+    return fd_read_file(AT_FDCWD, path, COUNTERS_TEXT_MAX, &text, NULL) < 0 ? NULL : text;
+}
+
+/* RET: a link's name -> its numbers in TEXT. Without memory some are missing, and so not known. */
+static void index_links(char *text, struct map *ret) {
+    char *rest;
+    for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
+        char *colon = strchr(line, ':');
+        if (!colon) continue;
+        *colon = '\0';
+        (void) !map_set(ret, line + strspn(line, " "), colon + 1);
+    }
+}
+
+static void add_link(char *numbers, int64_t sum[static LINK_NUMBERS]) {
+    for (size_t i = 0; i < LINK_NUMBERS; i++) sum[i] += strtoll(numbers, &numbers, 10);
+}
+
+static void count_links(const struct map *links, struct counted *t) {
+    int64_t sum[LINK_NUMBERS] = {0};
+    for (size_t i = 0; i < t->n_networks; i++) {
+        char name[NET_IFNAME_MAX];
+        net_link_name(t->sandbox, t->networks[i], name);
+        char *numbers = map_get(links, name);
+        if (!numbers) return;
+        add_link(numbers, sum);
+    }
+    for (size_t i = 0; t->n_networks && i < LINK_KINDS; i++) { /* what it sent came here */
+        t->values[COUNTER_RECEIVED_BYTES + i] = sum[LINK_SENT + i];
+        t->values[COUNTER_SENT_BYTES + i] = sum[i];
+    }
+}
+
+/* Bridges, bonds and tunnels count again what a card has counted. A machine that is made of namespaces has no card. */
+static void count_cards(const struct map *links, int64_t *node) {
+    int64_t cards[LINK_NUMBERS] = {0}, others[LINK_NUMBERS] = {0}, *sum = others;
+    const char *name;
+    void *numbers;
+    for (size_t i = 0; map_next(links, &i, &name, &numbers);) {
+        char path[64];
+        if (str_eq(name, "lo") || str_starts(name, "ol")) continue;
+        snprintf(path, sizeof path, "/sys/class/net/%s/device", name);
+        bool is_card = access(path, F_OK) == 0;
+        if (is_card) sum = cards;
+        add_link(numbers, is_card ? cards : others);
+    }
+    if (!map_len(links)) return;
+    node[NODE_COUNTER_RECEIVED_BYTES] = sum[0];
+    node[NODE_COUNTER_SENT_BYTES] = sum[LINK_SENT];
+}
+
+static int64_t meminfo_bytes(const char *text, const char *key) {
+    const char *at = text ? strstr(text, key) : NULL;
+    return at ? strtoll(at + strlen(key), NULL, 10) * 1024 : COUNTER_UNKNOWN;
+}
+
+static void count_machine(int64_t *node) {
+    auto_free char *stat = proc_text("/proc/stat");
+    auto_free char *memory = proc_text("/proc/meminfo");
+    int64_t user, nice, system, irq, soft;
+    if (stat && sscanf(stat, "cpu %" SCNd64 " %" SCNd64 " %" SCNd64 " %*u %*u %" SCNd64 " %" SCNd64,
+                       &user, &nice, &system, &irq, &soft) == 5)
+        node[NODE_COUNTER_BUSY_USEC] =
+            (user + nice + system + irq + soft) * (1000000 / sysconf(_SC_CLK_TCK));
+    int64_t all = meminfo_bytes(memory, "MemTotal:"), free = meminfo_bytes(memory, "MemAvailable:");
+    node[NODE_COUNTER_MEMORY_BYTES] = all;
+    if (free >= 0 && all >= free) node[NODE_COUNTER_MEMORY_USED_BYTES] = all - free;
+}
+
+static void count_the_rest(const struct paths *paths, int64_t *node) {
+    struct statvfs disk;
+    node[NODE_COUNTER_CORES] = sysconf(_SC_NPROCESSORS_ONLN);
+    node[NODE_COUNTER_AGENT_CPU_USEC] = own_cpu_usec();
+    node[NODE_COUNTER_AGENT_RESIDENT_BYTES] = own_resident_bytes();
+    if (statvfs(paths->state, &disk) < 0) return;
+    node[NODE_COUNTER_DISK_BYTES] = (int64_t) (disk.f_blocks * disk.f_frsize);
+    node[NODE_COUNTER_DISK_FREE_BYTES] = (int64_t) (disk.f_bavail * disk.f_frsize);
+}
+
+static void count_group(const struct counters *c, struct counted *t) {
+    char name[CGROUP_NAME_MAX];
+    Orlop__TaskSpec which = ORLOP__TASK_SPEC__INIT;
+    which.task = t->task;
+    which.root = t->root;
+    cgroup_read_counters(c->paths->cgroup, cgroup_name_of(c->paths, t->sandbox, &which, name),
+                         c->all, t->values);
+}
+
+void counters_read(struct counters *c) {
+    struct map links = {0};
+    c->read_ns = clock_mono_ns();
+    auto_free char *text = proc_text("/proc/thread-self/net/dev");
+    if (text) index_links(text, &links);
+    count_machine(c->node);
+    count_cards(&links, c->node);
+    if (c->all) count_the_rest(c->paths, c->node);
+    for (size_t i = 0; i < c->n; i++) {
+        count_group(c, &c->v[i]);
+        count_links(&links, &c->v[i]);
+    }
+    map_fini(&links);
+}
+
+/* --- [loop] ----------------------------------------------------------------------------------- */
+
+static bool list_one(struct arena *a, const struct task *t, struct counted *ret) {
+    const Orlop__TaskSpec *spec = t->st->spec;
+    char sandbox[TASK_SANDBOX_MAX];
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    *ret = (struct counted){
+        .task = arena_strdup(a, t->id),
+        .root = arena_strdup(a, spec->root),
+        .sandbox = arena_strdup(a, sandbox),
+        .app = arena_strdup(a, spec->app),
+        .service =
+            arena_strdup(a, spec->spec->oneoff ? spec->spec->oneoff->service : spec->service),
+        .slot = spec->spec->oneoff ? 0 : spec->slot,
+        .networks = arena_alloc(a, (spec->n_addresses + 1) * sizeof *ret->networks),
+        .n_networks = spec->n_addresses};
+    for (size_t i = 0; i < COUNTER__COUNT; i++) ret->values[i] = COUNTER_UNKNOWN;
+    for (size_t i = 0; ret->networks && i < ret->n_networks; i++)
+        ret->networks[i] = spec->addresses[i]->network;
+    return !a->exhausted;
+}
+
+int counters_list(const struct core *c, const char *tenant, bool all, struct counters *ret) {
+    char of[TENANT_FULL_MAX];
+    void *value;
+    *ret = (struct counters){.paths = &c->paths, .all = all};
+    for (size_t i = 0; i < NODE_COUNTER__COUNT; i++) ret->node[i] = COUNTER_UNKNOWN;
+    arena_init(&ret->arena, COUNTERS_BYTES);
+    ret->v = arena_alloc(&ret->arena, (map_len(&c->rec.tasks) + 1) * sizeof *ret->v);
+    if (!ret->v) return -ENOMEM;
+    tenant_full(tenant, "", of);
+    for (size_t i = 0; map_next(&c->rec.tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!t->st || t->state < TASK_RUNNING || t->state > TASK_STOPPING) continue;
+        if (*tenant && !tenant_same(of, t->st->spec->app)) continue;
+        if (!list_one(&ret->arena, t, &ret->v[ret->n++])) return -ENOMEM;
+    }
+    return 0;
+}
+
+void counters_fini(struct counters *c) {
+    arena_fini(&c->arena);
+}
+
+/* --- NODE_COUNTERS ---------------------------------------------------------------------------- */
+
+struct counters_call {
+    uv_work_t work;
+    struct core *core;         /* NULL: it is done */
+    struct bus_stream *stream; /* NULL: closed meanwhile */
+    atomic_bool unwanted;      /* the same, for the pool */
+    struct counters counters;
+};
+
+static void free_call(struct counters_call *k) {
+    counters_fini(&k->counters);
+    mem_free(k);
+}
+
+static void on_call_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct counters_call *k = ctx;
+    (void) s;
+    (void) err;
+    k->stream = NULL;
+    k->unwanted = true;
+    if (!k->core) free_call(k);
+}
+
+static void send_counters(struct bus_stream *s, struct counters *c) {
+    Orlop__NodeCounters m = ORLOP__NODE_COUNTERS__INIT;
+    Orlop__ContainerCounters *all = arena_alloc(&c->arena, (c->n + 1) * sizeof *all);
+    m.containers = arena_alloc(&c->arena, (c->n + 1) * sizeof *m.containers);
+    if (!all || !m.containers) {
+        bus_fail(s, ENOMEM, "no memory");
+        return;
+    }
+    m.values = c->node;
+    m.n_values = NODE_COUNTER__COUNT;
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->v[i].values[COUNTER_CPU_USEC] < 0) continue; /* it has just ended */
+        orlop__container_counters__init(&all[i]);
+        all[i].task = c->v[i].task;
+        all[i].values = c->v[i].values;
+        all[i].n_values = COUNTER__COUNT;
+        m.containers[m.n_containers++] = &all[i];
+    }
+    bus_answer_pb(s, &m.base);
+}
+
+static void run_call(uv_work_t *w) {
+    struct counters_call *k = container_of(w, struct counters_call, work);
+    if (!k->unwanted) counters_read(&k->counters);
+}
+
+static void call_done(uv_work_t *w, int status) {
+    struct counters_call *k = container_of(w, struct counters_call, work);
+    (void) status;
+    k->core->jobs--;
+    k->core = NULL;
+    if (k->stream)
+        send_counters(k->stream, &k->counters); /* on_call_closed frees it */
+    else
+        free_call(k);
+}
+
+/* RET_OF: whose work it is. */
+static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
+                     char ret_of[static TENANT_FULL_MAX], struct err *why) {
+    enum { REQUEST_BYTES = 64 << 10 };
+    struct arena a;
+    arena_init(&a, REQUEST_BYTES);
+    const Orlop__NodeCountersRequest *q =
+        arena_unpack(&a, &orlop__node_counters_request__descriptor, body, len);
+    int r = q ? 0 : err_say(why, -EBADMSG, "the request does not decode");
+    tenant_full(q ? q->tenant : "", "", ret_of);
+    if (!r && threads_waiting(&k->core->threads[CORE_LOOKS], ret_of) >= THREADS_WAITING_MAX)
+        r = err_say(why, -EAGAIN, "too much is asked at once of this node: ask again");
+    if (!r && counters_list(k->core, q->tenant, true, &k->counters) < 0)
+        r = err_say(why, -ENOMEM, "no memory");
+    arena_fini(&a);
+    return r;
+}
+
+void counters_answer(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len) {
+    static const struct bus_stream_ops ops = {.closed = on_call_closed};
+    char of[TENANT_FULL_MAX];
+    struct err why = {0};
+    struct counters_call *k = mem_zalloc(sizeof *k);
+    if (!k) {
+        bus_fail(s, ENOMEM, "no memory");
+        return;
+    }
+    k->core = c;
+    k->stream = s;
+    if (open_call(k, body, len, of, &why) < 0) {
+        bus_fail(s, why.code, "%s", why.text);
+        free_call(k);
+        return;
+    }
+    bus_stream_accept(s, &ops, k);
+    core_queue(c, CORE_LOOKS, of, &k->work, run_call, call_done);
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/usage/history.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "agent/usage/counters.h"
+#include "agent/usage/hour.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+
+enum { HISTORY_BEHIND_MS = 5 }; /* the loop's timers may be a little early */
+
+struct history {
+    struct core *core;
+    struct hour hour;
+    uv_timer_t timer;
+    uv_work_t work;
+    bool reading, closing;
+    int64_t step; /* that is being read */
+    struct counters both[2], *now, *before;
+};
+
+/* A counter that has begun anew has no rate. */
+static float rate_of(int64_t now, int64_t before, double seconds) {
+    return before < 0 || now < before ? SERIES_GAP : (float) ((double) (now - before) / seconds);
+}
+
+/* AT: where each kind is in the counters. BEFORE NULL: it is new. */
+static struct hour_point point_of(const int64_t *now, const int64_t *before,
+                                  const int at[static SERIES_KINDS], double seconds) {
+    struct hour_point p;
+    for (size_t i = 0; i < SERIES_KINDS; i++)
+        p.v[i] =
+            rate_of(now[at[i]], before ? before[at[i]] : -1, seconds * (i == SERIES_CPU ? 1e6 : 1));
+    p.v[SERIES_MEMORY] = (float) now[at[SERIES_MEMORY]];
+    return p;
+}
+
+static void keep_step(struct history *h) {
+    static const int of_node[] = {NODE_COUNTER_BUSY_USEC, NODE_COUNTER_MEMORY_USED_BYTES,
+                                  NODE_COUNTER_RECEIVED_BYTES, NODE_COUNTER_SENT_BYTES},
+                     of_task[] = {COUNTER_CPU_USEC, COUNTER_WORKING_SET_BYTES,
+                                  COUNTER_RECEIVED_BYTES, COUNTER_SENT_BYTES};
+    struct counters *now = h->now, *before = h->before;
+    double seconds = (double) (now->read_ns - before->read_ns) / 1e9;
+    struct map known = {0};
+    for (size_t i = 0; i < before->n; i++) /* without memory: a gap */
+        (void) !map_set(&known, before->v[i].sandbox, before->v[i].values);
+    hour_begin_step(&h->hour, h->step);
+    struct hour_point p =
+        point_of(now->node, before->read_ns ? before->node : NULL, of_node, seconds);
+    hour_add(&h->hour, "", "", 0, &p);
+    for (size_t i = 0; i < now->n; i++) {
+        const struct counted *t = &now->v[i];
+        p = point_of(t->values, map_get(&known, t->sandbox), of_task, seconds);
+        hour_add(&h->hour, t->app, t->service, t->slot, &p);
+    }
+    map_fini(&known);
+    counters_fini(before);
+    *before = (struct counters){0};
+    h->before = now;
+    h->now = before;
+}
+
+static void on_history_closed(uv_handle_t *timer) {
+    struct history *h = timer->data;
+    counters_fini(h->now);
+    counters_fini(h->before);
+    hour_fini(&h->hour);
+    mem_free(h);
+}
+
+static void on_step(uv_timer_t *timer);
+
+static void await_step(struct history *h) {
+    uint64_t step_ms = h->hour.step_ms;
+    uv_update_time(h->core->loop);
+    uv_timer_start(&h->timer, on_step,
+                   step_ms - (uint64_t) clock_unix_ms() % step_ms + HISTORY_BEHIND_MS, 0);
+}
+
+static void read_step(uv_work_t *w) {
+    counters_read(container_of(w, struct history, work)->now);
+}
+
+static void step_is_read(uv_work_t *w, int status) {
+    struct history *h = container_of(w, struct history, work);
+    (void) status;
+    h->core->jobs--;
+    h->reading = false;
+    if (h->closing) {
+        uv_close((uv_handle_t *) &h->timer, on_history_closed);
+        return;
+    }
+    keep_step(h);
+    await_step(h);
+}
+
+static void on_step(uv_timer_t *timer) {
+    struct history *h = timer->data;
+    h->step = clock_unix_ms() / h->hour.step_ms;
+    if (h->core->stop != CORE_RUNS) return; /* it ends when it has no job */
+    h->reading = h->step != h->hour.step && counters_list(h->core, "", false, h->now) == 0;
+    if (h->reading) {
+        core_queue(h->core, CORE_LOOKS, "", &h->work, read_step, step_is_read);
+        return;
+    }
+    counters_fini(h->now);
+    *h->now = (struct counters){0};
+    await_step(h);
+}
+
+int history_new(struct core *core, struct history **ret) {
+    const char *test = getenv("ORLOP_TEST_HISTORY_MS");
+    struct history *h = mem_zalloc(sizeof *h);
+    if (!h) return -ENOMEM;
+    h->core = core;
+    h->now = &h->both[0];
+    h->before = &h->both[1];
+    if (!test || str_to_u32(test, SERIES_STEP_MS, &h->hour.step_ms) < 0 || !h->hour.step_ms)
+        h->hour.step_ms = SERIES_STEP_MS;
+    h->hour.step = clock_unix_ms() / h->hour.step_ms;
+    uv_timer_init(core->loop, &h->timer);
+    h->timer.data = h;
+    await_step(h);
+    *ret = h;
+    return 0;
+}
+
+void history_close(struct history *h) {
+    if (!h) return;
+    h->closing = true;
+    if (!h->reading) uv_close((uv_handle_t *) &h->timer, on_history_closed);
+}
+
+void history_answer(const struct history *h, struct bus_stream *s, const uint8_t *body,
+                    size_t len) {
+    struct arena a;
+    struct series sums;
+    arena_init(&a, SERIES_BYTES);
+    const Orlop__UsageHistoryRequest *q =
+        arena_unpack(&a, &orlop__usage_history_request__descriptor, body, len);
+    if (q) {
+        hour_tell(&h->hour, q, &a, &sums);
+        bus_answer_pb(s, &sums.answer.base);
+        series_fini(&sums);
+    } else {
+        bus_fail(s, EBADMSG, "the request does not decode");
+    }
+    arena_fini(&a);
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/fetch/webhook.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "proto/webhook_protocol.h"
+#include "runtime/fetch/http.h"
+
+static void post_once(struct http *h, const struct webhook_post *p, struct webhook_result *ret) {
+    static struct http_answer answer;
+    const char *const headers[] = {p->headers[0], p->headers[1], p->headers[2], NULL};
+    const struct http_call call = {.url = p->url,
+                                   .method = "POST",
+                                   .type = "application/json",
+                                   .text = p->body,
+                                   .size = strlen(p->body),
+                                   .headers = headers,
+                                   .stays = true};
+    int r = http_do(h, &call, &answer, &ret->err);
+    if (r == -EPROTO) /* without the advice that is for registries */
+        (void) err_say(&ret->err, r, "%s does not speak TLS as it should", answer.host);
+    if (r < 0) return;
+    ret->status = (int32_t) answer.status;
+    ret->retry_after_s = answer.retry_after_s;
+}
+
+static int open_way(const char *url, webhook_confine confine, struct http **ret, struct err *err) {
+    static struct http_options options;
+    struct fetch_endpoint to = {0};
+    int len;
+    const char *host = webhook_host(url, &len);
+    (void) snprintf(to.host, sizeof to.host, "%.*s", len, host);
+    memcpy(options.host, to.host, sizeof options.host);
+    options.patience = fetch_patience_default;
+    options.patience.connect_ms = options.patience.small_ms = WEBHOOK_ANSWER_MS;
+    int r = confine(&to, 1, &options.trust, err);
+    if (r == 0 && (r = http_new(&options, ret)) < 0) return err_set(err, r, "libcurl");
+    return r;
+}
+
+int webhook_serve(int control, webhook_confine confine) {
+    static struct webhook_post post;
+    struct http *h = NULL;
+    int none, r = 0;
+    while (r == 0 && fetch_receive(control, &post, sizeof post, &none) > 0) {
+        struct webhook_result result = {0};
+        if (!h) r = open_way(post.url, confine, &h, &result.err);
+        if (r == 0) post_once(h, &post, &result);
+        if (fetch_send(control, &result, sizeof result, -1) < 0) r = -EPIPE;
+    }
+    http_free(h);
+    return r < 0;
+}

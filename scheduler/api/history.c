@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+/* USAGE_HISTORY: the sum of what the nodes remember. All are asked, since a replica may have been anywhere. */
+#include <errno.h>
+
+#include "gather.h"
+#include "handlers.h"
+#include "proto/check_bounds.h"
+#include "proto/series.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/str.h"
+
+/* A step that has just ended may be read by some nodes and not yet by others: their sum would dip. */
+enum { HISTORY_SETTLE_MS = 2000, HISTORY_SILENT_MAX = 1000 };
+
+struct history_call {
+    const Orlop__UsageHistoryRequest *request;
+    struct series sums; /* no points: no node has said how long its steps are */
+    char *silent[HISTORY_SILENT_MAX];
+    size_t n_silent;
+};
+
+static void begin_sums(struct gather *g, uint32_t step_ms) {
+    struct history_call *h = g->ctx;
+    uint32_t settle_ms = step_ms < HISTORY_SETTLE_MS ? step_ms : HISTORY_SETTLE_MS;
+    series_init(&h->sums, h->request, &g->arena, step_ms, (clock_unix_ms() - settle_ms) / step_ms,
+                series_points(h->request, step_ms));
+}
+
+/* A tenant hears of no node that has nothing of its own. */
+static bool concerns(const struct state *s, const char *node, const char *app) {
+    const struct node *n = state_node(s, node);
+    if (!tenant_len(app) || !n) return n != NULL;
+    list_each (it, &n->tasks)
+        if (tenant_same(app, list_entry(it, struct task, node_link)->service->app->name))
+            return true;
+    return false;
+}
+
+static void history_heard(struct gather *g, const char *node, const void *message) {
+    struct history_call *h = g->ctx;
+    const Orlop__UsageHistoryAnswer *m = message;
+    bool readable = m && m->step_ms && m->step_ms <= SERIES_STEP_MS && m->n_series <= SERIES_MAX;
+    if (readable && !h->sums.points) begin_sums(g, m->step_ms);
+    if (readable && series_merge(&h->sums, m, node)) return;
+    if (h->n_silent < HISTORY_SILENT_MAX && concerns(&g->sched->state, node, h->request->app))
+        h->silent[h->n_silent++] = arena_strdup(&g->arena, node);
+}
+
+static void history_answer(struct gather *g) {
+    struct history_call *h = g->ctx;
+    if (!h->sums.points) begin_sums(g, SERIES_STEP_MS);
+    h->sums.answer.silent_nodes = h->silent;
+    h->sums.answer.n_silent_nodes = h->n_silent;
+    bus_answer_pb(g->client, &h->sums.answer.base);
+}
+
+static void history_fini(struct gather *g) {
+    series_fini(&((struct history_call *) g->ctx)->sums);
+}
+
+static int check_history(const struct state *s, const Orlop__UsageHistoryRequest *q,
+                         struct err *why) {
+    bool machines = q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES;
+    if ((unsigned) q->by > ORLOP__USAGE_HISTORY_REQUEST__BY__NODES)
+        return err_say(why, -EINVAL, "`by` is none that this version knows");
+    if (tenant_len(q->app) && (machines || *q->node))
+        return err_say(why, -EPERM, "nodes are of the whole cluster, not of a tenant");
+    if (machines && (*q->app || *q->service || q->slot))
+        return err_say(why, -EINVAL, "the figures of nodes are of no app");
+    if (strlen(q->service) > CHECK_NAME_MAX)
+        return err_say(why, -ENOENT, "there is no service of so long a name");
+    if (*q->node && !state_node(s, q->node))
+        return err_say(why, -ENOENT, "there is no node %.64s", q->node);
+    return 0;
+}
+
+void api__usage_history(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct gather_ops ops = {sizeof(struct history_call), history_heard,
+                                          history_answer, history_fini};
+    Orlop__UsageHistoryRequest q = *(const Orlop__UsageHistoryRequest *) (const void *) req;
+    struct err why = {0};
+    const char *node;
+    if (check_history(&s->state, &q, &why) < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
+        return;
+    }
+    struct gather *g = gather_open(s, stream, q.app, &ops);
+    if (!g) return;
+    struct history_call *h = g->ctx;
+    pb_forget_unknown(&q.base);
+    h->request = arena_copy(&g->arena, &q.base);
+    if (!h->request) g->arena.exhausted = true;
+    if (*q.node) gather_add(g, q.node);
+    for (size_t i = 0; !*q.node && map_next(&s->state.nodes, &i, &node, NULL);) gather_add(g, node);
+    gather_ask(g, ORLOP__METHOD__USAGE_HISTORY, (const void *) h->request,
+               &orlop__usage_history_answer__descriptor);
+}

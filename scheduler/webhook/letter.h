@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/webhook/letter.h - an event as Standard Webhooks has it, and what follows from an attempt. [any] Pure. */
+#ifndef ORLOP_SCHEDULER_WEBHOOK_LETTER_H
+#define ORLOP_SCHEDULER_WEBHOOK_LETTER_H
+
+#include "api.pb-c.h"
+#include "proto/webhook_protocol.h"
+#include "runtime/base/list.h"
+
+enum { LETTER_TRIES = 8, LETTER_PAUSE_MAX_MS = 30 * 60 * 1000 };
+
+struct letter {
+    struct list link;
+    char id[64]; /* the same in each attempt */
+    char body[];
+};
+
+/* E has its app's full name. NULL: no memory. mem_free. */
+struct letter *letter_new(const Orlop__Event *e, const char *id);
+
+/* One attempt, at NOW_S. False: no memory. */
+must_use bool letter_post(const struct letter *l, const Orlop__StoredWebhook *to, int64_t now_s,
+                          struct webhook_post *ret);
+
+static inline bool letter_is_taken(const struct webhook_result *r) {
+    return r->status >= 200 && r->status < 300;
+}
+/* R is failure number TRIES: the pause before the next attempt; -1: there is none. */
+int64_t letter_pause_ms(unsigned tries, const struct webhook_result *r);
+
+#endif

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Webhooks without a receiver: the state, letters, the queue. With one: tests/integration/webhooks.sh. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+
+#include "proto/rules.h"
+#include "runtime/base/mem.h"
+#include "scheduler/state/snapshot.h"
+#include "scheduler/state/webhooks.h"
+#include "scheduler/webhook/courier.h"
+
+static Orlop__StoredWebhook webhook(char *name) {
+    Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;
+    m.name = name;
+    m.url = "https://user:word@hooks.example.org:8443/a@b";
+    m.secret = (ProtobufCBinaryData){24, (uint8_t *) "0123456789abcdefghijklmn"};
+    return m;
+}
+
+static void test_they_are_few_from_rules_7_on_and_in_the_snapshot(void **state) {
+    static struct state s, restored;
+    char name[8] = "w0";
+    Orlop__StoredWebhook m = webhook(name);
+    Orlop__WebhookAddRequest add = ORLOP__WEBHOOK_ADD_REQUEST__INIT;
+    struct err why = {0};
+    uint8_t *bytes;
+    size_t len;
+    (void) state;
+    state_init(&s);
+    state_init(&restored);
+    add.webhook = &m;
+    s.rules = RULES_WEBHOOKS - 1;
+    assert_int_equal(apply__webhook_add(&s, &add, &why), -ENOTSUP);
+    s.rules = RULES_WEBHOOKS;
+    for (int i = 0; i <= WEBHOOKS_MAX; i++) {
+        snprintf(name, sizeof name, "w%d", i);
+        assert_int_equal(apply__webhook_add(&s, &add, &why), i < WEBHOOKS_MAX ? 0 : -ENOSPC);
+    }
+    assert_int_equal(snapshot_encode(&s, &bytes, &len), 0);
+    assert_int_equal(snapshot_decode(&restored, bytes, len, &why), 0);
+    assert_int_equal(map_len(&restored.webhooks), WEBHOOKS_MAX);
+    assert_memory_equal(webhooks_find(&restored, "w3")->secret.data, m.secret.data, m.secret.len);
+    mem_free(bytes);
+    state_fini(&s);
+    state_fini(&restored);
+}
+
+static void test_filters_and_the_host(void **state) {
+    Orlop__StoredWebhook m = webhook("w");
+    int len;
+    (void) state;
+    const char *host = webhook_host(m.url, &len);
+    assert_int_equal(len, strlen("hooks.example.org:8443"));
+    assert_memory_equal(host, "hooks.example.org:8443", (size_t) len);
+    assert_true(webhooks_wants(&m, "node.down", "") && webhooks_wants(&m, "app.run", "acme@shop"));
+    m.kinds = (char *[]){"task.*", "node.down"};
+    m.n_kinds = 2;
+    assert_true(webhooks_wants(&m, "node.down", "") && webhooks_wants(&m, "task.oom", "shop"));
+    assert_false(webhooks_wants(&m, "node.downs", ""));
+    m.app = "shop";
+    assert_false(webhooks_wants(&m, "node.down", "") ||
+                 webhooks_wants(&m, "task.oom", "acme@shop"));
+    m.app = "acme@";
+    assert_true(webhooks_wants(&m, "task.oom", "acme@shop"));
+    assert_false(webhooks_wants(&m, "task.oom", "shop"));
+}
+
+/* The signature is that of Python's hmac. */
+static void test_a_letter_is_json_and_signed(void **state) {
+    const Orlop__StoredWebhook m = webhook("w");
+    Orlop__Event e = ORLOP__EVENT__INIT;
+    struct webhook_post post;
+    (void) state;
+    e.kind = "task.failed";
+    e.time_unix_ms = 1700000000007;
+    e.app = "acme@shop";
+    e.text = "a\"\\\n\xc3";
+    e.exited = true;
+    e.exit_code = 3;
+    auto_free struct letter *l = letter_new(&e, "msg_1");
+    assert_true(letter_post(l, &m, 1700000000, &post));
+    assert_string_equal(
+        post.body,
+        "{\"type\":\"task.failed\",\"timestamp\":\"2023-11-14T22:13:20.007Z\",\"data\":{"
+        "\"tenant\":\"acme\",\"app\":\"shop\",\"service\":\"\",\"name\":\"\",\"task\":\"\","
+        "\"container\":\"\",\"image\":\"\",\"text\":\"a\\\"\\\\\\u000a?\",\"exit_code\":3}}");
+    assert_string_equal(post.headers[2],
+                        "webhook-signature: v1,JnlKG50DpkV6fvjpaeZNlJ2x+Wk1XppCQ9qKN3ZdkDE=");
+}
+
+static void test_pauses_grow_and_end(void **state) {
+    struct webhook_result r = {.status = 503};
+    (void) state;
+    assert_int_equal(letter_pause_ms(1, &r), 1000);
+    for (unsigned i = 2; i < LETTER_TRIES; i++)
+        assert_true(letter_pause_ms(i, &r) > letter_pause_ms(i - 1, &r));
+    assert_int_equal(letter_pause_ms(LETTER_TRIES, &r), -1);
+    r.retry_after_s = 120;
+    assert_int_equal(letter_pause_ms(1, &r), 120000);
+    r.retry_after_s = INT64_MAX;
+    assert_int_equal(letter_pause_ms(1, &r), LETTER_PAUSE_MAX_MS);
+    r.status = 410;
+    assert_int_equal(letter_pause_ms(1, &r), -1);
+}
+
+/* It is closed before its loop has a turn: nothing is sent. */
+static void test_the_queue_is_bounded(void **state) {
+    const Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;
+    const Orlop__Event e = ORLOP__EVENT__INIT;
+    Orlop__WebhookInfo info = ORLOP__WEBHOOK_INFO__INIT;
+    uv_loop_t loop;
+    (void) state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    struct courier *c = courier_new(&loop, &m);
+    for (int i = 0; i < COURIER_QUEUE_MAX + 5; i++) courier_add(c, letter_new(&e, "msg_1"));
+    courier_tell(c, &info);
+    courier_close(c);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    assert_int_equal(info.waiting, COURIER_QUEUE_MAX);
+    assert_int_equal(info.dropped, 5);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_they_are_few_from_rules_7_on_and_in_the_snapshot),
+        cmocka_unit_test(test_filters_and_the_host),
+        cmocka_unit_test(test_a_letter_is_json_and_signed),
+        cmocka_unit_test(test_pauses_grow_and_end),
+        cmocka_unit_test(test_the_queue_is_bounded),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
