@@ -53,3 +53,7 @@ target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_
 target_sources(orlop_agent PRIVATE port_forward.c usage/counters.c usage/history.c)
 target_sources(orlop_agent_core PRIVATE usage/hour.c)
 target_link_libraries(orlop_agent PRIVATE orlop_tunnel)
+
+target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/fill.c snapshot/folders.c snapshot/snapshots.c snapshot/still.c snapshot/swap.c
+  snapshot/sweep.c)
+target_link_libraries(orlop_agent PUBLIC orlop_snapshot)

@@ -24,6 +24,7 @@
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/mounts.h"
 #include "agent/session/session.h"
+#include "agent/snapshot/folders.h"
 #include "proto/join.h"
 #include "proto/microvm.h"
 #include "proto/tenant.h"
@@ -296,7 +297,8 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
  * nobody deletes that task meanwhile. */
 static int inherit(const struct agent *a, const struct task *t, struct err *err) {
     bool anew = t->st->orders.new_volumes;
-    int r = anew ? 0 : inherit_part(a, t, PREPARE_ANONYMOUS, false, err);
+    int r = folders_take_swapped(&a->core.paths, t, err);
+    if (r == 0 && !anew) r = inherit_part(a, t, PREPARE_ANONYMOUS, false, err);
     if (r < 0 || str_empty(t->st->spec->root)) return r;
     return inherit_part(a, t, PREPARE_ROOT, true, err);
 }
@@ -490,7 +492,8 @@ static void freeze(struct agent *a, struct task *t, bool frozen) {
     struct err err = {0};
     cgroup_name_of_task(&a->core.paths, t, name);
     if (frozen) health_unwatch(t);
-    int r = cgroup_freeze(a->core.paths.cgroup, name, frozen, &err);
+    bool stays = !frozen && t->parts.stilled; /* its snapshot lets it go on */
+    int r = stays ? 1 : cgroup_freeze(a->core.paths.cgroup, name, frozen, &err);
     if (r < 0 && (frozen || r != -ENOENT)) /* it may have ended */
         log_warn("task.freeze", "task=%s frozen=%d err=\"%s\"", t->id, frozen, err.text);
     if (frozen && r != 0) {

@@ -25,7 +25,7 @@ struct health_watch {
     struct health *health;
     struct health_state state;
     struct share turn; /* in one of the lists of struct health while it probes */
-    bool probing;
+    bool probing, excused;
     struct hooks_exec exec;
     int64_t deadline_ms;
     uv_timer_t timer;
@@ -53,11 +53,23 @@ static void post(struct health_watch *w, const char *text) {
 }
 
 static void probe_over(struct health_watch *w) {
-    w->probing = false;
+    w->probing = w->excused = false;
     share_give(&w->turn);
 }
 
+/* Not the workload's fault. */
+static void no_verdict(struct health_watch *w) {
+    probe_over(w);
+    tail_free(steal_ptr(&w->exec.output));
+    w->state.next_ms = clock_mono_ms() + LATER_MS;
+    schedule(w);
+}
+
 static void finish(struct health_watch *w, bool ok, const char *text) {
+    if (!ok && w->excused) {
+        no_verdict(w);
+        return;
+    }
     struct tail *output = steal_ptr(&w->exec.output); /* TEXT may lie there */
     probe_over(w);
     bool look = w->state.looks, changed = health_state_result(&w->state, ok, clock_mono_ms());
@@ -71,11 +83,8 @@ static void finish(struct health_watch *w, bool ok, const char *text) {
 
 static void on_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
     struct health_watch *w = container_of((struct hooks_exec *) ctx, struct health_watch, exec);
-    if (klink_exec_had_no_place(status)) { /* no verdict: not the workload's fault */
-        probe_over(w);
-        tail_free(steal_ptr(&w->exec.output));
-        w->state.next_ms = clock_mono_ms() + LATER_MS;
-        schedule(w);
+    if (klink_exec_had_no_place(status)) {
+        no_verdict(w);
         return;
     }
     bool ok = status == 0 && wait_status == 0;
@@ -105,7 +114,7 @@ static struct list *turn_of(struct health *h, const char *app) {
 
 static void begin(struct health_watch *w) {
     struct list *turn = turn_of(w->health, w->task->st->spec->app);
-    int r = turn ? probe(w) : -EAGAIN;
+    int r = turn && !w->task->parts.stilled ? probe(w) : -EAGAIN;
     if (r < 0) { /* no turn, or nothing to do it with: soon again, no verdict */
         w->state.next_ms = clock_mono_ms() + LATER_MS;
         schedule(w);
@@ -146,6 +155,10 @@ void health_watch(struct health *h, struct task *t) {
     uv_timer_init(h->core->loop, &w->timer);
     schedule(w);
     if (known_health != t->run.health) post(w, "");
+}
+
+void health_excuse(struct task *t) {
+    if (t->parts.health && t->parts.health->probing) t->parts.health->excused = true;
 }
 
 void health_unwatch(struct task *t) {

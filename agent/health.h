@@ -56,6 +56,8 @@ must_use int health_new(struct core *core, struct klink *k, struct health **ret)
 void health_free(struct health *h); /* nothing is watched any more */
 /* T is RUNNING; its row is kept until health_unwatch. Harmless twice, and while T is not described. */
 void health_watch(struct health *h, struct task *t);
+/* T stands still for a moment: a probe under way may succeed, but not fail. None begins while `parts.stilled`. */
+void health_excuse(struct task *t);
 void health_unwatch(
     struct task *t); /* a probe under way is killed; harmless when T is not watched */
 

@@ -39,6 +39,7 @@
 #include "agent/requests.h"
 #include "agent/schedulers.h"
 #include "agent/session/session.h"
+#include "agent/snapshot/snapshots.h"
 #include "proto/defaults.h"
 #include "proto/identity/fresh.h"
 #include "proto/identity/identity.h"
@@ -110,6 +111,7 @@ static void begin_end(struct process *p) {
     void *t;
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_release(t);
     health_free(a->health);
+    asnapshots_close(a->snapshots);
     klink_close(a->klink);
     ports_close(a->ports);
     aconns_close(a->conns);
@@ -196,6 +198,7 @@ static void stop(struct process *p, enum core_stop how) {
     if (a->core.stop >= how) return;
     a->core.stop = how;
     log_info("agent.stop", "how=%s", how == CORE_HALTS ? "halt" : "leave");
+    asnapshots_cancel(a->snapshots);
     uv_timer_stop(&p->hurry);
     if (how == CORE_LEAVES) hurry(p);
     core_event(&a->core,
@@ -412,6 +415,7 @@ static int make_parts(struct agent *a, struct err *err) {
     if (r == 0) r = akernel_new(c, a->net, heard_of_kernel, a, &a->kernel);
     if (r == 0) r = parts_new(a, &session_ops);
     if (r == 0) r = health_new(c, a->klink, &a->health);
+    if (r == 0) r = asnapshots_new(c, a->klink, &a->volumes_going, &a->snapshots);
     if (r == 0) r = oom_new(c, &a->oom);
     if (r == 0) r = places_new(c, &a->places);
     if (r == 0) r = aconns_new(c, a->kernel, &a->conns);
@@ -503,6 +507,7 @@ static int parse(int argc, char **argv, struct options *o) {
 static void free_all(struct process *p) {
     struct agent *a = &p->agent;
     schedulers_free(a->schedulers);
+    asnapshots_free(a->snapshots);
     core_fini(&a->core);
     actions_forget_volumes(a);
     astore_free(a->core.store);

@@ -16,6 +16,8 @@
 #include "agent/prepare/confine.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
+#include "agent/session/session.h"
+#include "agent/snapshot/snapshots.h"
 #include "agent/usage/counters.h"
 #include "agent/usage/history.h"
 #include "agent/usage/usage.h"
@@ -518,6 +520,9 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         copy_open(a->execs, s, body, len);
         return;
     default:
+        if (asnapshots_request(a->snapshots, a->session ? asession_conn(a->session) : NULL, s,
+                               method, body, len))
+            return;
         if (agent_images_request(a->image_requests, s, method, body, len)) return;
         bus_fail(s, ENOSYS, "this node does not know method %u", method);
     }

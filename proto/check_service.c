@@ -553,6 +553,7 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r && s->replicas > LIMIT_REPLICAS)
         r = err_say(err, -EINVAL, "%u replicas; at most %d", s->replicas, LIMIT_REPLICAS);
     if (!r) r = check__periodic(refs, s, err);
+    if (!r) r = check__snapshot(refs, s, err);
     if (!r) r = check_environment(s, err);
     if (!r) r = check_machine(s, err);
     if (!r) r = check__ports(s, err);

@@ -42,7 +42,9 @@ must_use int check__resources(const Orlop__Resources *r, struct err *err); /* NU
 must_use int check__tenant_logging(const char *tenant, const Orlop__Logging *l, struct err *err);
 must_use int check__logging(const Orlop__Logging *l, struct err *err); /* NULL: none */
 must_use int check__hooks(Orlop__Hook *const *v, size_t n, const char *what, struct err *err);
-must_use int check__periodic(const struct check_refs *r, const Orlop__Service *s, struct err *err);
+must_use int check__snapshot(const struct check_refs *refs, const Orlop__Service *s,
+                             struct err *err);
+int check__periodic(const struct check_refs *r, const Orlop__Service *s, struct err *err);
 must_use int check__volume_options(const Orlop__App *a, const Orlop__Volume *v, struct err *err);
 
 /* What several parts ask. */

@@ -16,7 +16,8 @@ enum {
     SCHEDULE_TEXT_MAX = 200,
     SCHEDULE_KEEP = 3,
     SCHEDULE_KEEP_MAX = 100,
-    SCHEDULE_TENANT_EVERY_S = 60, /* the least: each run is written to the log that all share */
+    SCHEDULE_SNAPSHOTS_MAX = 1000, /* where a number of them is kept */
+    SCHEDULE_TENANT_EVERY_S = 60,  /* the least: each run is written to the log that all share */
 };
 
 struct schedule {

@@ -8,6 +8,7 @@ add_library(orlop_scheduler_core STATIC
   state/derived.c state/placing.c state/preemption.c
   state/apply_identity.c
   plan/grow.c state/net_growth.c
+  state/apply_snap.c state/apply_swap.c state/snaps.c state/snaps_room.c state/swaps.c snapshot/choice.c snapshot/info.c snapshot/rollback.c
   state/webhooks.c
   plan/due.c plan/figures.c plan/scaling.c state/apply_job.c state/apply_scale.c state/job_app.c state/jobs.c state/scale.c
   state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
@@ -28,6 +29,7 @@ add_library(orlop_scheduler STATIC
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c
   api/dry_run.c api/exec.c api/image_given.c api/image_names.c api/requests.c api/scope.c api/stores.c api/status.c api/tenants.c api/told.c api/watch.c api/why.c
   api/docker_face.c api/listing.c api/docker_port.c api/socket.c api/socket_app.c
+  api/snapshots.c snapshot/create.c snapshot/snapshots.c snapshot/swapper.c snapshot/sweeps.c snapshot/taking.c snapshot/timetable.c
   api/methods.c api/route.c api/tokens.c api/write.c
   api/exposition.c api/gather.c api/history.c api/metric_names.c api/metrics.c
   api/webhooks.c webhook/courier.c webhook/couriers.c webhook/letter.c webhook/sender.c

@@ -100,8 +100,10 @@ static void on_second(uv_timer_t *t) {
     enum { MANY_TASKS = 4000 }; /* each plan and each view has arrays of them */
     struct periodic *x = t->data;
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
+    bool may_plan = x->measure.sched->ready && knows_nodes(x);
+    snapshots_tick(&x->snapshots, may_plan);
     if (x->measure.sched->ready) {
-        if (!x->proposing && knows_nodes(x)) plan(x);
+        if (!x->proposing && may_plan) plan(x);
         measure_tick(&x->measure);
     } else {
         figures_fini(&x->measure.figures);
@@ -114,6 +116,7 @@ static void on_second(uv_timer_t *t) {
 void periodic_start(struct periodic *x, struct sched *s) {
     *x = (struct periodic){.measure.sched = s};
     s->figures = &x->measure.figures;
+    snapshots_start(&x->snapshots, s);
     ensure(uv_timer_init(s->loop, &x->timer) == 0);
     x->timer.data = x;
     ensure(uv_timer_start(&x->timer, on_second, 0, 0) == 0);
@@ -125,4 +128,5 @@ void periodic_close(struct periodic *x) {
 
 void periodic_fini(struct periodic *x) {
     measure_fini(&x->measure);
+    snapshots_fini(&x->snapshots);
 }

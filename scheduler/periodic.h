@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/periodic.h - what the leader does because time has passed: jobs that are due, steps of services that scale.
+/* scheduler/periodic.h - what the leader does because time has passed: jobs that are due, steps of services that scale, snapshots.
  *
  * Role     just after each full second of the wall clock it asks plan/due.h and plan/scaling.h, and proposes what they say.
  *          No timer is set for a far moment: so a clock that jumps, or a machine that has slept, is noticed within a second.
@@ -11,6 +11,7 @@
 #define ORLOP_SCHEDULER_PERIODIC_H
 
 #include "scheduler/session/measure.h"
+#include "scheduler/snapshot/snapshots.h"
 
 enum { PERIODIC_TENANT_RUNS = 8 };
 
@@ -18,6 +19,7 @@ struct plan;
 
 struct periodic {
     struct measure measure;
+    struct snapshots snapshots;
     uv_timer_t timer;
     size_t from;          /* the place among the apps where the last plan was full; 0: it was not */
     uint64_t started_idx; /* the scheduler's, at the last look */

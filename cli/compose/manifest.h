@@ -58,6 +58,8 @@ void cf_m_policies(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
 /* After the policies. */
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* After `deploy`: it changes the number of replicas. */
+Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name); /* NULL: UTC */
+void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Last: it looks at what the service has. */
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);

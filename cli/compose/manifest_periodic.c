@@ -27,7 +27,7 @@ static uint32_t count(struct cf_manifest *m, const struct cf_node *map, const ch
 
 /* --- schedule -------------------------------------------------------------------------------- */
 
-static Orlop__Zone *zone(struct cf_manifest *m, const struct cf_node *name) {
+Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name) {
     Orlop__Zone *z = NULL;
     struct err err;
     int r = name && !str_eq(name->s, "UTC") ? zone_file_load(name->s, m->a, &z, &err) : 0;
@@ -63,7 +63,7 @@ static void schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     Orlop__Schedule *d = s->schedule = cf_m_alloc(m, sizeof *d);
     orlop__schedule__init(d);
     d->text = cf_m_text(m, text->s);
-    d->zone = zone(m, cf_get(x, "timezone"));
+    d->zone = cf_m_zone(m, cf_get(x, "timezone"));
     if (overlap && str_eq(overlap, "allow")) d->overlap = ORLOP__SCHEDULE__OVERLAP__ALLOW;
     if (overlap && str_eq(overlap, "replace")) d->overlap = ORLOP__SCHEDULE__OVERLAP__REPLACE;
     d->deadline_ms = seconds_at_least(m, x, "deadline");

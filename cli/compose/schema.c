@@ -487,6 +487,19 @@ static const struct cf_key scale_keys[] = {
 };
 static const struct cf_table scale_table = {KEYS(scale_keys), .closed = true};
 
+static const struct cf_key snapshot_keys[] = {
+    {"before", .type = &t_command, .item = &i_text, DOES,
+     .why = "runs in each container before it stands still; a minute at most"},
+    {"after", .type = &t_command, .item = &i_text, DOES,
+     .why = "when it goes on, also if the snapshot has failed"},
+    {"schedule", TEXT, .flags = CF_KEEP, DOES,
+     .why = "as a job's; services that have the same are taken together"},
+    {"timezone", TEXT, DOES, .why = "of `schedule`; UTC unless said"},
+    {"keep", .type = &t_text_number, .flags = CF_KEEP, DOES,
+     .why = "how long, or how many; `7d` unless said"},
+};
+static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
+
 static const struct cf_key orlop_keys[] = {
     {"docker_api", TEXT, .words = WORDS("all", "app", "read", "node"), DOES,
      .why = "what it may do by the docker.sock that it mounts"},
@@ -500,6 +513,7 @@ static const struct cf_key orlop_keys[] = {
     {"keep", INT, .flags = CF_KEEP, DOES,
      .why = "runs that have completed, and as many others; 3 unless said"},
     {"scale", OBJECT(scale_table), DOES, .why = "as many replicas as its load needs"},
+    {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
     {"drain", DURATION, DOES},
     {"priority", INT, .max = LIMIT_PRIORITY, DOES,
      .why = "where no node has room, containers of a lower one leave"},

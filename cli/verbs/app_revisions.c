@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "app_snapshot.h"
 #include "cli/args.h"
 #include "cli/link/client.h"
 #include "cli/link/open.h"
@@ -26,9 +27,10 @@ static const struct usage rollback_usage = {
         "Go back to an older revision, and wait until it runs. That is the one that --to\n"
         "names; else the one that served before updates failed; else the newest that differs\n"
         "in more than numbers of containers. With SERVICEs: only these. Volumes and their\n"
-        "data stay as they are.",
+        "data stay as they are, unless it is --snapshot.",
     .examples = "orlop app rollback shop\n"
-                "orlop app rollback shop api --to 3",
+                "orlop app rollback shop api --to 3\n"
+                "orlop app rollback shop --snapshot before-upgrade",
     .max = -1};
 
 /* REVISION 0: the newest. 0 or an exit code. */
@@ -276,26 +278,16 @@ static int follow(struct client *c, char *app, const Orlop__App *old, const stru
     return r;
 }
 
-int app_rollback(struct cli *cli, int argc, char **argv) {
-    bool detach = false;
-    uint32_t to = 0, timeout_s = 0;
+static int to_revision(struct cli *cli, struct args args, uint32_t to, bool detach,
+                       uint32_t timeout_s) {
     uint64_t revision = 0;
-    struct args args;
-    const struct opt opts[] = {
-        {0, "to", "REVISION", OPT_NUMBER, &to, "which one"},
-        {'d', "detach", NULL, OPT_FLAG, &detach, "return once it is written"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "wait at most so long"},
-        {0},
-    };
-    int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
-    if (r) return args_exit(r);
     auto_free char *app = NULL;
     struct client *c = NULL;
     const Orlop__AppSpecAnswer *old = NULL;
     struct args services = args;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
-    r = client_open(cli, &c);
+    int r = client_open(cli, &c);
     if (!r && begins_with_app(cli, c, &args, &a)) {
         app = need(mem_strdup(args.operands[0]));
         services = (struct args){.operands = args.operands + 1, .n = args.n - 1};
@@ -306,6 +298,38 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
     client_close(c);
     arena_fini(&a);
+    return r;
+}
+
+int app_rollback(struct cli *cli, int argc, char **argv) {
+    struct app_snapshot how = {0};
+    uint32_t to = 0;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "to", "REVISION", OPT_NUMBER, &to, "which one"},
+        {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
+         "its revision, and its data in the place of what there is"},
+        {0, "undo", NULL, OPT_FLAG, &how.undo,
+         "a --snapshot has not come to run: bring back what it replaced"},
+        {0, "accept", NULL, OPT_FLAG, &how.accept, "the same: let go of what it replaced"},
+        {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once it is written"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &how.timeout_s, "wait at most so long"},
+        {0},
+    };
+    int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    int with_files = (how.snapshot != NULL) + how.undo + how.accept;
+    how.app = args.operands[0];
+    if (!with_files)
+        r = to_revision(cli, args, to, how.detach, how.timeout_s);
+    else if (with_files > 1 || to)
+        r = args_wrong(&rollback_usage, "give one of --to, --snapshot, --undo and --accept");
+    else if (args.n > 1)
+        r = args_wrong(&rollback_usage, "a snapshot comes back whole: name no services");
+    else if ((how.snapshot && !*how.snapshot) || (how.app && !*how.app))
+        r = args_wrong(&rollback_usage, "a name is empty");
+    else
+        r = app_snapshot_rollback(cli, &how);
     mem_free(args.operands);
     return r;
 }

@@ -9,6 +9,7 @@
 #include "complete.h"
 #include "help.h"
 #include "runtime/base/mem.h"
+#include "snapshot_api.pb-c.h"
 #include "verbs.h"
 
 enum { PATIENCE_MS = 500 }; /* somebody waits at the keyboard */
@@ -106,6 +107,12 @@ static void add_nodes(struct cli *cli, struct strv *ret) {
         ret);
 }
 
+static void add_snapshots(struct cli *cli, struct strv *ret) {
+    Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
+    ask(cli, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base, &orlop__snap_list_answer__descriptor,
+        list_names, ret);
+}
+
 static void add_volumes(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     ask(cli, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
@@ -130,9 +137,10 @@ static const struct {
     const char *what;
     void (*add)(struct cli *cli, struct strv *ret);
 } names[] = {
-    {"APP", add_apps},         {"CONTAINER", add_containers}, {"IMAGE", add_images},
-    {"NETWORK", add_networks}, {"NODE", add_nodes},           {"PROFILE", add_profiles},
-    {"SERVICE", add_services}, {"TOPIC", add_topics},         {"VOLUME", add_volumes},
+    {"APP", add_apps},           {"CONTAINER", add_containers}, {"IMAGE", add_images},
+    {"NETWORK", add_networks},   {"NODE", add_nodes},           {"PROFILE", add_profiles},
+    {"SERVICE", add_services},   {"TOPIC", add_topics},         {"VOLUME", add_volumes},
+    {"SNAPSHOT", add_snapshots},
 };
 
 static bool is_file(const char *what) {

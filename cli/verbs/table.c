@@ -14,6 +14,7 @@ const struct verb cli_verbs[] = {
     {"ls", "list the running apps and their Compose files", cmd_ls},
     {"app", "list apps, show their history, roll one back", cmd_app},
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
+    {"snapshot", "keep an app's data as it is now, to go back to", cmd_snapshot},
     {"compose", "act as 'docker compose', with its output and exit codes", cmd_compose},
 
     {"ps", "list containers", cmd_ps},

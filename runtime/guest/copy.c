@@ -37,7 +37,8 @@ _Noreturn static void become(const Orlop__KeeperCopy *c, int root, const int std
     bool ready = true;
     for (int i = 0; i < ROOT; i++) ready = ready && dup2(stdio[i], i) == i;
     ready = ready && dup2(root, ROOT) == ROOT && sys_close_range(ROOT + 1, ~0U, 0) == 0;
-    _exit(ready ? run(c) : 1);
+    if (ready && c->sync) sync();
+    _exit(!ready ? 1 : c->sync ? 0 : run(c));
 }
 
 int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[static 3],

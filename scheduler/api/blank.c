@@ -53,6 +53,8 @@ Orlop__Service *blank_service(struct arena *a, const Orlop__Service *def) {
     if (s->healthcheck) blank_words(s->healthcheck->test, 1, s->healthcheck->n_test);
     blank_hooks(s->post_start, s->n_post_start);
     blank_hooks(s->pre_stop, s->n_pre_stop);
+    if (s->snapshot) blank_hooks(&s->snapshot->before, s->snapshot->before != NULL);
+    if (s->snapshot) blank_hooks(&s->snapshot->after, s->snapshot->after != NULL);
     return s;
 }
 

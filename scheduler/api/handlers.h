@@ -15,6 +15,12 @@ void api__app_restart(struct sched *s, struct bus_stream *stream, const Protobuf
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__job_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__job_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req);
+void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_life(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

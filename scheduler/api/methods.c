@@ -15,6 +15,7 @@
 #include "scheduler/cluster/renew.h"
 #include "scheduler/cluster/spread.h"
 #include "scheduler/session/agents.h"
+#include "snapshot_api.pb-c.h"
 
 static void answer_version(struct sched *s, struct bus_stream *stream,
                            const ProtobufCMessage *req) {
@@ -131,6 +132,23 @@ static const struct method rows[] = {
     {ORLOP__METHOD__ROUTE_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
      &orlop__route_list_request__descriptor, not_here, FLOW_ONE,
      &orlop__route_list_answer__descriptor},
+
+    /* Snapshots. */
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER,
+     NODE_NONE, &orlop__snap_create_request__descriptor, api__snapshot_create, FLOW_ONE,
+     &orlop__snap_info__descriptor},
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER,
+     NODE_NONE, &orlop__snap_list_request__descriptor, api__snapshot_list, FLOW_ONE,
+     &orlop__snap_list_answer__descriptor},
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER,
+     NODE_NONE, &orlop__snap_remove_request__descriptor, api__snapshot_remove, FLOW_ONE,
+     &orlop__write_answer__descriptor},
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER,
+     NODE_NONE, &orlop__snap_rollback_request__descriptor, api__snapshot_rollback, FLOW_ONE,
+     &orlop__write_answer__descriptor},
+    {ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER,
+     NODE_NONE, &orlop__swap_status_request__descriptor, api__swap_status, FLOW_ONE,
+     &orlop__swap_status_answer__descriptor},
 
     /* Images. */
     {ORLOP__METHOD__IMAGE_IMPORT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_TRUSTED_NODE,
@@ -276,6 +294,12 @@ static const struct method rows[] = {
      &orlop__member_hello__descriptor, members_hello, FLOW_INNER, NULL},
 
     /* What is asked of nodes alone. */
+    {ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE,
+     NODE_SLOW, &orlop__capture_request__descriptor, not_here, FLOW_INNER, NULL},
+    {ORLOP__SNAPSHOT_METHOD__NODE_SWAP, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__node_swap_request__descriptor, not_here, FLOW_INNER, NULL},
+    {ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE,
+     NODE_SLOW, &orlop__node_sweep_request__descriptor, not_here, FLOW_INNER, NULL},
     {ORLOP__METHOD__IMAGE_NAME, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_QUICK,
      &orlop__image_name__descriptor, not_here, FLOW_INNER, NULL},
     {ORLOP__IMAGES_METHOD__IMAGE_KEEP, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,

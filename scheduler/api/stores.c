@@ -191,7 +191,7 @@ static int keep_revisions(struct map *keep, const struct state *state) {
     int r = 0;
     for (size_t i = 0; !r && map_next(&state->apps, &i, NULL, &value);)
         r = images_of_app(value, keep);
-    return r;
+    return r < 0 ? r : images_of_snapshots(state, keep);
 }
 
 /* Their names went with a machine, and may come back with it. */

@@ -15,6 +15,7 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/scaling.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/snapshot/swapper.h"
 #include "scheduler/state/jobs.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
@@ -22,6 +23,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/scale.h"
+#include "scheduler/state/snaps.h"
 #include "scheduler/state/update.h"
 #include "told.h"
 
@@ -31,6 +33,7 @@ enum { ALIKE_MAX = 5, REPLICA_LINES_MAX = 40 };
 
 struct why {
     struct describe d;
+    const struct snapshots *snapshots;
     const struct figures *figures; /* NULL: there are none */
     char *lines[LINES_MAX];
     size_t n;
@@ -370,6 +373,21 @@ static const struct service *lone_service(const struct state *s, const Orlop__Wh
     return found;
 }
 
+static void explain_swap(struct why *w, const struct app *a) {
+    const Orlop__Swap *swap = snaps_swap(w->d.s, a->name);
+    const char *app = tenant_bare(a->name), *waiting = swapper_waiting(w->snapshots, a->name);
+    if (!swap || snaps_swap_is_over(swap)) return;
+    if (swap->phase != ORLOP__SWAP__PHASE__STARTING)
+        say(w, describe_printf(&w->d, "%s: its %s %s%s%s", app, snaps_swap_word(swap),
+                               swap->back ? "is being undone" : "is under way",
+                               *waiting ? ", and " : "", waiting));
+    else if (!w->healthy && !swap->back)
+        say(w, describe_printf(&w->d,
+                               "%s: its files from before the %s are kept until it runs; `orlop "
+                               "app rollback %s --undo` brings them back",
+                               app, snaps_swap_word(swap), app));
+}
+
 static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     const struct state *s = w->d.s;
     const struct service *svc = *r->app ? state_service(s, r->app, r->subject) : NULL;
@@ -391,7 +409,9 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     } else {
         return false;
     }
-    explain_surroundings(w, svc ? svc->app : t ? t->service->app : a);
+    if (svc || t) a = svc ? svc->app : t->service->app;
+    explain_swap(w, a);
+    explain_surroundings(w, a);
     return true;
 }
 
@@ -405,7 +425,7 @@ static void explain_limit(struct why *w, const struct events *e, const char *app
 
 void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__WhyRequest *r = (const void *) req;
-    struct why w = {.healthy = true, .figures = s->figures};
+    struct why w = {.healthy = true, .figures = s->figures, .snapshots = s->snapshots};
     describe_init(&w.d, s);
     if (explain(&w, r)) {
         explain_limit(&w, s->events, r->app);

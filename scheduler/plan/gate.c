@@ -9,6 +9,7 @@
 #include "scheduler/state/jobs.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/snaps.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
 
@@ -102,6 +103,11 @@ static bool restarts(const struct service *svc, const struct spec_service *def) 
 
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why) {
+    const Orlop__Swap *swap = svc->oneoff ? snaps_swap(s, svc->app->name) : NULL;
+    if (snaps_swap_holds(swap)) {
+        err_say(why, -EAGAIN, "waits for the %s of its app", snaps_swap_word(swap));
+        return GATE_WAITS;
+    }
     enum gate worst = svc->oneoff && jobs_waits(svc, why) ? GATE_WAITS : GATE_OPEN;
     for (size_t i = 0; i < def->def->n_depends_on; i++) {
         const Orlop__Dependency *dep = def->def->depends_on[i];

@@ -255,7 +255,7 @@ static void remove_ended_app(struct plan *p, const struct app *a) {
 /* --- the app --------------------------------------------------------------------------------- */
 
 static bool leaving(const struct service *svc) {
-    return svc->removed || svc->app->removing || svc->n_resting;
+    return svc->removed || svc->app->removing || svc->n_resting || svc->held;
 }
 
 /* Something of it that is to leave has not left. */

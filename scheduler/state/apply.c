@@ -27,11 +27,19 @@ enum { ANSWER_MAX = 64 << 10 };
 
 /* --- clients' writes: once per (client, number) ---------------------------------------------- */
 
+static int remove_app(struct state *s, const Orlop__AppRemoveRequest *r, struct err *why) {
+    int e = apply__app_remove(s, r, why);
+    return e < 0 ? e : apply__swap_without_app(s, r->app, r->volumes);
+}
+
 static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, struct err *why) {
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_APPLY)
         return apply__app_apply(s, e->app_apply, answer, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE)
-        return apply__app_remove(s, e->app_remove, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE) return remove_app(s, e->app_remove, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_REMOVE)
+        return apply__snap_remove(s, e->snap_remove, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_BEGIN)
+        return apply__swap_begin(s, e->swap_begin, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_SCALE) return apply__app_scale(s, e->app_scale, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NODE_LABEL)
         return apply__node_label(s, e->node_label, why);
@@ -93,6 +101,8 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_APP_RUN) return apply_admits_run(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_JOB_RUN) return apply__admits_job_run(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_REMOVE) return apply__may_remove(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_SNAP_REMOVE) return apply__may_remove_snap(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN) return apply__may_swap(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RESTART) return apply__may_restart(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return contents_admit(s, r, why);
@@ -123,6 +133,9 @@ const char *apply_tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_M
     if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return e->content_remove->tenant;
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return e->network_create->tenant;
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return e->network_remove->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_REMOVE) return e->snap_remove->tenant;
+    if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_BEGIN && e->swap_begin->swap)
+        app = e->swap_begin->swap->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE) app = e->app_remove->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_SCALE) app = e->app_scale->app;
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RESTART) app = e->app_restart->app;
@@ -266,6 +279,16 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return apply__run_remove(s, e->run_remove, why);
     case ORLOP__ENTRY__WHAT_JOB_RUN:
         return client_write(s, e, e->job_run->request, why);
+    case ORLOP__ENTRY__WHAT_SNAP_ADD:
+        return apply__snap_add(s, e->snap_add, why);
+    case ORLOP__ENTRY__WHAT_SNAP_COPY:
+        return apply__snap_copy(s, e->snap_copy, why);
+    case ORLOP__ENTRY__WHAT_SNAP_REMOVE:
+        return client_write(s, e, e->snap_remove->request, why);
+    case ORLOP__ENTRY__WHAT_SWAP_BEGIN:
+        return client_write(s, e, e->swap_begin->request, why);
+    case ORLOP__ENTRY__WHAT_SWAP_STEP:
+        return apply__swap_step(s, e->swap_step, why);
     case ORLOP__ENTRY__WHAT_JOB_DUE:
         return apply__job_due(s, e->job_due, why);
     case ORLOP__ENTRY__WHAT_JOB_STOP:
@@ -356,11 +379,6 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return apply__update_step(s, e->update_step, why);
     case ORLOP__ENTRY__WHAT_ROUTE_SET:
     case ORLOP__ENTRY__WHAT_CERTIFICATE:
-    case ORLOP__ENTRY__WHAT_SNAP_ADD:
-    case ORLOP__ENTRY__WHAT_SNAP_COPY:
-    case ORLOP__ENTRY__WHAT_SNAP_REMOVE:
-    case ORLOP__ENTRY__WHAT_SWAP_BEGIN:
-    case ORLOP__ENTRY__WHAT_SWAP_STEP:
     case ORLOP__ENTRY__WHAT__NOT_SET:
     case _ORLOP__ENTRY__WHAT__CASE_IS_INT_SIZE:
         break;

@@ -19,6 +19,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "slots.h"
+#include "swaps.h"
 #include "tenants.h"
 #include "update.h"
 #include "volname.h"
@@ -255,7 +256,8 @@ int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, str
     char key[TENANT_FULL_MAX];
     const struct app *a = state_app(s, tenants_app_key(s, r->app, key));
     struct spec *p;
-    e = make_spec(s, a, r, true, &p, why);
+    e = swaps_check_none(s, key, why);
+    if (!e) e = make_spec(s, a, r, true, &p, why);
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, NULL, r->logins, r->n_logins};
     e = apply__admit_room(s, &q, is_same(a, p), why);
@@ -305,6 +307,13 @@ static int take_in(struct state *s, struct app **a, const char *name, struct spe
 
 int apply__app_apply(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
                      struct err *why) {
+    char key[TENANT_FULL_MAX];
+    int e = r->app ? swaps_check_none(s, tenants_app_key(s, r->app, key), why) : 0;
+    return e < 0 ? e : apply__take_app(s, r, answer, why);
+}
+
+int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
+                    struct err *why) {
     int e = check_whose(s, r, why);
     if (e < 0) return e;
     char key[TENANT_FULL_MAX];
@@ -500,15 +509,17 @@ int apply__may_remove(const struct state *s, const Orlop__AppRemoveRequest *r, s
     const struct app *a = state_app(s, r->app);
     if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(r->app));
     const struct app *other = r->leave_networks ? NULL : joined_app(s, a);
-    if (!other) return 0;
+    if (!other) return swaps_check_removal(s, r->app, why);
     return err_say(why, -EBUSY, "app %s is joined to a network of %s: remove it first",
                    tenant_bare(other->name), tenant_bare(a->name));
 }
 
 int apply__app_remove(struct state *s, const Orlop__AppRemoveRequest *r, struct err *why) {
     int e = apply__may_remove(s, r, why);
-    if (e < 0) return e;
-    struct app *a = state_app(s, r->app);
+    return e < 0 ? e : apply__remove_app(s, state_app(s, r->app), r);
+}
+
+int apply__remove_app(struct state *s, struct app *a, const Orlop__AppRemoveRequest *r) {
     bool first = !a->removing;
     a->removing = true;
     a->remove_volumes |= r->volumes;
@@ -518,7 +529,7 @@ int apply__app_remove(struct state *s, const Orlop__AppRemoveRequest *r, struct 
     void *svc;
     for (size_t i = 0; first && map_next(&a->services, &i, NULL, &svc);) {
         struct service *one = svc;
-        e = forget_update(s, one);
+        int e = forget_update(s, one);
         if (e < 0) return e;
         state__bump(&one->mod, &one->mod_before, s->applied_idx);
         state__touch_service(s, one);

@@ -46,6 +46,27 @@ void apply__job_hold(struct state *s, struct service *svc, bool stopped);
 must_use int apply__take_jobs(struct state *s, struct app *a, const struct spec *old);
 /* After a restore: what was due since the backup has probably run. */
 void apply__jobs_begin_anew(struct state *s);
+/* apply_snap.c */
+int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why);
+int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err *why);
+int apply__may_remove_snap(const struct state *s, const Orlop__SnapRemoveRequest *r,
+                           struct err *why);
+int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struct err *why);
+int apply__check_manifest(const Orlop__App *manifest, const char *app, struct err *why);
+void apply__tell_of_app(struct state *s, enum change_kind kind, const char *app,
+                        const char *text); /* which may be gone */
+/* apply_swap.c */
+int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);
+int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);
+int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err *why);
+/* APP is being removed, with its VOLUMES or not. */
+must_use int apply__swap_without_app(struct state *s, const char *app, bool volumes);
+/* After a restore: nodes have not kept what the backup's swaps name. */
+void apply__swaps_forget(struct state *s);
+/* For a swap itself: as apply__app_apply and apply__app_remove, which it would hold up. */
+int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
+                    struct err *why);
+must_use int apply__remove_app(struct state *s, struct app *a, const Orlop__AppRemoveRequest *r);
 /* apply_scale.c */
 int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why);
 void apply__take_scales(struct state *s, struct app *a, const struct spec *old);

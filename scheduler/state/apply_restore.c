@@ -66,6 +66,7 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     s->members_idx = members_idx;
     if (old && restore_running(s, old, old_len) < 0) return -ENOMEM;
     apply__jobs_begin_anew(s);
+    apply__swaps_forget(s);
     state_observe(s, observer, ctx);
     state__emit(s, CHANGE_RESTORED, NULL, NULL, NULL, NULL);
     return 0;

@@ -155,6 +155,9 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
         return err_say(
             why, -ENOTSUP,
             "`schedule` and `scale` of x-orlop need all schedulers to be of this release");
+    if (p->takes_snapshots && s->rules < RULES_SNAPSHOTS)
+        return err_say(why, -ENOTSUP,
+                       "`snapshot` of x-orlop needs all schedulers to be of this release");
     int r = later ? apply__check_resting_ports(s, p, why) : apply__check_ports(s, p, why);
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);

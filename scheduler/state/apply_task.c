@@ -15,6 +15,7 @@
 #include "runtime/base/str.h"
 #include "slots.h"
 #include "stay.h"
+#include "swaps.h"
 #include "update.h"
 
 /* --- planned entries ------------------------------------------------------------------------- */
@@ -133,6 +134,7 @@ static int create(struct state *s, struct service *svc, uint32_t slot, const cha
     t->created_ms = s->now_ms;
     t->tries = tries;
     r = old ? follow(t, old, continues) : 0;
+    if (!r) r = swaps__order(s, t);
     if (r < 0) return r;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx); /* nodes hear of it once it has one */
     state__emit(s, CHANGE_TASK_CREATED, svc->app, svc, t, NULL);

@@ -7,6 +7,7 @@
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "snaps.h"
 
 enum { ROW_BYTES = 4096, NAME_BYTES_MAX = 1024 };
 
@@ -127,10 +128,10 @@ const char *images_of_apps(const struct state *s, const char *full) {
     return newest;
 }
 
-static int add_digests(const struct spec *p, struct map *ret) {
+static int add_digests(const Orlop__App *app, struct map *ret) {
     int r = 0;
-    for (size_t i = 0; i < p->app->n_services && !r; i++) {
-        const Orlop__Service *d = p->app->services[i];
+    for (size_t i = 0; i < app->n_services && !r; i++) {
+        const Orlop__Service *d = app->services[i];
         r = map_set(ret, d->image_digest, d->image_digest);
         for (size_t k = 0; k < d->n_mounts && !r; k++)
             if (d->mounts[k]->kind ==
@@ -141,7 +142,14 @@ static int add_digests(const struct spec *p, struct map *ret) {
 }
 
 int images_of_app(const struct app *a, struct map *ret) {
-    int r = a->spec ? add_digests(a->spec, ret) : 0;
-    for (size_t k = 0; k < a->n_history && !r; k++) r = add_digests(a->history[k], ret);
+    int r = a->spec ? add_digests(a->spec->app, ret) : 0;
+    for (size_t k = 0; k < a->n_history && !r; k++) r = add_digests(a->history[k]->app, ret);
+    return r;
+}
+
+int images_of_snapshots(const struct state *s, struct map *ret) {
+    const Orlop__App *app;
+    int r = 0;
+    for (size_t i = 0; !r && (app = snaps_next_manifest(s, &i));) r = add_digests(app, ret);
     return r;
 }

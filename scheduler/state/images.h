@@ -24,6 +24,7 @@ const char *images_of_apps(const struct state *s, const char *full);
 
 /* The digests of what the revisions of A run from and mount are keys of RET, which borrows them. -ENOMEM. */
 must_use int images_of_app(const struct app *a, struct map *ret);
+must_use int images_of_snapshots(const struct state *s, struct map *ret); /* the same, of all */
 
 /* A log entry, or a row of a snapshot: 0, -ENOMEM (fatal), or refused. */
 must_use int images_take(struct state *s, const Orlop__ImageName *m, struct err *why);

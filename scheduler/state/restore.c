@@ -18,6 +18,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scale.h"
+#include "snaps.h"
 #include "snapshot.h"
 #include "stay.h"
 #include "tables.h"
@@ -320,6 +321,11 @@ static int get_image(struct state *s, const Orlop__ImageName *m, struct err *err
     return r < 0 && r != -ENOMEM ? BAD(err, "the name of an image is damaged") : r;
 }
 
+static int get_snaps(struct state *s, const Orlop__SnapState *m, struct err *err) {
+    int r = snaps_restore(s, m, err);
+    return r < 0 && r != -ENOMEM ? BAD(err, "a snapshot of an app is damaged") : r;
+}
+
 static int get_tenant(struct state *s, const Orlop__Tenant *m, struct err *err) {
     int r = tenants_restore(s, m, err);
     return r < 0 && r != -ENOMEM ? BAD(err, "a tenant is damaged") : r;
@@ -362,6 +368,7 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->contents, m->n_contents, get_content);
     EACH(m->webhooks, m->n_webhooks, get_webhook);
     EACH(m->images, m->n_images, get_image);
+    if (!r && m->snaps) r = get_snaps(s, m->snaps, err);
     if (!r) r = identities_restore(s, m, err);
     for (size_t i = 0; i < m->n_resting && !r; i++) r = net_restore_rest(s, m->resting[i]);
     for (size_t i = 0; i < m->n_volumes_gone && !r; i++)

@@ -96,6 +96,7 @@ struct wish rule_wish(const struct service *svc) {
     const struct spec_service *w = rule_wanted(svc),
                               *newest = w ? state_def_in(state_newest_spec(svc), svc) : NULL;
     bool global = newest && newest->def->replicas && spec_is_global(newest) && spec_is_global(w);
+    if (svc->held) return (struct wish){svc, w, 0};
     return (struct wish){svc, w, global ? UINT32_MAX : rule_replicas(svc)};
 }
 

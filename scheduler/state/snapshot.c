@@ -16,6 +16,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scale.h"
+#include "snaps.h"
 #include "tenants.h"
 #include "webhooks.h"
 
@@ -382,6 +383,7 @@ int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
     if (!r) r = put_homes(&a, s, &m);
     if (!r) r = tenants_put(&a, s, &m);
     if (!r) r = images_put(&a, s, &m);
+    if (!r) r = snaps_put(&a, s, &m);
     if (!r) *ret = pb_pack(&m.base, ret_len);
     if (!r && !*ret) r = -ENOMEM;
     if (!r) (void) mend_texts(m.base.descriptor, *ret, *ret_len);

@@ -47,6 +47,7 @@ struct spec {
     struct map by_name;            /* -> struct spec_service */
     struct spec_template *templates;
     size_t n_templates;
+    bool takes_snapshots;  /* some of its services have Service.snapshot */
     bool has_jobs, scales; /* some of its services: Service.schedule, Service.autoscale */
 };
 

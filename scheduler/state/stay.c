@@ -8,6 +8,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "snaps.h"
 #include "volname.h"
 
 /* --- what is everywhere ---------------------------------------------------------------------- */
@@ -110,6 +111,11 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
         const char *node = volume ? stay_node(s, volume) : NULL;
         if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (node && state_node(s, node)) return state_node(s, node);
+    }
+    const struct node *swapped = snaps_swap_node(s, svc, slot);
+    if (swapped) {
+        snprintf(what, STAY_TEXT_MAX, "its files");
+        return swapped;
     }
     char bound[STAY_TEXT_MAX];
     if (!is_bound(def->def, bound)) return NULL;

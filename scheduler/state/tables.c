@@ -12,6 +12,7 @@
 #include "rules_place.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "snaps.h"
 #include "tenants.h"
 #include "update.h"
 #include "webhooks.h"
@@ -62,6 +63,7 @@ void state_fini(struct state *s) {
     for (size_t i = 0; map_next(&s->homes, &i, NULL, &value);) mem_free(value);
     map_fini(&s->homes);
     images_fini(s);
+    snaps_fini(s);
     webhooks_fini(s);
     tenants_fini(s);
     index_fini(&s->numbers);

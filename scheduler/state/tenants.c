@@ -12,6 +12,7 @@
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "snaps.h"
 
 struct tenant {
     Orlop__Tenant m; /* its texts are below */
@@ -191,6 +192,16 @@ static int check_empty(const struct state *s, const char *name, struct err *why)
             return has(why, name, "secrets or configs",
                        c->config ? "secret rm --config" : "secret rm", c->name);
     }
+    char of[TENANT_FULL_MAX];
+    const Orlop__Snap *snap;
+    const Orlop__Swap *swap;
+    tenant_full(name, "", of);
+    for (size_t i = 0; (snap = snaps_next(s, &i));)
+        if (tenant_same(snap->app, of))
+            return has(why, name, "snapshots", "snapshot rm", snap->name);
+    for (size_t i = 0; (swap = snaps_next_swap(s, &i));)
+        if (tenant_same(swap->app, of) && !snaps_swap_is_over(swap))
+            return has(why, name, "a rollback", "app rollback --accept", swap->app);
     return check_volumes(s, name, why);
 }
 

@@ -23,6 +23,7 @@
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
+#include "agent/snapshot/folders.h"
 #include "check.h"
 #include "runtime/base/mem.h"
 #include "runtime/container/cgroup.h"
@@ -61,6 +62,13 @@ int prepare_task_run(const struct prepare_input *in, struct prepared **ret, bool
     if (sim_chance(25)) return err_set(err, -EIO, "prepare");
     check_prepare(in->task);
     *ret = make(in);
+    return 0;
+}
+
+int folders_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
+    (void) p;
+    (void) err;
+    ensure(!t->st->orders.swap); /* nobody rolls back here */
     return 0;
 }
 

@@ -11,8 +11,10 @@
 #include "images.pb-c.h"
 #include "scheduler/api/methods.h"
 #include "scheduler/api/scope.h"
+#include "snapshot_api.pb-c.h"
 
 static const ProtobufCEnumDescriptor *const enums[] = {&orlop__method__descriptor,
+                                                       &orlop__snapshot_method__descriptor,
                                                        &orlop__images_method__descriptor};
 
 static const char *name_of(const struct method *m) {

@@ -1,0 +1,390 @@
+// SPDX-License-Identifier: Apache-2.0
+/*   WARMS ─► WARM ─HOOKS─► HOOKS ─► WARMS_AGAIN ─► READY ─FREEZE─► FREEZES ─► SETTLES ─► SETTLED ─GO_ON─► SEALS ─► OVER
+ *
+ * GO_ON may come while it settles. Whatever fails, at whatever step, thaws at once; a job in the pool is told to end, and the
+ * capture is freed when that and the stream are gone. */
+#include "agent/snapshot/capture.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/snapshot/folders.h"
+#include "agent/snapshot/still.h"
+#include "proto/microvm.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+
+enum { CAPTURE_LOOK_MS = 1, CAPTURE_NOTES_MAX = 16 };
+
+enum capture_step {
+    CAPTURE_WARMS,
+    CAPTURE_WARM,
+    CAPTURE_HOOKS,
+    CAPTURE_WARMS_AGAIN,
+    CAPTURE_READY,
+    CAPTURE_FREEZES,
+    CAPTURE_SETTLES,
+    CAPTURE_SETTLED,
+    CAPTURE_SEALS,
+    CAPTURE_OVER,
+};
+
+struct capture {
+    struct asnapshots *part;
+    struct list link;
+    struct bus_stream *stream; /* NULL: closed */
+    struct arena arena;
+    const Orlop__CaptureRequest *request;
+    enum capture_step step;
+    bool working, may_go_on;
+    struct still **stills; /* one for each task of the request; NULL: not begun, or ended */
+    size_t awaited;        /* of them */
+    int64_t frozen_ns;
+    uv_timer_t timer;
+    Orlop__CaptureNews sealed;
+
+    /* The job's, while there is one. */
+    uv_work_t work;
+    enum capture_step job;
+    atomic_bool cancel;
+    struct snapstore_source *sources; /* of the places that have a folder, in their order */
+    size_t n_sources;
+    bool *has_source;
+    struct snapstore_tree *trees;
+    struct snapstore_capture *taking;
+    struct err err;
+};
+
+/* ---- in the pool ---- */
+
+static int begin_taking(struct capture *c) {
+    char path[FOLDERS_PATH_MAX];
+    const struct snapstore store =
+        folders_store(&c->part->core->paths, c->request->app, &c->cancel, path);
+    int r = snapstore_begin(&store, c->sources, c->n_sources, &c->taking, &c->err);
+    if (r < 0 || !c->request->limited || snapstore_room(c->taking) <= c->request->room_bytes)
+        return r;
+    return err_say(&c->err, -EDQUOT,
+                   "the tenant's snapshots may hold %llu MiB more, and this one has %llu MiB: "
+                   "`orlop snapshot rm` makes room",
+                   (unsigned long long) (c->request->room_bytes >> 20),
+                   (unsigned long long) (snapstore_room(c->taking) >> 20));
+}
+
+static void run_capture_job(uv_work_t *w) {
+    struct capture *c = container_of(w, struct capture, work);
+    int r = 0;
+    if (!c->n_sources) return;
+    if (c->job == CAPTURE_WARMS) r = begin_taking(c);
+    if (r == 0 && (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
+        r = snapstore_warm(c->taking, &c->err);
+    if (c->job == CAPTURE_SETTLES) r = snapstore_settle(c->taking, &c->err);
+    if (c->job == CAPTURE_SEALS) r = snapstore_seal(c->taking, c->trees, &c->err);
+    c->err.code = r;
+    if (c->job >= CAPTURE_SEALS) snapstore_capture_free(steal_ptr(&c->taking));
+}
+
+static void capture_job_done(uv_work_t *w, int status);
+
+static void queue_capture_job(struct capture *c, enum capture_step step) {
+    c->step = c->job = step;
+    c->working = true;
+    core_queue(c->part->core, step == CAPTURE_SETTLES ? CORE_MOMENTS : CORE_SNAPSHOTS,
+               c->request->app, &c->work, run_capture_job, capture_job_done);
+}
+
+/* ---- the end ---- */
+
+static void on_capture_closed(uv_handle_t *h) {
+    struct capture *c = h->data;
+    for (size_t i = 0; i < c->n_sources; i++) fd_close(&c->sources[i].folder);
+    arena_fini(&c->arena);
+    mem_free(c);
+}
+
+/* It is over: what is left goes, as far as nobody has it. */
+static void clear_up_capture(struct capture *c) {
+    if (!c->working && c->taking) queue_capture_job(c, CAPTURE_OVER);
+    if (c->working || c->stream) return;
+    list_del(&c->link);
+    uv_close((uv_handle_t *) &c->timer, on_capture_closed);
+}
+
+static void fail_capture(struct capture *c, const struct err *err) {
+    if (c->step == CAPTURE_OVER) return;
+    log_warn("snapshot.capture", "app=%s err=\"%s\"", c->request->app, err->text);
+    c->step = CAPTURE_OVER;
+    c->cancel = true;
+    uv_timer_stop(&c->timer);
+    for (size_t i = 0; i < c->request->n_tasks; i++)
+        if (c->stills[i]) still_end(steal_ptr(&c->stills[i]), NULL, NULL);
+    still_forget(c->part, c);
+    if (c->stream) bus_fail(c->stream, err->code, "%s", err->text);
+}
+
+static void fail_with(struct capture *c, int code, const char *text) {
+    struct err err;
+    err_say(&err, code, "%s", text);
+    fail_capture(c, &err);
+    clear_up_capture(c);
+}
+
+/* ---- the steps ---- */
+
+static void tell_leader(struct capture *c, Orlop__CaptureNews__Step step) {
+    Orlop__CaptureNews m = ORLOP__CAPTURE_NEWS__INIT;
+    m.step = step;
+    if (bus_send_pb(c->stream, &m.base) < 0) fail_with(c, -EIO, "the leader cannot be told");
+}
+
+static void on_capture_late(uv_timer_t *t) {
+    struct capture *c = t->data;
+    fail_with(c, -ETIMEDOUT,
+              c->may_go_on
+                  ? "too much was written meanwhile: the containers went on after half a minute"
+                  : "the leader was silent: the containers went on");
+}
+
+static void add_capture_note(struct capture *c, const struct err *err) {
+    if (*err->text && c->sealed.n_notes < CAPTURE_NOTES_MAX)
+        c->sealed.notes[c->sealed.n_notes++] = core_must(arena_strdup(&c->arena, err->text));
+}
+
+static void on_still_ready(void *ctx, const struct err *err) {
+    struct capture *c = ctx;
+    if (err->code) {
+        fail_with(c, err->code, err->text);
+        return;
+    }
+    add_capture_note(c, err);
+    if (--c->awaited == 0)
+        queue_capture_job(c,
+                          CAPTURE_WARMS_AGAIN); /* hooks write, and other nodes were waited for */
+}
+
+static void run_before(struct capture *c) {
+    struct err err = {0};
+    c->step = CAPTURE_HOOKS;
+    c->awaited = c->request->n_tasks;
+    uv_timer_start(&c->timer, on_capture_late, CAPTURE_READY_MS, 0);
+    for (size_t i = 0; i < c->request->n_tasks; i++) {
+        if (still_begin(c->part, c->request->tasks[i], on_still_ready, c, &c->stills[i], &err) == 0)
+            continue;
+        fail_with(c, err.code, err.text);
+        return;
+    }
+    if (!c->awaited) queue_capture_job(c, CAPTURE_WARMS_AGAIN);
+}
+
+static void freeze_all(uv_timer_t *t) {
+    struct capture *c = t->data;
+    struct err err = {0};
+    bool all = true;
+    for (size_t i = 0; i < c->request->n_tasks; i++) {
+        int r = still_freeze(c->stills[i], &err);
+        all = all && r == 1;
+        if (r >= 0) continue;
+        fail_with(c, r, err.text);
+        return;
+    }
+    uv_update_time(t->loop);
+    if (all) {
+        queue_capture_job(c, CAPTURE_SETTLES);
+        uv_timer_start(t, on_capture_late, CAPTURE_SILENT_MS, 0);
+        tell_leader(c, ORLOP__CAPTURE_NEWS__STEP__FROZEN);
+    } else if (clock_mono_ns() - c->frozen_ns < CAPTURE_SILENT_MS * INT64_C(1000000)) {
+        uv_timer_start(t, freeze_all, CAPTURE_LOOK_MS, 0);
+    } else {
+        fail_with(c, -ETIMEDOUT,
+                  "a process does not come to stand still: it waits for a disk or a server");
+    }
+}
+
+static void answer_sealed(struct capture *c) {
+    char hex[SNAPSTORE_HEX_MAX];
+    const struct snapstore_tree *tree = c->trees;
+    if (c->working || c->awaited) return;
+    for (size_t i = 0; i < c->sealed.n_trees; i++) {
+        if (!c->has_source[i]) continue;
+        c->sealed.trees[i]->tree =
+            core_must(arena_strdup(&c->arena, snapstore_id_hex(&tree->id, hex)));
+        c->sealed.trees[i]->bytes = tree->bytes;
+        c->sealed.trees[i]->new_bytes = tree++->new_bytes;
+    }
+    log_info("snapshot.sealed", "app=%s trees=%zu still_us=%u", c->request->app, c->n_sources,
+             c->sealed.still_us);
+    c->step = CAPTURE_OVER;
+    bus_answer_pb(c->stream, &c->sealed.base);
+}
+
+static void on_still_ended(void *ctx, const struct err *err) {
+    struct capture *c = ctx;
+    add_capture_note(c, err);
+    c->awaited--;
+    answer_sealed(c);
+}
+
+static void thaw_all(struct capture *c) {
+    struct err err = {0};
+    if (c->step != CAPTURE_SETTLED || !c->may_go_on) return;
+    for (size_t i = 0; i < c->request->n_tasks; i++) {
+        if (still_check(c->stills[i], &err) == 0) continue;
+        fail_with(c, err.code, err.text);
+        return;
+    }
+    uv_timer_stop(&c->timer);
+    c->awaited = c->request->n_tasks;
+    for (size_t i = 0; i < c->request->n_tasks; i++)
+        still_end(steal_ptr(&c->stills[i]), on_still_ended, c);
+    if (c->awaited) c->sealed.still_us = (uint32_t) ((clock_mono_ns() - c->frozen_ns) / 1000);
+    queue_capture_job(c, CAPTURE_SEALS);
+}
+
+static void capture_job_done(uv_work_t *w, int status) {
+    struct capture *c = container_of(w, struct capture, work);
+    (void) status;
+    c->part->core->jobs--;
+    c->working = false;
+    if (c->err.code) fail_capture(c, &c->err);
+    if (c->step == CAPTURE_OVER) {
+        clear_up_capture(c);
+    } else if (c->step == CAPTURE_SEALS) {
+        answer_sealed(c);
+    } else if (c->step++ == CAPTURE_SETTLES) {
+        thaw_all(c);
+    } else {
+        tell_leader(c, c->step == CAPTURE_WARM ? ORLOP__CAPTURE_NEWS__STEP__WARM
+                                               : ORLOP__CAPTURE_NEWS__STEP__READY);
+    }
+}
+
+/* ---- the stream ---- */
+
+static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    struct capture *c = ctx;
+    struct arena a;
+    (void) s;
+    arena_init(&a, 1 << 16);
+    const Orlop__CaptureOrder *m = arena_unpack(&a, &orlop__capture_order__descriptor, body, len);
+    Orlop__CaptureOrder__Step order = m ? m->step : ORLOP__CAPTURE_ORDER__STEP__STEP_UNSET;
+    arena_fini(&a);
+    if (order == ORLOP__CAPTURE_ORDER__STEP__HOOKS && c->step == CAPTURE_WARM) {
+        run_before(c);
+    } else if (order == ORLOP__CAPTURE_ORDER__STEP__FREEZE && c->step == CAPTURE_READY) {
+        c->step = CAPTURE_FREEZES;
+        c->frozen_ns = clock_mono_ns();
+        freeze_all(&c->timer);
+    } else if (order == ORLOP__CAPTURE_ORDER__STEP__GO_ON && !c->may_go_on &&
+               (c->step == CAPTURE_SETTLES || c->step == CAPTURE_SETTLED)) {
+        c->may_go_on = true;
+        uv_timer_start(&c->timer, on_capture_late, CAPTURE_STILL_MS, 0);
+        thaw_all(c);
+    } else {
+        fail_with(c, -EPROTO, "the leader's orders are out of turn");
+    }
+}
+
+static void on_capture_gone(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct capture *c = ctx;
+    (void) s;
+    (void) err;
+    c->stream = NULL;
+    fail_with(c, -ECANCELED, "it was called off");
+}
+
+/* ---- the beginning ---- */
+
+/* BUF, or NULL where there is none. */
+static const char *find_volume_folder(const struct capture *c, const char *volume,
+                                      Orlop__CapturedTree *ret, char buf[static FOLDERS_PATH_MAX]) {
+    char dir[FOLDERS_PATH_MAX];
+    ret->elsewhere = folders_is_elsewhere(folders_volume(&c->part->core->paths, volume, dir));
+    snprintf(buf, FOLDERS_PATH_MAX, "%.*s/disk", FOLDERS_PATH_MAX - 8, dir);
+    ret->machine = access(buf, F_OK) == 0;
+    snprintf(buf, FOLDERS_PATH_MAX, "%.*s%s", FOLDERS_PATH_MAX - 8, dir,
+             ret->machine ? "" : "/_data");
+    return ret->elsewhere || access(buf, F_OK) < 0 ? NULL : buf;
+}
+
+static int open_place(struct capture *c, size_t i, struct err *err) {
+    const Orlop__CapturePlace *p = c->request->places[i];
+    char buf[FOLDERS_PATH_MAX];
+    Orlop__CapturedTree *tree = c->sealed.trees[c->sealed.n_trees++] =
+        core_must(arena_alloc(&c->arena, sizeof *tree));
+    orlop__captured_tree__init(tree);
+    int r = folders_check(p->place, c->request->app, err);
+    if (r < 0) return r;
+    bool is_volume = p->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
+    const struct task *t = rec_task(&c->part->core->rec, p->task);
+    if (!is_volume && (!t || !t->st))
+        return err_say(err, -EBUSY, "a container of %s starts just now: try again",
+                       p->place->service);
+    if (!is_volume) tree->machine = microvm_wanted(t->st->spec->spec);
+    const char *path =
+        is_volume
+            ? find_volume_folder(c, p->place->volume, tree, buf)
+            : folders_of_slot(
+                  c->part->core, c->request->app, p->place,
+                  p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? t->st->spec->root : NULL, buf);
+    if (!path) return 0;
+    int fd = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) return err_set(err, -errno, "open %s", path);
+    c->has_source[i] = true;
+    c->sources[c->n_sources++] =
+        (struct snapstore_source){fd, is_volume && tree->machine ? "disk" : NULL};
+    return 0;
+}
+
+static void *capture_array(struct capture *c, size_t n, size_t size) {
+    return core_must(arena_alloc(&c->arena, (n + 1) * size));
+}
+
+static int open_places(struct capture *c, struct err *err) {
+    size_t n = c->request->n_places;
+    c->arena.budget = SIZE_MAX / 2; /* from here on in step with what was read */
+    orlop__capture_news__init(&c->sealed);
+    c->sealed.step = ORLOP__CAPTURE_NEWS__STEP__SEALED;
+    c->sealed.trees = capture_array(c, n, sizeof *c->sealed.trees);
+    c->sealed.notes = capture_array(c, CAPTURE_NOTES_MAX, sizeof *c->sealed.notes);
+    c->stills = capture_array(c, c->request->n_tasks, sizeof *c->stills);
+    c->sources = capture_array(c, n, sizeof *c->sources);
+    c->has_source = capture_array(c, n, sizeof *c->has_source);
+    c->trees = capture_array(c, n, sizeof *c->trees);
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < n; i++) r = open_place(c, i, err);
+    return r;
+}
+
+void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
+    static const struct bus_stream_ops ops = {.data = on_capture_order, .closed = on_capture_gone};
+    struct err err = {0};
+    struct capture *c = core_must(mem_zalloc(sizeof *c));
+    arena_init(&c->arena, ASNAPSHOTS_REQUEST_BUDGET);
+    c->request = arena_unpack(&c->arena, &orlop__capture_request__descriptor, body, len);
+    if (!c->request) {
+        bus_fail(s, EBADMSG, "the request does not decode");
+        arena_fini(&c->arena);
+        mem_free(c);
+        return;
+    }
+    c->part = p;
+    c->stream = s;
+    uv_timer_init(p->core->loop, &c->timer);
+    c->timer.data = c;
+    list_add_tail(&p->captures, &c->link);
+    bus_stream_accept(s, &ops, c);
+    bus_stream_urgent(s);
+    if (open_places(c, &err) < 0)
+        fail_capture(c, &err);
+    else
+        queue_capture_job(c, CAPTURE_WARMS);
+}
+
+void captures_cancel(struct asnapshots *p) {
+    list_each_safe (it, &p->captures)
+        fail_with(list_entry(it, struct capture, link), -ESHUTDOWN, "the agent is about to end");
+}

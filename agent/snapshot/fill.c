@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The folder of one place:
+ *
+ *   part     what a restore has not finished
+ *   new      the tree, whole; `tree` says which
+ *   whole    of a volume: `new` with what else the folder of a volume has, about to take the place
+ *   begun    from here on the place may have changed
+ *   old      what was there
+ *   undone   what was there when the swap was undone
+ */
+#include "agent/snapshot/fill.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/prepare/quota.h"
+#include "proto/tenant.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+static bool is_volume_fill(const struct fill *f) {
+    return f->what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
+}
+
+static bool is_there(int dir, const char *name) {
+    return faccessat(dir, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+static int sync_folder(int dir, const char *path) {
+    auto_fd int fd = openat(dir, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 || fsync(fd) < 0 ? -errno : 0;
+}
+
+static int sync_above(int dir, const char *path) {
+    char above[FOLDERS_PATH_MAX];
+    const char *last = strrchr(path, '/');
+    snprintf(above, sizeof above, "%.*s", last ? (int) (last - path) : 1, last ? path : ".");
+    return sync_folder(dir, above);
+}
+
+static int move_durably(int dir, const char *from, const char *to) {
+    if (renameat(dir, from, dir, to) < 0) return -errno;
+    int r = sync_above(dir, to);
+    return r < 0 ? r : sync_above(dir, from);
+}
+
+static int open_fill(const struct fill *f) {
+    int r = fd_mkdirs(AT_FDCWD, f->dir, 0700);
+    if (r < 0) return r;
+    r = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return r < 0 ? -errno : r;
+}
+
+/* ---- stage ---- */
+
+static bool is_of_kind(int dir, const char *name, mode_t kind) {
+    struct stat st;
+    return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ? errno == ENOENT
+                                                            : (st.st_mode & S_IFMT) == kind;
+}
+
+/* The agent itself opens these, and a tree may come from anywhere: no link, and no device. */
+static bool has_plain_names(int dir, const char *name) {
+    auto_fd int fd = openat(dir, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return fd >= 0 && is_of_kind(fd, "_data", S_IFDIR) && is_of_kind(fd, "disk", S_IFREG) &&
+           is_of_kind(fd, "disk.new", S_IFREG);
+}
+
+static bool has_shape(const struct fill *f, int tree) {
+    if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
+        return !f->what->place->machine ||
+               (has_plain_names(tree, ".") && (!is_volume_fill(f) || is_there(tree, "disk")));
+    DIR *d = fd_entries(tree);
+    bool ok = d != NULL;
+    for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
+        ok = str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || has_plain_names(tree, e->d_name);
+    if (d) closedir(d);
+    return ok;
+}
+
+/* Before anything is in it, so that all counts. */
+static int make_part(const struct fill *f, int dir, struct err *err) {
+    char path[FOLDERS_PATH_MAX + 8];
+    uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
+    int r = fd_remove_tree(dir, "new");
+    if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
+    if (r < 0) return err_set(err, r, "make a folder in %s", f->dir);
+    snprintf(path, sizeof path, "%s/part", f->dir);
+    return bytes ? quota_limit_volume(path, bytes, tenant_len(f->app) ? quota_files(bytes) : 0, err)
+                 : 0;
+}
+
+static int restore_part(const struct fill *f, int dir, const struct snapstore *store,
+                        const struct snapstore_restore *how, struct err *err) {
+    auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (part < 0) return err_set(err, -errno, "open a folder in %s", f->dir);
+    int r = snapstore_restore(store, how, part, err);
+    if (r < 0) return r;
+    if (!has_shape(f, part))
+        return err_say(err, -EBADMSG,
+                       "the snapshot has links or devices where volumes and disks should be");
+    r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
+    if (r == 0) r = move_durably(dir, "part", "new");
+    if (r == 0) r = sync_folder(dir, "..");
+    if (r == 0) r = sync_folder(dir, "../..");
+    if (r == 0) r = sync_folder(dir, "../../..");
+    return r < 0 ? err_set(err, r, "write to %s", f->dir) : 0;
+}
+
+/* One that is staged with another tree gets the difference. */
+int fill_stage(const struct fill *f, const struct snapstore *store, struct err *err) {
+    struct snapstore_restore how = {0};
+    struct snapstore_id has;
+    struct snapstore_tree known;
+    auto_free char *staged = NULL;
+    if (is_volume_fill(f) && folders_is_elsewhere(f->present))
+        return err_say(err, -EINVAL, "volume %s has options now, and its files are not Orlop's",
+                       tenant_bare(f->what->place->volume));
+    if (!*f->what->tree) return 0;
+    if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
+        return err_say(err, -EINVAL, "that is no name of a tree");
+    auto_fd int dir = open_fill(f);
+    if (dir < 0) return err_set(err, dir, "make %s", f->dir);
+    bool is_staged =
+        is_there(dir, "new") && fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
+    if (is_there(dir, "begun") || is_there(dir, "whole") ||
+        (is_staged && str_eq(staged, f->what->tree)))
+        return 0;
+    int r = fd_remove_tree(dir, "part");
+    if (r == 0 && is_staged && snapstore_id_parse(staged, &has) == 0 &&
+        snapstore_look(store, &has, &known, NULL) == 0)
+        how.from = &has;
+    if (how.from) r = move_durably(dir, "new", "part");
+    if (r < 0) return err_set(err, r, "clear up in %s", f->dir);
+    if (!how.from) r = make_part(f, dir, err);
+    return r < 0 ? r : restore_part(f, dir, store, &how, err);
+}
+
+/* ---- swap ---- */
+
+static int link_from_present(const struct fill *f, int dir, const char *name) {
+    char from[FOLDERS_PATH_MAX + 8], to[16];
+    snprintf(from, sizeof from, "%s/%s", f->present, name);
+    snprintf(to, sizeof to, "whole/%s", name);
+    return linkat(AT_FDCWD, from, dir, to, 0) == 0 || errno == EEXIST || errno == ENOENT ? 0
+                                                                                         : -errno;
+}
+
+/* Whose it is, and how it was made, stay as the node has them. */
+static int make_whole(const struct fill *f, int dir) {
+    bool machine = f->what->place->machine;
+    const char *from = machine ? "new/disk" : "new", *to = machine ? "whole/disk" : "whole/_data";
+    if (!is_there(dir, from) && !is_there(dir, to)) return -ENODATA;
+    int r = fd_mkdirs(dir, "whole", 0711);
+    if (r == 0 && machine) r = fd_mkdirs(dir, "whole/_data", 0755);
+    if (r == 0) r = link_from_present(f, dir, "made");
+    if (r == 0)
+        r = is_there(dir, f->present)
+                ? link_from_present(f, dir, "app")
+                : fd_replace_file(dir, "whole/app", f->app, strlen(f->app), 0600);
+    return r < 0 || is_there(dir, to) ? r : move_durably(dir, from, to);
+}
+
+static int make_volumes_folder(const struct fill *f) {
+    char all[FOLDERS_PATH_MAX];
+    snprintf(all, sizeof all, "%.*s", (int) (strrchr(f->present, '/') - f->present), f->present);
+    int r = fd_mkdirs(AT_FDCWD, all, 0711);
+    return r < 0 ? r : sync_above(AT_FDCWD, all);
+}
+
+static int swap_volume(const struct fill *f, int dir) {
+    bool has_tree = *f->what->tree != 0;
+    int r = 0;
+    if (!is_there(dir, "begun")) {
+        if (has_tree) r = make_whole(f, dir);
+        if (r == 0) r = make_volumes_folder(f);
+        if (r == 0) r = fd_replace_file(dir, "begun", "", 0, 0600);
+    }
+    if (r < 0 || (has_tree && !is_there(dir, "whole"))) return r;
+    if (!is_there(dir, "old") && is_there(dir, f->present))
+        r = move_durably(dir, f->present, "old");
+    return r < 0 || !has_tree ? r : move_durably(dir, "whole", f->present);
+}
+
+/* `new` waits for the next task. */
+static int swap_container(const struct fill *f, int dir) {
+    if (is_there(dir, "begun")) return 0;
+    if (*f->what->tree && !is_there(dir, "new")) return -ENODATA;
+    int r = f->present && !is_there(dir, "old") ? move_durably(dir, f->present, "old") : 0;
+    return r < 0 ? r : fd_replace_file(dir, "begun", "", 0, 0600);
+}
+
+int fill_swap(const struct fill *f, struct err *err) {
+    auto_fd int dir = open_fill(f);
+    int r = dir < 0 ? dir : sync_folder(dir, "..");
+    if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
+    if (r == -ENODATA)
+        return err_say(err, r, "the files that were prepared are not there any more");
+    return r < 0 ? err_set(err, r, "swap the files in %s", f->dir) : 0;
+}
+
+/* ---- back ---- */
+
+int fill_back(const struct fill *f, struct err *err) {
+    auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "open %s", f->dir);
+    if (!is_there(dir, "begun")) return 0;
+    bool replaced =
+        !is_volume_fill(f) || (*f->what->tree ? !is_there(dir, "whole") : is_there(dir, "old"));
+    int r = 0;
+    if (!is_there(dir, "undone"))
+        r = replaced && f->present && is_there(dir, f->present)
+                ? move_durably(dir, f->present, "undone")
+                : fd_replace_file(dir, "undone", "", 0, 0600);
+    if (r == 0 && is_volume_fill(f) && is_there(dir, "old"))
+        r = move_durably(dir, "old", f->present);
+    return r < 0 ? err_set(err, r, "bring back the files in %s", f->dir) : 0;
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/snapshot/folders.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/prepare/volumes.h"
+#include "proto/check.h"
+#include "proto/tenant.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+struct snapstore folders_store(const struct paths *p, const char *of, const atomic_bool *cancel,
+                               char buf[static FOLDERS_PATH_MAX]) {
+    int len = (int) tenant_len(of) - 1;
+    snprintf(buf, FOLDERS_PATH_MAX, "%s/" FOLDERS_STORES "/%.*s", p->state, len > 0 ? len : 1,
+             len > 0 ? of : FOLDERS_NO_TENANT);
+    return (struct snapstore){
+        .path = buf, .keep_free_bytes = FOLDERS_KEEP_FREE_BYTES, .cancel = cancel};
+}
+
+int folders_check(const Orlop__SnapPlace *place, const char *app, struct err *err) {
+    bool ok = place && volumes_name_ok(app);
+    if (ok && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+        ok = volumes_name_ok(place->volume) && tenant_same(place->volume, app);
+    else if (ok)
+        ok = (place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ||
+              place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS) &&
+             check_is_name(place->service, CHECK_NAME_MAX);
+    return ok ? 0 : err_say(err, -EINVAL, "this node knows no such part of a snapshot");
+}
+
+const char *folders_volume(const struct paths *p, const char *volume,
+                           char buf[static FOLDERS_PATH_MAX]) {
+    snprintf(buf, FOLDERS_PATH_MAX, "%s/volumes/%s", p->state, volume);
+    return buf;
+}
+
+static const char *part_of_task(const Orlop__SnapPlace *place) {
+    return place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? PREPARE_ROOT : PREPARE_ANONYMOUS;
+}
+
+const char *folders_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
+                         char buf[static FOLDERS_PATH_MAX]) {
+    size_t n = (size_t) snprintf(buf, FOLDERS_PATH_MAX, "%s/" FOLDERS_SWAPS "/%016llx", p->state,
+                                 (unsigned long long) id);
+    if (place && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+        snprintf(buf + n, FOLDERS_PATH_MAX - n, "/volume-%s", place->volume);
+    else if (place)
+        snprintf(buf + n, FOLDERS_PATH_MAX - n, "/%s-%s-%u", part_of_task(place), place->service,
+                 place->slot);
+    return buf;
+}
+
+static const char *part_path(const struct paths *p, const struct task *t,
+                             const Orlop__SnapPlace *place, char buf[static FOLDERS_PATH_MAX]) {
+    char dir[PREPARE_PATH_MAX];
+    snprintf(buf, FOLDERS_PATH_MAX, "%s/%s", prepare_task_dir(p, t->id, dir), part_of_task(place));
+    return buf;
+}
+
+bool folders_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place) {
+    const Orlop__TaskSpec *s = t->st ? t->st->spec : NULL;
+    return s && s->slot == place->slot && str_eq(s->service, place->service) && str_eq(s->app, app);
+}
+
+const char *folders_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
+                            const char *root, char buf[static FOLDERS_PATH_MAX]) {
+    const struct task *last = NULL;
+    void *value;
+    for (size_t i = 0; map_next(&c->rec.tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!folders_is_of_slot(t, app, place) || (root && !str_eq(t->st->spec->root, root)))
+            continue;
+        bool later = !last || t->st->spec->assigned_idx > last->st->spec->assigned_idx;
+        if (later && access(part_path(&c->paths, t, place, buf), F_OK) == 0) last = t;
+    }
+    return last ? part_path(&c->paths, last, place, buf) : NULL;
+}
+
+bool folders_is_elsewhere(const char *dir) {
+    const Orlop__VolumeCreateRequest *made = NULL;
+    struct arena a;
+    arena_init(&a, VOLUMES_MADE_BUDGET);
+    bool is = volumes_made(AT_FDCWD, dir, &a, &made) < 0 || (made && made->n_options);
+    arena_fini(&a);
+    return is;
+}
+
+static int take_part(const struct paths *p, const struct task *t, const Orlop__SnapPlace *place) {
+    char swap[FOLDERS_PATH_MAX], from[FOLDERS_PATH_MAX + 8], to[FOLDERS_PATH_MAX],
+        dir[PREPARE_PATH_MAX];
+    snprintf(from, sizeof from, "%s/%s", folders_swap(p, t->st->orders.swap, place, swap),
+             t->st->orders.swap_back ? "old" : "new");
+    if (access(part_path(p, t, place, to), F_OK) == 0 || access(from, F_OK) < 0) return 0;
+    int r = fd_mkdirs(AT_FDCWD, prepare_task_dir(p, t->id, dir), 0700);
+    return r < 0 ? r : rename(from, to) == 0 ? 0 : -errno;
+}
+
+int folders_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    if (!t->st->orders.swap) return 0;
+    place.service = t->st->spec->service;
+    place.slot = t->st->spec->slot;
+    place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+    int r = take_part(p, t, &place);
+    place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    if (r == 0) r = take_part(p, t, &place);
+    return r < 0 ? err_set(err, r, "take the files of the snapshot") : 0;
+}

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* agent/snapshot/part.h - what the files of this folder share.
+ *
+ * Thread   [loop]
+ */
+#ifndef ORLOP_AGENT_SNAPSHOT_PART_H
+#define ORLOP_AGENT_SNAPSHOT_PART_H
+
+#include "agent/core/core.h"
+
+enum { ASNAPSHOTS_REQUEST_BUDGET = 16 << 20 };
+
+struct asnapshots {
+    struct core *core;
+    struct klink *klink;
+    const struct map *volumes_going; /* that are being removed, by name */
+    struct list stills, captures, swaps;
+    bool sweeping;
+};
+
+#endif

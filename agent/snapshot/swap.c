@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/snapshot/swap.h"
+
+#include <errno.h>
+
+#include "agent/snapshot/fill.h"
+#include "proto/tenant.h"
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+#include "snapshot_api.pb-c.h"
+
+struct swap_job {
+    struct asnapshots *part;
+    struct list link;          /* while it works */
+    struct bus_stream *stream; /* NULL: closed */
+    struct arena arena;
+    const Orlop__NodeSwapRequest *request;
+    struct fill *fills;
+    bool working;
+    uv_work_t work;
+    atomic_bool cancel;
+    struct err err;
+};
+
+static void free_swap_job(struct swap_job *j) {
+    if (j->stream || j->working) return;
+    arena_fini(&j->arena);
+    mem_free(j);
+}
+
+static void run_swap_job(uv_work_t *w) {
+    struct swap_job *j = container_of(w, struct swap_job, work);
+    char path[FOLDERS_PATH_MAX];
+    const struct snapstore store =
+        folders_store(&j->part->core->paths, j->request->app, &j->cancel, path);
+    Orlop__NodeSwapRequest__Step step = j->request->step;
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < j->request->n_fills; i++)
+        r = step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE
+                ? fill_stage(&j->fills[i], &store, &j->err)
+            : step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP ? fill_swap(&j->fills[i], &j->err)
+                                                           : fill_back(&j->fills[i], &j->err);
+    j->err.code = r;
+}
+
+static void swap_job_done(uv_work_t *w, int status) {
+    static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
+    struct swap_job *j = container_of(w, struct swap_job, work);
+    (void) status;
+    j->part->core->jobs--;
+    j->working = false;
+    list_del(&j->link);
+    log_info("snapshot.swap", "app=%s id=%016llx step=%d err=\"%s\"", j->request->app,
+             (unsigned long long) j->request->id, (int) j->request->step,
+             j->err.code ? j->err.text : "");
+    if (j->stream && j->err.code)
+        bus_fail(j->stream, j->err.code, "%s", j->err.text);
+    else if (j->stream)
+        bus_answer_pb(j->stream, &empty.base);
+    free_swap_job(j);
+}
+
+static void on_swap_gone(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct swap_job *j = ctx;
+    (void) s;
+    (void) err;
+    j->stream = NULL;
+    j->cancel = true;
+    free_swap_job(j);
+}
+
+static int check_volume_is_free(const struct asnapshots *p, const char *volume, struct err *err) {
+    struct map holders = {0};
+    if (rec_volume_holders(&p->core->rec, &holders) < 0) core_fatal("no memory for a job", -ENOMEM);
+    bool used = map_get(&holders, volume) != NULL;
+    map_fini(&holders);
+    if (used) return err_say(err, -EBUSY, "a container still has volume %s", tenant_bare(volume));
+    if (!strv_has(astore_volumes_gone(p->core->store), volume) &&
+        !map_get(p->volumes_going, volume))
+        return 0;
+    return err_say(err, -EBUSY, "volume %s is still being removed", tenant_bare(volume));
+}
+
+static int check_is_free(const struct swap_job *j, const Orlop__SnapPlace *place, struct err *err) {
+    const struct rec *rec = &j->part->core->rec;
+    void *value;
+    if (!rec->keeper_up) return err_say(err, -EBUSY, "it does not know yet what runs");
+    if (place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+        return check_volume_is_free(j->part, place->volume, err);
+    for (size_t i = 0; map_next(&rec->tasks, &i, NULL, &value);)
+        if (folders_is_of_slot(value, j->request->app, place) &&
+            ((const struct task *) value)->state != TASK_GONE)
+            return err_say(err, -EBUSY, "a container of %s has not ended", place->service);
+    return 0;
+}
+
+static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct fill *ret,
+                     struct err *err) {
+    const struct core *c = j->part->core;
+    const Orlop__NodeSwapRequest *q = j->request;
+    char buf[FOLDERS_PATH_MAX];
+    int r = folders_check(what->place, q->app, err);
+    if (r == 0 && q->step != ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
+        r = check_is_free(j, what->place, err);
+    if (r < 0) return r;
+    *ret = (struct fill){.what = what, .app = q->app};
+    ret->dir = core_must(arena_strdup(&j->arena, folders_swap(&c->paths, q->id, what->place, buf)));
+    const char *present = what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME
+                              ? folders_volume(&c->paths, what->place->volume, buf)
+                              : folders_of_slot(c, q->app, what->place, NULL, buf);
+    if (present) ret->present = core_must(arena_strdup(&j->arena, present));
+    return 0;
+}
+
+static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len, struct err *err) {
+    const Orlop__NodeSwapRequest *q = j->request =
+        arena_unpack(&j->arena, &orlop__node_swap_request__descriptor, body, len);
+    if (!q || q->step < ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ||
+        q->step > ORLOP__NODE_SWAP_REQUEST__STEP__BACK)
+        return err_say(err, -EBADMSG, "the request does not decode");
+    if (swap_is_at_work(j->part, q->id))
+        return err_say(err, -EBUSY, "it is still at the step before");
+    j->arena.budget = SIZE_MAX / 2; /* from here on in step with what was read */
+    j->fills = core_must(arena_alloc(&j->arena, (q->n_fills + 1) * sizeof *j->fills));
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < q->n_fills; i++)
+        r = find_fill(j, q->fills[i], &j->fills[i], err);
+    return r;
+}
+
+void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
+    static const struct bus_stream_ops ops = {.closed = on_swap_gone};
+    struct swap_job *j = core_must(mem_zalloc(sizeof *j));
+    j->part = p;
+    arena_init(&j->arena, ASNAPSHOTS_REQUEST_BUDGET);
+    if (read_swap_request(j, body, len, &j->err) < 0) {
+        bus_fail(s, j->err.code, "%s", j->err.text);
+        free_swap_job(j);
+        return;
+    }
+    j->stream = s;
+    j->working = true;
+    list_add_tail(&p->swaps, &j->link);
+    bus_stream_accept(s, &ops, j);
+    core_queue(p->core,
+               j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ? CORE_SNAPSHOTS
+                                                                         : CORE_MOMENTS,
+               j->request->app, &j->work, run_swap_job, swap_job_done);
+}
+
+bool swap_is_at_work(const struct asnapshots *p, uint64_t id) {
+    list_each (it, &p->swaps)
+        if (list_entry(it, struct swap_job, link)->request->id == id) return true;
+    return false;
+}
+
+void swaps_cancel(struct asnapshots *p) {
+    list_each (it, &p->swaps) list_entry(it, struct swap_job, link)->cancel = true;
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "swap_follow.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "deploy.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+#include "snapshot_api.pb-c.h"
+
+enum { SWAP_ASK_FIRST_MS = 20, SWAP_ASK_MS = 250, SWAP_QUIET_MS = 2000 };
+
+struct swap_watch {
+    struct client *client;
+    char *app;
+    int64_t since_ms, deadline_ms;
+    uint64_t id;
+    Orlop__Swap__Phase phase;
+    char waiting[ERR_TEXT_MAX]; /* as it was said last */
+};
+
+static void say_of_swap(const struct swap_watch *w, char *text) {
+    str_make_printable(text, "");
+    fprintf(stderr, "%s: %s\n", w->app, text);
+}
+
+static void tell_swap_news(struct swap_watch *w, const Orlop__SwapStatusAnswer *now) {
+    static char phases[][40] = {[ORLOP__SWAP__PHASE__STAGING] = "preparing the files",
+                                [ORLOP__SWAP__PHASE__STOPPING] = "stopping",
+                                [ORLOP__SWAP__PHASE__SWAPPING] = "swapping the files"};
+    const Orlop__Swap *m = now->swap;
+    for (size_t i = 0; !w->id && i < m->n_notes; i++) say_of_swap(w, m->notes[i]);
+    w->id = m->id;
+    if (m->phase != w->phase) {
+        if ((size_t) m->phase < array_len(phases)) say_of_swap(w, phases[m->phase]);
+        w->phase = m->phase;
+        w->since_ms = clock_mono_ms();
+    }
+    if (!*now->waiting || clock_mono_ms() < w->since_ms + SWAP_QUIET_MS ||
+        str_eq(w->waiting, now->waiting))
+        return;
+    snprintf(w->waiting, sizeof w->waiting, "%s", now->waiting);
+    say_of_swap(w, now->waiting);
+}
+
+/* *RET is in A. */
+static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap **ret) {
+    Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
+    struct err err = {0};
+    void *answer;
+    int r = 0;
+    q.app = w->app;
+    for (unsigned ms = SWAP_ASK_FIRST_MS; r == 0;
+         ms += ms < SWAP_ASK_MS ? SWAP_ASK_FIRST_MS / 2 : 0) {
+        arena_fini(a);
+        arena_init(a, CLIENT_ARENA_MAX);
+        r = client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
+                       &orlop__swap_status_answer__descriptor, a, &answer, &err);
+        if (r < 0) break;
+        const Orlop__SwapStatusAnswer *now = answer;
+        if (!now->swap || (w->id && now->swap->id != w->id))
+            return cli_fail(EXIT_DEPLOYMENT,
+                            "somebody has begun something else with app %s meanwhile", w->app);
+        tell_swap_news(w, now);
+        *ret = now->swap;
+        if (now->swap->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
+        if (clock_mono_ms() >= w->deadline_ms)
+            return cli_fail(EXIT_DEPLOYMENT, "the time is over; it goes on: 'orlop why %s'",
+                            w->app);
+        r = client_wait(w->client, ms);
+    }
+    return r == -EINTR ? cli_fail(EXIT_INTERRUPTED, "no longer waiting; it goes on")
+                       : cli_fail(cli_exit_of(r), "%s", err.text);
+}
+
+static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
+    int64_t left_s =
+        w->deadline_ms == INT64_MAX ? 0 : (w->deadline_ms - clock_mono_ms()) / 1000 + 1;
+    bool of_all = m->kind != ORLOP__SWAP__KIND__MOVE && !m->n_only;
+    int r =
+        deploy_follow(w->client, &(struct deploy){.app = w->app,
+                                                  .only = of_all ? NULL : m->services,
+                                                  .n_only = of_all ? 0 : m->n_services,
+                                                  .timeout_s = left_s < 0 ? 1 : (uint32_t) left_s,
+                                                  .starts = true});
+    if (r == EXIT_DEPLOYMENT && !m->back)
+        fprintf(stderr,
+                "%s: its files of before are kept until it runs; 'orlop app rollback %s --undo' "
+                "brings them back\n",
+                w->app, w->app);
+    return r;
+}
+
+int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
+    struct swap_watch w = {.client = c,
+                           .app = app,
+                           .deadline_ms =
+                               timeout_s ? clock_mono_ms() + timeout_s * INT64_C(1000) : INT64_MAX};
+    const Orlop__Swap *m = NULL;
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    client_catch_interrupt(c);
+    int r = await_files(&w, &a, &m);
+    bool failed = !r && (m->back || m->phase == ORLOP__SWAP__PHASE__FAILED);
+    if (failed) str_make_printable(m->text, "");
+    if (failed && !undoes)
+        r = cli_fail(EXIT_FAILED, "app %s has its files as before: %s", app, m->text);
+    if (failed && undoes) fprintf(stderr, "%s: has its files as before: %s\n", app, m->text);
+    if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
+    arena_fini(&a);
+    return r;
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop snapshot`, and `orlop app rollback --snapshot`. */
+#include <errno.h>
+
+#include "handlers.h"
+#include "scheduler/snapshot/choice.h"
+#include "scheduler/snapshot/create.h"
+#include "scheduler/snapshot/info.h"
+#include "scheduler/snapshot/lists.h"
+#include "scheduler/snapshot/rollback.h"
+#include "scheduler/snapshot/swapper.h"
+#include "scheduler/state/names.h"
+#include "write.h"
+
+/* The same for a request that is repeated, and never 0. */
+static uint64_t id_of_request(const Orlop__RequestId *id) {
+    return id && id->client.len ? (str_hash(id->client.data, id->client.len) + 2 * id->number) | 1
+                                : 0;
+}
+
+static const Orlop__Snap *find_snapshot(const struct state *s, const char *app, const char *name,
+                                        struct err *why) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m = strchr(name, '@') ? NULL : snaps_find(s, tenant_beside(app, name, key));
+    if (m && names_app(app, m->app)) return m;
+    if (m)
+        err_say(why, -ENOENT, "snapshot %s is of app %s, not of %s", name, tenant_bare(m->app),
+                tenant_bare(app));
+    else
+        err_say(why, -ENOENT, "there is no snapshot %.160s", name);
+    return NULL;
+}
+
+void api__snapshot_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapCreateRequest *r = (const void *) req;
+    struct err why = {0};
+    char *service;
+    struct create_order o = {
+        .services = &service, .name = r->name, .id = id_of_request(r->request), .stream = stream};
+    int e = o.id ? choice_subject(&s->state, r->app, r->subject, &o.app, &service, &o.slot, &why)
+                 : err_say(&why, -EINVAL, "the request has no id of its client");
+    if (!e && r->memory)
+        e = err_say(&why, -ENOTSUP,
+                    "this release keeps files alone, no memory: without --memory, programs start "
+                    "on them as after a power cut");
+    if (e < 0) {
+        bus_fail(stream, e, "%s", why.text);
+        return;
+    }
+    o.n_services = service != NULL;
+    create_snapshot(s->snapshots, &o);
+}
+
+void api__snapshot_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapListRequest *r = (const void *) req;
+    Orlop__SnapListAnswer answer = ORLOP__SNAP_LIST_ANSWER__INIT;
+    struct err why = {0};
+    struct arena a;
+    const Orlop__Snap *m = *r->name ? find_snapshot(&s->state, r->app, r->name, &why) : NULL;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    if (m) LISTS_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
+    for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));)
+        if (names_app(r->app, m->app))
+            LISTS_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, false));
+    if (a.exhausted) err_say(&why, -ENOMEM, "no memory for the answer");
+    if (why.code)
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        bus_answer_pb(stream, &answer.base);
+    arena_fini(&a);
+}
+
+void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapRemoveRequest *r = (const void *) req;
+    api__write(s, stream, ORLOP__ENTRY__WHAT_SNAP_REMOVE, req, r->request);
+}
+
+static bool is_answered(const struct state *s, const Orlop__RequestId *id) {
+    const struct client *c = id && id->client.len == 16 ? state_client(s, id->client.data) : NULL;
+    return c && c->number == id->number;
+}
+
+void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
+    const Orlop__SnapRollbackRequest *r = (const void *) req;
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Swap bare = ORLOP__SWAP__INIT;
+    struct err why = {0};
+    struct arena a;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    bare.app = r->app;
+    begin.request = r->request;
+    begin.swap = &bare;
+    begin.undo = r->undo;
+    begin.accept = r->accept;
+    if (r->undo + r->accept + (*r->snapshot != 0) != 1) {
+        err_say(&why, -EINVAL, "a rollback has a snapshot, or is undone, or is accepted");
+    } else if (*r->snapshot && !is_answered(&s->state, r->request)) {
+        const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
+        if (m && rollback_plan(&a, &s->state, m, &begin, &why) == 0)
+            begin.swap->id = id_of_request(r->request);
+    }
+    if (why.code)
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, r->request);
+    arena_fini(&a);
+}
+
+void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SwapStatusRequest *r = (const void *) req;
+    const Orlop__Swap *w = snaps_swap(&s->state, r->app);
+    Orlop__SwapStatusAnswer answer = ORLOP__SWAP_STATUS_ANSWER__INIT;
+    Orlop__Swap shown;
+    if (w) {
+        shown = *w;
+        shown.n_fills = 0;
+        shown.app = (char *) (uintptr_t) tenant_bare(w->app);
+        shown.manifest = shown.before =
+            (char *) (uintptr_t) protobuf_c_empty_string; /* digests of secrets, too */
+        answer.swap = &shown;
+        answer.waiting = (char *) (uintptr_t) swapper_waiting(s->snapshots, r->app);
+    }
+    bus_answer_pb(stream, &answer.base);
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/snapshot/info.h - a snapshot as people see it.
+ *
+ * Thread   [loop]. Pure.
+ */
+#ifndef ORLOP_SCHEDULER_SNAPSHOT_INFO_H
+#define ORLOP_SCHEDULER_SNAPSHOT_INFO_H
+
+#include "scheduler/state/snaps.h"
+#include "snapshot_api.pb-c.h"
+
+/* In A, and borrowed from S. WHOLE: with its parts and images. NULL: no memory. */
+Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                           bool whole);
+/* A node that is up and has the tree of P, if possible PREFERRED (may be NULL); NULL: there is none. */
+const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
+                               const struct node *preferred);
+/* "volume shop_data", "the files of shop-web-1" */
+const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
+                            char buf[static TENANT_FULL_MAX]);
+
+#endif

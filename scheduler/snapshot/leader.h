@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/snapshot/leader.h - what the leader has under way for snapshots; none of it is in the log.
+ *
+ * Thread   [loop].
+ * See      agent/snapshot/README.md
+ */
+#ifndef ORLOP_SCHEDULER_SNAPSHOT_LEADER_H
+#define ORLOP_SCHEDULER_SNAPSHOT_LEADER_H
+
+#include "scheduler/core/sched.h"
+
+struct snapshots {
+    struct sched *sched;
+    struct sched_waiter waiter;
+    struct map creations; /* by app: create.c */
+    struct map swaps;     /* by app: swapper.c */
+    struct map sweeps;    /* by node: sweeps.c */
+    uint64_t swept_for;   /* the lead, or the restore, for which all nodes have been marked */
+    struct map tried;     /* by app and schedule: timetable.c */
+};
+
+#endif

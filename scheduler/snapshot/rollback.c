@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rollback.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "info.h"
+#include "lists.h"
+#include "proto/microvm.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/stay.h"
+#include "scheduler/state/swaps.h"
+#include "scheduler/state/tenants.h"
+#include "scheduler/state/volname.h"
+
+enum { ROLLBACK_NOTES_MAX = 16 };
+
+struct rollback {
+    struct arena *arena;
+    const struct state *s;
+    const Orlop__Snap *snap;
+    const struct app *app; /* NULL: it is not there */
+    struct spec *spec;     /* the snapshot's */
+    struct map volumes;    /* name -> a fill of it */
+    Orlop__Swap *swap;
+};
+
+/* P NULL: it is only put aside. NULL: no memory. */
+static Orlop__SwapFill *add_fill(struct rollback *b, const Orlop__SnapPlace *place,
+                                 const struct node *n, const Orlop__SnapPart *p) {
+    Orlop__SwapFill *f = lists_new(b->arena, &orlop__swap_fill__descriptor);
+    if (!f || !(f->place = arena_copy(b->arena, &place->base))) return NULL;
+    f->node = n->name;
+    if (p) {
+        f->tree = p->tree;
+        f->bytes = p->bytes;
+        f->from = p->nodes;
+        f->n_from = p->n_nodes;
+    }
+    LISTS_ADD(b->arena, b->swap, fills, f);
+    return f;
+}
+
+static int refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+    char name[TENANT_FULL_MAX];
+    return err_say(why, -EHOSTDOWN,
+                   "no node that is up has %.120s of the snapshot: it was taken on %s",
+                   snap_place_name(b->snap->app, p->place, name), p->node);
+}
+
+/* --- volumes --------------------------------------------------------------------------------- */
+
+static bool is_on_each_node(const struct rollback *b, const Orlop__SnapPart *p) {
+    for (size_t i = 0; i < b->snap->n_parts; i++)
+        if (b->snap->parts[i] != p && str_eq(b->snap->parts[i]->place->volume, p->place->volume))
+            return true;
+    return false;
+}
+
+static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+    const char *name = p->place->volume,
+               *at = is_on_each_node(b, p) ? p->node : stay_node(b->s, name);
+    const struct node *home = at ? state_node(b->s, at) : NULL,
+                      *holder = snap_holder(b->s, p, state_node(b->s, p->node));
+    const struct app *other = volname_user(b->s, name, b->app);
+    if (other)
+        return err_say(why, -EBUSY, "app %s has volume %s now", tenant_bare(other->name),
+                       tenant_bare(name));
+    if (!holder || (is_on_each_node(b, p) && !(home && home->up))) return refuse_away(b, p, why);
+    Orlop__SwapFill *f = add_fill(b, p->place, home && home->up ? home : holder, p);
+    if (!f) return -ENOMEM;
+    f->was_here = home && home->up;
+    for (size_t i = 0; i < b->spec->app->n_volumes; i++)
+        if (volname_is(b->spec, b->spec->app->volumes[i], name))
+            f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
+    return map_set(&b->volumes, name, f);
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+static bool is_of_container(const Orlop__SnapPlace *a, const Orlop__SnapPlace *b) {
+    return a->slot == b->slot && str_eq(a->service, b->service);
+}
+
+static const struct task *present_container(const struct rollback *b, const Orlop__SnapPlace *p) {
+    const struct service *svc = b->app ? map_get(&b->app->services, p->service) : NULL;
+    return svc ? swaps_placed(svc, p->slot) : NULL;
+}
+
+/* NULL: there is none for it. */
+static const struct node *node_for_container(const struct rollback *b, const Orlop__SnapPart *p,
+                                             const struct spec_service *def) {
+    const struct task *now = present_container(b, p->place);
+    const struct node *holder = snap_holder(b->s, p, now ? now->node : NULL);
+    const Orlop__SwapFill *volume = swaps_mounts(b->spec, def->def, p->place->slot, &b->volumes);
+    if (!holder) return NULL;
+    if (spec_is_global(def)) {
+        const struct node *own = state_node_numbered(b->s, p->place->slot);
+        return own && own->up ? own : NULL;
+    }
+    for (size_t i = 0; i < b->swap->n_fills; i++)
+        if (is_of_container(b->swap->fills[i]->place, p->place))
+            return state_node(b->s, b->swap->fills[i]->node);
+    if (volume) return state_node(b->s, volume->node);
+    if (holder->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return holder;
+    return now && now->node->up ? now->node : holder;
+}
+
+/* A container begins anew on another node anyway: the loss of its own files alone is said, and refuses nothing. */
+static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+    const struct spec_service *def = spec_find(b->spec, p->place->service);
+    char name[TENANT_FULL_MAX], note[TENANT_FULL_MAX + 64];
+    bool is_root = p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT;
+    if (!def) return err_say(why, -EINVAL, "the snapshot is damaged");
+    const struct node *n = node_for_container(b, p, def);
+    if (!n && !is_root) return refuse_away(b, p, why);
+    if (!n) {
+        snprintf(note, sizeof note, "%s do not come back: no node that is up has them",
+                 snap_place_name(b->snap->app, p->place, name));
+        if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
+        return 0;
+    }
+    Orlop__SwapFill *f = add_fill(b, p->place, n, p);
+    if (!f) return -ENOMEM;
+    if (f->place->machine != microvm_wanted(def->def))
+        return err_say(why, -EINVAL, "%s has another isolation now than its files are for",
+                       def->def->name);
+    if (def->def->resources && (is_root || tenant_len(b->snap->app)))
+        f->limit_bytes = def->def->resources->root_bytes;
+    return 0;
+}
+
+static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace__Kind kind) {
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SwapFill *f = NULL;
+    place.kind = kind;
+    place.service = t->service->name;
+    place.slot = t->slot;
+    for (size_t i = 0; i < b->swap->n_fills; i++) {
+        Orlop__SwapFill *other = b->swap->fills[i];
+        if (other->place->kind == kind && is_of_container(other->place, &place) &&
+            str_eq(other->node, t->node->name))
+            f = other;
+    }
+    if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && !swaps_has_anonymous(t)) return 0;
+    if (!f && !(f = add_fill(b, &place, t->node, NULL))) return -ENOMEM;
+    f->was_here = true;
+    return 0;
+}
+
+/* --- services -------------------------------------------------------------------------------- */
+
+static bool is_of_snapshot(const struct rollback *b, const char *service) {
+    return !b->snap->n_services || lists_has(b->snap->services, b->snap->n_services, service);
+}
+
+static bool shares_files(const struct rollback *b, const struct service *svc) {
+    const struct spec_service *def = rule_wanted(svc);
+    for (size_t i = 0; def && i < def->def->n_mounts; i++)
+        if (*def->def->mounts[i]->of_service && is_of_snapshot(b, def->def->mounts[i]->of_service))
+            return true;
+    for (uint32_t slot = 1; def && slot <= rule_replicas(svc); slot++)
+        if (swaps_mounts(state_spec_of(svc), def->def, slot, &b->volumes)) return true;
+    return false;
+}
+
+static int hold_service(struct rollback *b, const struct service *svc) {
+    int r = 0;
+    if (svc->oneoff) return 0;
+    if (is_of_snapshot(b, svc->name) || shares_files(b, svc))
+        LISTS_ADD_WORD(b->arena, b->swap, services, svc->name);
+    for (uint32_t slot = 1; !r && is_of_snapshot(b, svc->name) && slot <= rule_replicas(svc);
+         slot++) {
+        const struct task *t = swaps_placed(svc, slot);
+        if (!t || !t->node->up || (b->snap->slot && b->snap->slot != slot)) continue;
+        r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ROOT);
+        if (!r) r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
+    }
+    return r;
+}
+
+/* --- the whole ------------------------------------------------------------------------------- */
+
+static int admit_revision(const struct rollback *b, struct err *why) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    r.app = b->spec->app;
+    r.tenant = r.app->tenant;
+    r.only = b->swap->only;
+    r.n_only = b->swap->n_only;
+    r.remove_orphans = !r.n_only;
+    return apply_admits_app(b->s, &r, why);
+}
+
+static int plan_fills(struct rollback *b, struct err *why) {
+    const Orlop__Snap *m = b->snap;
+    void *svc;
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_parts; i++)
+        if (m->parts[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+            r = fill_volume(b, m->parts[i], why);
+    for (size_t i = 0; !r && i < m->n_parts; i++)
+        if (m->parts[i]->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME)
+            r = fill_container(b, m->parts[i], why);
+    for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
+        r = hold_service(b, svc);
+    for (size_t i = 0; i < b->spec->app->n_services; i++)
+        if (is_of_snapshot(b, b->spec->app->services[i]->name))
+            LISTS_ADD_WORD(b->arena, b->swap, services, b->spec->app->services[i]->name);
+    return r;
+}
+
+int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                  Orlop__SwapBeginRequest *ret, struct err *why) {
+    struct rollback b = {.arena = a, .s = s, .snap = m, .app = state_app(s, m->app)};
+    b.swap = ret->swap = lists_new(a, &orlop__swap__descriptor);
+    ret->manifest = arena_copy(a, &snaps_manifest(s, m->manifest)->base);
+    if (!b.swap || !ret->manifest) return err_set(why, -ENOMEM, "rollback");
+    b.swap->kind = ORLOP__SWAP__KIND__ROLLBACK;
+    b.swap->app = m->app;
+    b.swap->snapshot = m->name;
+    b.swap->only = m->services;
+    b.swap->n_only = m->n_services;
+    int r = tenants_isolate(s, ret->manifest, why);
+    if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
+    if (!r) r = spec_seal(b.spec);
+    if (!r) r = admit_revision(&b, why);
+    if (!r) r = plan_fills(&b, why);
+    spec_unref(b.spec);
+    map_fini(&b.volumes);
+    return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "rollback") : r;
+}

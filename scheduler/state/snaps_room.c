@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snaps_room.h"
+
+#include <errno.h>
+
+#include "proto/rules.h"
+#include "runtime/base/str.h"
+#include "shares.h"
+#include "tenants.h"
+
+static bool is_of_series(const Orlop__Snap *a, const Orlop__Snap *b) {
+    return *a->schedule && str_eq(a->schedule, b->schedule) && str_eq(a->app, b->app);
+}
+
+bool snaps_room_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
+                         const Orlop__Snap *old) {
+    const Orlop__Snap *m;
+    uint32_t newer = 1;
+    if (!is_of_series(e->snap, old)) return false;
+    if (e->keep_ms && old->moment_unix_ms < e->snap->moment_unix_ms &&
+        (uint64_t) e->snap->moment_unix_ms - (uint64_t) old->moment_unix_ms > e->keep_ms)
+        return true;
+    bool behind = false;
+    for (size_t i = 0; e->keep_count && newer < e->keep_count && (m = snaps_next(s, &i));) {
+        newer += behind && is_of_series(m, old);
+        behind |= m == old;
+    }
+    return e->keep_count && newer >= e->keep_count;
+}
+
+static uint64_t bytes_of_parts(const Orlop__Snap *m) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < m->n_parts; i++) bytes += m->parts[i]->bytes;
+    return bytes;
+}
+
+static bool fits_share(const char *app, size_t more, size_t own, size_t tenants, size_t all,
+                       size_t max) {
+    return all + more <= max && (!tenant_len(app) || (own + more <= shares_one(max) &&
+                                                      tenants + more <= shares_all(max)));
+}
+
+static int check_state_bytes(const struct snaps_uses *u, const char *app, size_t more,
+                             struct err *why) {
+    if (fits_share(app, more, u->own.state_bytes, u->tenants.state_bytes, u->all.state_bytes,
+                   SNAPS_BYTES))
+        return 0;
+    return err_say(
+        why, -ENOSPC,
+        "the schedulers have no memory for more snapshots: `orlop snapshot rm` makes room");
+}
+
+static int check_owner(const struct state *s, const char *app, const Orlop__Tenant **ret,
+                       struct err *why) {
+    char name[TENANT_NAME_MAX];
+    snprintf(name, sizeof name, "%.*s", (int) strcspn(app, "@"), app);
+    *ret = tenant_len(app) ? tenants_find(s, name) : NULL;
+    if (s->rules < RULES_SNAPSHOTS)
+        return err_say(why, -ENOTSUP, "snapshots need all schedulers to be of this release");
+    return *ret || !tenant_len(app) ? 0 : err_say(why, -ENOENT, "there is no tenant %s", name);
+}
+
+int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_bytes,
+                     struct err *why) {
+    const char *app = e->snap->app;
+    const Orlop__Tenant *tenant;
+    const Orlop__Snap *old;
+    int r = check_owner(s, app, &tenant, why);
+    if (r < 0) return r;
+    struct snaps_uses u = snaps_count(s, app);
+    size_t going = 0;
+    for (size_t i = 0; (old = snaps_next(s, &i));) {
+        if (!snaps_room_outdated(s, e, old)) continue;
+        going++;
+        u.own.file_bytes -= bytes_of_parts(old);
+    }
+    if (tenant && u.own.snaps - going >= SNAPS_TENANT_MAX)
+        return err_say(
+            why, -EDQUOT,
+            "tenant %s has %d snapshots, and may have no more: `orlop snapshot rm` makes room",
+            tenant->name, SNAPS_TENANT_MAX);
+    if (!going && !fits_share(app, 1, u.own.snaps, u.tenants.snaps, u.all.snaps, SNAPS_MAX))
+        return err_say(
+            why, -ENOSPC,
+            "the cluster has as many snapshots as it can keep: `orlop snapshot rm` makes room");
+    uint64_t most = tenant ? tenant->disk_bytes : 0,
+             wanted = u.own.file_bytes + bytes_of_parts(e->snap);
+    if (most && wanted > most)
+        return err_say(why, -EDQUOT,
+                       "the snapshots of tenant %s would hold %llu MiB, and may hold %llu MiB: "
+                       "`orlop snapshot rm` makes room",
+                       tenant->name, (unsigned long long) (wanted >> 20),
+                       (unsigned long long) (most >> 20));
+    if (ret_bytes) *ret_bytes = most ? most - wanted : UINT64_MAX;
+    return check_state_bytes(&u, app, orlop__entry_snap_add__get_packed_size(e), why);
+}
+
+/* The snapshot has the manifest already, and who has no room left can still go back. */
+int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
+                          struct err *why) {
+    const Orlop__Tenant *tenant;
+    int e = check_owner(s, r->swap->app, &tenant, why);
+    if (e < 0) return e;
+    struct snaps_uses u = snaps_count(s, r->swap->app);
+    if (!fits_share(r->swap->app, 1, u.own.swaps, u.tenants.swaps, u.all.swaps, SWAPS_MAX))
+        return err_say(
+            why, -ENOSPC,
+            "too many rollbacks, clones and moves are under way, or have not come to run");
+    return u.own.swaps ? check_state_bytes(&u, r->swap->app,
+                                           orlop__swap_begin_request__get_packed_size(r), why)
+                       : 0;
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "swaps.h"
+
+#include <errno.h>
+
+#include "rules.h"
+#include "runtime/base/str.h"
+#include "volname.h"
+
+static const char *mounted_name(const struct spec *p, const Orlop__Service *def, uint32_t slot,
+                                size_t i, char buf[static TEMPLATE_VOLUME_MAX]) {
+    const Orlop__Mount *m = def->mounts[i];
+    const Orlop__Volume *v =
+        m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
+    return v ? volname_of(v, def, slot, buf) : "";
+}
+
+void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slot,
+                   const struct map *volumes) {
+    char buf[TEMPLATE_VOLUME_MAX];
+    void *found = NULL;
+    for (size_t i = 0; !found && i < def->n_mounts; i++)
+        found = map_get(volumes, mounted_name(p, def, slot, i, buf));
+    return found;
+}
+
+const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
+    const struct task *t = rule_container(svc->app->state, svc, slot);
+    while (t && !t->node) t = t->older;
+    return t && !t->forget ? t : NULL;
+}
+
+bool swaps_has_anonymous(const struct task *t) {
+    while (t && !t->status.anonymous) t = t->older;
+    return t != NULL;
+}
+
+static bool uses_a_fill(const Orlop__Swap *w, const struct task *t) {
+    char buf[TEMPLATE_VOLUME_MAX];
+    for (size_t i = 0; i < t->def->def->n_mounts; i++) {
+        const char *name = mounted_name(t->spec, t->def->def, t->slot, i, buf);
+        for (size_t k = 0; *name && k < w->n_fills; k++)
+            if (str_eq(w->fills[k]->place->volume, name)) return true;
+    }
+    return false;
+}
+
+/* A one-off cannot be stopped and started again: it is waited for while the others still run. */
+static int check_ended(const Orlop__Swap *w, const struct service *svc, struct err *why) {
+    char name[STATE_NAME_MAX];
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->node && !t->node->up) continue; /* one that has files to swap is waited for itself */
+        if (svc->held ? t->holds || !rule_final(t) : svc->oneoff && t->holds && uses_a_fill(w, t))
+            return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
+    }
+    return 0;
+}
+
+/* The way back is over once each container has its files again, whatever it makes of them. */
+static bool has_arrived(const Orlop__Swap *w, const struct task *t, int64_t now_ms) {
+    if (t->more->orders.swap != w->id || t->more->orders.swap_back != w->back) return false;
+    if (w->back) return rule_started(t) || (rule_final(t) && t->status.attempt);
+    if (rule_serving(t)) return now_ms - t->ready_ms >= SWAPS_PROVEN_MS;
+    return rule_ready(t) || rule_ended_well(t);
+}
+
+static int check_arrived(const Orlop__Swap *w, const struct service *svc, int64_t now_ms,
+                         struct err *why) {
+    const struct wish wish = rule_wish(svc);
+    uint32_t replicas = rule_replicas(svc);
+    for (uint32_t slot = 1; slot <= replicas; slot++) {
+        const struct task *t = rule_container(svc->app->state, svc, slot);
+        if (!rule_wishes(&wish, slot) && !slots_has(&svc->resting, slot)) continue;
+        if (!t || !has_arrived(w, t, now_ms))
+            return err_say(why, -EAGAIN, "waits for %s to run", svc->name);
+    }
+    return 0;
+}
+
+int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms, struct err *why) {
+    const struct app *a = state_app(s, w->app);
+    bool starts = w->phase == ORLOP__SWAP__PHASE__STARTING;
+    void *value;
+    int r = 0;
+    if (starts && (!a || a->removing))
+        return w->back ? 0 : err_say(why, -EAGAIN, "the app was removed before it ran");
+    for (size_t i = 0; a && !r && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (!starts)
+            r = check_ended(w, svc, why);
+        else if (snaps_swap_is_of(w, svc->name))
+            r = check_arrived(w, svc, now_ms, why);
+    }
+    return r;
+}
+
+int swaps_check_none(const struct state *s, const char *app, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
+    return err_say(why, -EBUSY,
+                   "a %s of app %s is under way: wait for it, or `orlop app rollback %s --undo`",
+                   snaps_swap_word(w), tenant_bare(app), tenant_bare(app));
+}
+
+int swaps_check_removal(const struct state *s, const char *app, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (!snaps_swap_holds(w) || (w->phase == ORLOP__SWAP__PHASE__STOPPING && !w->back)) return 0;
+    return err_say(why, -EBUSY,
+                   "the files of app %s are being swapped: `orlop why` says what that waits for",
+                   tenant_bare(app));
+}
+
+int swaps__order(const struct state *s, struct task *t) {
+    const Orlop__Swap *w = snaps_swap(s, t->service->app->name);
+    if (!w || w->phase != ORLOP__SWAP__PHASE__STARTING || !snaps_swap_is_of(w, t->service->name))
+        return 0;
+    Orlop__TaskOrders *orders = task__orders(t);
+    if (!orders) return -ENOMEM;
+    orders->swap = w->id;
+    orders->swap_back = w->back;
+    return 0;
+}
