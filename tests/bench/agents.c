@@ -57,7 +57,7 @@ static const char *orlop;
 static pid_t scheduler;
 static struct agent *agents;
 static size_t n_agents, n_synced, n_given, n_gone;
-static size_t n_sets;
+static size_t n_sets, n_news; /* these, and statuses that were taken */
 static int64_t given_ns;      /* when an agent last got a task */
 static size_t n_lost;         /* sessions of agents that were not mute */
 static uint64_t assigned_idx; /* the highest */
@@ -215,6 +215,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     (void) s;
     if (a->mute) return;
     while (at < body + len) what = next_field(&at, &bytes);
+    n_news += what == ORLOP__AGENT_DOWN__WHAT_WANTED || what == ORLOP__AGENT_DOWN__WHAT_COMMITTED;
     arena_init(&arena, 32 << 20);
     if (what == ORLOP__AGENT_DOWN__WHAT_WANTED) take_packed_set(a, &arena, bytes, at);
     if (what == ORLOP__AGENT_DOWN__WHAT_WELCOME) {
@@ -514,18 +515,25 @@ static bool all_have_it(void) {
     return true;
 }
 
-/* Until the scheduler takes no more than a fifth of a core. */
+/* Until the scheduler takes no more than a fifth of a core, and has nothing to tell: on a busy machine it may not get more. */
 static void come_to_rest(void) {
-    for (unsigned long before = 0, now; (now = cpu_ticks()) - before > 20 || !before; before = now)
+    unsigned long before;
+    do {
+        before = cpu_ticks();
+        n_news = 0;
         (void) turn(QUIET_MS, NULL);
+    } while (n_news || cpu_ticks() - before > 20);
 }
 
 static void let_all_run(void) {
     const char *task;
     slow = false;
-    for (size_t i = 0; i < n_agents; i++)
+    for (size_t i = 0; i < n_agents; i++) {
         for (size_t k = 0; map_next(&agents[i].tasks, &k, &task, NULL);)
             say_status(&agents[i], task, TOLD_RUNS);
+        uv_run(&loop,
+               UV_RUN_NOWAIT); /* all of it takes seconds: heartbeats and the loop's time go on */
+    }
 }
 
 /* What the scheduler has logged of plans since the last call; 0: none took long enough for that. */
