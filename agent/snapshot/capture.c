@@ -138,6 +138,10 @@ static void fail_with(struct capture *c, int code, const char *text) {
 static void tell_leader(struct capture *c, Orlop__CaptureNews__Step step) {
     Orlop__CaptureNews m = ORLOP__CAPTURE_NEWS__INIT;
     m.step = step;
+    if (step == ORLOP__CAPTURE_NEWS__STEP__READY)
+        log_info("snapshot.ready", "app=%s", c->request->app);
+    if (step == ORLOP__CAPTURE_NEWS__STEP__FROZEN)
+        log_info("snapshot.frozen", "app=%s", c->request->app);
     if (bus_send_pb(c->stream, &m.base) < 0) fail_with(c, -EIO, "the leader cannot be told");
 }
 

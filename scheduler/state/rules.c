@@ -92,12 +92,15 @@ static bool wants_on(const struct service *svc, const struct spec_service *def, 
     return (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) || (t && t->node == n);
 }
 
-struct wish rule_wish(const struct service *svc) {
+static struct wish wish_of_people(const struct service *svc) {
     const struct spec_service *w = rule_wanted(svc),
                               *newest = w ? state_def_in(state_newest_spec(svc), svc) : NULL;
     bool global = newest && newest->def->replicas && spec_is_global(newest) && spec_is_global(w);
-    if (svc->held) return (struct wish){svc, w, 0};
     return (struct wish){svc, w, global ? UINT32_MAX : rule_replicas(svc)};
+}
+
+struct wish rule_wish(const struct service *svc) {
+    return svc->held ? (struct wish){svc, rule_wanted(svc), 0} : wish_of_people(svc);
 }
 
 bool rule_wishes(const struct wish *w, uint32_t slot) {
@@ -280,7 +283,7 @@ bool rule_has_ports(const struct service *svc) {
     if (!svc->app->spec->app->ports_at_run || !rules_are(svc, RULES_PORTS_AT_RUN)) return true;
     list_each (it, &svc->tasks)
         if (!rule_final(list_entry(it, struct task, service_link))) return true;
-    const struct wish w = rule_wish(svc);
+    const struct wish w = wish_of_people(svc);
     for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
         const struct task *t = rule_newest(svc->app->state, svc, slot);
         if (rule_wishes(&w, slot) && !(t && rule_over(t))) return true;

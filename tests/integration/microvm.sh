@@ -1,7 +1,7 @@
 #!/bin/bash
 # Micro-VMs: what a node says that runs none, or has no kernel for them; then the shop with its API and Redis each
 # behind a kernel of their own, emulated where there is no KVM: names, health, exec, logs, limits, scaling, copies, a killed
-# agent, keeper and anchor, a volume that outlives its machine, and nothing left.
+# agent, keeper and anchor, a volume that outlives its machine, a snapshot, and nothing left.
 ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-5}
 . "$(dirname "$0")/../lib/node.sh"
 [ -x /usr/bin/qemu-system-x86_64 ] || { echo "SKIP: there is no qemu-system-x86_64"; exit 77; }
@@ -96,6 +96,11 @@ orlop restart redis --wait >/dev/null 2>&1 || orlop restart redis >/dev/null || 
 fresh() { local now; now=$(boot_id 2>/dev/null) && [ -n "$now" ] && [ "$now" != "$first" ]; }
 wait_until 120 fresh || fail "redis was not started again"
 rises "after a restart" "$n"
+
+# A snapshot has its disks, with what was in its page cache alone.
+orlop exec -T redis sh -c 'echo kept | tee /own >/data/mark' && expect_code 0 orlop snapshot create redis --name kept
+orlop exec -T redis sh -c 'rm /own /data/mark && sync' && expect_code 0 orlop app rollback --snapshot kept
+expect "after a rollback" "kept kept" "$(orlop exec -T redis cat /own /data/mark | xargs)"
 
 orlop down -v >/dev/null || fail "down -v"
 [ -z "$(node_processes)" ] || fail "processes are left: $(node_processes)"

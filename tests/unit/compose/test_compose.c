@@ -180,6 +180,8 @@ static const struct test_case cases[] = {
     {.name = "shared", .manifest = true},
     {.name = "seccomp", .manifest = true},
     {.name = "logging", .manifest = true},
+    {.name = "snapshot", .manifest = true},
+    {.name = "snapshot-wrong", .manifest = true},
     {.name = "periodic", .manifest = true},
     {.name = "periodic-wrong", .manifest = true},
     {.name = "periodic-unfit", .manifest = true},

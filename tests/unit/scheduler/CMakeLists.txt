@@ -12,11 +12,11 @@ orlop_unit_test(test_packing SOURCES test_packing.c LIBS orlop_test_state)
 target_compile_definitions(test_packing PRIVATE RECORDED="${CMAKE_CURRENT_SOURCE_DIR}/packing.txt")
 orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_bounds SOURCES test_bounds.c LIBS orlop_scheduler_testlib)
-foreach(name test_tenants test_quota test_shares test_crafted)
+foreach(name test_snaps test_tenants test_quota test_shares test_crafted)
   orlop_unit_test(${name} SOURCES ${name}.c LIBS orlop_scheduler_testlib)
 endforeach()
 orlop_unit_test(test_scaling SOURCES test_scaling.c LIBS orlop_scheduler_testlib)
-target_sources(orlop_scheduler_testlib PRIVATE scenario_periodic.c scenario_who.c)
+target_sources(orlop_scheduler_testlib PRIVATE scenario_periodic.c scenario_snapshot.c scenario_who.c)
 set_source_files_properties(test_scaling.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_identities SOURCES test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
 orlop_unit_test(test_methods SOURCES test_methods.c LIBS orlop_scheduler)
@@ -54,7 +54,7 @@ foreach(name test_sched test_sched_crafted test_sched_logs test_sched_nodes)
 endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
-set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_crafted.c test_turns.c rig.c test_identities.c
+set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_snaps.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_crafted.c test_turns.c rig.c test_identities.c
   shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)

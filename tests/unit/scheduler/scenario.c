@@ -62,6 +62,9 @@ static const char *kind_name(enum change_kind k) {
         [CHANGE_JOB_SKIPPED] = "job.skipped",
         [CHANGE_JOB_TOLD] = "job.told",
         [CHANGE_NETWORK_GROWN] = "network.grown",
+        [CHANGE_SNAP_TAKEN] = "snapshot.taken",
+        [CHANGE_SNAP_REMOVED] = "snapshot.removed",
+        [CHANGE_SWAP] = "app.swap",
         [CHANGE_AUTOSCALED] = "service.scaled",
     };
     return names[k];
@@ -530,6 +533,7 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
 static void command(struct scenario *sc, char **w, size_t n) {
     const char *c = w[0];
     if (command_of_nodes(sc, w, n)) return;
+    if (scenario__snapshot(sc, w, n)) return;
     if (scenario__periodic(sc, w, n) || scenario__who(sc, w, n)) return;
     if (str_eq(c, "service") || str_eq(c, "network") || str_eq(c, "volume"))
         manifest_text_add(&sc->manifest, w, n);

@@ -33,6 +33,7 @@ void scenario__request_id(struct scenario *sc, Orlop__RequestId *id);
 /* scenario_periodic.c, scenario_who.c; false: it is none of their commands. */
 bool scenario__periodic(struct scenario *sc, char **w, size_t n);
 bool scenario__who(struct scenario *sc, char **w, size_t n);
+bool scenario__snapshot(struct scenario *sc, char **w, size_t n); /* scenario_snapshot.c */
 
 /* scenario_nodes.c: W are the words of a command. */
 void scenario__sync(struct scenario *sc, char **w, size_t n);

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+/* One place of a swap, cut short before each rename in turn. What a power cut does to it: tests/integration/snapshot.sh. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/snapshot/fill.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+static char top[64], tree[SNAPSTORE_HEX_MAX];
+static const struct snapstore store = {.path = "store"};
+static unsigned cut_in; /* renames; 0: never */
+static Orlop__SnapPlace place;
+static Orlop__SwapFill what;
+static struct fill fill;
+
+int __real_renameat(int from_dir, const char *from, int to_dir, const char *to);
+int __wrap_renameat(int from_dir, const char *from, int to_dir, const char *to);
+int __wrap_renameat(int from_dir, const char *from, int to_dir, const char *to) {
+    if (!cut_in || --cut_in) return __real_renameat(from_dir, from, to_dir, to);
+    errno = EIO;
+    return -1;
+}
+
+/* The disk is not what is looked at. */
+int __wrap_fsync(int fd);
+int __wrap_fsync(int fd) {
+    return fd < 0 ? -1 : 0;
+}
+
+static int setup(void **state) {
+    (void) state;
+    snprintf(top, sizeof top, "/tmp/orlop-fill-XXXXXX");
+    return mkdtemp(top) ? chdir(top) : -1;
+}
+
+static int teardown(void **state) {
+    (void) state;
+    return chdir("/") < 0 ? -1 : fd_remove_tree(AT_FDCWD, top);
+}
+
+static void put(const char *folder, const char *name, const char *text) {
+    assert_int_equal(fd_mkdirs(AT_FDCWD, folder, 0755), 0);
+    auto_fd int dir = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    assert_int_equal(fd_replace_file(dir, name, text, strlen(text), 0644), 0);
+}
+
+static const char *text_of(const char *path) {
+    static char text[16];
+    auto_free char *data = NULL;
+    snprintf(text, sizeof text, "%s",
+             fd_read_file(AT_FDCWD, path, 15, &data, NULL) < 0 ? "none" : data);
+    return text;
+}
+
+static void capture_source(void) {
+    struct snapstore_capture *c;
+    struct snapstore_tree t;
+    auto_fd int dir = open("source", O_PATH | O_CLOEXEC);
+    assert_int_equal(snapstore_begin(&store, &(struct snapstore_source){dir, NULL}, 1, &c, NULL),
+                     0);
+    assert_int_equal(snapstore_settle(c, NULL), 0);
+    assert_int_equal(snapstore_seal(c, &t, NULL), 0);
+    snapstore_capture_free(c);
+    snapstore_id_hex(&t.id, tree);
+}
+
+static void begin(Orlop__SnapPlace__Kind kind, bool machine) {
+    static char present[96];
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "swaps"), 0);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "volumes"), 0);
+    snprintf(present, sizeof present, "%s/volumes/v", top);
+    orlop__snap_place__init(&place);
+    orlop__swap_fill__init(&what);
+    place.kind = kind;
+    place.machine = machine;
+    what.place = &place;
+    what.tree = tree;
+    fill = (struct fill){.what = &what, .app = "shop", .dir = "swaps/1/v", .present = present};
+}
+
+/* True: the swap was cut short, before its rename number CUT. */
+static bool swap_cut(bool was_there, unsigned cut) {
+    begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
+    if (was_there) put("volumes/v/_data", "f", "old");
+    if (was_there) put("volumes/v", "app", "owner");
+    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    cut_in = cut;
+    int r = fill_swap(&fill, NULL);
+    cut_in = 0;
+    return r < 0;
+}
+
+static void test_a_swap_that_is_cut_short_goes_on_or_back(void **state) {
+    (void) state;
+    put("source", "f", "new");
+    capture_source();
+    for (int was_there = 0; was_there < 2; was_there++) {
+        unsigned cut = 1;
+        for (bool more = true; more; cut++) {
+            more = swap_cut(was_there, cut);
+            for (int again = 0; again < 2; again++) assert_int_equal(fill_swap(&fill, NULL), 0);
+            assert_string_equal(text_of("volumes/v/_data/f"), "new");
+            assert_string_equal(text_of("volumes/v/app"), was_there ? "owner" : "shop");
+            assert_string_equal(text_of("swaps/1/v/old/_data/f"), was_there ? "old" : "none");
+            for (unsigned back = 1; back <= 3; back++) {
+                (void) swap_cut(was_there, cut);
+                cut_in = back;
+                (void) !fill_back(&fill, NULL);
+                cut_in = 0;
+                for (int again = 0; again < 2; again++) assert_int_equal(fill_back(&fill, NULL), 0);
+                assert_string_equal(text_of("volumes/v/_data/f"), was_there ? "old" : "none");
+            }
+        }
+        assert_true(cut > 4);
+    }
+}
+
+static void test_what_is_not_staged_replaces_nothing(void **state) {
+    (void) state;
+    put("source", "f", "new");
+    capture_source();
+    for (Orlop__SnapPlace__Kind kind = 1; kind <= ORLOP__SNAP_PLACE__KIND__ROOT; kind++) {
+        begin(kind, false);
+        put("volumes/v/_data", "f", "old");
+        assert_int_equal(fill_swap(&fill, NULL), -ENODATA);
+        assert_int_equal(fill_back(&fill, NULL), 0);
+        assert_string_equal(text_of("volumes/v/_data/f"), "old");
+    }
+}
+
+static void test_staged_again_it_is_the_newer_tree(void **state) {
+    (void) state;
+    put("source", "f", "first");
+    capture_source();
+    begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
+    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    put("source", "f", "second");
+    capture_source();
+    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(fill_swap(&fill, NULL), 0);
+    assert_string_equal(text_of("volumes/v/_data/f"), "second");
+}
+
+static void test_a_tree_says_nothing_of_how_it_is_mounted(void **state) {
+    (void) state;
+    put("source", "disk", "new");
+    put("source", "made", "options");
+    capture_source();
+    begin(ORLOP__SNAP_PLACE__KIND__VOLUME, true);
+    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    assert_int_equal(fill_swap(&fill, NULL), 0);
+    assert_string_equal(text_of("volumes/v/disk"), "new");
+    assert_string_equal(text_of("volumes/v/made"), "none");
+
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "source"), 0);
+    put("source/0123", "f", "");
+    assert_int_equal(symlink("elsewhere", "source/0123/_data"), 0);
+    assert_int_equal(symlink("elsewhere", "source/disk"), 0);
+    capture_source();
+    for (Orlop__SnapPlace__Kind kind = 1; kind <= ORLOP__SNAP_PLACE__KIND__ROOT; kind++) {
+        begin(kind, true);
+        assert_int_equal(fill_stage(&fill, &store, NULL), -EBADMSG);
+    }
+    assert_int_equal(unlink("source/disk"), 0);
+    capture_source();
+    begin(ORLOP__SNAP_PLACE__KIND__ANONYMOUS, false);
+    assert_int_equal(fill_stage(&fill, &store, NULL), -EBADMSG);
+    assert_int_equal(fill_swap(&fill, NULL), -ENODATA);
+}
+
+int main(void) {
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+    const struct CMUnitTest tests[] = {TEST(test_a_swap_that_is_cut_short_goes_on_or_back),
+                                       TEST(test_what_is_not_staged_replaces_nothing),
+                                       TEST(test_staged_again_it_is_the_newer_tree),
+                                       TEST(test_a_tree_says_nothing_of_how_it_is_mounted)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Snapshots and rollbacks, as the leader writes them; nodes have done at once what they are asked. */
+#include "runtime/base/str.h"
+#include "scenario_int.h"
+#include "scheduler/snapshot/choice.h"
+#include "scheduler/snapshot/info.h"
+#include "scheduler/snapshot/lists.h"
+#include "scheduler/snapshot/rollback.h"
+
+/* No container has anonymous volumes. */
+static void capture(struct scenario *sc, struct choice *c, char *node,
+                    const Orlop__CaptureRequest *q) {
+    static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+    char name[TENANT_FULL_MAX];
+    for (size_t i = 0; i < q->n_tasks; i++)
+        buf_printf(sc->out, "  %s: %s stands still\n", node,
+                   state_task_name(state_task(&sc->s, q->tasks[i]->task), name));
+    for (size_t i = 0; i < q->n_places; i++) {
+        if (q->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS) continue;
+        Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
+        p->place = q->places[i]->place;
+        p->tree = tree;
+        p->node = node;
+        LISTS_ADD(&c->arena, p, nodes, node);
+        LISTS_ADD(&c->arena, &c->snap, parts, p);
+        buf_printf(sc->out, "  %s: %s\n", node, snap_place_name(q->app, p->place, name));
+    }
+}
+
+static void take(struct scenario *sc, char **w, size_t n) {
+    Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
+    const struct app *a;
+    const char *node;
+    char *service;
+    uint32_t slot;
+    struct err why = {0};
+    struct choice c;
+    void *q;
+    ensure(choice_subject(&sc->s, w[2], n > 3 ? w[3] : "", &a, &service, &slot, NULL) == 0);
+    if (choice_make(&c, a, &service, service != NULL, slot, &why) < 0)
+        buf_printf(sc->out, "  refused: %s\n", why.text);
+    for (size_t i = 0; !why.code && map_next(&c.nodes, &i, &node, &q);)
+        capture(sc, &c, arena_strdup(&c.arena, node), q);
+    for (size_t i = 0; !why.code && i < c.snap.n_left_out; i++)
+        buf_printf(sc->out, "  not: %s\n", c.snap.left_out[i]);
+    c.snap.name = w[1];
+    e.snap = &c.snap;
+    e.manifest = c.spec->app;
+    if (!why.code) scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_ADD, &e);
+    choice_fini(&c);
+}
+
+static void begin(struct scenario *sc, Orlop__SwapBeginRequest *r) {
+    Orlop__RequestId id;
+    scenario__request_id(sc, &id);
+    r->request = &id;
+    r->swap->id = id.number;
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SWAP_BEGIN, r);
+}
+
+static void roll_back(struct scenario *sc, const char *snapshot) {
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    char name[TENANT_FULL_MAX];
+    struct err why = {0};
+    struct arena a;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    if (rollback_plan(&a, &sc->s, snaps_find(&sc->s, snapshot), &r, &why) < 0)
+        buf_printf(sc->out, "  refused: %s\n", why.text);
+    for (size_t i = 0; !why.code && i < r.swap->n_fills; i++) {
+        const Orlop__SwapFill *f = r.swap->fills[i];
+        buf_printf(sc->out, "  %s %s %s\n", f->node,
+                   !*f->tree     ? "puts aside"
+                   : f->was_here ? "swaps"
+                                 : "gets",
+                   snap_place_name(r.swap->app, f->place, name));
+    }
+    for (size_t i = 0; !why.code && i < r.swap->n_notes; i++)
+        buf_printf(sc->out, "  %s\n", r.swap->notes[i]);
+    if (!why.code) begin(sc, &r);
+    arena_fini(&a);
+}
+
+static void end(struct scenario *sc, char *app, bool undo) {
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Swap swap = ORLOP__SWAP__INIT;
+    swap.app = app;
+    r.swap = &swap;
+    r.undo = undo;
+    r.accept = !undo;
+    begin(sc, &r);
+}
+
+static void step(struct scenario *sc, char **w, size_t n) {
+    const Orlop__Swap *swap = snaps_swap(&sc->s, w[1]);
+    Orlop__EntrySwapStep e = ORLOP__ENTRY_SWAP_STEP__INIT;
+    e.app = w[1];
+    e.id = swap->id;
+    e.from = swap->phase;
+    e.back = swap->back;
+    if (n > 2) e.failed = w[2];
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SWAP_STEP, &e);
+}
+
+bool scenario__snapshot(struct scenario *sc, char **w, size_t n) {
+    if (str_eq(w[0], "snapshot"))
+        take(sc, w, n);
+    else if (str_eq(w[0], "rollback"))
+        roll_back(sc, w[1]);
+    else if (str_eq(w[0], "undo") || str_eq(w[0], "accept"))
+        end(sc, w[1], str_eq(w[0], "undo"));
+    else if (str_eq(w[0], "step"))
+        step(sc, w, n);
+    else
+        return false;
+    return true;
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The rows of snapshots: what a schedule keeps, what a tenant may have, and what they hold of their app. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+
+#include "runtime/base/str.h"
+#include "scheduler/state/images.h"
+#include "scheduler/state/snaps.h"
+#include "tenancy.h"
+
+enum { HOUR_MS = 3600000 };
+
+struct order {
+    char *tenant, *schedule;
+    int64_t hour;
+    uint64_t bytes, keep_ms;
+    uint32_t keep_count;
+    Orlop__App *manifest;
+};
+
+/* Called "s<hour>". */
+static struct err add(struct fixture *f, struct order o) {
+    char name[32], app[TENANT_FULL_MAX], tree[SNAPS_DIGEST_MAX], volume[TENANT_FULL_MAX];
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SnapPart part = ORLOP__SNAP_PART__INIT, *parts[] = {&part};
+    Orlop__Snap m = ORLOP__SNAP__INIT;
+    Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
+    struct shop shop;
+    tenancy_shop_init(&shop, o.tenant);
+    snprintf(name, sizeof name, "s%d", (int) o.hour);
+    snprintf(tree, sizeof tree, "%064d", 1);
+    tenant_full(o.tenant, "shop", app);
+    tenant_full(o.tenant, "shop_data", volume);
+    place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+    place.volume = volume;
+    part.place = &place;
+    part.tree = tree;
+    part.bytes = o.bytes;
+    m.name = name;
+    m.app = app;
+    m.moment_unix_ms = o.hour * HOUR_MS;
+    m.parts = parts;
+    m.n_parts = 1;
+    if (o.schedule) m.schedule = o.schedule;
+    e.snap = &m;
+    e.manifest = o.manifest ? o.manifest : &shop.app;
+    e.manifest->tenant = o.tenant;
+    e.keep_ms = o.keep_ms;
+    e.keep_count = o.keep_count;
+    Orlop__Entry entry = ORLOP__ENTRY__INIT;
+    entry.what_case = ORLOP__ENTRY__WHAT_SNAP_ADD;
+    entry.snap_add = &e;
+    return tenancy_apply_one(f, &entry);
+}
+
+static int drop(struct fixture *f, char *tenant, char *name) {
+    Orlop__SnapRemoveRequest r = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    Orlop__Entry entry = ORLOP__ENTRY__INIT;
+    r.request = tenancy_request(f);
+    r.tenant = tenant;
+    r.name = name;
+    entry.what_case = ORLOP__ENTRY__WHAT_SNAP_REMOVE;
+    entry.snap_remove = &r;
+    return tenancy_apply_one(f, &entry).code;
+}
+
+static const char *names(const struct fixture *f) {
+    static char text[256];
+    const Orlop__Snap *m;
+    size_t n = 0;
+    for (size_t i = 0; (m = snaps_next(&f->state, &i));)
+        n += (size_t) snprintf(text + n, sizeof text - n, "%s%s", n ? " " : "", m->name);
+    return n ? text : "";
+}
+
+static void test_a_schedule_drops_its_own_alone(void **state) {
+    struct fixture *f = *state;
+    assert_int_equal(add(f, (struct order){"", .hour = 1}).code, 0);
+    assert_int_equal(add(f, (struct order){"", "@daily", 2, .keep_count = 1}).code, 0);
+    for (int hour = 3; hour <= 6; hour++)
+        assert_int_equal(add(f, (struct order){"", "@hourly", hour, .keep_count = 3}).code, 0);
+    assert_string_equal(names(f), "s1 s2 s4 s5 s6");
+    assert_int_equal(add(f, (struct order){"", "@hourly", 8, .keep_ms = 2 * HOUR_MS}).code, 0);
+    assert_string_equal(names(f), "s1 s2 s6 s8");
+    assert_int_equal(add(f, (struct order){"", "@hourly", 8, .keep_count = 1}).code, -EEXIST);
+    assert_string_equal(names(f), "s1 s2 s6 s8");
+}
+
+static void test_a_tenant_has_its_share(void **state) {
+    struct fixture *f = *state;
+    Orlop__Tenant acme = tenancy_tenant("acme"), other = tenancy_tenant("other");
+    acme.disk_bytes = 100 << 20;
+    assert_int_equal(tenancy_set(f, acme, true).code, 0);
+    assert_int_equal(tenancy_set(f, other, true).code, 0);
+    assert_int_equal(add(f, (struct order){"acme", "@daily", 1, 60 << 20, .keep_count = 1}).code,
+                     0);
+    struct err err = add(f, (struct order){"acme", .hour = 2, .bytes = 60 << 20});
+    assert_int_equal(err.code, -EDQUOT);
+    assert_true(str_starts(
+        err.text, "the snapshots of tenant acme would hold 120 MiB, and may hold 100 MiB"));
+    assert_int_equal(add(f, (struct order){"acme", "@daily", 2, 60 << 20, .keep_count = 1}).code,
+                     0);
+    for (int i = 0; i < SNAPS_TENANT_MAX; i++)
+        assert_int_equal(add(f, (struct order){"other", .hour = i, .bytes = 1 << 30}).code, 0);
+    assert_int_equal(add(f, (struct order){"other", .hour = 99}).code, -EDQUOT);
+    assert_int_equal(add(f, (struct order){"nobody", .hour = 99}).code, -ENOENT);
+    assert_int_equal(drop(f, "acme", "s5"), -ENOENT);
+    assert_int_equal(drop(f, "", "other@s5"), -ENOENT);
+    assert_int_equal(drop(f, "other", "s5"), 0);
+    assert_int_equal(add(f, (struct order){"other", .hour = 99}).code, 0);
+}
+
+static void test_a_manifest_is_kept_once_and_without_external_secrets(void **state) {
+    struct fixture *f = *state;
+    Orlop__Content secret = ORLOP__CONTENT__INIT, *secrets[] = {&secret};
+    struct map images = {0};
+    struct shop shop;
+    size_t at = 0;
+    tenancy_shop_init(&shop, "");
+    secret.name = secret.external = "password";
+    secret.data = (ProtobufCBinaryData){6, (uint8_t *) "sesame"};
+    shop.app.secrets = secrets;
+    shop.app.n_secrets = 1;
+    for (int i = 1; i <= 2; i++)
+        assert_int_equal(add(f, (struct order){"", .hour = i, .manifest = &shop.app}).code, 0);
+    assert_int_equal(drop(f, "", "s1"), 0);
+    assert_int_equal(snaps_next_manifest(&f->state, &at)->secrets[0]->data.len, 0);
+    assert_null(snaps_next_manifest(&f->state, &at));
+    assert_int_equal(images_of_snapshots(&f->state, &images), 0);
+    assert_non_null(map_get(&images, shop.web.image_digest));
+    map_fini(&images);
+    assert_int_equal(drop(f, "", "s2"), 0);
+    assert_null(snaps_next_manifest(&f->state, &(size_t){0}));
+}
+
+int main(void) {
+#define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(test_a_schedule_drops_its_own_alone), TEST(test_a_tenant_has_its_share),
+        TEST(test_a_manifest_is_kept_once_and_without_external_secrets)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
