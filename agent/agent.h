@@ -25,6 +25,7 @@ struct agent {
     struct afirewall *firewall;
     struct aconns *conns;
     struct ports *ports;
+    struct aroutes *routes;
     struct places *places;
     struct health *health;
     struct oom *oom;

@@ -37,6 +37,7 @@
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/quota.h"
 #include "agent/requests.h"
+#include "agent/routes/routes.h"
 #include "agent/schedulers.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/snapshots.h"
@@ -118,6 +119,7 @@ static void begin_end(struct process *p) {
     afirewall_close(a->firewall);
     a->firewall = NULL;
     aview_close(a->view);
+    aroutes_close(a->routes);
     akernel_close(a->kernel);
     schedulers_close(a->schedulers);
     alease_close(a->lease);
@@ -142,6 +144,7 @@ static void change_limits(const struct agent *a, void (*change)(int proc_sys, co
 static bool remove_all(struct process *p) {
     struct agent *a = &p->agent;
     struct err err = {0};
+    if (!p->network_removed) aroutes_halt(a->routes);
     if (!p->network_removed) afirewall_remove(a->firewall);
     if (!p->network_removed && net_teardown(a->net, &err) < 0)
         log_warn("halt.network", "err=\"%s\" next=\"left as it is\"", err.text);
@@ -395,8 +398,14 @@ static Orlop__ImageUse *images_taken(void *ctx, uint64_t *ret_serial) {
     return a->image_requests ? agent_images_use(a->image_requests, ret_serial) : NULL;
 }
 
-static const struct asession_ops session_ops = {
-    .members = heard_members, .answered = heartbeat_answered, .image_use = images_taken};
+static Orlop__ProxyStatus *proxy_status(void *ctx) {
+    return aroutes_status(((struct agent *) ctx)->routes);
+}
+
+static const struct asession_ops session_ops = {.proxy = proxy_status,
+                                                .members = heard_members,
+                                                .answered = heartbeat_answered,
+                                                .image_use = images_taken};
 
 static struct bus_conn *leader(void *ctx) {
     const struct agent *a = ctx;

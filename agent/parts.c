@@ -13,6 +13,7 @@
 #include "agent/network/view.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/microvm_task.h"
+#include "agent/routes/routes.h"
 #include "agent/session/session.h"
 #include "proto/microvm.h"
 #include "runtime/base/log.h"
@@ -162,13 +163,26 @@ static void view_applied(void *ctx, uint64_t idx) {
     amend_all(a);
     relink_widen_all(&a->core, a->view);
     if (aview_has_looked(a->view)) core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
+    aroutes_view(a->routes, idx);
+}
+
+/* Only now: a task that leaves is stopped once all nodes have said so. */
+static void routes_applied(void *ctx, uint64_t idx) {
+    struct agent *a = ctx;
     if (a->session) asession_applied(a->session, idx);
 }
+
+static void routes_news(void *ctx) {
+    asession_heartbeat(((struct agent *) ctx)->session);
+}
+
+static const struct aroutes_ops routes_ops = {.applied = routes_applied, .news = routes_news};
 
 int parts_new(struct agent *a, const struct asession_ops *ops) {
     char path[PATHS_FULL_MAX];
     struct core *c = &a->core;
     int r = klink_new(c->loop, paths_run(&c->paths, "keeper.sock", path), &klink_ops, a, &a->klink);
+    if (r == 0) r = aroutes_new(c, &routes_ops, a, &a->routes);
     if (r == 0) r = aview_new(c, a->kernel, a->ports, view_applied, a, &a->view);
     if (r == 0) r = asession_new(c, a->view, a->firewall, ops, a, &a->session);
     return r;

@@ -221,7 +221,7 @@ static int check_circles(const Orlop__App *a, struct err *err) {
 
 /* What leads to its replicas, in the kernel of each node: a port of a range to one of them. */
 static uint64_t count_targets(const Orlop__Service *s) {
-    uint64_t n = (uint64_t) s->replicas * s->n_networks;
+    uint64_t n = (uint64_t) s->replicas * (s->n_networks + s->n_routes);
     for (size_t i = 0; i < s->n_ports; i++) n += s->ports[i]->slot ? 1 : s->replicas;
     return n;
 }
@@ -233,7 +233,7 @@ int check_app_targets(const Orlop__App *a, struct err *err) {
     return err_say(
         err, -EINVAL,
         "%llu ways lead to its replicas: to each by each of its networks, and again by each "
-        "published port; at most %d",
+        "published port and route; at most %d",
         (unsigned long long) n, LIMIT_TARGETS);
 }
 

@@ -558,6 +558,7 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r) r = check_machine(s, err);
     if (!r) r = check__ports(s, err);
     if (!r) r = check__networks(refs, s, err);
+    if (!r) r = check__routes(refs, s, err);
     if (!r) r = check__files(refs, s, err);
     if (!r) r = check_dependencies(refs, s, err);
     if (!r) r = check__joins(refs, s, err);

@@ -45,6 +45,7 @@ must_use int check__hooks(Orlop__Hook *const *v, size_t n, const char *what, str
 must_use int check__snapshot(const struct check_refs *refs, const Orlop__Service *s,
                              struct err *err);
 int check__periodic(const struct check_refs *r, const Orlop__Service *s, struct err *err);
+must_use int check__routes(const struct check_refs *r, const Orlop__Service *s, struct err *err);
 must_use int check__volume_options(const Orlop__App *a, const Orlop__Volume *v, struct err *err);
 
 /* What several parts ask. */

@@ -7,6 +7,7 @@ add_library(orlop_scheduler_core STATIC
   plan/fit_ask.c plan/fit_nodes.c plan/loads.c plan/preempt.c
   state/derived.c state/placing.c state/preemption.c
   state/apply_identity.c
+  state/routes.c state/routing.c
   plan/grow.c state/net_growth.c
   state/apply_snap.c state/apply_swap.c state/snaps.c state/snaps_room.c state/swaps.c snapshot/choice.c snapshot/info.c snapshot/rollback.c
   state/webhooks.c
@@ -22,6 +23,7 @@ target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop
 # The process around it: loop, sessions of agents, API.
 add_library(orlop_scheduler STATIC
   loop.c main.c
+  api/routing.c certificates.c session/view_routes.c
   sim/outcome.c sim/simulation.c sim/simulator.c sim/steps.c
   periodic.c api/job_words.c api/jobs.c session/measure.c
   core/events.c core/group.c core/roles.c core/sched.c core/times.c core/turns.c

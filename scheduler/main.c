@@ -18,6 +18,7 @@
 #include "runtime/base/log.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/docker_port.h"
+#include "scheduler/certificates.h"
 #include "scheduler/cluster/bystander.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/group.h"
@@ -28,6 +29,7 @@ struct program {
     struct sched sched;
     struct periodic periodic;
     struct couriers couriers;
+    struct certificates certificates;
     uv_loop_t loop;
     uv_signal_t term, interrupt;
     struct docker_port *docker; /* NULL: none is wanted */
@@ -120,6 +122,7 @@ static void handed_over(void *ctx) {
     cluster_close(p->sched.cluster);
     periodic_close(&p->periodic);
     couriers_close(&p->couriers);
+    certificates_close(&p->certificates);
     sched_close(&p->sched);
     if (p->sched.bus)
         bus_close(p->sched.bus, bus_closed, p);
@@ -161,6 +164,7 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
     if (!r) r = sched_init(&p->sched, &p->loop, paths, err);
     if (!r) periodic_start(&p->periodic, &p->sched);
     if (!r) couriers_start(&p->couriers, &p->sched);
+    if (!r) certificates_start(&p->certificates, &p->sched);
     if (!r) r = open_seal(p, err);
     if (!r) r = watch_signals(p);
     if (!r) r = open_or_join(p, err);

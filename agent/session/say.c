@@ -181,6 +181,7 @@ void say_heartbeat(struct asession *s) {
     h.n_crowded = aview_crowded(s->view, crowded);
     up.what_case = ORLOP__AGENT_UP__WHAT_HEARTBEAT;
     up.heartbeat = &h;
+    h.proxy = s->ops->proxy ? s->ops->proxy(s->ctx) : NULL;
     uint64_t serial = 0;
     h.images = s->ops->image_use ? s->ops->image_use(s->ctx, &serial) : NULL;
     if (s->images_told == serial) h.images = NULL;

@@ -38,6 +38,8 @@ struct asession_ops {
     void (*answered)(void *ctx, int64_t sent_ms, bool lease);
     /* May be NULL. As agent_images_use. */
     Orlop__ImageUse *(*image_use)(void *ctx, uint64_t *ret_serial);
+    /* May be NULL. As aroutes_status. */
+    Orlop__ProxyStatus *(*proxy)(void *ctx);
 };
 
 /* FIREWALL: its news go with the heartbeats; NULL = none. OPS is kept. */

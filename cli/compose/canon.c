@@ -182,6 +182,21 @@ struct cf_node *cf_canon_objects(struct compose_project *c, const struct cf_node
     return list;
 }
 
+/* Each stays in the form that it was written in. */
+struct cf_node *cf_canon_routes(struct compose_project *c, const struct cf_node *n,
+                                const struct cf_key *k) {
+    if (n->kind == CF_MAP) return cf_canon_object(c, n, k);
+    if (n->kind != CF_SEQ) return cf_canon_text(c, n, k);
+    struct cf_node *list = cf_new(c, CF_SEQ, n);
+    for (uint32_t i = 0; i < n->n; i++) {
+        size_t mark = cf_enter_item(c, i);
+        struct cf_node *one = cf_canon_routes(c, n->items[i], k->item);
+        if (one) cf_push(c, list, one);
+        cf_leave(c, mark);
+    }
+    return list;
+}
+
 /* Names are the user's: an empty value stays. */
 struct cf_node *cf_canon_named(struct compose_project *c, const struct cf_node *n,
                                const struct cf_key *k) {

@@ -61,6 +61,15 @@ void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
 Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name); /* NULL: UTC */
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+/* After ports, networks and the schedule. */
+void cf_m_routes(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+/* ASKED: `route: traefik`, so what cannot be done is an issue; NULL: it is for `up` and `why` to tell. */
+void cf_m_traefik(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service,
+                  const struct cf_node *asked);
+/* Not checked yet: the host in lower case, the path (NULL: none) without its last "/". */
+Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *path);
+/* The only TCP port that S exposes or publishes; 80 where it has none; 0: it has several. */
+uint32_t cf_m_usual_port(const Orlop__Service *s);
 /* Last: it looks at what the service has. */
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_joins(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);

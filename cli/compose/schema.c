@@ -500,7 +500,26 @@ static const struct cf_key snapshot_keys[] = {
 };
 static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
 
+static const struct cf_key route_keys[] = {
+    {"host", TEXT, .flags = CF_NEED, DOES},
+    {"path", TEXT, DOES, .why = "and all below it; the containers see it as it is"},
+    {"port", INT, .flags = CF_KEEP, DOES,
+     .why = "of the containers; else their only one in `expose` and `ports`, or 80"},
+    {"protocol", TEXT, .words = WORDS("http", "h2c"), DOES,
+     .why = "that the containers speak; `h2c` for gRPC"},
+    {"tls", FLAG, .flags = CF_KEEP, DOES, .why = "`false`: by HTTP, without a certificate"},
+    {"certificate", TEXT, DOES, .why = "a secret with it and its chain in PEM; else by ACME"},
+    {"key", TEXT, DOES, .why = "a secret with the key of that"},
+};
+static const struct cf_table route_table = {KEYS(route_keys), .closed = true};
+static const struct cf_key i_route = {"", .type = &t_text_object, .table = &route_table};
+static const struct cf_type t_routes = {K(CF_STR) | K(CF_MAP) | K(CF_SEQ), CF_MERGE_REPLACE,
+                                        cf_canon_routes, false};
+
 static const struct cf_key orlop_keys[] = {
+    {"route", .type = &t_routes, .table = &route_table, .item = &i_route, DOES,
+     .why =
+         "`shop.example.org/api`, the long form, or a list; `traefik`: as its labels say; `none`"},
     {"docker_api", TEXT, .words = WORDS("all", "app", "read", "node"), DOES,
      .why = "what it may do by the docker.sock that it mounts"},
     {"schedule", TEXT, .flags = CF_KEEP, DOES,

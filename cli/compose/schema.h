@@ -144,6 +144,7 @@ CF_CANON(cf_canon_hosts);
 CF_CANON(cf_canon_ulimits);
 CF_CANON(cf_canon_devices);
 CF_CANON(cf_canon_gpus);
+CF_CANON(cf_canon_routes);
 CF_CANON(cf_canon_count);
 CF_CANON(cf_canon_options);
 CF_CANON(cf_canon_external);

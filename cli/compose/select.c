@@ -5,7 +5,16 @@
 
 #include "load.h"
 
+static bool route_uses(const struct cf_node *route, const char *secret) {
+    const char *certificate = cf_get_str(route, "certificate"), *key = cf_get_str(route, "key");
+    for (uint32_t i = 0; cf_is(route, CF_SEQ) && i < route->n; i++)
+        if (route_uses(route->items[i], secret)) return true;
+    return (certificate && str_eq(certificate, secret)) || (key && str_eq(key, secret));
+}
+
 static bool service_uses(const struct cf_node *service, const char *section, const char *key) {
+    if (str_eq(section, "secrets") && route_uses(cf_get(cf_get(service, "x-orlop"), "route"), key))
+        return true;
     const struct cf_node *uses = cf_get(service, section);
     if (str_eq(section, "networks")) return cf_get(uses, key);
     for (uint32_t i = 0; uses && i < uses->n; i++) {

@@ -50,6 +50,7 @@ static const struct usage rm_usage = {
 struct wish {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
         *bandwidth, *disk_rate; /* NULL: as it is */
+    struct strv hosts;
 };
 
 static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
@@ -63,6 +64,10 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
                   {"connections", w->connections, &t->connections}};
     if (w->isolation)
         t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
+    if (w->hosts.n) {
+        t->hosts = w->hosts.v;
+        t->n_hosts = w->hosts.n == 1 && str_eq(w->hosts.v[0], "none") ? 0 : w->hosts.n;
+    }
     if (w->cpus && amount_cpus(w->cpus, &t->cpu_millis) < 0)
         return args_wrong(u, "--cpus: '%s' is no number of CPUs: 2, 0.5", w->cpus);
     if (w->memory && amount_bytes(w->memory, &t->memory_bytes) < 0)
@@ -131,7 +136,8 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
 
 static bool is_empty(const struct wish *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
-           !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate;
+           !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
+           !w->hosts.n;
 }
 
 static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
@@ -156,17 +162,20 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
          "bytes a second that each new container sends, and gets: 10m"},
         {0, "disk-rate", "SIZE", OPT_TEXT, &w.disk_rate,
          "bytes a second that each new container reads, and writes, on disk"},
+        {0, "host", "NAME", OPT_LIST, &w.hosts,
+         "that its routes may have, once for each: shop.example.org, '*.example.org', or 'none'"},
         {0}};
     int r = args_parse(cli, u, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (!create && is_empty(&w))
-        r = args_wrong(u,
-                       "say what is to change: --isolation, --cpus, --memory, --disk, --tasks, "
-                       "--volumes, --ports, --requests, --connections, --bandwidth or --disk-rate; "
-                       "'orlop tenant inspect' shows what there is");
+        r = args_wrong(
+            u, "say what is to change: --isolation, --cpus, --memory, --disk, --tasks, "
+               "--volumes, --ports, --requests, --connections, --bandwidth, --disk-rate or --host; "
+               "'orlop tenant inspect' shows what there is");
     else
         r = set(cli, u, &w, args.operands[0], create);
     mem_free(args.operands);
+    strv_fini(&w.hosts);
     return r;
 }
 

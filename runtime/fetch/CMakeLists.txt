@@ -4,6 +4,7 @@ add_library(orlop_fetch_core STATIC address.c auth.c blob.c cause.c certificate.
 target_link_libraries(orlop_fetch_core PUBLIC orlop_fetch_protocol orlop_image orlop_base
   PRIVATE PkgConfig::libcurl PkgConfig::jansson PkgConfig::libcrypto)
 
-add_executable(orlop-fetch main.c)
-target_link_libraries(orlop-fetch PRIVATE orlop_fetch_core orlop_confine PkgConfig::libcurl)
+add_executable(orlop-fetch acme.c acme_ask.c main.c)
+target_link_libraries(orlop-fetch PRIVATE orlop_fetch_core orlop_confine orlop_identity
+  PkgConfig::libcurl PkgConfig::jansson PkgConfig::libcrypto)
 install(TARGETS orlop-fetch RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* runtime/fetch/http.h - one request, through redirects, to its answer.
  *
- * Role     the only includer of libcurl. HTTP/1.1, nothing decompressed. A login goes to the host, port and
+ * Role     by libcurl. HTTP/1.1, nothing decompressed. A login goes to the host, port and
  *          scheme that it was meant for and no further; a redirect leads to http and https alone, from
  *          https to https, and not into what only this machine reaches (endpoint.h).
  * Thread   one owner.

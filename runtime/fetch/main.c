@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop-fetch: speaks with one registry for the agent (protocol.h says how), apart from it; or with the receiver of
- * a webhook for the scheduler (webhook.h). */
+ * a webhook for the scheduler (webhook.h), or with its ACME server (acme.h). */
 #include <curl/curl.h>
 #include <errno.h>
 #include <signal.h>
@@ -15,6 +15,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/confine/confine.h"
+#include "runtime/fetch/acme.h"
 #include "runtime/fetch/serve.h"
 #include "runtime/fetch/settings.h"
 #include "runtime/fetch/webhook.h"
@@ -76,20 +77,37 @@ static int prepare(struct registry *r, const struct fetch_image *image, struct e
     return confine(r->endpoints, r->n, &r->trust, err);
 }
 
+static int serve_acme(void) {
+    static struct acme_order order;
+    static struct acme_result result;
+    struct fetch_trust trust;
+    struct err err = {0};
+    if (recv(ACME_CONTROL, &order, sizeof order, 0) != sizeof order) return 2;
+    int r = confine(NULL, 0, &trust, &err);
+    if (r == 0)
+        acme_get(&order, &result);
+    else
+        (void) snprintf(result.refusal, sizeof result.refusal, "%s", err.text);
+    _exit(send(ACME_CONTROL, &result, sizeof result, MSG_NOSIGNAL) < 0);
+}
+_Static_assert((int) ACME_CONTROL == (int) FETCH_CONTROL, "agent_is_there looks at either");
+
 int main(int argc, char *argv[]) {
     static struct fetch_image image;
     static struct registry registry;
     struct err err = {0};
     int manifest;
     bool webhook = argc == 2 && str_eq(argv[1], "webhook");
+    bool acme = argc == 2 && str_eq(argv[1], "acme");
     /* Not to be looked into: it knows a password. */
-    if ((argc != 1 && !webhook) || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
+    if ((argc != 1 && !webhook && !acme) || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
         prctl(PR_SET_DUMPABLE, 0) < 0 || !agent_is_there()) {
         (void) fputs("orlop-fetch is started by `orlop agent`\n", stderr);
         return 2;
     }
     mem_be_thrifty();
     if (webhook) _exit(webhook_serve(WEBHOOK_CONTROL, confine));
+    if (acme) return serve_acme();
     if (fetch_receive(FETCH_CONTROL, &image, sizeof image, &manifest) <= 0) return 0;
     int r = prepare(&registry, &image, &err);
     if (r < 0) {

@@ -296,6 +296,13 @@ static int add_service(struct net__state *s, const struct net_config *cfg,
  * know better, or does not know yet. Into RET unless it is NULL: how many. */
 static size_t opens_of(const Orlop__ViewService *v, struct net__open *ret) {
     size_t n = 0;
+    for (size_t k = 0; k < v->n_route_ports; k++)
+        for (size_t i = 0; i < v->n_endpoints; i++, n++)
+            if (ret)
+                ret[n] = (struct net__open){{(uint32_t) v->id, (uint32_t) (v->id >> 32)},
+                                            v->endpoints[i]->address,
+                                            IPPROTO_TCP,
+                                            (uint16_t) v->route_ports[k]};
     for (size_t k = 0; k < v->n_ports; k++) {
         const Orlop__Port *p = v->ports[k];
         if (!p->published || p->host) continue; /* mode: host: it is its own machine's alone */

@@ -77,6 +77,8 @@ void api__network_list(struct sched *s, struct bus_stream *stream, const Protobu
 void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__route_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__tenant_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__tenant_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__tenant_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -126,11 +126,13 @@ static const struct method rows[] = {
     {ORLOP__METHOD__WEBHOOK_LIST, NEED_WRITE, METHOD_READS, TENANTS_NEVER, BY_LEADER, NODE_NONE,
      &orlop__empty__descriptor, api__webhook_list, FLOW_ONE,
      &orlop__webhook_list_answer__descriptor},
+
     /* Routes. */
     {ORLOP__METHOD__ROUTE_SET, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_LEADER, NODE_NONE,
-     &orlop__route_set_request__descriptor, not_here, FLOW_ONE, &orlop__write_answer__descriptor},
+     &orlop__route_set_request__descriptor, api__route_set, FLOW_ONE,
+     &orlop__write_answer__descriptor},
     {ORLOP__METHOD__ROUTE_LIST, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
-     &orlop__route_list_request__descriptor, not_here, FLOW_ONE,
+     &orlop__route_list_request__descriptor, api__route_list, FLOW_ONE,
      &orlop__route_list_answer__descriptor},
 
     /* Snapshots. */

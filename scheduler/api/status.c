@@ -7,6 +7,7 @@
 #include "handlers.h"
 #include "held.h"
 #include "proto/tenant.h"
+#include "routing.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/turns.h"
@@ -51,6 +52,8 @@ static uint64_t replaced_by(const struct service *svc, uint64_t written) {
 
 static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *s = describe_service(&l->d, svc, tasks);
+    if (s && tasks && !describe_route_notes(&l->d, svc, s)) return false;
+    if (s && describe_routes_lag(&l->d, svc)) s->settled = false;
     if (s) s->replaced_by = replaced_by(svc, l->asker.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;
     l->m.services[l->m.n_services++] = s;

@@ -9,6 +9,7 @@
 #include "handlers.h"
 #include "jobs.h"
 #include "proto/tenant.h"
+#include "routing.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
@@ -309,6 +310,13 @@ static void explain_scale(struct why *w, const struct service *svc) {
     say(w, describe_printf(&w->d, "%s: %s", svc->name, text));
 }
 
+static void explain_routes(struct why *w, const struct service *svc) {
+    struct route_lines l;
+    if (!describe_routes(&w->d, svc, &l)) return;
+    for (size_t i = 0; i < l.n; i++) say(w, describe_printf(&w->d, "%s: %s", svc->name, l.v[i]));
+    if (l.trouble) w->healthy = false;
+}
+
 static void explain_service(struct why *w, const struct service *svc, unsigned depth) {
     if (map_get(&w->seen, svc->name)) return;
     if (map_set(&w->seen, svc->name, w) < 0) return;
@@ -331,6 +339,7 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
     else
         explain_own(w, svc);
     if (scale_def(svc)) explain_scale(w, svc);
+    explain_routes(w, svc);
 }
 
 static void explain_app(struct why *w, const struct app *a) {

@@ -270,6 +270,11 @@ const struct agents_firewall *agents_firewall_of(const struct agents *a, const c
     return g && *g->firewall.name ? &g->firewall : NULL;
 }
 
+const struct agents_proxy *agents_proxy_of(const struct agents *a, const char *node) {
+    const struct agent *g = map_get(&a->by_node, node);
+    return g ? &g->proxy : NULL;
+}
+
 static bool takes(const struct agent *g, uint32_t protocol, uint32_t port) {
     for (size_t i = 0; i < g->taken.n; i++)
         if (g->taken.ports[i].protocol == protocol && g->taken.ports[i].port == port) return true;

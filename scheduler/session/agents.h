@@ -45,6 +45,8 @@ struct agents_info agents_info_of(const struct agents *a, const char *node);
 uint64_t agents_image_bytes(const struct agents *a, const char *tenant);
 /* NULL: nothing is known of it. */
 const struct agents_firewall *agents_firewall_of(const struct agents *a, const char *node);
+/* Likewise. */
+const struct agents_proxy *agents_proxy_of(const struct agents *a, const char *node);
 
 /* On which nodes does a program of the machine have PORT? How many, and the first one by name. */
 size_t agents_who_take(const struct agents *a, uint32_t protocol, uint32_t port,

@@ -7,6 +7,7 @@
 
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 #include "scheduler/core/events.h"
 #include "scheduler/state/tenants.h"
 #include "status.h"
@@ -37,6 +38,12 @@ static void note_taken(struct agents_taken *t, const Orlop__Heartbeat *h) {
         t->ports[i].protocol = h->taken[i]->protocol;
         t->ports[i].port = h->taken[i]->port;
     }
+}
+
+static void note_proxy(struct agents_proxy *p, const Orlop__ProxyStatus *m) {
+    p->idx = m ? m->idx : 0;
+    snprintf(p->fault, sizeof p->fault, "%s", m ? m->fault : "");
+    str_make_printable(p->fault, "");
 }
 
 /* Of tenants that there are, which bounds it. Without memory some are left out. */
@@ -116,6 +123,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     g->memory_used_bytes = h->memory_used_bytes;
     note_firewall(&g->firewall, h->firewall);
     note_taken(&g->taken, h);
+    note_proxy(&g->proxy, h->proxy);
     tell_crowded(s, h);
     if (h->images) note_images(&s->agents->sched->state, g, h->images);
     if (!s->agents->sched->ready || g->down_proposed || s->stage != SESSION_SYNCED) return;

@@ -7,12 +7,14 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/images.h"
+#include "scheduler/state/routing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/tenants.h"
 #include "scheduler/state/volname.h"
 #include "serving.h"
+#include "view_routes.h"
 
 enum { PART_BUDGET = 64 << 20, PART_ITEMS = 4096 };
 enum { FEW_SLOTS = 2 }; /* with slot 0: one replica is not worth a log of its changes */
@@ -25,6 +27,7 @@ struct build {
     Orlop__Wanted w;
     Orlop__Version from, to;
     Orlop__Pools pools;
+    Orlop__ViewProxy proxy;
     size_t bytes, items;
     bool any, first;
     struct index sent_services; /* view ids in this set: not gone, whatever the tombstones say */
@@ -45,6 +48,7 @@ static void open_part(struct build *b) {
     b->w.number = map_len(&b->r->s->nodes) > 1 ? b->r->node->number : 0;
     pools_put(&b->r->s->pools, &b->pools);
     if (b->r->s->pools.chosen) b->w.pools = &b->pools;
+    b->w.proxy = view_proxy(b->r->node, &b->proxy);
     if (b->w.number) {
         b->w.address = b->r->node->inventory->address;
         b->w.address6 = b->r->node->inventory->address6;
@@ -362,6 +366,9 @@ static void add_on_network(struct build *b, const struct service *svc, const str
     if (wanted && !rule_oneoff_over(svc) && rule_has_ports(svc) &&
         is_outer(s, spec, wanted, v->network))
         add_ports(b, out, svc, wanted);
+    if (wanted && is_outer(s, spec, wanted, v->network) &&
+        view_routes(svc, b->r->node, &b->arena, out) < 0)
+        b->error = -ENOMEM;
     out->depends_done = wanted && state__has_fact(svc, wanted->hash);
     add_endpoints(b, out, svc, v->network);
     if (!b->error && index_set(&b->sent_services, out->id, b) < 0) b->error = -ENOMEM;
@@ -505,7 +512,7 @@ static void add_gone(struct build *b) {
 
 enum view_news view_news(const struct state *s, const struct node *node, uint64_t since) {
     if (LAST_IS_NEWER(&node->tasks, struct task, node_link, ver, since)) return VIEW_NEWS_OWN;
-    bool any = s->networks_ver > since || since < s->tombs_since ||
+    bool any = s->networks_ver > since || since < s->tombs_since || routing_ver(s) > since ||
                LAST_IS_NEWER(&s->services_changed, struct service, changed, ver, since) ||
                LAST_IS_NEWER(&s->nodes_changed, struct node, changed, ver, since) ||
                LAST_IS_NEWER(&s->tombs, struct tomb, link, idx, since) ||
@@ -515,7 +522,7 @@ enum view_news view_news(const struct state *s, const struct node *node, uint64_
 
 int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {
     if (!r->full && r->from < r->s->tombs_since) return -ESTALE;
-    struct build b = {.r = r, .parts = parts, .first = true};
+    struct build b = {.r = r, .parts = parts, .first = true, .any = routing_ver(r->s) > r->from};
     if (r->full) view_sent_fini(r->sent);
     if (r->full) view_shared_begin_full(r->shared);
     arena_init(&b.arena, PART_BUDGET);

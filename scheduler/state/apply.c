@@ -15,6 +15,8 @@
 #include "preemption.h"
 #include "proto/rules.h"
 #include "quota_net.h"
+#include "routes.h"
+#include "routing.h"
 #include "rules_may.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -73,8 +75,11 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
         return apply__token_remove(s, e->token_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE)
         return apply__principal_remove(s, e->principal_remove, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_SET)
+    if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_SET) {
+        routes_touch(s, NULL); /* it may get or lose hosts */
         return apply__tenant_set(s, e->tenant_set, why);
+    }
+    if (e->what_case == ORLOP__ENTRY__WHAT_ROUTE_SET) return apply__route_set(s, e->route_set, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_POOLS_SET) return apply__pools_set(s, e->pools_set, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_REMOVE)
         return apply__tenant_remove(s, e->tenant_remove, why);
@@ -110,6 +115,8 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_WEBHOOK_ADD) return webhooks_admit(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return admit_network(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return routing_admits(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return tenants_admits(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
         return placing_is_known(s, "`orlop node placement`", why);
     return 0; /* administrators': few */
@@ -331,6 +338,10 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return client_write(s, e, e->tenant_set->request, why);
     case ORLOP__ENTRY__WHAT_TENANT_REMOVE:
         return client_write(s, e, e->tenant_remove->request, why);
+    case ORLOP__ENTRY__WHAT_ROUTE_SET:
+        return client_write(s, e, e->route_set->request, why);
+    case ORLOP__ENTRY__WHAT_CERTIFICATE:
+        return apply__certificate(s, e->certificate, why);
     case ORLOP__ENTRY__WHAT_CA:
         return apply__ca(s, e->ca, why);
     case ORLOP__ENTRY__WHAT_PRINCIPAL:
@@ -377,8 +388,6 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
         return apply__app_delete(s, e->app_delete, why);
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
         return apply__update_step(s, e->update_step, why);
-    case ORLOP__ENTRY__WHAT_ROUTE_SET:
-    case ORLOP__ENTRY__WHAT_CERTIFICATE:
     case ORLOP__ENTRY__WHAT__NOT_SET:
     case _ORLOP__ENTRY__WHAT__CASE_IS_INT_SIZE:
         break;

@@ -16,6 +16,7 @@
 #include "quota_bytes.h"
 #include "quota_disk.h"
 #include "quota_nodes.h"
+#include "routes.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "slots.h"
@@ -223,6 +224,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (!e) e = quota_disk_limit(s, p);
     if (!e) e = quota_check(s, a, p->app, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
+    if (!e) e = routes_take(s, a, p, asked, why);
     if (!e) e = spec_seal(p);
     if (!e) e = apply__check_in_place(s, a, p, r, asked, why);
     if (!e) e = apply__check_spec(s, a, p, r->create && (!a || a->removing), why);
@@ -249,6 +251,7 @@ int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, str
     int e = check_whose(s, r, why);
     if (!e) e = check_files(r, why);
     if (!e) e = check_app(r->app, why);
+    if (!e) e = routes_admit(s, r->app, why);
     for (size_t i = 0; !e && i < r->app->n_services; i++)
         if (r->app->services[i]->oneoff)
             e = err_say(why, -EINVAL, "service %s is a one-off", r->app->services[i]->name);

@@ -14,6 +14,7 @@
 #include "preemption.h"
 #include "proto/check.h"
 #include "proto/mend.h"
+#include "routing.h"
 #include "rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -369,6 +370,7 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->webhooks, m->n_webhooks, get_webhook);
     EACH(m->images, m->n_images, get_image);
     if (!r && m->snaps) r = get_snaps(s, m->snaps, err);
+    if (!r) r = routing_restore(s, m, err);
     if (!r) r = identities_restore(s, m, err);
     for (size_t i = 0; i < m->n_resting && !r; i++) r = net_restore_rest(s, m->resting[i]);
     for (size_t i = 0; i < m->n_volumes_gone && !r; i++)

@@ -13,6 +13,7 @@
 #include "placing.h"
 #include "preemption.h"
 #include "proto/mend.h"
+#include "routing.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scale.h"
@@ -382,6 +383,7 @@ int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
     if (!r) r = identities_put(&a, s, &m);
     if (!r) r = put_homes(&a, s, &m);
     if (!r) r = tenants_put(&a, s, &m);
+    if (!r) r = routing_put(&a, s, &m);
     if (!r) r = images_put(&a, s, &m);
     if (!r) r = snaps_put(&a, s, &m);
     if (!r) *ret = pb_pack(&m.base, ret_len);

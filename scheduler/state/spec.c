@@ -139,6 +139,8 @@ static int hash_service(const struct spec *p, struct spec_service *out) {
     bare.schedule = NULL;
     bare.autoscale = NULL;
     bare.snapshot = NULL;
+    bare.n_routes = 0;
+    bare.unread_labels = NULL;
     auto_free Orlop__Port *ports = mem_array(bare.n_ports + 1, sizeof *ports);
     auto_free Orlop__Port **list = mem_array(bare.n_ports + 1, sizeof *list);
     if (!ports || !list) return -ENOMEM;
@@ -255,6 +257,7 @@ int spec_seal(struct spec *p) {
         s->for_managers = docker_socket_needs_manager(p->app, s->def);
         p->has_jobs |= s->def->schedule != NULL;
         p->takes_snapshots |= s->def->snapshot != NULL;
+        p->has_routes |= s->def->n_routes > 0;
         p->scales |= s->def->autoscale != NULL;
         s->view_bytes = size_of_view(p, s->def);
         if (*s->def->container_name) p->name_bits |= spec_name_bits(s->def->container_name);

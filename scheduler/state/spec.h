@@ -49,6 +49,7 @@ struct spec {
     size_t n_templates;
     bool takes_snapshots;  /* some of its services have Service.snapshot */
     bool has_jobs, scales; /* some of its services: Service.schedule, Service.autoscale */
+    bool has_routes;
 };
 
 /* A deep copy of APP (borrowed) that may still be changed; spec_seal computes hashes and index and

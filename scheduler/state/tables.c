@@ -9,6 +9,7 @@
 #include "images.h"
 #include "net.h"
 #include "preemption.h"
+#include "routing.h"
 #include "rules_place.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -65,6 +66,7 @@ void state_fini(struct state *s) {
     images_fini(s);
     snaps_fini(s);
     webhooks_fini(s);
+    routing_fini(s);
     tenants_fini(s);
     index_fini(&s->numbers);
     map_fini(&s->contents);

@@ -9,6 +9,7 @@
 #include "proto/check.h"
 #include "proto/defaults.h"
 #include "proto/docker_socket.h"
+#include "proto/route.h"
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -17,6 +18,7 @@
 struct tenant {
     Orlop__Tenant m; /* its texts are below */
     char name[TENANT_NAME_MAX], isolation[16];
+    char *hosts[]; /* and behind them their texts */
 };
 
 const Orlop__Tenant *tenants_find(const struct state *s, const char *name) {
@@ -112,16 +114,38 @@ static int check(const Orlop__Tenant *m, struct err *why) {
     if (*m->isolation && !str_eq(m->isolation, "container") && !str_eq(m->isolation, "microvm"))
         return err_say(why, -EINVAL, "isolation \"%.40s\" is neither container nor microvm",
                        m->isolation);
-    return 0;
+    if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
+        return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_hosts; i++) r = route_check_pattern(m->hosts[i], why);
+    return r;
+}
+
+int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
+    if (!r->wanted || !r->wanted->n_hosts || s->rules >= RULES_ROUTES) return 0;
+    return err_say(why, -ENOTSUP, "not every scheduler knows routes yet: upgrade them all first");
+}
+
+static struct tenant *new_tenant(const Orlop__Tenant *m) {
+    size_t bytes = sizeof(struct tenant);
+    for (size_t i = 0; i < m->n_hosts; i++) bytes += sizeof(char *) + strlen(m->hosts[i]) + 1;
+    struct tenant *t = mem_zalloc(bytes);
+    if (!t) return NULL;
+    char *text = (char *) &t->hosts[m->n_hosts];
+    for (size_t i = 0; i < m->n_hosts; i++) {
+        t->hosts[i] = text;
+        text = mempcpy(text, m->hosts[i], strlen(m->hosts[i]) + 1);
+    }
+    return t;
 }
 
 int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     int r = check(m, why);
     if (r < 0) return r;
-    struct tenant *t = map_get(&s->tenants, m->name), *old = t;
-    if (!t && map_len(&s->tenants) >= TENANTS_MAX)
+    struct tenant *old = map_get(&s->tenants, m->name);
+    if (!old && map_len(&s->tenants) >= TENANTS_MAX)
         return err_say(why, -ENOSPC, "there are %d tenants already", TENANTS_MAX);
-    if (!t) t = mem_zalloc(sizeof *t);
+    struct tenant *t = new_tenant(m);
     if (!t) return -ENOMEM;
     const Orlop__Tenant fresh = ORLOP__TENANT__INIT; /* without a newer version's fields */
     snprintf(t->name, sizeof t->name, "%s", m->name);
@@ -130,9 +154,10 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     t->m.base = fresh.base;
     t->m.name = t->name;
     t->m.isolation = t->isolation;
-    if (old || map_set(&s->tenants, t->name, t) == 0) return 0;
-    mem_free(t);
-    return -ENOMEM;
+    t->m.hosts = t->hosts;
+    r = map_set(&s->tenants, t->name, t);
+    mem_free(r < 0 ? t : old);
+    return r;
 }
 
 /* Nodes hear what its networks may now. */

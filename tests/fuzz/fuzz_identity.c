@@ -10,6 +10,7 @@
 #include "proto/identity/age.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/seal.h"
+#include "proto/identity/site.h"
 #include "proto/identity/token.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -33,6 +34,12 @@ static void read_pem(const char *text) {
     uint8_t key[CERT_KEY_LEN], pin[CERT_PIN_LEN];
     (void) !cert_request_key(text, key, NULL);
     (void) !cert_pin(text, pin, NULL);
+    struct site_times times;
+    struct buf clean;
+    buf_init(&clean, 1 << 20);
+    if (site_read(text, strlen(text), "shop.test", &times, &clean, NULL) == 0)
+        ensure(!strstr(clean.data, "\n\n") && !strchr(clean.data, ';'));
+    buf_fini(&clean);
     if (cert_look(text, &info, NULL) == 0) ensure(strlen(info.name) <= CERT_NAME_MAX);
     if (identity_new(text, text, text, &id, NULL) == 0) identity_free(id);
 }

@@ -31,6 +31,8 @@ orlop_integration_test(from_registry)
 orlop_integration_test(login)
 orlop_integration_test(cluster_grows)
 orlop_integration_test(priority)
+orlop_integration_test(routes)
+orlop_integration_test(cluster_routes)
 orlop_integration_test(port_forward)
 orlop_integration_test(webhooks)
 orlop_integration_test(pull)
@@ -44,6 +46,7 @@ orlop_integration_test(tenants_vm)
 orlop_integration_test(what_if)
 # One of these at a time: they have several machines.
 foreach(name IN ITEMS shop manual cluster_snapshot cluster_machines cluster_network cluster_ipv6 cluster_sealed cluster_dev cluster_nodes cluster_images cluster_spread cluster_schedulers
+    cluster_routes
     cluster_grows cluster_app cluster_heal cluster_leader cluster_drain cluster_upgrade cluster_storm cluster_join cluster_address cluster_ca cluster_lease cluster_copy cluster_follow cluster_verbs)
   set_tests_properties(integration/${name} PROPERTIES PROCESSORS 2)
 endforeach()

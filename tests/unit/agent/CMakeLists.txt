@@ -8,6 +8,8 @@ orlop_unit_test(test_log_forward SOURCES test_log_forward.c LIBS orlop_agent_for
 orlop_unit_test(test_agent_cdi SOURCES test_cdi.c LIBS orlop_agent_cdi)
 orlop_unit_test(test_agent_quota SOURCES test_quota.c LIBS orlop_agent)
 orlop_unit_test(test_agent_spec SOURCES test_spec.c LIBS orlop_agent)
+orlop_unit_test(test_agent_routes SOURCES test_routes.c LIBS orlop_agent)
+set_source_files_properties(test_routes.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_agent_silent SOURCES test_silent.c LIBS orlop_agent)
 orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/agent/health.c
   ${PROJECT_SOURCE_DIR}/agent/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)

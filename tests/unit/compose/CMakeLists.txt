@@ -14,5 +14,6 @@ target_compile_definitions(test_compose PRIVATE TEST_DATA="${CMAKE_CURRENT_SOURC
 orlop_unit_test(test_keys SOURCES test_keys.c LIBS orlop_compose)
 target_compile_definitions(test_keys PRIVATE KEYS_DIR="${CMAKE_CURRENT_SOURCE_DIR}/keys")
 
+orlop_unit_test(test_compose_routes SOURCES test_routes.c LIBS orlop_compose)
 orlop_unit_test(test_limits SOURCES test_limits.c LIBS orlop_compose)
 orlop_unit_test(test_schedule SOURCES test_schedule.c LIBS orlop_compose)

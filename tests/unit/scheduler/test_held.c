@@ -11,6 +11,7 @@
 
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
+#include "scheduler/api/routing.h"
 #include "scheduler/core/turns.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/shares.h"
@@ -67,6 +68,15 @@ uint64_t agents_acked_idx(const struct agents *a) {
 void describe_init(struct describe *d, struct sched *s) {
     *d = (struct describe){.s = &s->state};
     arena_init(&d->arena, 1 << 20);
+}
+bool describe_routes_lag(const struct describe *d, const struct service *svc) {
+    (void) d, (void) svc;
+    return false;
+}
+bool describe_route_notes(struct describe *d, const struct service *svc,
+                          Orlop__ServiceStatus *out) {
+    (void) d, (void) svc, (void) out;
+    return true;
 }
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *m = arena_alloc(&d->arena, sizeof *m);

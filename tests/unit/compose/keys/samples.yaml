@@ -75,6 +75,8 @@ services:
   job: {image: x, networks: [n], x-orlop: {schedule: "@daily", timezone: Asia/Tokyo, overlap: allow, deadline: 1m, timeout: 1h, keep: 7}}
   grows: {image: x, networks: [n], x-orlop: {scale: {min: 2, max: 4, cpu: 70%, memory: 50m, requests: 9, up_after: 1s, down_after: 2s}}}
   looks: {image: x, networks: [n], volumes: [/var/run/docker.sock:/var/run/docker.sock], x-orlop: {docker_api: app}}
+  routed: {image: x, networks: [n], x-orlop: {route: {host: a.test, path: /x, port: 9, protocol: h2c, certificate: s, key: s}}}
+  plain: {image: x, networks: [n], x-orlop: {route: {host: b.test, tls: false}}}
 networks:
   n:
     name: other

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+/* agent/routes/table.h - what the proxy is to serve, out of the services of the view. Pure.
+ *
+ * Role     all that gets into the proxy's commands is checked here once more, or made of numbers.
+ * Thread   [any], one owner.
+ */
+#ifndef ORLOP_AGENT_ROUTES_TABLE_H
+#define ORLOP_AGENT_ROUTES_TABLE_H
+
+#include "agent.pb-c.h"
+#include "proto/arena.h"
+#include "proto/route.h"
+#include "runtime/base/map.h"
+
+enum { TABLE_SERVER_MAX = 32, TABLE_CERTIFICATE_MAX = ROUTE_HOST_MAX + 20 };
+
+struct table_server {
+    char name[TABLE_SERVER_MAX]; /* says all the rest: "10.80.0.2-8080-h2" */
+    uint32_t address, port;
+    bool h2c;
+};
+
+struct table_route {
+    bool plain;
+    struct table_server *servers; /* those that serve */
+    size_t n;
+};
+
+struct table_certificate {
+    char name[TABLE_CERTIFICATE_MAX]; /* "<host>_<hash>": another certificate has another */
+    ProtobufCBinaryData pem;          /* as it came */
+    bool given;
+};
+
+struct route_table {
+    struct arena arena;
+    struct map routes;             /* route_key -> struct table_route */
+    struct map certificates;       /* host -> struct table_certificate */
+    const char *thumbprint;        /* "": none */
+    Orlop__ViewRoute *const *lost; /* parts of networks on nodes that are down */
+    size_t n_lost;
+};
+
+/* RET borrows from SERVICES and THUMBPRINT. -ENOMEM; end it whatever is returned. */
+must_use int table_make(struct route_table *ret, Orlop__ViewService *const *services, size_t n,
+                        const char *thumbprint);
+void table_fini(struct route_table *t);
+
+#endif

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "site.h"
+
+#include <errno.h>
+#include <openssl/core_names.h>
+#include <stdio.h>
+
+#include "openssl.h"
+#include "proto/route.h"
+
+enum { LEAST_SECURITY_BITS = 112, COORDINATE_BYTES = 32 };
+
+openssl__auto(site_free_bio, BIO, BIO_free);
+#define auto_bio __attribute__((cleanup(site_free_bio)))
+
+/* Without it OpenSSL would ask the terminal. */
+static int no_passphrase(char *buf, int size, int writing, void *ctx) {
+    (void) writing;
+    (void) ctx;
+    if (size > 0) *buf = 0;
+    return -1;
+}
+
+static X509 *next_certificate(BIO *in) {
+    X509 *x = in ? PEM_read_bio_X509(in, NULL, no_passphrase, NULL) : NULL;
+    ERR_clear_error();
+    return x;
+}
+
+static BIO *reader(const void *pem, size_t len) {
+    return len && len <= ROUTE_PEM_MAX ? BIO_new_mem_buf(pem, (int) len) : NULL;
+}
+
+static int64_t seconds_of(const ASN1_TIME *t) {
+    struct tm tm = {0};
+    return ASN1_TIME_to_tm(t, &tm) == 1 ? (int64_t) timegm(&tm) : 0;
+}
+
+int site_look(const void *pem, size_t len, const char *host, struct site_times *ret,
+              struct err *err) {
+    if (len > ROUTE_PEM_MAX)
+        return err_say(err, -EINVAL, "certificates and key have more than %d KiB",
+                       ROUTE_PEM_MAX >> 10);
+    auto_bio BIO *in = reader(pem, len);
+    auto_x509 X509 *x = next_certificate(in);
+    if (!x) return err_say(err, -EINVAL, "there is no certificate in PEM");
+    bool fits = X509_check_host(x, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1;
+    *ret =
+        (struct site_times){seconds_of(X509_get0_notBefore(x)), seconds_of(X509_get0_notAfter(x))};
+    ERR_clear_error();
+    return fits ? 0 : err_say(err, -EINVAL, "the certificate is not for %.100s", host);
+}
+
+static bool is_strong(X509 *x) {
+    const EVP_PKEY *k = X509_get0_pubkey(x);
+    int signature = 0;
+    if (!k || EVP_PKEY_get_security_bits(k) < LEAST_SECURITY_BITS) return false;
+    if (X509_get_extension_flags(x) & EXFLAG_SS) return true; /* nobody goes by its signature */
+    return X509_get_signature_info(x, NULL, NULL, &signature, NULL) == 1 &&
+           signature >= LEAST_SECURITY_BITS;
+}
+
+static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err *err) {
+    for (bool first = true;; first = false) {
+        auto_x509 X509 *x = next_certificate(in);
+        if (!x) return 0;
+        if (first && X509_check_private_key(x, key) != 1)
+            return err_say(err, -EINVAL, "the key is not that of the first certificate");
+        if (!is_strong(x))
+            return err_say(err, -EINVAL,
+                           "a certificate is too weak: RSA needs 2048 bits, and SHA-1 signs none");
+        if (PEM_write_bio_X509(out, x) != 1) return err_set(err, -ENOMEM, "copy a certificate");
+    }
+}
+
+static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {
+    auto_bio BIO *keys = reader(pem, len), *in = reader(pem, len);
+    if (!keys || !in || !out) return err_set(err, -ENOMEM, "read a certificate");
+    auto_key EVP_PKEY *key = PEM_read_bio_PrivateKey(keys, NULL, no_passphrase, NULL);
+    if (!key) return err_say(err, -EINVAL, "there is no key in PEM, or it has a passphrase");
+    if (!EVP_PKEY_is_a(key, "RSA") && !EVP_PKEY_is_a(key, "EC"))
+        return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
+    int r = copy_certificates(in, key, out, err);
+    if (r < 0 || PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) == 1) return r;
+    return err_set(err, -ENOMEM, "copy a key");
+}
+
+int site_read(const void *pem, size_t len, const char *host, struct site_times *ret,
+              struct buf *clean, struct err *err) {
+    auto_bio BIO *out = BIO_new(BIO_s_secmem());
+    int r = site_look(pem, len, host, ret, err);
+    if (!r) r = copy_all(pem, len, out, err);
+    ERR_clear_error();
+    if (r < 0 || !clean) return r;
+    char *text = NULL;
+    long n = BIO_get_mem_data(out, &text);
+    r = buf_add(clean, text, (size_t) n);
+    return r < 0 ? err_set(err, r, "copy a certificate") : 0;
+}
+
+int site_check_root(const char *pem, struct err *err) {
+    auto_x509 X509 *x = cert__parse(pem);
+    if (strstr(pem, "PRIVATE KEY")) return err_say(err, -EINVAL, "it has a private key");
+    return x ? 0 : err_say(err, -EINVAL, "there is no certificate in PEM");
+}
+
+void site_base64url(struct buf *out, const void *data, size_t len) {
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    const uint8_t *bytes = data;
+    uint32_t bits = 0;
+    unsigned have = 0;
+    for (size_t i = 0; i < len; i++) {
+        bits = (bits & 0xff) << 8 | bytes[i];
+        for (have += 8; have >= 6; have -= 6) buf_putc(out, digits[bits >> (have - 6) & 63]);
+    }
+    if (have) buf_putc(out, digits[bits << (6 - have) & 63]);
+}
+
+static bool add_coordinate(struct buf *out, const EVP_PKEY *k, const char *name) {
+    uint8_t bytes[COORDINATE_BYTES];
+    BIGNUM *n = NULL;
+    bool ok = EVP_PKEY_get_bn_param(k, name, &n) == 1 && BN_bn2binpad(n, bytes, sizeof bytes) > 0;
+    BN_free(n);
+    if (ok) site_base64url(out, bytes, sizeof bytes);
+    return ok;
+}
+
+int site_account(const char *key, char jwk[static SITE_JWK_MAX],
+                 char thumbprint[static SITE_THUMBPRINT_MAX], struct err *err) {
+    auto_key EVP_PKEY *k = cert__parse_key(key);
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    unsigned n = 0;
+    struct buf b;
+    buf_init(&b, SITE_JWK_MAX);
+    buf_puts(&b, "{\"crv\":\"P-256\",\"kty\":\"EC\",\"x\":\""); /* the order is the digest's */
+    bool ok = k && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_X);
+    buf_puts(&b, "\",\"y\":\"");
+    ok = ok && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_Y);
+    ok = buf_puts(&b, "\"}") == 0 && ok;
+    ok = ok && EVP_Digest(b.data, b.len, digest, &n, EVP_sha256(), NULL) == 1;
+    snprintf(jwk, SITE_JWK_MAX, "%s", buf_str(&b));
+    buf_reset(&b);
+    site_base64url(&b, digest, n);
+    snprintf(thumbprint, SITE_THUMBPRINT_MAX, "%s", buf_str(&b));
+    ok = ok && !buf_error(&b);
+    buf_fini(&b);
+    ERR_clear_error();
+    return ok ? 0 : err_say(err, -EINVAL, "the key of the ACME account cannot be read");
+}

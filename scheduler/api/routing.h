@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/api/routing.h - routes as people are told of them: `orlop route`, `up` and `why`. [loop] */
+#ifndef ORLOP_SCHEDULER_API_ROUTING_H
+#define ORLOP_SCHEDULER_API_ROUTING_H
+
+#include "describe.h"
+
+struct route_lines {
+    char **v; /* in the arena */
+    size_t n;
+    bool trouble; /* one of them is of something that is not as it was asked for */
+};
+
+/* A sentence for each route of SVC, and for each proxy that does not serve. False: no memory. */
+bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret);
+/* Not all proxies know yet how SVC is now: a change of its routes replaces no container. */
+bool describe_routes_lag(const struct describe *d, const struct service *svc);
+/* As describe_routes, behind the notes of OUT. */
+bool describe_route_notes(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out);
+
+#endif

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The commands for the proxy, from what it says it has. With HAProxy itself: tests/integration/routes.sh. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+
+#include "agent/routes/steps.h"
+#include "runtime/base/mem.h"
+
+#define READY "0x1 ?ready yes\n"
+#define SERVER(backend, name, admin) "4 " backend " 1 " name " 10.80.0.2 2 " admin " 1 1\n"
+#define POOL " pool-max-conn 10000 pool-purge-delay 1s"
+
+/* Route shop.test/api, port 80; 10.80.0.2 serves, and 10.80.0.3 does not. */
+struct view {
+    Orlop__Route route;
+    Orlop__ViewRouteName name, *names[1];
+    Orlop__Endpoint endpoints[2], *list[2];
+    Orlop__ViewService service;
+    Orlop__ViewRoute *lost;
+};
+
+static void view_init(struct view *v) {
+    *v = (struct view){
+        .route = ORLOP__ROUTE__INIT,
+        .name = ORLOP__VIEW_ROUTE_NAME__INIT,
+        .names = {&v->name},
+        .endpoints = {{.address = 0x0a500002, .serving = true}, {.address = 0x0a500003}},
+        .list = {&v->endpoints[0], &v->endpoints[1]},
+        .service = {.routes = v->names, .n_routes = 1, .endpoints = v->list, .n_endpoints = 2}};
+    v->route.host = "shop.test";
+    v->route.path = "/api";
+    v->route.port = 80;
+    v->name.route = &v->route;
+}
+
+/* Returns the fault. */
+static struct err expect_steps(struct view *v, const char *const has[static STEPS_QUESTIONS],
+                               const char *want) {
+    char *answers[STEPS_QUESTIONS];
+    struct route_table t;
+    struct steps s;
+    for (size_t i = 0; i < STEPS_QUESTIONS; i++) answers[i] = mem_strdup(has[i] ? has[i] : "");
+    assert_int_equal(table_make(&t, &(Orlop__ViewService *){&v->service}, 1, ""), 0);
+    t.lost = &v->lost;
+    t.n_lost = v->lost != NULL;
+    assert_int_equal(steps_plan(&t, answers, &s), 0);
+    for (size_t i = 0; i < s.commands.len; i++)
+        if (!s.commands.data[i]) s.commands.data[i] = ';';
+    assert_string_equal(buf_str(&s.commands), want);
+    struct err fault = s.fault;
+    steps_fini(&s);
+    table_fini(&t);
+    for (size_t i = 0; i < STEPS_QUESTIONS; i++) mem_free(answers[i]);
+    return fault;
+}
+#define HAS(...) ((const char *const[STEPS_QUESTIONS]){__VA_ARGS__})
+
+static void test_servers_come_before_the_map_and_ready_comes_last(void **state) {
+    struct view v;
+    (void) state;
+    view_init(&v);
+    expect_steps(&v, HAS(""),
+                 "add server b0/10.80.0.2-80-h1 10.80.0.2:80" POOL
+                 ";enable server b0/10.80.0.2-80-h1;"
+                 "add map routes shop.test/api/ b0:tls;add map routes ?ready yes;");
+    expect_steps(&v,
+                 HAS(READY "0x2 shop.test/api/ b7:tls\n",
+                     "1\n# be_id a b c d e f g\n" SERVER("b7", "10.80.0.2-80-h1", "0")),
+                 "");
+}
+
+static void test_who_leaves_goes_after_who_comes_and_is_deleted_later(void **state) {
+    const char *map = READY "0x2 shop.test/api/ b7:tls\n";
+    struct view v;
+    (void) state;
+    view_init(&v);
+    expect_steps(
+        &v, HAS(map, SERVER("b7", "10.80.0.3-80-h1", "0") SERVER("b7", "10.80.0.2-80-h1", "1")),
+        "enable server b7/10.80.0.2-80-h1;disable server b7/10.80.0.3-80-h1;");
+    const char *left = SERVER("b7", "10.80.0.3-80-h1", "1") SERVER("b7", "10.80.0.2-80-h1", "0");
+    expect_steps(&v, HAS(map, left), "del server b7/10.80.0.3-80-h1;");
+    v.lost = &(Orlop__ViewRoute){.address = 0x0a500000, .prefix_len = 28};
+    expect_steps(&v, HAS(map, left),
+                 "shutdown sessions server b7/10.80.0.3-80-h1;del server b7/10.80.0.3-80-h1;");
+}
+
+static void test_a_backend_with_another_apps_servers_is_not_taken(void **state) {
+    struct view v;
+    (void) state;
+    view_init(&v);
+    v.service.n_endpoints = 0;
+    expect_steps(&v, HAS(READY "0x2 old.test/ b0:tls\n", SERVER("b1", "10.80.4.2-80-h1", "0")),
+                 "add map routes shop.test/api/ b2:tls;del map routes old.test/;disable server "
+                 "b1/10.80.4.2-80-h1;");
+}
+
+static void test_tasks_of_the_revision_before_keep_their_port(void **state) {
+    struct view v;
+    (void) state;
+    view_init(&v);
+    v.endpoints[1].serving = true;
+    v.name.older = &(Orlop__Route){.port = 81, .h2c = true};
+    v.name.olders = &v.endpoints[1].address;
+    v.name.n_olders = 1;
+    expect_steps(&v, HAS(READY "0x2 shop.test/api/ b7:tls\n", SERVER("b7", "10.80.0.2-80-h1", "0")),
+                 "add server b7/10.80.0.3-81-h2 10.80.0.3:81" POOL
+                 " proto h2;enable server b7/10.80.0.3-81-h2;");
+}
+
+static void test_no_text_of_an_app_becomes_a_command(void **state) {
+    static char *const paths[] = {"/a b", "/a;help", "/a\nhelp", "/%[src]", "/${X}", "/a\\", "/<<"};
+    struct view v;
+    (void) state;
+    view_init(&v);
+    for (size_t i = 0; i < array_len(paths); i++) {
+        v.route.path = paths[i];
+        expect_steps(&v, HAS(READY), "");
+        v.route.path = "";
+        v.route.host = paths[i] + 1;
+        expect_steps(&v, HAS(READY), "");
+        v.route.host = "shop.test";
+    }
+}
+
+static void test_a_certificate_stays_until_its_successor_is_listed(void **state) {
+    static uint8_t junk[] = "no\n\nhelp\n";
+    const char *map = READY "0x2 shop.test/api/ b0:tls\n";
+    char stored[128], listed[128];
+    struct view v;
+    (void) state;
+    view_init(&v);
+    v.service.n_endpoints = 0;
+    v.name.pem = (ProtobufCBinaryData){sizeof junk, junk};
+    struct err fault =
+        expect_steps(&v,
+                     HAS(map, "", "# transaction\n*a.test_1\n# filename\nshop.test_1\n",
+                         "shop.test_1 shop.test\n"),
+                     "abort ssl cert a.test_1;");
+    assert_string_equal(fault.text, "the certificate of shop.test: there is no certificate in PEM");
+    unsigned long long hash = str_hash(junk, sizeof junk);
+    snprintf(stored, sizeof stored, "shop.test_1\nshop.test_%016llx\n", hash);
+    snprintf(listed, sizeof listed, "shop.test_1 shop.test\nshop.test_%016llx shop.test\n", hash);
+    expect_steps(&v, HAS(map, "", stored, listed),
+                 "del ssl crt-list certificates shop.test_1;del ssl cert shop.test_1;");
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_servers_come_before_the_map_and_ready_comes_last),
+        cmocka_unit_test(test_who_leaves_goes_after_who_comes_and_is_deleted_later),
+        cmocka_unit_test(test_a_backend_with_another_apps_servers_is_not_taken),
+        cmocka_unit_test(test_tasks_of_the_revision_before_keep_their_port),
+        cmocka_unit_test(test_no_text_of_an_app_becomes_a_command),
+        cmocka_unit_test(test_a_certificate_stays_until_its_successor_is_listed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+/* x-orlop.route and Traefik's labels: the routes of a service, or what is said against them. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "cli/compose/compose.h"
+#include "proto/arena.h"
+#include "runtime/base/buf.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+#define ROUTE(text) "x-orlop: {route: " text "}"
+#define LABELS(...) "labels: [" __VA_ARGS__ "]"
+#define RULE(text) "'traefik.http.routers.r.rule=" text "',"
+#define ROUTER(text) "traefik.http.routers.r." text ","
+#define HOST RULE("Host(`a.test`)")
+#define SHARED "\n    networks: [n]\nnetworks: {n: {external: true}}"
+
+static const struct {
+    const char *service, *says; /* its beginning, where it ends with a blank */
+} cases[] = {
+    {ROUTE("Shop.test/api/"), "https://shop.test/api>80;"},
+    {"expose: [53/udp, 81]\n    " ROUTE("['http://a.test', 'https://b.test/']"),
+     "http://a.test>81;https://b.test>81;"},
+    {ROUTE("{host: a.test, path: /x, port: 9, protocol: h2c, tls: false}"),
+     "http://a.test/x>9 h2c;"},
+    {"ports: ['1:2', '3:4']\n    " ROUTE("a.test"), "5:15: the service has several ports: "},
+    {ROUTE("'*.a.test'"), "4:15: \"*.a.test\" is no name of a host: "},
+    {ROUTE("'a.test:80'"), "4:15: \"a.test:80\" is no name "},
+    {ROUTE("'a.test/%[src]'"), "4:15: \"/%[src]\" is no path "},
+    {ROUTE("a.test/x/../y"), "4:15: \"/x/../y\" is no path "},
+    {ROUTE("{host: a.test, port: 0}"), "4:15: 0 is no port"},
+    {ROUTE("{host: a.test, key: k}"), "4:15: a route has both "},
+    {ROUTE("[a.test, A.test/]"), "4:31: the app has this route already"},
+    {"network_mode: host\n    " ROUTE("a.test"), "5:15: no route leads to a service with "},
+
+    {LABELS(HOST), "http://a.test>80;"},
+    {"deploy: {" LABELS(HOST ROUTER("TLS.certresolver=le")) "}", "https://a.test>80;"},
+    {LABELS(RULE("(Host(`a.test`,`b.test`) || Host(\"c.test\")) && PathPrefix(`/x/`)")),
+     "http://a.test/x>80;http://b.test/x>80;http://c.test/x>80;"},
+    {LABELS(HOST "traefik.http.services.s.loadbalancer.server.port=9,traefik.http.services.s."
+                 "loadbalancer.server.scheme=h2c"),
+     "http://a.test>9 h2c;"},
+    {LABELS(HOST ROUTER(
+         "middlewares=m@docker") "traefik.http.middlewares.m.redirectscheme.scheme=https,"
+                                 "traefik.http.routers.s.rule=Host(`a.test`),traefik.http.routers."
+                                 "s.entrypoints=websecure"),
+     "https://a.test>80;"},
+    {LABELS(HOST "traefik.enable=false"), ""},
+    {LABELS(HOST) "\n    " ROUTE("none"), ""},
+    {LABELS(HOST) "\n    " ROUTE("b.test"), "https://b.test>80;"},
+    {LABELS(HOST) "\n  edge: {image: 'docker.io/library/traefik:v3'}", ""},
+    {LABELS(HOST) "\n  edge: {image: traefik, profiles: [off]}", ""},
+    {LABELS(HOST) "\n  who: {image: traefik/whoami}", "http://a.test>80;"},
+    {LABELS(HOST) SHARED, ""},
+    {LABELS(HOST) "\n    " ROUTE("traefik") SHARED, "http://a.test>80;"},
+
+    {LABELS("traefik.http.routers.all.rule=Host(`b.test`)," HOST ROUTER("middlewares=auth")),
+     "unread: Orlop has no middlewares, and serves nothing without auth"},
+    {LABELS(HOST ROUTER("middlewares=auth")) "\n    " ROUTE("traefik"),
+     "4:59: Orlop has no middlewares, "},
+    {LABELS(HOST ROUTER("entrypoints=inside")), "unread: the entry point inside "},
+    {LABELS(HOST ROUTER("tls.options=clients")),
+     "unread: Orlop cannot do what traefik.http.routers.r.tls.options says"},
+    {LABELS(HOST ROUTER("service=api@internal")), "unread: router r leads to api@internal, "},
+    {LABELS(HOST "traefik.http.routers.norule.middlewares=auth"), "unread: Orlop cannot do "},
+    {LABELS(RULE("Host(`a.test`) && ClientIP(`10.0.0.0/8`)")),
+     "unread: the rule of router r has more than "},
+    {LABELS(RULE("Host(`a.test`) && !PathPrefix(`/admin`)")),
+     "unread: the rule of router r has more than "},
+    {LABELS(RULE("Host(`a.test`) || PathPrefix(`/x`)")),
+     "unread: the rule of router r is for any host"},
+    {LABELS(RULE("Host(`a.test`")), "unread: the rule of router r cannot be read"},
+    {LABELS("traefik.enable=true"), "unread: no router "},
+};
+
+static void tell_routes(const Orlop__Service *s, struct buf *out) {
+    if (*s->unread_labels) buf_printf(out, "unread: %s", s->unread_labels);
+    for (size_t i = 0; i < s->n_routes; i++) {
+        const Orlop__Route *r = s->routes[i];
+        buf_printf(out, "%s://%s%s>%u%s;", r->plain ? "http" : "https", r->host, r->path, r->port,
+                   r->h2c ? " h2c" : "");
+    }
+}
+
+static void tell(const char *service, struct buf *out) {
+    char name[40], *files[] = {name};
+    auto_fd int fd = memfd_create("compose", MFD_CLOEXEC);
+    assert_true(dprintf(fd, "services:\n  a:\n    image: x\n    %s\n", service) > 0);
+    snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
+    const struct compose_options o = {.files = {files, 1, 1},
+                                      .project_name = "p",
+                                      .project_directory = "/",
+                                      .environ = (char *[]){NULL}};
+    const struct compose_issue *first;
+    struct compose_project *p;
+    Orlop__App *app;
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    if (compose_load(&o, &p) == 0 && compose_to_manifest(p, &a, &app) == 0)
+        tell_routes(app->services[0], out);
+    else if (compose_issues(p, &first))
+        buf_printf(out, "%u:%u: %s", first->line, first->column, first->text);
+    arena_fini(&a);
+    compose_project_free(p);
+}
+
+static void test_each_case(void **state) {
+    struct buf said;
+    int wrong = 0;
+    (void) state;
+    buf_init(&said, 4096);
+    for (size_t i = 0; i < array_len(cases); i++, buf_reset(&said)) {
+        const char *want = cases[i].says;
+        tell(cases[i].service, &said);
+        if (str_ends(want, " ") ? str_starts(buf_str(&said), want) : str_eq(buf_str(&said), want))
+            continue;
+        print_error("%s\n  says: %s\n  not:  %s\n", cases[i].service, buf_str(&said), want);
+        wrong++;
+    }
+    buf_fini(&said);
+    assert_int_equal(wrong, 0);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_each_case)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Who may have which route, and when a certificate is due. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+
+#include "runtime/base/mem.h"
+#include "scheduler/state/routes.h"
+#include "scheduler/state/routing.h"
+#include "scheduler/state/snapshot.h"
+#include "tenancy.h"
+
+#define NOW_MS INT64_C(1700000000000) /* of each entry */
+#define DAY_S INT64_C(86400)
+
+/* HOST: NULL, it has no route. */
+static struct err up_with(struct fixture *f, char *tenant, char *app, char *host, bool of_labels) {
+    Orlop__Route r = ORLOP__ROUTE__INIT, *list[] = {&r};
+    struct shop s;
+    tenancy_shop_init(&s, tenant);
+    s.app.name = s.network.name = s.volume.name = app;
+    r.host = host;
+    r.port = 80;
+    r.of_labels = of_labels;
+    s.web.routes = list;
+    s.web.n_routes = host != NULL;
+    return tenancy_up(f, &s);
+}
+
+static const struct spec_service *web_of(const struct fixture *f, const char *app) {
+    return spec_find(state_app(&f->state, app)->spec, "web");
+}
+
+static void test_routes_replace_no_container(void **state) {
+    struct fixture *f = *state;
+    char hash[SPEC_HASH_MAX];
+    assert_int_equal(up_with(f, "", "a", NULL, false).code, 0);
+    assert_int_equal(up_with(f, "", "b", "taken.test", false).code, 0);
+    memcpy(hash, web_of(f, "a")->hash, sizeof hash);
+    assert_int_equal(up_with(f, "", "a", "a.test", true).code, 0);
+    assert_string_equal(web_of(f, "a")->hash, hash);
+    assert_int_equal(up_with(f, "", "a", "taken.test", true).code, 0); /* labels refuse nothing */
+    assert_string_equal(web_of(f, "a")->def->unread_labels,
+                        "the route taken.test is that of app b");
+    assert_int_equal(web_of(f, "a")->def->n_routes, 0);
+    assert_string_equal(web_of(f, "a")->hash, hash);
+}
+
+static void test_a_route_is_one_apps_and_a_tenant_has_its_hosts(void **state) {
+    struct fixture *f = *state;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.hosts = (char *[]){"*.acme.test", "one.test"};
+    t.n_hosts = 2;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    assert_int_equal(up_with(f, "", "a", "one.test", false).code, 0);
+    assert_int_equal(up_with(f, "", "b", "one.test", false).code, -EADDRINUSE);
+    assert_string_equal(up_with(f, "acme", "b", "one.test", false).text,
+                        "service web: the route one.test is taken");
+    assert_int_equal(up_with(f, "", "a", NULL, false).code, 0);
+    assert_int_equal(up_with(f, "acme", "b", "one.test", false).code, 0);
+    assert_int_equal(up_with(f, "acme", "b", "x.y.acme.test", false).code, 0);
+    static char *const others[] = {"acme.test", "notacme.test", "a.one.test", "a.acme.test.test"};
+    for (size_t i = 0; i < array_len(others); i++)
+        assert_int_equal(up_with(f, "acme", "b", others[i], false).code, -EPERM);
+    t.hosts[0] = "*";
+    assert_int_equal(tenancy_set(f, t, false).code, -EINVAL);
+}
+
+static void test_older_schedulers_get_no_routes(void **state) {
+    struct fixture *f = *state;
+    Orlop__Route r = ORLOP__ROUTE__INIT, *list[] = {&r};
+    struct shop s;
+    tenancy_shop_init(&s, "");
+    s.web.routes = list;
+    s.web.n_routes = 1;
+    f->state.rules = RULES_ROUTES - 1;
+    assert_int_equal(routes_admit(&f->state, &s.app, NULL), -ENOTSUP);
+    r.of_labels = true;
+    assert_int_equal(routes_admit(&f->state, &s.app, NULL), 0);
+    assert_int_equal(s.web.n_routes, 0);
+}
+
+static int set_server(struct fixture *f, char *server, char *key) {
+    Orlop__Routing wanted = ORLOP__ROUTING__INIT;
+    Orlop__RouteSetRequest r = ORLOP__ROUTE_SET_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    wanted.acme_server = server;
+    r.request = tenancy_request(f);
+    r.wanted = &wanted;
+    r.account_key = (ProtobufCBinaryData){strlen(key), (uint8_t *) key};
+    r.thumbprint = key;
+    e.what_case = ORLOP__ENTRY__WHAT_ROUTE_SET;
+    e.route_set = &r;
+    return tenancy_apply_one(f, &e).code;
+}
+
+/* REFUSAL: "", one for 90 days is given. */
+static void hear(struct fixture *f, char *host, char *refusal) {
+    Orlop__EntryCertificate c = ORLOP__ENTRY_CERTIFICATE__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    c.host = host;
+    c.server = "https://acme.test";
+    c.refusal = refusal;
+    if (!*refusal) {
+        c.pem = (ProtobufCBinaryData){3, (uint8_t *) "pem"};
+        c.from_unix_s = NOW_MS / 1000;
+        c.until_unix_s = c.from_unix_s + 90 * DAY_S;
+    }
+    e.what_case = ORLOP__ENTRY__WHAT_CERTIFICATE;
+    e.certificate = &c;
+    assert_int_equal(tenancy_apply_one(f, &e).code, 0);
+}
+
+static void test_when_a_certificate_is_due(void **state) {
+    struct fixture *f = *state;
+    const struct state *s = &f->state;
+    assert_int_equal(up_with(f, "", "a", "a.test", false).code, 0);
+    assert_null(routing_next_due(s, NOW_MS));
+    assert_int_equal(set_server(f, "http://acme.test", "first"), -EINVAL);
+    assert_int_equal(set_server(f, "https://acme.test", "first"), 0);
+    assert_string_equal(routing_next_due(s, NOW_MS), "a.test");
+    hear(f, "a.test", "");
+    assert_null(routing_next_due(s, NOW_MS));
+    assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + 60 * DAY_S * 1000);
+    hear(f, "a.test", "no");
+    hear(f, "a.test", "no");
+    assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + 2 * (int64_t) ROUTING_PAUSE_MS);
+    for (int i = 0; i < 70; i++) hear(f, "a.test", "no");
+    assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + ROUTING_PAUSE_MAX_MS);
+    assert_int_equal(set_server(f, "https://other.test", "second"), 0);
+    assert_string_equal(routing_next_due(s, NOW_MS), "a.test");
+
+    static struct state again;
+    auto_free uint8_t *bytes = NULL;
+    size_t len;
+    state_init(&again);
+    assert_int_equal(snapshot_encode(s, &bytes, &len), 0);
+    assert_int_equal(snapshot_decode(&again, bytes, len, NULL), 0);
+    assert_string_equal(routing_settings(&again)->thumbprint, "first");
+    assert_memory_equal(routing_certificate(&again, "a.test")->last->pem.data, "pem", 3);
+    state_fini(&again);
+}
+
+static void test_certificates_without_a_route_make_room(void **state) {
+    struct fixture *f = *state;
+    char host[32];
+    assert_int_equal(up_with(f, "", "a", "h0.test", false).code, 0);
+    assert_int_equal(set_server(f, "https://acme.test", "key"), 0);
+    for (int i = 0; i <= ROUTING_CERTIFICATES_MAX; i++) {
+        snprintf(host, sizeof host, "h%d.test", i);
+        hear(f, host, "");
+    }
+    assert_non_null(routing_certificate(&f->state, "h0.test"));
+    assert_null(routing_certificate(&f->state, "h1.test"));
+    assert_non_null(routing_certificate(&f->state, "h2.test"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, tenancy_teardown)
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(test_routes_replace_no_container),
+        TEST(test_a_route_is_one_apps_and_a_tenant_has_its_hosts),
+        TEST(test_older_schedulers_get_no_routes),
+        TEST(test_when_a_certificate_is_due),
+        TEST(test_certificates_without_a_route_make_room),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
