@@ -17,6 +17,7 @@
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
+#include "agent/snapshot/packs.h"
 #include "agent/snapshot/snapshots.h"
 #include "agent/usage/counters.h"
 #include "agent/usage/history.h"
@@ -523,6 +524,7 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         if (asnapshots_request(a->snapshots, a->session ? asession_conn(a->session) : NULL, s,
                                method, body, len))
             return;
+        if (packs_request(a->snapshots, a->image_requests, s, method, body, len)) return;
         if (agent_images_request(a->image_requests, s, method, body, len)) return;
         bus_fail(s, ENOSYS, "this node does not know method %u", method);
     }

@@ -3,7 +3,7 @@ orlop_protobuf(orlop_pb_keeper keeper.proto)
 orlop_protobuf(orlop_pb_guest guest.proto)
 target_link_libraries(orlop_pb_guest PUBLIC orlop_pb_keeper)
 orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto images.proto metrics.proto rpc.proto store.proto
-  snapshot.proto snapshot_api.proto)
+  snapshot.proto snapshot_api.proto snapshot_pack.proto)
 target_link_libraries(orlop_pb PUBLIC PkgConfig::libprotobuf_c)
 orlop_protobuf(orlop_pb_sim sim.proto)
 target_link_libraries(orlop_pb_sim PUBLIC orlop_pb)
@@ -29,6 +29,7 @@ add_subdirectory(bus)
 
 target_sources(orlop_proto PRIVATE docker_socket.c microvm.c route.c)
 target_sources(orlop_proto PRIVATE check_periodic.c check_snapshot.c schedule.c zone.c)
+target_sources(orlop_proto PRIVATE snapshot_file.c)
 target_sources(orlop_proto PRIVATE series.c)
 
 add_library(orlop_tunnel STATIC tunnel.c)

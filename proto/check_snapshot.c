@@ -6,6 +6,7 @@
 #include "check_service.h"
 #include "runtime/base/str.h"
 #include "schedule.h"
+#include "snapshot_file.h"
 
 static int check_snapshot_hook(Orlop__Hook *h, const char *what, struct err *err) {
     if (h && h->privileged) return err_say(err, -EINVAL, "%s cannot be privileged", what);
@@ -33,13 +34,26 @@ static int check_series(const Orlop__App *app, const Orlop__Service *s, struct e
     return 0;
 }
 
+/* Nodes and stores are the cluster's: a tenant knows neither. */
+static int check_copies(const struct check_refs *refs, const Orlop__SnapshotPolicy *p,
+                        struct err *err) {
+    if (p->n_copies && *refs->app->tenant)
+        return err_say(err, -EINVAL, "tenant %s must not have snapshot.copies", refs->app->tenant);
+    if (p->n_copies > SNAP_COPIES_MAX)
+        return err_say(err, -EINVAL, "a snapshot has at most %d copies", SNAP_COPIES_MAX);
+    for (size_t i = 0; i < p->n_copies; i++)
+        if (!snap_copy_is_target(p->copies[i]))
+            return err_say(err, -EINVAL, "a copy goes to a node, or to " SNAP_COPY_STORE "SECRET");
+    return 0;
+}
+
 int check__snapshot(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {
     const Orlop__SnapshotPolicy *p = s->snapshot;
     struct schedule when;
     if (!p) return 0;
     int r = check_snapshot_hook(p->before, "snapshot.before", err);
     if (!r) r = check_snapshot_hook(p->after, "snapshot.after", err);
-    if (!r && p->n_copies) r = err_say(err, -EINVAL, "this release makes no copies of snapshots");
+    if (!r) r = check_copies(refs, p, err);
     if (r < 0 || !*p->schedule) return r;
     r = schedule_parse(p->schedule, p->zone, &when, err);
     if (r < 0) return r;

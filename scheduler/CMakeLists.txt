@@ -31,6 +31,7 @@ add_library(orlop_scheduler STATIC
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c
   api/dry_run.c api/exec.c api/image_given.c api/image_names.c api/requests.c api/scope.c api/stores.c api/status.c api/tenants.c api/told.c api/watch.c api/why.c
   api/docker_face.c api/listing.c api/docker_port.c api/socket.c api/socket_app.c
+  api/snapshot_files.c snapshot/bring.c snapshot/copying.c snapshot/file.c snapshot/import.c
   api/snapshots.c snapshot/create.c snapshot/snapshots.c snapshot/swapper.c snapshot/sweeps.c snapshot/taking.c snapshot/timetable.c
   api/methods.c api/route.c api/tokens.c api/write.c
   api/exposition.c api/gather.c api/history.c api/metric_names.c api/metrics.c

@@ -24,6 +24,7 @@
 #include "agent.pb-c.h"
 #include "manifest.pb-c.h"
 #include "proto/bus/bus.h"
+#include "runtime/base/list.h"
 #include "runtime/base/str.h"
 #include "runtime/image/image.h"
 
@@ -52,6 +53,23 @@ struct agent_images_self {
     uint16_t port;                 /* on which we listen, once somebody is to come; 0: any */
 };
 void agent_images_meet(struct agent_images *a, const struct agent_images_self *self);
+
+struct bus *agent_images_bus(const struct agent_images *a); /* NULL: there are no other machines */
+
+/* A node that the scheduler has announced for our port, for an image or for something else. */
+enum { AGENT_IMAGES_TICKET_LEN = 16 };
+struct agent_images_guest {
+    struct list link;
+    char node[CERT_NAME_MAX + 1];
+    uint8_t ticket[AGENT_IMAGES_TICKET_LEN];
+    /* It has come with its ticket. Accept S, or fail it. */
+    void (*takes)(struct agent_images_guest *g, struct bus_stream *s, uint64_t from);
+};
+/* G has its `takes`, and a link that is in no list. -EOPNOTSUPP: we have no port. */
+must_use int agent_images_expect(struct agent_images *a, struct agent_images_guest *g,
+                                 const char *node, const ProtobufCBinaryData *ticket,
+                                 uint32_t *ret_port, struct err *err);
+void agent_images_expect_no_more(struct agent_images_guest *g); /* also if it never was */
 
 /* A stream that was just opened. false: METHOD is none of these, nothing was done. */
 bool agent_images_request(struct agent_images *a, struct bus_stream *s, uint32_t method,

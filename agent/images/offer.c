@@ -13,20 +13,22 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 
-enum { TICKET_LEN = 16, TAKE_BUDGET = 4096, GUESTS_MAX = 4 * AGENT_IMAGES_SENDINGS_MAX };
+enum {
+    TICKET_LEN = AGENT_IMAGES_TICKET_LEN,
+    TAKE_BUDGET = 4096,
+    GUESTS_MAX = 4 * AGENT_IMAGES_SENDINGS_MAX
+};
 
 struct offer {
     struct images_call call;
-    struct list link;
+    struct agent_images_guest guest;
     char digest[IMAGE_DIGEST_MAX];
-    char node[CERT_NAME_MAX + 1];
-    uint8_t ticket[TICKET_LEN];
     bool missing;
 };
 
 /* ---- who comes ---- */
 
-static bool is_ticket(const struct offer *o, const ProtobufCBinaryData *t) {
+static bool is_ticket(const struct agent_images_guest *o, const ProtobufCBinaryData *t) {
     uint8_t differs = 0;
     if (t->len != TICKET_LEN) return false;
     for (size_t i = 0; i < TICKET_LEN; i++) differs |= t->data[i] ^ o->ticket[i];
@@ -34,12 +36,12 @@ static bool is_ticket(const struct offer *o, const ProtobufCBinaryData *t) {
 }
 
 /* TICKET NULL: any one of that node. */
-static const struct offer *offer_for(const struct agent_images *a, const struct bus_conn *c,
-                                     const ProtobufCBinaryData *ticket) {
+static struct agent_images_guest *offer_for(const struct agent_images *a, const struct bus_conn *c,
+                                            const ProtobufCBinaryData *ticket) {
     struct bus_peer peer = bus_conn_peer(c);
     if (peer.role != ROLE_NODE && peer.role != ROLE_SCHEDULER) return NULL;
     list_each (it, &a->offers) {
-        const struct offer *o = list_entry(it, struct offer, link);
+        struct agent_images_guest *o = list_entry(it, struct agent_images_guest, link);
         if (str_eq(o->node, peer.name) && (!ticket || is_ticket(o, ticket))) return o;
     }
     return NULL;
@@ -79,9 +81,9 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         method == ORLOP__IMAGES_METHOD__IMAGE_TAKE
             ? arena_unpack(&arena, &orlop__image_take__descriptor, body, len)
             : NULL;
-    const struct offer *o = m ? offer_for(a, c, &m->ticket) : NULL;
+    struct agent_images_guest *o = m ? offer_for(a, c, &m->ticket) : NULL;
     if (o)
-        agent_images__send(a, s, o->node, o->digest, m->from);
+        o->takes(o, s, m->from);
     else
         bus_fail(s, EPERM, "the scheduler has not said that you come for this");
     arena_fini(&arena);
@@ -101,6 +103,38 @@ static int open_port(struct agent_images *a, struct err *err) {
 
 /* ---- the scheduler's word ---- */
 
+static int name_guest(struct agent_images_guest *g, const char *node,
+                      const ProtobufCBinaryData *ticket, struct err *err) {
+    if (ticket->len != TICKET_LEN || strlen(node) > CERT_NAME_MAX)
+        return err_say(err, -EBADMSG, "the offer is malformed");
+    snprintf(g->node, sizeof g->node, "%s", node);
+    memcpy(g->ticket, ticket->data, TICKET_LEN);
+    return 0;
+}
+
+struct bus *agent_images_bus(const struct agent_images *a) {
+    return a->self.bus;
+}
+
+int agent_images_expect(struct agent_images *a, struct agent_images_guest *g, const char *node,
+                        const ProtobufCBinaryData *ticket, uint32_t *ret_port, struct err *err) {
+    int r = open_port(a, err);
+    if (r == 0) r = name_guest(g, node, ticket, err);
+    if (r < 0) return r;
+    list_add_tail(&a->offers, &g->link);
+    *ret_port = (uint32_t) bus_listener_port(a->listener);
+    return 0;
+}
+
+void agent_images_expect_no_more(struct agent_images_guest *g) {
+    list_del(&g->link);
+}
+
+static void on_image_taken(struct agent_images_guest *g, struct bus_stream *s, uint64_t from) {
+    const struct offer *o = container_of(g, struct offer, guest);
+    agent_images__send(o->call.owner, s, g->node, o->digest, from);
+}
+
 static int run(struct images_call *call) {
     struct offer *o = container_of(call, struct offer, call);
     char found[IMAGE_DIGEST_MAX];
@@ -116,11 +150,11 @@ static void answer(struct images_call *call) {
     m.port = (uint32_t) bus_listener_port(a->listener);
     if (o->missing && !arrival_find(&a->arrivals, o->digest)) {
         bus_fail(call->stream, ENOENT, "there is no image %s", o->digest);
-    } else if (!agent_images__may_send(a, o->node)) {
+    } else if (!agent_images__may_send(a, o->guest.node)) {
         bus_fail(call->stream, EBUSY, "this node sends %d images already",
                  AGENT_IMAGES_SENDINGS_MAX);
     } else {
-        list_add_tail(&a->offers, &o->link);
+        list_add_tail(&a->offers, &o->guest.link);
         if (bus_send_pb(call->stream, &m.base) < 0)
             bus_fail(call->stream, ENOMEM, "no memory for the answer");
     }
@@ -128,16 +162,17 @@ static void answer(struct images_call *call) {
 
 static void offer_free(struct images_call *call) {
     struct offer *o = container_of(call, struct offer, call);
-    list_del(&o->link);
+    list_del(&o->guest.link);
     mem_free(o);
 }
 
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m) {
     static const struct images_call_ops ops = {run, answer, offer_free};
+    struct agent_images_guest guest = {.takes = on_image_taken};
     struct err err = {0};
     int r = open_port(a, &err);
-    if (r == 0 && (m->ticket.len != TICKET_LEN || strlen(m->node) > CERT_NAME_MAX ||
-                   strlen(m->digest) >= IMAGE_DIGEST_MAX))
+    if (r == 0) r = name_guest(&guest, m->node, &m->ticket, &err);
+    if (r == 0 && strlen(m->digest) >= IMAGE_DIGEST_MAX)
         r = err_say(&err, -EBADMSG, "the offer is malformed");
     struct offer *o = r < 0 ? NULL : mem_zalloc(sizeof *o);
     if (!o) {
@@ -145,7 +180,6 @@ void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orl
         return;
     }
     snprintf(o->digest, sizeof o->digest, "%s", m->digest);
-    snprintf(o->node, sizeof o->node, "%s", m->node);
-    memcpy(o->ticket, m->ticket.data, TICKET_LEN);
+    o->guest = guest;
     agent_images__call(&o->call, &ops, a, s);
 }

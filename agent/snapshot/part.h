@@ -15,6 +15,7 @@ struct asnapshots {
     struct klink *klink;
     const struct map *volumes_going; /* that are being removed, by name */
     struct list stills, captures, swaps;
+    struct list packs;
     bool sweeping;
 };
 

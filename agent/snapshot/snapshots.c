@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "agent/snapshot/capture.h"
+#include "agent/snapshot/packs.h"
 #include "agent/snapshot/still.h"
 #include "agent/snapshot/swap.h"
 #include "agent/snapshot/sweep.h"
@@ -17,6 +18,7 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
     list_init(&p->stills);
     list_init(&p->captures);
     list_init(&p->swaps);
+    list_init(&p->packs);
     stills_resume(p);
     *ret = p;
     return 0;
@@ -44,6 +46,7 @@ void asnapshots_cancel(struct asnapshots *p) {
     if (!p) return;
     captures_cancel(p);
     swaps_cancel(p);
+    packs_cancel(p);
 }
 
 void asnapshots_close(struct asnapshots *p) {

@@ -40,6 +40,7 @@ void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     orlop__snapshot_policy__init(p);
     p->before = snapshot_hook(m, cf_get(x, "before"));
     p->after = snapshot_hook(m, cf_get(x, "after"));
+    cf_m_texts(m, cf_get(x, "copies"), &p->copies, &p->n_copies);
     if (!text && (keep || zone))
         cf_issue(m->c, keep ? keep : zone, "required", "it is for snapshots with a `schedule`");
     if (!text) return;

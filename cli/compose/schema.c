@@ -497,6 +497,8 @@ static const struct cf_key snapshot_keys[] = {
     {"timezone", TEXT, DOES, .why = "of `schedule`; UTC unless said"},
     {"keep", .type = &t_text_number, .flags = CF_KEEP, DOES,
      .why = "how long, or how many; `7d` unless said"},
+    {"copies", LIST, .identity = cf_id_text, DOES,
+     .why = "nodes, and `s3:SECRET` for a store outside"},
 };
 static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
 

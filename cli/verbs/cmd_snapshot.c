@@ -9,6 +9,7 @@
 #include "cli/screen/render.h"
 #include "runtime/base/mem.h"
 #include "snapshot_api.pb-c.h"
+#include "snapshot_files.h"
 #include "verbs.h"
 
 static const struct usage create_usage = {
@@ -155,6 +156,9 @@ static const struct verb verbs[] = {
     {"ls", "list the snapshots", snapshot_ls},
     {"inspect", "show what is in one", snapshot_inspect},
     {"rm", "remove snapshots", snapshot_rm},
+    {"export", "write one into a file", snapshot_export},
+    {"import", "make one of such a file", snapshot_import},
+    {"copy", "copy one to another node, or to S3", snapshot_copy},
     {0}};
 
 int cmd_snapshot(struct cli *cli, int argc, char **argv) {

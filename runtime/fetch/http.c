@@ -60,6 +60,7 @@ static void look(struct http *h) {
         a->retry_after_s = wait;
     copy_header(h->curl, "Content-Type", a->type, sizeof a->type);
     copy_header(h->curl, "Docker-Content-Digest", a->digest, sizeof a->digest);
+    copy_header(h->curl, "ETag", a->etag, sizeof a->etag);
     copy_header(h->curl, "Location", a->location, sizeof a->location);
     for (size_t i = 0; (v = header(h->curl, "WWW-Authenticate", i)) && at < sizeof a->challenge;
          i++)
@@ -334,12 +335,22 @@ static void set_request(struct http *h, const char *url, const struct place *p) 
     if (c->method) set_body(h);
 }
 
+static void set_signer(struct http *h, const struct http_signer *s) {
+    char service[96];
+    (void) snprintf(service, sizeof service, "aws:amz:%s:s3", s->region);
+    (void) curl_easy_setopt(h->curl, CURLOPT_AWS_SIGV4, service);
+    (void) curl_easy_setopt(h->curl, CURLOPT_USERNAME, s->access_key);
+    (void) curl_easy_setopt(h->curl, CURLOPT_PASSWORD, s->secret_key);
+}
+
 /* LOGIN: this is who it is for. */
 static int add_headers(struct http *h, bool login, struct curl_slist **ret) {
     const char *const parts[][2] = {
         {"Accept: ", h->call->accept},
         {"Content-Type: ", h->call->type},
-        {"Expect:", h->call->method ? "" : NULL}, /* or it waits for a second */
+        /* Or it waits for a second. S3 answers it, and libcurl 7 would sign the header that it leaves out. */
+        {"Expect:", h->call->method && !h->call->signer ? "" : NULL},
+        {"x-amz-content-sha256: ", h->call->signer ? h->call->signer->hex : NULL},
         {"Authorization: ", login ? h->call->authorization : NULL}};
     for (size_t i = 0; i < array_len(parts); i++) {
         if (!parts[i][1]) continue;
@@ -454,6 +465,7 @@ static int perform(struct http *h, const char *url, const struct place *p, bool 
     memcpy(a->host, p->shown, sizeof a->host);
     a->elsewhere = h->elsewhere;
     set_request(h, url, p);
+    if (login && h->call->signer) set_signer(h, h->call->signer);
     int r = add_headers(h, login, &headers);
     h->barred = bars_behind_proxy(h, p->host);
     CURLcode code = r < 0       ? CURLE_OUT_OF_MEMORY

@@ -31,7 +31,7 @@ struct http_answer {
     long status;
     char host[FETCH_HOST_MAX]; /* who gave it */
     bool elsewhere;            /* that is not the registry, but who it sent us to */
-    char type[128], digest[80], challenge[4096];
+    char type[128], digest[80], etag[128], challenge[4096];
     char text[HTTP_TEXT_MAX]; /* how it begins, unless it was taken */
     uint64_t from;            /* where a part begins: Content-Range */
     int64_t retry_after_s;    /* 0: it says none */
@@ -46,11 +46,18 @@ static inline bool http_is_success(long status) {
 typedef int (*http_take)(void *ctx, const struct http_answer *a, const char *data, size_t n,
                          struct err *err);
 
+/* S3's signature, SigV4. It goes where a login does. */
+struct http_signer {
+    const char *region, *access_key, *secret_key;
+    const char *hex; /* the SHA-256 of the body */
+};
+
 struct http_call {
     const char *url;
-    const char *accept;        /* NULL: anything */
-    const char *authorization; /* the header's value; NULL: none */
-    const char *form;          /* for POST; NULL: GET */
+    const char *accept;               /* NULL: anything */
+    const char *authorization;        /* the header's value; NULL: none */
+    const char *form;                 /* for POST; NULL: GET */
+    const struct http_signer *signer; /* NULL: none */
     bool head;
     const char *const *headers; /* more of them, whole; NULL behind the last, or none */
     bool stays;                 /* a redirect is the answer */

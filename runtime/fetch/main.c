@@ -16,6 +16,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/confine/confine.h"
 #include "runtime/fetch/acme.h"
+#include "runtime/fetch/bucket.h"
 #include "runtime/fetch/serve.h"
 #include "runtime/fetch/settings.h"
 #include "runtime/fetch/webhook.h"
@@ -115,6 +116,9 @@ int main(int argc, char *argv[]) {
         a.err.code = r;
         return fetch_send(FETCH_CONTROL, &a, sizeof a, -1) < 0;
     }
-    fetch_serve(FETCH_CONTROL, &registry, manifest, true);
+    if (image.mode == FETCH_BUCKET)
+        bucket_serve(FETCH_CONTROL, &registry);
+    else
+        fetch_serve(FETCH_CONTROL, &registry, manifest, true);
     _exit(0); /* threads go with it */
 }

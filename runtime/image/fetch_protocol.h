@@ -23,6 +23,7 @@ enum {
     FETCH_SAYS_MS = 200,         /* BYTES of a blob come at most this often ... */
     FETCH_SILENT_MS = 420000,    /* ... and something comes at least this often */
     FETCH_DOCUMENTS_MAX = 6,     /* an index in an index ..., and a manifest */
+    FETCH_PARTS_MAX = 10000,     /* of an object in a bucket */
     FETCH_SECRET_MAX = 16 << 10, /* a login's user, password or token, with its NUL */
 };
 
@@ -34,7 +35,8 @@ enum fetch_mode {
     FETCH_PULL,
     FETCH_PUSH, /* the manifest and the blobs are read: each LOADED is there now, with 0 bytes if it was before;
                    the manifest's has the digest that it got there */
-    FETCH_LOGIN, /* FOUND: the registry takes the login. That is all */
+    FETCH_LOGIN,  /* FOUND: the registry takes the login. That is all */
+    FETCH_BUCKET, /* an object goes to `url`. FOUND: it has begun. Blobs are its parts, one after the other; one of no size completes it */
 };
 
 struct fetch_image {
@@ -47,6 +49,7 @@ struct fetch_image {
     char platform[64];   /* "linux/arm64/v8"; "": this machine's */
     char from
         [256]; /* of a push: a repository of the same registry that has some of the blobs; "": none */
+    char url[1024], region[64]; /* of FETCH_BUCKET; `registry` is its host */
     struct fetch_login login;
     bool foreign; /* for a tenant: not by what only this machine reaches, whoever is named */
 };

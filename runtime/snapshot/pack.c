@@ -48,6 +48,11 @@ static void packer_fini(struct packer *p) {
     shelf_close(&p->shelf);
 }
 
+/* Each tree stands by itself: so packs can be put one behind the other. */
+static void forget_marks(struct packer *p) {
+    for (uint32_t i = 0; i < p->chunks->n; i++) p->chunks->all[i].used = false;
+}
+
 static size_t bits_len(const struct listing *l) {
     return l->pieces / 8 + 1;
 }
@@ -76,6 +81,7 @@ static int send_chunks(struct packer *p, const struct listing *l, const uint8_t 
 
 static int send_tree(struct packer *p, const struct snapstore_id *id) {
     auto_listing struct listing l = {0};
+    forget_marks(p);
     int r = shelf_read_tree(&p->shelf, id, &l, p->err);
     const uint64_t len = l.len;
     if (r == 0) r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
@@ -165,6 +171,7 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
 /* Tree by tree, so that only one listing is in memory, and what has come need not come again. */
 static int receive_tree(struct packer *p, const struct snapstore_id *id) {
     auto_listing struct listing l = {0};
+    forget_marks(p);
     int r = receive_listing(p, id, &l);
     if (r == 0) r = receive_chunks(p, &l);
     if (r == 0) r = chunks_commit(p->chunks, p->err);

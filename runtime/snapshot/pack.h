@@ -2,7 +2,7 @@
 /* runtime/snapshot/pack.h - trees from one store into another, as a stream.
  *
  * Format   for each tree: the length of its listing (8 bytes), the listing, and the bytes of chunks in the order in which
- *          it names them, each once in a pack. In a dialogue the receiver answers each listing with one bit for each of its
+ *          it names them, each once. In a dialogue the receiver answers each listing with one bit for each of its
  *          pieces, and only those come. Both ends are told which trees they are: nothing else is believed.
  * Thread   [any]; blocks for as long as the pipe does.
  * Errors   those of snapstore.h, and the pipe's.

@@ -15,6 +15,11 @@ void api__app_restart(struct sched *s, struct bus_stream *stream, const Protobuf
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__job_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__job_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_head(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_read(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_adopt(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__snapshot_copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__snapshot_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__snapshot_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -16,6 +16,7 @@
 #include "scheduler/cluster/spread.h"
 #include "scheduler/session/agents.h"
 #include "snapshot_api.pb-c.h"
+#include "snapshot_pack.pb-c.h"
 
 static void answer_version(struct sched *s, struct bus_stream *stream,
                            const ProtobufCMessage *req) {
@@ -151,6 +152,20 @@ static const struct method rows[] = {
     {ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER,
      NODE_NONE, &orlop__swap_status_request__descriptor, api__swap_status, FLOW_ONE,
      &orlop__swap_status_answer__descriptor},
+    {ORLOP__PACK_METHOD__SNAPSHOT_HEAD, NEED_WRITE, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__snap_head_request__descriptor, api__snapshot_head, FLOW_ONE,
+     &orlop__snap_file_head__descriptor},
+    {ORLOP__PACK_METHOD__SNAPSHOT_READ, NEED_WRITE, METHOD_LOOKS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__snap_read_request__descriptor, api__snapshot_read, FLOW_DOWNLOAD, NULL},
+    {ORLOP__PACK_METHOD__SNAPSHOT_IMPORT, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER,
+     NODE_NONE, &orlop__snap_import_request__descriptor, api__snapshot_import, FLOW_UPLOAD,
+     &orlop__snap_info__descriptor},
+    {ORLOP__PACK_METHOD__SNAPSHOT_ADOPT, NEED_WRITE, METHOD_WRITES, TENANTS_BY_ADMIN, BY_LEADER,
+     NODE_NONE, &orlop__snap_import_request__descriptor, api__snapshot_adopt, FLOW_UPLOAD,
+     &orlop__snap_info__descriptor},
+    {ORLOP__PACK_METHOD__SNAPSHOT_COPY, NEED_WRITE, METHOD_WRITES, TENANTS_BY_ADMIN, BY_LEADER,
+     NODE_NONE, &orlop__snap_copy_request__descriptor, api__snapshot_copy, FLOW_ONE,
+     &orlop__snap_info__descriptor},
 
     /* Images. */
     {ORLOP__METHOD__IMAGE_IMPORT, NEED_WRITE, METHOD_WRITES, TENANTS_NEVER, BY_TRUSTED_NODE,
@@ -298,6 +313,8 @@ static const struct method rows[] = {
     /* What is asked of nodes alone. */
     {ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE,
      NODE_SLOW, &orlop__capture_request__descriptor, not_here, FLOW_INNER, NULL},
+    {ORLOP__PACK_METHOD__NODE_PACK, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
+     &orlop__pack_order__descriptor, not_here, FLOW_INNER, NULL},
     {ORLOP__SNAPSHOT_METHOD__NODE_SWAP, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE, NODE_SLOW,
      &orlop__node_swap_request__descriptor, not_here, FLOW_INNER, NULL},
     {ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, NEED_PEER, METHOD_WRITES, TENANTS_NEVER, BY_NODE,

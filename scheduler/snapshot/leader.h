@@ -16,6 +16,7 @@ struct snapshots {
     struct map swaps;     /* by app: swapper.c */
     struct map sweeps;    /* by node: sweeps.c */
     uint64_t swept_for;   /* the lead, or the restore, for which all nodes have been marked */
+    struct map copies;    /* by snapshot and place: copying.c */
     struct map tried;     /* by app and schedule: timetable.c */
 };
 

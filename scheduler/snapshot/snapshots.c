@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "snapshots.h"
 
+#include "copying.h"
 #include "create.h"
 #include "runtime/base/mem.h"
 #include "swapper.h"
@@ -10,6 +11,7 @@
 static void on_snapshots_turn(struct sched_waiter *w) {
     struct snapshots *x = container_of(w, struct snapshots, waiter);
     if (!x->sched->ready) creations_end(x);
+    if (!x->sched->ready) copying_end(x);
     swapper_look(x);
 }
 
@@ -23,6 +25,7 @@ void snapshots_tick(struct snapshots *x, bool knows_nodes) {
     on_snapshots_turn(&x->waiter);
     if (x->sched->ready) sweeps_tick(x);
     if (knows_nodes) timetable_tick(x);
+    if (knows_nodes) copying_tick(x);
 }
 
 void snapshots_fini(struct snapshots *x) {
@@ -30,6 +33,8 @@ void snapshots_fini(struct snapshots *x) {
     swapper_look(x);
     map_fini(&x->swaps);
     map_fini(&x->creations);
+    copying_end(x);
+    map_fini(&x->copies);
     sweeps_fini(x);
     timetable_fini(x);
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "bring.h"
 #include "lists.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
@@ -29,7 +30,8 @@ struct swap_phase {
 struct swap_node {
     struct swap_phase *phase;
     struct bus_stream *stream; /* NULL: it is not being asked */
-    bool done;
+    struct bringing *bringing; /* NULL: no trees are on their way to it */
+    bool has_trees, done;
     int64_t not_before_ms;
     struct err said;
 };
@@ -45,7 +47,8 @@ static void free_phase(struct swap_phase *p) {
 static void leave_phase(struct swap_phase *p) {
     void *value;
     for (size_t i = 0; map_next(&p->nodes, &i, NULL, &value);) {
-        const struct swap_node *n = value;
+        struct swap_node *n = value;
+        bring_cancel(steal_ptr(&n->bringing));
         if (n->stream) bus_cancel(n->stream);
     }
     p->left = true;
@@ -104,6 +107,30 @@ static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node,
     return r;
 }
 
+static void on_trees_brought(void *ctx, const struct err *err) {
+    struct swap_node *n = ctx;
+    n->bringing = NULL;
+    n->has_trees = !err->code;
+    n->said = *err;
+    if (err->code) n->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
+    if (n->phase->x->sched->ready) sched__soon(n->phase->x->sched);
+}
+
+/* True: NODE has the trees of its fills. */
+static bool bring_fills(struct swap_node *n, const Orlop__Swap *w, const char *node) {
+    if (n->has_trees || n->bringing) return n->has_trees;
+    auto_free struct bring_tree *trees = mem_array(w->n_fills + 1, sizeof *trees);
+    struct bring_order o = {w->app, node, trees, 0, on_trees_brought, n};
+    if (!trees) sched_die("no memory");
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (str_eq(f->node, node))
+            trees[o.n_trees++] = (struct bring_tree){f->tree, f->from, f->n_from};
+    }
+    n->has_trees = bring_begin(n->phase->x->sched, &o, &n->bringing, &n->said) == 1;
+    return n->has_trees;
+}
+
 /* While nothing has changed, a node that is down ends it; after that it is waited for. The way back is tried for ever. */
 static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop__Swap *w,
                          const char *name) {
@@ -116,7 +143,8 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
     else if (may_fail && n->said.code && !passes_by_itself(n->said.code))
         err_say(&p->failed, n->said.code, "node %s: %s", name, n->said.text);
     if (n->done || !node || p->failed.code) return;
-    if (conn && !n->stream && clock_mono_ms() >= n->not_before_ms) {
+    if (conn && !n->stream && clock_mono_ms() >= n->not_before_ms &&
+        (w->phase != ORLOP__SWAP__PHASE__STAGING || bring_fills(n, w, name))) {
         int r = ask_node(n, w, name, conn);
         if (r < 0) err_set(&n->said, r, "it cannot be asked");
     }

@@ -491,8 +491,8 @@ static void a_pack_is_believed_in_nothing(void **state) {
     const struct snapstore_pack pack = {ids, 2, snapstore_pipe_of(&fd), false};
     ok(snapstore_send(&store, &pack, &err));
     off_t len = lseek(fd, 0, SEEK_CUR);
-    assert_in_range(len, 70100, 71000);
-    const off_t places[] = {0, 7, 30, 1000, len - 150, len - 1};
+    assert_in_range(len, 140100, 141000);
+    const off_t places[] = {0, 7, 30, 1000, len - 70150, len - 1};
     for (size_t i = 0; i < array_len(places); i++) {
         flip("pack", places[i]);
         ok(lseek(fd, 0, SEEK_SET));

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+/* proto/snapshot_file.h - how the file of a snapshot begins (snapshot_pack.proto), and where copies go. [any] */
+#ifndef ORLOP_PROTO_SNAPSHOT_FILE_H
+#define ORLOP_PROTO_SNAPSHOT_FILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "runtime/base/err.h"
+#include "snapshot_pack.pb-c.h"
+
+struct arena;
+
+#define SNAP_FILE_MAGIC "orlop snapshot 1\n"
+#define SNAP_COPY_STORE "s3:"
+
+enum {
+    SNAP_FILE_PREFIX_BYTES = sizeof SNAP_FILE_MAGIC - 1 + 4,
+    SNAP_FILE_HEAD_MAX = 2 << 20,
+    SNAP_FILE_KEY_BYTES = 32,
+    SNAP_COPIES_MAX = 4, /* of a service */
+};
+
+/* All that comes before the packs, in A. NULL: no memory, or too long. */
+must_use uint8_t *snap_file_begin(struct arena *a, const Orlop__SnapFileHead *head,
+                                  size_t *ret_len);
+/* How long the head is that follows; 0: this is no such file. */
+size_t snap_file_head_len(const uint8_t prefix[static SNAP_FILE_PREFIX_BYTES]);
+
+bool snap_copy_is_target(const char *to); /* a node's name, or SNAP_COPY_STORE and a secret's */
+/* A secret with lines KEY=VALUE: url, region, access_key, secret_key. Texts are made in A. No sentence has a value. */
+must_use int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__Bucket *ret,
+                               struct err *err);
+
+#endif

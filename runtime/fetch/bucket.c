@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/fetch/bucket.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+
+#include "runtime/base/buf.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/image/digest.h"
+
+#define TAG_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789\"-_.=+/"
+
+struct upload {
+    struct registry_line line;
+    const struct fetch_image *object;
+    char *id; /* escaped; NULL: it has not begun */
+    unsigned n_parts;
+    struct buf parts; /* as XML */
+};
+
+bool bucket_element(const char *xml, const char *name, char *ret, size_t size) {
+    char open[32];
+    size_t n = 0;
+    (void) snprintf(open, sizeof open, "<%s>", name);
+    const char *text = strstr(xml, open);
+    if (!text) return false;
+    text += strlen(open);
+    while (text[n] >= ' ' && text[n] <= '~' && text[n] != '<' && text[n] != '&') n++;
+    if (!n || n >= size || text[n] != '<') return false;
+    memcpy(ret, text, n);
+    ret[n] = 0;
+    return true;
+}
+
+/* Its code alone: the message may quote what was signed. A completion can fail with 200. */
+static int judge_answer(const struct http_answer *a, struct err *err) {
+    char code[64] = "";
+    if (http_is_success(a->status) && !strstr(a->text, "<Error>")) return 0;
+    bool has_code = bucket_element(a->text, "Code", code, sizeof code);
+    return err_say(err, a->status == 403 ? -EACCES : -EIO, "%s refuses it: %s%sHTTP %ld", a->host,
+                   code, has_code ? ", " : "", a->status);
+}
+
+/* QUERY is in the form in which it is signed: older libcurls do not bring it into that. HEX: NULL for CALL's text. */
+static int ask_bucket(struct upload *u, const char *query, struct http_call call, const char *hex,
+                      struct err *err) {
+    struct registry_line *l = &u->line;
+    char own_hex[IMAGE_HEX_MAX];
+    auto_free char *url = mem_printf("%s?%s%s", u->object->url, query, u->id ? u->id : "");
+    if (!url || (!hex && image__hash_bytes(call.text, call.size, own_hex) < 0))
+        return err_set(err, -ENOMEM, "ask the store");
+    const struct http_signer signer = {u->object->region, u->object->login.user,
+                                       u->object->login.password, hex ? hex : own_hex};
+    call.url = url;
+    call.signer = &signer;
+    call.large = true;
+    for (unsigned tries = 1;; tries++) {
+        int r = http_do(l->http, &call, &l->answer, err);
+        int code = r;
+        if (r == 0) r = judge_answer(&l->answer, err);
+        int64_t pause_ms = r == 0 ? -1
+                                  : fetch_pause_ms(&l->options.patience, tries, code,
+                                                   l->answer.status, l->answer.retry_after_s);
+        if (pause_ms < 0) return r;
+        (void) poll(NULL, 0, (int) pause_ms);
+    }
+}
+
+static int begin_upload(struct upload *u, struct err *err) {
+    char id[1024];
+    const struct http_call call = {
+        .method = "POST", .text = "", .type = "application/octet-stream"};
+    int r = ask_bucket(u, "uploads=", call, NULL, err);
+    if (r < 0) return r;
+    if (!bucket_element(u->line.answer.text, "UploadId", id, sizeof id))
+        return err_say(err, -EBADMSG, "%s does not answer as S3 does", u->line.answer.host);
+    u->id = http_escape(id);
+    buf_puts(&u->parts, "<CompleteMultipartUpload>");
+    return u->id ? 0 : err_set(err, -ENOMEM, "ask the store");
+}
+
+static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct err *err) {
+    char query[48];
+    const char *tag = u->line.answer.etag;
+    if (++u->n_parts > FETCH_PARTS_MAX) return err_say(err, -EFBIG, "it has too many parts");
+    (void) snprintf(query, sizeof query, "partNumber=%u&uploadId=", u->n_parts);
+    int r = ask_bucket(u, query, (struct http_call){.method = "PUT", .body = fd, .size = b->size},
+                       b->hex, err);
+    if (r < 0) return r;
+    if (!*tag || tag[strspn(tag, TAG_LETTERS)])
+        return err_say(err, -EBADMSG, "%s does not answer as S3 does", u->line.answer.host);
+    buf_printf(&u->parts, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>", u->n_parts,
+               tag);
+    return 0;
+}
+
+static int complete_upload(struct upload *u, struct err *err) {
+    if (buf_puts(&u->parts, "</CompleteMultipartUpload>") < 0)
+        return err_set(err, buf_error(&u->parts), "ask the store");
+    const struct http_call call = {
+        .method = "POST", .text = u->parts.data, .size = u->parts.len, .type = "application/xml"};
+    int r = ask_bucket(u, "uploadId=", call, NULL, err);
+    if (r < 0 || strstr(u->line.answer.text, "<CompleteMultipartUploadResult")) return r;
+    return err_say(err, -EBADMSG, "%s does not say that it has all of it", u->line.answer.host);
+}
+
+/* 1: it is complete. */
+static int take_order(struct upload *u, int control, struct err *err) {
+    struct fetch_blob b;
+    auto_fd int fd = -1;
+    if (fetch_receive(control, &b, sizeof b, &fd) <= 0)
+        return err_say(err, -ECANCELED, "it was called off");
+    if (b.size) return put_part(u, &b, fd, err);
+    int r = complete_upload(u, err);
+    return r < 0 ? r : 1;
+}
+
+void bucket_serve(int control, struct registry *r) {
+    auto_free struct upload *u = mem_zalloc(sizeof *u);
+    struct fetch_answer a = {.kind = FETCH_FOUND};
+    if (!u || registry_line_init(&u->line, r) < 0) return;
+    u->object = r->image;
+    (void) snprintf(u->line.options.host, sizeof u->line.options.host, "%s", r->image->registry);
+    buf_init(&u->parts, (size_t) FETCH_PARTS_MAX * 256);
+    int e = begin_upload(u, &a.err);
+    for (; e == 0 && fetch_send(control, &a, sizeof a, -1) == 0; a.kind = FETCH_LOADED)
+        e = take_order(u, control, &a.err);
+    u->line.options.patience.tries = 0;
+    if (e <= 0 && u->id) { /* or its parts stay, and are paid for */
+        struct err ignored;
+        ask_bucket(u, "uploadId=", (struct http_call){.method = "DELETE", .text = ""}, NULL,
+                   &ignored);
+    }
+    a.kind = e > 0 ? FETCH_LOADED : FETCH_FAILED;
+    a.err.code = e > 0 ? 0 : e;
+    if (fetch_send(control, &a, sizeof a, -1) < 0) {
+        /* the agent has hung up */
+    }
+    mem_free(u->id);
+    buf_fini(&u->parts);
+    registry_line_fini(&u->line);
+}

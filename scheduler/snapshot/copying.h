@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/snapshot/copying.h - a snapshot is copied to another node, or to a store outside.
+ *
+ * Role     for who asks, and for services that say `copies`. For a store, one node gets all trees first, and the store's
+ *          login. Each object has a key of its own; the cluster's key seals that, and stays with the schedulers.
+ * Thread   [loop].
+ * Limits   COPYING_AT_ONCE that nobody waits for. One that has failed is an event, and is tried again after a minute,
+ *          then less and less often, down to once an hour.
+ */
+#ifndef ORLOP_SCHEDULER_SNAPSHOT_COPYING_H
+#define ORLOP_SCHEDULER_SNAPSHOT_COPYING_H
+
+#include "leader.h"
+
+enum { COPYING_AT_ONCE = 2 };
+
+/* TO: see snap_copy_is_target. STREAM gets a SnapInfo, and may call it off. */
+void copying_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
+                   struct bus_stream *stream);
+void copying_tick(struct snapshots *x); /* while we lead, and know who is up */
+void copying_end(struct snapshots *x);  /* we lead no more */
+
+#endif
