@@ -181,8 +181,8 @@ int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImpor
     const struct node *n = w.app && !w.app->removing ? node_of_app(&w) : NULL;
     if (!n)
         return err_say(why, -ENOENT,
-                       "the file has the data of app %s, not how it is run: bring that to a node "
-                       "first, with `orlop create` or `orlop up`",
+                       "the file has the data of app %s, not how it is run: `orlop up` comes "
+                       "first",
                        tenant_bare(full));
     char **node = arena_copy_words(a, &n->name, 1);
     if (!w.row || !node) return err_set(why, -ENOMEM, "snapshot");

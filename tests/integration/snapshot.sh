@@ -155,8 +155,12 @@ acme exec -T a sh -c 'yes | head -c 25000000 >/named/large'
 expect "it sees no other's" "" "$(acme snapshot ls -q)"
 expect_code 5 acme app rollback --snapshot one
 expect_code 5 acme snapshot rm one
+expect_code 5 acme snapshot export one "$test_dir/file"
 expect_code 0 acme snapshot create --name one
 acme exec -T a rm /named/large
+expect_code 0 acme snapshot export one "$test_dir/file"
+expect_code 0 acme snapshot rm one
+expect_code 0 acme snapshot import "$test_dir/file"
 expect_code 0 acme app rollback --snapshot one
 expect "its own is back" 25000000 "$(acme exec -T a stat -c %s /named/large)"
 if [ -n "$quotas" ]; then

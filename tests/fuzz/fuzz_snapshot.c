@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What comes with a snapshot from elsewhere: a listing stays within its top and is written again as it came. And the texts
+ * of a store outside. */
+#include <stdint.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "proto/arena.h"
+#include "proto/snapshot_file.h"
+#include "runtime/base/mem.h"
+#include "runtime/fetch/bucket.h"
+#include "runtime/snapshot/listing.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void write_again(const struct listing *l, uint32_t entry, unsigned depth, struct buf *b) {
+    const struct listing_entry *e = &l->entries[entry];
+    struct listing_xattr x;
+    ensure(depth <= SNAPSTORE_DEPTH_MAX && (!entry || listing_is_name(e->name)));
+    ensure(e->head->mode || e->head->size < entry);
+    listing_put(b, depth, e->name, e->head);
+    for (size_t at = 0; listing_next_xattr(e->head, &at, &x);)
+        listing_put_xattr(b, x.name, x.value, x.len);
+    buf_add(b, listing_data(e->head), e->head->data_len);
+    for (uint32_t k = entry + 1; k < e->end; k = l->entries[k].end) {
+        ensure(S_ISDIR(e->head->mode) && l->entries[k].parent == entry);
+        write_again(l, k, depth + 1, b);
+    }
+}
+
+static void as_listing(const uint8_t *data, size_t size) {
+    auto_listing struct listing l = {0};
+    uint64_t bytes = 0;
+    struct buf b;
+    if (!size || listing_parse(mem_dup(data, size), size, &l, NULL) < 0) return;
+    buf_init(&b, size);
+    buf_puts(&b, LISTING_MAGIC);
+    write_again(&l, 0, 0, &b);
+    ensure(b.len == size && !memcmp(b.data, data, size));
+    buf_fini(&b);
+    for (struct listing_cursor k = {0}; listing_next_piece(&l, &k); bytes += k.len)
+        ensure(k.len > 0 && k.len <= CHUNK_BYTES);
+    ensure(bytes == l.bytes);
+}
+
+static void as_texts(const uint8_t *data, size_t size) {
+    Orlop__Bucket bucket;
+    struct arena a;
+    char id[16];
+    arena_init(&a, 1 << 20);
+    if (size >= SNAP_FILE_PREFIX_BYTES) ensure(snap_file_head_len(data) <= SNAP_FILE_HEAD_MAX);
+    if (snap_bucket_parse(&a, data, size, &bucket, NULL) == 0)
+        ensure(!strpbrk(bucket.url, "?#@% \r\n") && !strpbrk(bucket.region, ": \r\n"));
+    const char *xml = size ? arena_strndup(&a, (const char *) data, size) : NULL;
+    if (xml && bucket_element(xml, "Code", id, sizeof id)) ensure(!strpbrk(id, "<\033\r\n"));
+    arena_fini(&a);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    as_listing(data, size);
+    as_texts(data, size);
+    return 0;
+}
