@@ -159,6 +159,47 @@ upgrade() {
     unharmed "scale"
 }
 
+# For tests/vm/upgrade: a release, with the shop from a registry.
+released() {
+    dpkg -i /job/old.deb || fail "dpkg -i"
+    wait_until 60 eval 'orlop node ls | grep -q up' || fail "no node"
+    printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: %s/registry}}\nhttp: {addr: "127.0.0.1:5000"}\n' $work >$work/registry.yml
+    systemd-run --quiet --unit registry /job/docker-registry serve $work/registry.yml || fail "the registry"
+    wait_until 60 curl -fs -o /dev/null http://127.0.0.1:5000/v2/ || fail "the registry does not answer"
+    for image in nginx redis shop-api; do
+        name=127.0.0.1:5000/$image
+        orlop image import "$ORLOP_TEST_IMAGES/$image.tar" $name && orlop push $name && orlop image rm $name || fail "$image into the registry"
+    done
+    expect "images before up" "" "$(orlop image ls | tail -n +2)"
+    cp -r "$here/../../deploy/examples/shop" $shop
+    patient $shop/compose.yaml
+    sed -i 's|image: |&127.0.0.1:5000/|' $shop/compose.yaml
+    (cd $shop && orlop up --wait) || fail "up shop"
+    wait_until 60 answers || fail "the shop does not answer"
+    containers >$work/containers
+    expect "containers" 5 "$(wc -l <$work/containers)"
+}
+
+# Today's package over it: the same processes serve, and what it stored can be changed and rolled back.
+over_released() {
+    before=$(visits) old=$(orlop version --short)
+    dpkg -i /job/orlop.deb || fail "dpkg -i of today's"
+    version=$(dpkg-query -W -f '${Version}' orlop)
+    [ "$version" != "$old" ] || fail "both packages are $old"
+    unharmed "the upgrade from $old"
+    wait_until 60 eval 'orlop node ls | grep -qw "$version"' || fail "the node's version: $(orlop node ls)"
+    wait_until 60 cmp "/proc/$(role_pid keeper)/exe" /usr/libexec/orlop/orlop-keeper || fail "the keeper runs from another file"
+    (cd $shop && orlop up --wait) || fail "up after the upgrade"
+    unharmed "up of the same file"
+    sed -i 's|^    command: .*|&\n    environment: [NEW=1]|' $shop/compose.yaml
+    (cd $shop && orlop up --wait --pull always) || fail "an update"
+    expect "the update" 1 "$(cd $shop && orlop exec -T redis sh -c 'echo $NEW')"
+    (cd $shop && orlop app rollback) || fail "back to what $old stored"
+    expect "the rollback" "" "$(cd $shop && orlop exec -T redis sh -c 'echo $NEW')"
+    [ "$(visits)" -gt "$before" ] || fail "visits went back: $(visits), before $before"
+    echo "from $old to $version on $(. /etc/os-release && echo "$PRETTY_NAME")"
+}
+
 # What others do to the machine: limits stay, an OOM kill beside us does not stop the service.
 foreign() {
     limits() { cat /sys/fs/cgroup/orlop/*/{cpu,memory,pids}.max | sort | uniq -c; }
