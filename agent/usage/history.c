@@ -22,8 +22,9 @@ struct history {
 };
 
 /* A counter that has begun anew has no rate. */
-static float rate_of(int64_t now, int64_t before, double seconds) {
-    return before < 0 || now < before ? SERIES_GAP : (float) ((double) (now - before) / seconds);
+static int64_t rate_of(int64_t now, int64_t before, double seconds) {
+    if (before < 0 || now < before) return SERIES_GAP;
+    return (int64_t) ((double) (now - before) / seconds + 0.5);
 }
 
 /* AT: where each kind is in the counters. BEFORE NULL: it is new. */
@@ -31,9 +32,8 @@ static struct hour_point point_of(const int64_t *now, const int64_t *before,
                                   const int at[static SERIES_KINDS], double seconds) {
     struct hour_point p;
     for (size_t i = 0; i < SERIES_KINDS; i++)
-        p.v[i] =
-            rate_of(now[at[i]], before ? before[at[i]] : -1, seconds * (i == SERIES_CPU ? 1e6 : 1));
-    p.v[SERIES_MEMORY] = (float) now[at[SERIES_MEMORY]];
+        p.v[i] = i == SERIES_MEMORY ? now[at[i]]
+                                    : rate_of(now[at[i]], before ? before[at[i]] : -1, seconds);
     return p;
 }
 

@@ -12,8 +12,28 @@ struct hour_row {
     char app[TENANT_NAME_MAX + CHECK_NAME_MAX + 1], service[CHECK_NAME_MAX + 1];
     uint32_t slot;
     int64_t first, last; /* steps; the points between them are set */
-    struct hour_point points[HOUR_POINTS];
+    uint16_t points[HOUR_POINTS][SERIES_KINDS];
 };
+
+/* A number in 16 bits: its first 11, and by how many they are shifted. That reaches to 4 TiB. */
+enum {
+    HOUR_BITS = 11,
+    HOUR_MASK = (1 << HOUR_BITS) - 1,
+    HOUR_SHIFT_MAX = 31,
+    HOUR_GAP = UINT16_MAX
+};
+
+static uint16_t shrink(int64_t n) {
+    int shift = 0;
+    if (n < 0) return HOUR_GAP;
+    if (n >= (int64_t) (HOUR_MASK - 1) << HOUR_SHIFT_MAX) return HOUR_GAP - 1;
+    while (n >> shift >= HOUR_MASK) shift++;
+    return (uint16_t) (shift << HOUR_BITS | (n + (INT64_C(1) << shift) / 2) >> shift);
+}
+
+static int64_t expand(uint16_t n) {
+    return n == HOUR_GAP ? SERIES_GAP : (int64_t) (n & HOUR_MASK) << (n >> HOUR_BITS);
+}
 
 void hour_fini(struct hour *h) {
     void *row;
@@ -75,14 +95,17 @@ static struct hour_row *row_for(struct hour *h, const char *app, const char *ser
 
 void hour_add(struct hour *h, const char *app, const char *service, uint32_t slot,
               const struct hour_point *p) {
-    static const struct hour_point gap = {{SERIES_GAP, SERIES_GAP, SERIES_GAP, SERIES_GAP}};
     struct hour_row *row = row_for(h, app, service, slot);
     if (!row) return;
-    while (row->last < h->step) row->points[++row->last % HOUR_POINTS] = gap;
+    while (row->last < h->step)
+        memset(row->points[++row->last % HOUR_POINTS], 0xff, sizeof *row->points); /* gaps */
     if (row->first <= row->last - HOUR_POINTS) row->first = row->last - HOUR_POINTS + 1;
-    float *sums = row->points[h->step % HOUR_POINTS].v;
-    for (size_t i = 0; i < SERIES_KINDS; i++)
-        if (p->v[i] >= 0) sums[i] = sums[i] < 0 ? p->v[i] : sums[i] + p->v[i];
+    uint16_t *kept = row->points[h->step % HOUR_POINTS];
+    for (size_t i = 0; i < SERIES_KINDS; i++) {
+        int64_t sum = expand(kept[i]);
+        series_add(&sum, p->v[i]);
+        kept[i] = shrink(sum);
+    }
 }
 
 static bool is_asked_for(const Orlop__UsageHistoryRequest *q, const struct hour_row *row) {
@@ -92,15 +115,11 @@ static bool is_asked_for(const Orlop__UsageHistoryRequest *q, const struct hour_
            (!q->slot || q->slot == row->slot);
 }
 
-/* Processor time in millionths of a core: a thousand containers that are nearly idle are not nothing. */
 static void add_row(const struct hour_row *row, int64_t first, Orlop__UsageSeries *to) {
     for (enum series_kind kind = 0; kind < SERIES_KINDS; kind++) {
         int64_t *sums = series_list(to, kind);
-        double unit = kind == SERIES_CPU ? 1e6 : 1;
-        for (int64_t step = row->first > first ? row->first : first; step <= row->last; step++) {
-            double value = (double) row->points[step % HOUR_POINTS].v[kind];
-            if (value >= 0) series_add(&sums[step - first], (int64_t) (value * unit + 0.5));
-        }
+        for (int64_t step = row->first > first ? row->first : first; step <= row->last; step++)
+            series_add(&sums[step - first], expand(row->points[step % HOUR_POINTS][kind]));
     }
 }
 
@@ -117,6 +136,7 @@ void hour_tell(const struct hour *h, const Orlop__UsageHistoryRequest *q, struct
             series_for(ret, (struct series_name){row->app, row->service, "", row->slot});
         if (to) add_row(row, first, to);
     }
+    /* Only now: a thousand containers that are nearly idle are not nothing. */
     for (size_t i = 0; i < ret->answer.n_series; i++) {
         int64_t *cpu = ret->answer.series[i]->cpu_millis;
         for (size_t at = 0; at < points; at++)

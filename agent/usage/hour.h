@@ -4,7 +4,7 @@
  * Role     a ring of points for each app, service and slot, so that a line goes on over restarts and updates. It stays for an
  *          hour after its container, for the sums of its service.
  * Thread   one owner. Pure.
- * Limits   HOUR_ROWS of 4 KiB. Then the one goes that has ended first, of a tenant that has a quarter of them its own; while all
+ * Limits   HOUR_ROWS of 2 KiB: numbers are kept to 1 in 2,000. Then the one goes that has ended first, of a tenant that has a quarter of them its own; while all
  *          run, a new one has gaps.
  */
 #ifndef ORLOP_AGENT_USAGE_HOUR_H
@@ -16,7 +16,7 @@
 enum { HOUR_POINTS = SERIES_POINTS + 1, HOUR_ROWS = 4096 };
 
 struct hour_point {
-    float v[SERIES_KINDS]; /* cores, bytes, bytes a second; SERIES_GAP */
+    int64_t v[SERIES_KINDS]; /* millionths of a core, bytes, bytes a second; SERIES_GAP */
 };
 
 struct hour {

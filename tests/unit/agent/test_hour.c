@@ -24,8 +24,8 @@ static Orlop__UsageHistoryRequest request(Orlop__UsageHistoryRequest__By by, con
     return q;
 }
 
-static void add(struct hour *h, const char *app, uint32_t slot, float memory) {
-    hour_add(h, app, "web", slot, &(struct hour_point){{0.0004F, memory, SERIES_GAP, 0}});
+static void add(struct hour *h, const char *app, uint32_t slot, int64_t memory) {
+    hour_add(h, app, "web", slot, &(struct hour_point){{400, memory, SERIES_GAP, 0}});
 }
 
 static void expect_lines(const struct series *s, enum series_kind kind, const char *expected) {
@@ -66,7 +66,7 @@ static void test_gaps_are_gaps_and_sums_are_of_who_was_there(void **state) {
     hour_begin_step(&h, FIRST + 2);
     add(&h, "shop", 1, 0);
     add(&h, "acme@shop", 1, 7);
-    hour_add(&h, "", "", 0, &(struct hour_point){{1.5F, 99, 1, 2}});
+    hour_add(&h, "", "", 0, &(struct hour_point){{1048576, 99, 1, 2}});
     expect_told(&h, request(BY(CONTAINERS), "", 3), SERIES_MEMORY,
                 "shop/web/1/: -1 10 -1 0;shop/web/2/: -1 25 -1 -1;");
     expect_told(&h, request(BY(SUM), "shop", 3), SERIES_MEMORY, "//0/: -1 35 -1 0;");
@@ -74,7 +74,27 @@ static void test_gaps_are_gaps_and_sums_are_of_who_was_there(void **state) {
     expect_told(&h, request(BY(SUM), "shop", 3), SERIES_RECEIVED, "//0/: -1 -1 -1 -1;");
     expect_told(&h, request(BY(APPS), "acme@", 1), SERIES_MEMORY, "shop//0/: -1 7;");
     expect_told(&h, request(BY(APPS), "globex@shop", 1), SERIES_MEMORY, "");
-    expect_told(&h, request(BY(NODES), "", 1), SERIES_CPU, "//0/: -1 1500;");
+    expect_told(&h, request(BY(NODES), "", 1), SERIES_CPU, "//0/: -1 1049;");
+    hour_fini(&h);
+}
+
+static void test_numbers_are_kept_closely(void **state) {
+    Orlop__UsageHistoryRequest q = request(BY(SUM), "", 1);
+    struct hour h = {.step_ms = STEP_MS};
+    (void) state;
+    for (int64_t n = 1; n < INT64_C(1) << 50; n += n / 7 + 1) {
+        struct arena a;
+        struct series s;
+        hour_begin_step(&h, FIRST);
+        add(&h, "shop", 1, n);
+        arena_init(&a, SERIES_BYTES);
+        hour_tell(&h, &q, &a, &s);
+        int64_t most = INT64_C(2046) << 31, near = n < most ? n : most;
+        assert_in_range(s.answer.series[0]->memory_bytes[1], near - near / 2046,
+                        near + near / 2046);
+        series_fini(&s);
+        arena_fini(&a);
+    }
     hour_fini(&h);
 }
 
@@ -83,7 +103,7 @@ static void test_the_ring_goes_round_and_clocks_jump(void **state) {
     (void) state;
     for (int i = 0; i <= 1000; i++) {
         hour_begin_step(&h, FIRST + i);
-        add(&h, "shop", 1, (float) i);
+        add(&h, "shop", 1, i);
     }
     hour_begin_step(&h, FIRST + 1003);
     add(&h, "shop", 1, 1);
@@ -150,6 +170,7 @@ static void test_nodes_add_up_by_the_clock_whatever_they_say(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_gaps_are_gaps_and_sums_are_of_who_was_there),
+        cmocka_unit_test(test_numbers_are_kept_closely),
         cmocka_unit_test(test_the_ring_goes_round_and_clocks_jump),
         cmocka_unit_test(test_memory_is_bounded_and_a_tenant_pushes_out_its_own),
         cmocka_unit_test(test_nodes_add_up_by_the_clock_whatever_they_say),
