@@ -92,6 +92,13 @@ static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret) {
     *ret = uv_buf_init(piece, bus_may_send(t->stream, TUNNEL_MESSAGE) ? sizeof piece : 0);
 }
 
+/* libuv takes a hang-up behind a short read for an end, without asking. */
+static bool has_error(const struct tunnel *t) {
+    int fd, error = 0;
+    return uv_fileno((const uv_handle_t *) &t->tcp, &fd) < 0 ||
+           getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error}) < 0 || error;
+}
+
 static void on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *piece) {
     struct tunnel *t = tcp->data;
     if (n > 0) {
@@ -105,7 +112,7 @@ static void on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *piece) {
     t->reading = false;
     if (n == UV_ENOBUFS) return; /* writable() follows */
     t->read_all = true;
-    t->broken |= n != UV_EOF;
+    t->broken |= n != UV_EOF || has_error(t);
     go_on(t);
 }
 
