@@ -201,6 +201,8 @@ char *oneoff_make(const struct oneoff *o, Orlop__App *app, struct arena *a, char
     s->update = s->rollback = NULL;
     s->schedule = NULL;
     s->autoscale = NULL;
+    s->n_routes = 0;
+    s->unread_labels = text(a, "", "", "");
     for (size_t i = 0; i < s->n_networks; i++) name_in(s->networks[i], o, s->container_name, a);
     if (o->no_deps) drop_dependencies(s);
     *ret_container = s->container_name;

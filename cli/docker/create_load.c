@@ -50,6 +50,10 @@ int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, 
     int r = buf_error(&text);
     if (!r) r = compose_load(&o, &p);
     if (!r) r = compose_to_manifest(p, a, ret);
+    for (size_t i = 0; !r && i < (*ret)->n_services; i++) { /* a Traefik beside it has its labels */
+        (*ret)->services[i]->n_routes = 0;
+        (*ret)->services[i]->unread_labels = need(arena_strdup(a, ""));
+    }
     int wrong = p ? read_issues(p, f, warnings, err) : 0;
     compose_project_free(p);
     buf_fini(&text);

@@ -7,6 +7,7 @@
 
 #include "cli/link/client.h"
 #include "cli/link/dry_run.h"
+#include "cli/link/routes_known.h"
 #include "deploy.h"
 #include "orphans.h"
 #include "runtime/base/mem.h"
@@ -112,6 +113,9 @@ static int keep_definitions(struct client *c, const struct up *up, Orlop__App *a
         was->replicas = s->replicas;
         was->schedule = s->schedule;
         was->autoscale = s->autoscale;
+        was->routes = s->routes;
+        was->n_routes = s->n_routes;
+        was->unread_labels = s->unread_labels;
         app->services[i] = was;
     }
     return 0;
@@ -135,6 +139,7 @@ static void leave_orphans(const struct up *up, const Orlop__App *app, const stru
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,
              const struct strv *only, const struct strv *keep, struct arena *a) {
     int r = look_before(c, up, app->name, a, &up->before);
+    if (!r) r = routes_known(c, app, a);
     if (!r) r = keep_definitions(c, up, app, a);
     if (r) return r;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;

@@ -10,6 +10,7 @@
 #include "cli/containers/oneoff.h"
 #include "cli/link/container.h"
 #include "cli/link/open.h"
+#include "cli/link/routes_known.h"
 #include "cli/project.h"
 #include "cli/screen/console.h"
 #include "cli/up/app_images.h"
@@ -141,7 +142,9 @@ static int apply(struct run *x, const struct strv *only) {
     q.n_keep = keep.n;
     q.start = true;
     void *answer;
-    int r = client_call(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
+    int r = routes_known(x->client, x->app, &x->arena);
+    if (!r)
+        r = client_call(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
                         &orlop__app_apply_answer__descriptor, &x->arena, &answer);
     strv_fini(&keep);
     strv_fini(&ranked);

@@ -10,6 +10,7 @@
 #include "runtime/fetch/acme_ask.h"
 
 enum { ACME_FIRST_PAUSE_MS = 100, ACME_PAUSE_MS = 3000, ACME_LOOKS = 40, ACME_REQUEST_MAX = 4096 };
+enum { ACME_CREATED = 201 };
 
 static bool status_is(const struct acme_talk *t, const char *status) {
     const char *now = acme_text(t->json, "status");
@@ -28,7 +29,7 @@ static bool await_change(struct acme_talk *t, const char *url, const char *busy)
     return acme_fail(t, "the ACME server does not get further than \"%s\"", busy);
 }
 
-/* One that is there already is found by its key. */
+/* One that is there already is found by its key, and may have another address. */
 static bool log_in(struct acme_talk *t, const json_t *directory) {
     const char *nonces = acme_text(directory, "newNonce");
     json_t *q = json_pack("{sb}", "termsOfServiceAgreed", 1);
@@ -37,7 +38,8 @@ static bool log_in(struct acme_talk *t, const json_t *directory) {
         (void) json_object_set_new(q, "contact", json_pack("[s+]", "mailto:", t->order->email));
     if (!acme_post(t, acme_text(directory, "newAccount"), q)) return false;
     memcpy(t->account, t->location, sizeof t->account);
-    return true;
+    if (t->status == ACME_CREATED || !*t->order->email) return true;
+    return acme_post(t, t->account, json_pack("{s[s+]}", "contact", "mailto:", t->order->email));
 }
 
 static const json_t *http_challenge(const json_t *authorization) {

@@ -47,6 +47,15 @@ static void fill_in(const char *command, uint32_t port, const char *protocol, ch
     }
 }
 
+char *describe_closed_port(struct describe *d, const char *node, uint32_t port) {
+    const struct agents_firewall *f = d->agents ? agents_firewall_of(d->agents, node) : NULL;
+    char command[256];
+    if (!f || is_open(f, port)) return NULL;
+    fill_in(f->command, port, "tcp", command, sizeof command);
+    return describe_printf(d, "its firewall (%s) closes port %u to other machines; to open it: %s",
+                           f->name, port, command);
+}
+
 bool describe_closed_ports(struct describe *d, const struct service *svc, char **notes,
                            size_t *n_notes) {
     const struct spec_service *wanted = rule_wanted(svc);

@@ -37,6 +37,8 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t);
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks);
 /* What went wrong with its update, and what runs now; "" = nothing did. */
 char *describe_update(struct describe *d, const struct service *svc);
+/* A sentence; NULL: that TCP port of NODE is open, as far as is known. */
+char *describe_closed_port(struct describe *d, const char *node, uint32_t port);
 /* Add a sentence to NOTES for each published port that is closed to other machines; there is room for
  * as many as it has. False: no memory. */
 bool describe_closed_ports(struct describe *d, const struct service *svc, char **notes,

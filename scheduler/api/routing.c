@@ -23,14 +23,17 @@ enum { ROUTE_MOMENT_MAX = 32, GIVEN_WARN_S = 14 * 86400 };
 /* --- proxies --------------------------------------------------------------------------------- */
 
 /* NULL: it serves as it is told. */
-static const char *proxy_trouble(const struct describe *d, const char *node) {
+static const char *proxy_trouble(struct describe *d, const char *node) {
     const struct node *n = state_node(d->s, node);
     const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, node) : NULL;
     if (!n) return "there is no such node any more";
     if (!n->up) return "the node is down";
     if (n->inventory->rules < RULES_ROUTES) return "its Orlop is too old for routes";
     if (p && *p->fault) return p->fault;
-    return p && p->idx ? NULL : "it has not started yet";
+    if (!p || !p->idx) return "it has not started yet";
+    const Orlop__Routing *r = routing_settings(d->s)->routing;
+    const char *closed = describe_closed_port(d, node, r->http_port);
+    return closed ? closed : describe_closed_port(d, node, r->https_port);
 }
 
 static bool some_proxy_serves(const struct describe *d) {
