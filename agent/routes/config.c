@@ -8,8 +8,8 @@
 /* Another number here makes an upgrade replace the proxy that runs. */
 #define HEAD "# orlop routes 1: "
 
-/* A request that a dead machine does not take goes to another after a second; one whose kept connection was closed just
- * then is repeated, if it only asks. Streams and polls may be silent for an hour. */
+/* A request that a dead machine does not take goes to another after a second. One that was sent is not repeated: the copy for
+ * that would cost each request a tenth more. Streams and polls may be silent for an hour. */
 static const char common[] = "global\n"
                              "  stats socket unix@" CONFIG_SOCKET " mode 600 level admin\n"
                              "  chroot root\n"
@@ -31,8 +31,7 @@ static const char common[] = "global\n"
                              "  timeout tunnel 24h\n"
                              "  timeout client-fin 30s\n"
                              "  option redispatch 1\n"
-                             "  retries 5\n"
-                             "  retry-on conn-failure empty-response\n";
+                             "  retries 5\n";
 
 /* The map has beginnings of "host/path/", and the longest counts. A "/" in the host, or ".." in the path, would take a
  * request to a container past the path of its route. */
@@ -56,7 +55,6 @@ static const char pass_on[] = "  http-request del-header forwarded\n"
                               "  http-request del-header x-forwarded- -m beg\n"
                               "  http-request del-header x_forwarded_ -m beg\n"
                               "  http-request set-header x-real-ip %[src]\n"
-                              "  http-request disable-l7-retry unless METH_GET\n"
                               "  option forwardfor\n"
                               "  use_backend %[var(txn.route),field(1,:)]\n";
 
