@@ -179,6 +179,8 @@ expect_match "a tenant goes when its snapshots have" 'snapshot rm' "$out"
 echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.
 lose_power() {
+    # shellcheck disable=SC2046 # one that ended of it would be started again
+    kill -STOP $(for role in anchor keeper scheduler agent; do holder $role; done)
     xfs_io -x -c shutdown "$ORLOP_STATE_DIR" || fail "xfs_io"
     power_cut 2>/dev/null
     is_free() { ! mountpoint -q "$ORLOP_STATE_DIR" || umount "$ORLOP_STATE_DIR"; }
