@@ -13,6 +13,7 @@ mount_state() { mount -o "loop$quotas" "$test_dir/disk" "$ORLOP_STATE_DIR"; }
 quotas=,prjquota
 mount_state 2>/dev/null || { quotas='' && mount_state; } || { echo "SKIP: no loop devices, or no $fs in this kernel" && exit 77; }
 test_cleanup() { umount "$ORLOP_STATE_DIR"; }
+chmod 700 "$ORLOP_STATE_DIR"
 cd "$test_dir/app" || exit 1
 node_start
 import busybox
