@@ -2,7 +2,7 @@
 add_subdirectory(compose)
 
 # Everything but main: unit tests link it. Verbs see base, proto and cli/compose only.
-file(GLOB sources CONFIGURE_DEPENDS *.c build/*.c containers/*.c dev/*.c docker/*.c images/*.c link/*.c screen/*.c sim/*.c up/*.c
+file(GLOB sources CONFIGURE_DEPENDS *.c build/*.c containers/*.c dev/*.c docker/*.c images/*.c link/*.c migrate/*.c screen/*.c sim/*.c up/*.c
   verbs/*.c watch/*.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
 # The manual is built in, for `orlop help`.

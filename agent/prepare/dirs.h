@@ -8,12 +8,13 @@
 
 #include <stdbool.h>
 
+#include "runtime/base/anonymous.h"
 #include "runtime/base/err.h"
 #include "runtime/base/paths.h"
 
 enum { PREPARE_PATH_MAX = PATHS_FULL_MAX + 128 };
 /* Parts of a task's files that the next one of its slot may go on with. */
-#define PREPARE_ANONYMOUS "anon"
+#define PREPARE_ANONYMOUS ANONYMOUS_FOLDER
 #define PREPARE_ROOT "upper"
 /* Of an attempt's private files: the folder with its docker.sock, and where the container has that. */
 #define PREPARE_SOCKET_DIR "docker"

@@ -93,10 +93,7 @@ static void anonymous_volumes(const struct paths *p, const char *task,
 
 static void anonymous_path(const struct paths *p, const char *task, const char *target,
                            char ret[static VOLUMES_PATH_MAX]) {
-    char parent[ANONYMOUS_MAX];
-    anonymous_volumes(p, task, parent);
-    snprintf(ret, VOLUMES_PATH_MAX, "%s/%016llx", parent,
-             (unsigned long long) str_hash(target, strlen(target)));
+    anonymous_volume_dir(p, task, target, ret, VOLUMES_PATH_MAX);
 }
 
 bool mounts_find_anonymous(const struct paths *p, const char *task, const char *target,

@@ -253,12 +253,27 @@ static int fill(json_t *file, json_t *config, const struct docker_wish *w, struc
     return r;
 }
 
+static json_t *new_file(const char *container) {
+    return need(json_pack("{s:{s:{s:s}}, s:{}, s:{}}", "services", container, "container_name",
+                          container, "volumes", "networks"));
+}
+
+json_t *docker_container_file(const json_t *body, const struct docker_wish *w, struct err *err) {
+    json_t *config = shape_read(body, create_shape, err);
+    if (!config) return NULL;
+    json_t *file = new_file(w->container);
+    int r = fill(file, config, w, err);
+    json_decref(config);
+    if (r == 0) return file;
+    json_decref(file);
+    return NULL;
+}
+
 int docker_create(const json_t *body, const struct docker_wish *w, struct arena *a,
                   Orlop__App **ret, json_t *warnings, struct err *err) {
     json_t *config = shape_read(body, create_shape, err);
     if (!config) return -EINVAL;
-    json_t *file = need(json_pack("{s:{s:{s:s}}, s:{}, s:{}}", "services", w->container,
-                                  "container_name", w->container, "volumes", "networks"));
+    json_t *file = new_file(w->container);
     struct buf words;
     buf_init(&words, 256);
     read_words(config, &words);

@@ -20,11 +20,15 @@ struct docker_wish {
     /* Containers that the body names (docker_others), by those words: as `inspect` has them. */
     const json_t *others;
     int64_t now_ms;
+    bool as_service; /* volumes without a name stay without one */
 };
 
 /* *RET is in A. WARNINGS, a list: texts about what has no effect are added. -EINVAL with a sentence that names the field. */
 must_use int docker_create(const json_t *body, const struct docker_wish *wish, struct arena *a,
                            Orlop__App **ret, json_t *warnings, struct err *err);
+
+/* Only the Compose file, a new reference; NULL: ERR says why. What is joined by `container:` is left out. */
+json_t *docker_container_file(const json_t *body, const struct docker_wish *wish, struct err *err);
 
 /* The words by which BODY, as its shape has read it, names other containers: an object of nulls. */
 json_t *docker_others(const json_t *body);

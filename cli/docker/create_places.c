@@ -248,7 +248,7 @@ int create_mounts(json_t *config, json_t *host, const struct docker_wish *w, jso
         if (!is_target(volumes, path) && !json_object_get(tmpfs, path))
             create_push(volumes, json_pack("{s:s, s:s}", "type", "volume", "target", path));
     }
-    if (w) name_anonymous(file, volumes, w->app);
+    if (w && !w->as_service) name_anonymous(file, volumes, w->app);
     json_t *list = need(json_array());
     json_object_foreach(tmpfs, path, each) {
         const char *options = json_string_value(each);

@@ -31,6 +31,8 @@ void swarm_app_name(const char *name, char ret[static SWARM_APP_MAX]);
  * are added. -EINVAL with a sentence that names the member. */
 must_use int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret,
                                 json_t *warnings, struct err *err);
+/* Only the Compose file. NULL: ERR says why not. */
+json_t *swarm_service_file(const json_t *spec, struct err *err);
 /* Do both, as the shape has read them, say the same, but for how many replicas there are? */
 bool swarm_only_scales(const json_t *before, const json_t *after);
 

@@ -313,8 +313,7 @@ static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct
     return r;
 }
 
-/* NULL: ERR says why not. */
-static json_t *file_of(const json_t *spec, struct err *err) {
+json_t *swarm_service_file(const json_t *spec, struct err *err) {
     const json_t *grace = swarm_get(spec, CONTAINER "StopGracePeriod");
     json_t *service = need(json_object());
     json_t *file = need(json_pack("{s:{s:o}, s:{}, s:{}}", "services", shape_text(spec, "Name"),
@@ -357,7 +356,7 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
         json_object_get(swarm_get(spec, "Labels"), SWARM_MADE) ||
         json_object_get(swarm_get(spec, "Labels"), SWARM_CREATED))
         return err_say(err, -EINVAL, "Labels: " DOCKER_MADE " and " SWARM_MADE " are Orlop's own");
-    json_t *file = file_of(spec, err);
+    json_t *file = swarm_service_file(spec, err);
     if (!file) return -EINVAL;
     swarm_app_name(name, app);
     const struct create_file what = {
@@ -372,7 +371,7 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
 /* Clients send the members of an object back in an order of their own. */
 static json_t *without_replicas(const json_t *spec) {
     auto_free char *text = need(json_dumps(spec, JSON_SORT_KEYS));
-    json_t *sorted = need(json_loads(text, 0, NULL)), *file = file_of(sorted, NULL),
+    json_t *sorted = need(json_loads(text, 0, NULL)), *file = swarm_service_file(sorted, NULL),
            *service = json_object_get(swarm_get(file, "services"), shape_text(spec, "Name"));
     (void) json_object_del(swarm_get(service, "deploy"), "replicas");
     json_decref(sorted);

@@ -18,6 +18,7 @@ const struct verb cli_verbs[] = {
     {"route", "list the host names that lead to services; name the nodes that serve them",
      cmd_route},
     {"compose", "act as 'docker compose', with its output and exit codes", cmd_compose},
+    {"migrate", "take an app over from Docker Compose or Swarm, with its data", cmd_migrate},
 
     {"ps", "list containers", cmd_ps},
     {"why", "explain why something does not run", cmd_why},

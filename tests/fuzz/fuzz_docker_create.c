@@ -6,6 +6,8 @@
 
 #include "cli/docker/create.h"
 #include "cli/docker/inspect.h"
+#include "cli/migrate/describe.h"
+#include "cli/migrate/plan.h"
 #include "proto/check.h"
 #include "runtime/base/mem.h"
 
@@ -17,6 +19,39 @@ static void show(const Orlop__App *app) {
     const struct docker_around x = {.app = app, .api = true};
     t.app = app->name;
     json_decref(docker_whole_container(&a, &x, NULL));
+}
+
+static bool is_empty(const char *folder) {
+    return !*folder;
+}
+
+/* The same bytes as what `orlop migrate` is told by Docker. */
+static void migrate(json_t *found) {
+    const struct strv skipped = {0};
+    struct migration p = {0};
+    struct arena a;
+    struct err err = {0};
+    Orlop__App *app = NULL;
+    json_t *warnings = json_array();
+    create_set(found, "Name", json_string("app"));
+    if (shape_flag(found, "Stack"))
+        found_sort_stack(found, json_object_get(found, "All"), json_object_get(found, "AllTasks"));
+    else
+        found_sort_project(found, json_object_get(found, "All"));
+    json_t *file = describe_app(found, &p.obstacles);
+    arena_init(&a, 64 << 20);
+    if (create_load(&(struct create_file){.file = file, .app = "app", .service = " "}, &a, &app,
+                    warnings, &err) == 0) {
+        describe_differences(found, app, &p.notes);
+        migration_plan(
+            &(struct migration_input){
+                .found = found, .app = app, .skipped = &skipped, .is_empty = is_empty},
+            &p);
+    }
+    migration_fini(&p);
+    arena_fini(&a);
+    json_decref(file);
+    json_decref(warnings);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -34,6 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (r == 0) ensure(check_app(app, &err) == 0);
     if (r == 0) show(app);
     if (r < 0 && body) ensure(err.text[0]);
+    if (json_object_get(body, "All")) migrate(body);
     arena_fini(&a);
     json_decref(warnings);
     json_decref(body);

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop migrate: cli/migrate/README.md. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/args.h"
+#include "cli/link/context.h"
+#include "cli/migrate/found.h"
+#include "cli/migrate/move.h"
+#include "cli/migrate/survey.h"
+#include "cli/screen/render.h"
+#include "proto/check.h"
+
+enum { WAIT_S = 300 };
+
+static const struct usage usage = {
+    .dry_run = true,
+    .line = "migrate [OPTIONS] [NAME]",
+    .summary =
+        "Take over a Compose project or a Swarm stack from the Docker on this machine, with its\n"
+        "images and volumes. It says first what will differ. If the app does not become ready,\n"
+        "Docker runs it again. Without NAME: list what could move.",
+    .examples = "orlop migrate --dry-run shop  # only say what will differ\n"
+                "orlop migrate shop\n"
+                "orlop migrate --undo shop     # back to Docker\n"
+                "orlop migrate --confirm shop  # remove Docker's containers",
+    .max = 1,
+};
+
+static void print_apps(json_t *apps, json_t *moves) {
+    static const char *const head[] = {"NAME", "KIND", "SERVICES", "RUNNING", "MOVE"};
+    struct strv names = {0};
+    struct table_out t;
+    const char *name;
+    json_t *each;
+    json_object_foreach(apps, name, each) ensure(strv_add(&names, name) == 0);
+    json_object_foreach(moves, name, each) {
+        if (!json_object_get(apps, name)) ensure(strv_add(&names, name) == 0);
+    }
+    strv_sort(&names);
+    table_begin(&t, head, array_len(head));
+    for (size_t i = 0; i < names.n; i++) {
+        const json_t *app = json_object_get(apps, names.v[i]);
+        const char *phase = shape_text(moves, names.v[i]);
+        str_make_printable(names.v[i], "");
+        table_cell(&t, "%s", names.v[i]);
+        table_cell(&t, "%s", !app ? "gone" : shape_flag(app, "Stack") ? "stack" : "compose");
+        table_cell(&t, "%zu", json_array_size(json_object_get(app, "Services")));
+        table_cell(&t, "%lld", (long long) shape_integer(app, "Running"));
+        table_cell(&t, "%s", *phase ? phase : "not begun");
+    }
+    table_print(&t);
+    strv_fini(&names);
+}
+
+static int list_movable(struct cli *cli, const char *host) {
+    struct engine engine;
+    json_t *apps = NULL, *moves = journal_all(&cli->paths);
+    int r = engine_open(&engine, host, &cli->paths);
+    if (!r) r = survey_apps(&engine, &apps);
+    if (!r) print_apps(apps, moves);
+    json_decref(apps);
+    json_decref(moves);
+    return r;
+}
+
+static int check_here(struct cli *cli) {
+    char context[CONTEXT_NAME_MAX];
+    if (context_current(cli, context) || !str_empty(cli->tenant) ||
+        !str_empty(getenv("ORLOP_TENANT")))
+        return cli_fail(EXIT_USAGE,
+                        "volumes are copied from folder to folder: run this on the node "
+                        "that has Docker, without a context or a tenant");
+    if (geteuid() != 0) return cli_fail(EXIT_NOT_PERMITTED, "only root can read Docker's volumes");
+    return cli_paths(cli);
+}
+
+static int move_named(struct move *m, const char *host, bool undo, bool confirm) {
+    if (!check_is_app_name(m->name))
+        return args_wrong(&usage, "'%s' is no name for an app: up to %d of [a-z0-9][a-z0-9_-]",
+                          m->name, CHECK_NAME_MAX);
+    int r = journal_open(&m->journal, &m->cli->paths, m->name);
+    if (!r && (undo || confirm) && !m->journal.phase)
+        r = cli_fail(EXIT_NOT_FOUND, "there is no move of %s to %s", m->name,
+                     undo ? "undo" : "confirm");
+    if (!r && m->journal.phase && !host) host = shape_text(m->journal.steps, "Host");
+    if (!r) r = engine_open(&m->engine, host, &m->cli->paths);
+    if (!r) r = undo ? move_undo(m) : confirm ? move_confirm(m) : move_over(m);
+    journal_close(&m->journal);
+    return r;
+}
+
+int cmd_migrate(struct cli *cli, int argc, char **argv) {
+    struct move m = {.cli = cli, .wait_s = WAIT_S};
+    bool undo = false, confirm = false;
+    const char *host = NULL;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "undo", NULL, OPT_FLAG, &undo, "remove it here, and start it in Docker again"},
+        {0, "confirm", NULL, OPT_FLAG, &confirm, "remove it from Docker, but for its volumes"},
+        {'H', "host", "SOCKET", OPT_TEXT, &host,
+         "Docker's, as unix://PATH (default: DOCKER_HOST, or the usual one)"},
+        {'o', "output", "FILE", OPT_TEXT, &m.output,
+         "where a Compose file goes that is made of what runs (default: NAME/compose.yaml)"},
+        {0, "skip-volume", "NAME", OPT_LIST, &m.skipped,
+         "do not copy this volume of Docker's; may be given again"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &m.wait_s,
+         "go back when it is not ready by then (default: 300)"},
+        {0},
+    };
+    int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
+    if (r) {
+        strv_fini(&m.skipped);
+        return args_exit(r);
+    }
+    m.name = args.n ? args.operands[0] : cli->project.name;
+    if (undo + confirm + cli->dry_run > 1)
+        r = args_wrong(&usage, "--undo, --confirm and --dry-run exclude each other");
+    else if ((undo || confirm) && !m.name)
+        r = args_wrong(&usage, "which app? 'orlop migrate' lists them");
+    else if (args.n && cli->project.name && !str_eq(m.name, cli->project.name))
+        r = args_wrong(&usage, "-p: an app keeps its name");
+    else if (cli->project.profiles.n)
+        r = args_wrong(
+            &usage, "--profile: the services that Docker has are moved, whatever their profiles");
+    else if (!cli->project.files.n && (cli->project.env_files.n || cli->project.directory))
+        r = args_wrong(&usage, "--env-file and --project-directory are for files that -f names");
+    if (!r) r = check_here(cli);
+    if (!r) r = m.name ? move_named(&m, host, undo, confirm) : list_movable(cli, host);
+    strv_fini(&m.skipped);
+    mem_free(args.operands);
+    return r;
+}

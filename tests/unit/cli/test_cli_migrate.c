@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What `orlop migrate` makes of Docker's answers. Those in migrate/ are of Docker 20.10 with Docker Compose 2.26. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cli/migrate/describe.h"
+#include "cli/migrate/plan.h"
+
+static struct {
+    json_t *found, *file, *ours;
+    Orlop__App *app;
+    struct arena arena;
+    struct migration plan;
+    struct strv skipped;
+    bool has_files; /* every volume */
+} t;
+
+static int begin(const char *path) {
+    t.found = json_load_file(path, 0, NULL);
+    t.ours = json_pack("{s:[s]}", "secret", "st_pw");
+    t.has_files = false;
+    arena_init(&t.arena, 16 << 20);
+    return !t.found;
+}
+
+static int with_project(void **state) {
+    (void) state;
+    return begin(FOUND_DIR "/project.json");
+}
+
+static int with_stack(void **state) {
+    (void) state;
+    return begin(FOUND_DIR "/stack.json");
+}
+
+static int end(void **state) {
+    (void) state;
+    json_decref(t.found);
+    json_decref(steal_ptr(&t.file));
+    json_decref(t.ours);
+    arena_fini(&t.arena);
+    migration_fini(&t.plan);
+    strv_fini(&t.skipped);
+    return 0;
+}
+
+static bool is_empty(const char *folder) {
+    (void) folder;
+    return !t.has_files;
+}
+
+static const char *no_field(const char *key) {
+    (void) key;
+    return NULL;
+}
+
+static void load(void) {
+    json_t *warnings = json_array();
+    struct err err = {0};
+    const struct create_file f = {
+        .file = t.file, .app = shape_text(t.found, "Name"), .service = "", .field_of = no_field};
+    if (create_load(&f, &t.arena, &t.app, warnings, &err) < 0) fail_msg("%s", err.text);
+    json_decref(warnings);
+}
+
+static void describe(void) {
+    const json_t *all = json_object_get(t.found, "All");
+    if (shape_flag(t.found, "Stack"))
+        found_sort_stack(t.found, all, json_object_get(t.found, "AllTasks"));
+    else
+        found_sort_project(t.found, all);
+    t.file = describe_app(t.found, &t.plan.obstacles);
+    load();
+}
+
+static void plan(void) {
+    const struct migration_input in = {.found = t.found,
+                                       .app = t.app,
+                                       .ours = t.ours,
+                                       .skipped = &t.skipped,
+                                       .is_empty = is_empty};
+    migration_fini(&t.plan);
+    migration_plan(&in, &t.plan);
+}
+
+/* TEXT is JSON with ' for ". */
+static json_t *parsed(const char *text) {
+    auto_free char *copy = mem_strdup(text);
+    for (char *c = copy; (c = strchr(c, '\''));) *c = '"';
+    json_t *j = json_loads(copy, JSON_DECODE_ANY, NULL);
+    assert_non_null(j);
+    return j;
+}
+
+static void expect_at(const json_t *of, const char *path, const char *text) {
+    json_t *wanted = parsed(text), *is = swarm_get(of, path);
+    if (!json_equal(wanted, is ? is : json_null()))
+        fail_msg("%s is %s", path, is ? json_dumps(is, JSON_ENCODE_ANY) : "missing");
+    json_decref(wanted);
+}
+
+static void expect_said(const struct strv *all, const char *part) {
+    for (size_t i = 0; i < all->n; i++)
+        if (strstr(all->v[i], part)) return;
+    fail_msg("\"%s\" is not among %zu: %s", part, all->n, all->n ? all->v[0] : "");
+}
+
+static const json_t *step_with(const char *list, const char *member, const char *value) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(t.plan.steps, list), i, each) {
+        if (str_eq(shape_text(each, member), value)) return each;
+    }
+    return NULL;
+}
+
+static void test_project_has_what_was_wished_alone(void **state) {
+    (void) state;
+    describe();
+    assert_int_equal(t.plan.obstacles.n, 0);
+    expect_at(t.file, "services.init",
+              "{'image':'redis', 'command':['sh','-c','exit 0'], 'restart':'no', "
+              "'networks':{'app_default':{}}}");
+    expect_at(t.file, "services.db.environment", "['WORD=pa$s']");
+    expect_at(t.file, "services.db.networks", "{'app_default':{'aliases':['store']}, 'proxy':{}}");
+    expect_at(t.file, "services.side.network_mode", "'service:db'");
+    expect_at(t.file, "services.side.volumes_from", "['db']");
+    expect_at(t.file, "services.side.depends_on",
+              "{'db':{'condition':'service_started','restart':true}}");
+    expect_at(t.file, "services.web.deploy", "{'replicas':2}");
+    expect_at(t.file, "networks",
+              "{'app_default':{'name':'app_default'}, 'proxy':{'name':'proxy','external':true}}");
+    expect_at(t.file, "volumes",
+              "{'app_data':{'name':'app_data'}, 'shared':{'name':'shared','external':true}}");
+}
+
+static void test_differences_are_named(void **state) {
+    static const struct {
+        const char *path, *value, *said; /* of services.db */
+    } cases[] = {
+        {"image", "'docker.io/library/redis:latest'", NULL},
+        {"image", "'redis:7'", "db: the image"},
+        {"command", "['redis-server']", "db: the command"},
+        {"entrypoint", "['sh']", "db: the entrypoint"},
+        {"user", "'0'", "db: the user"},
+        {"environment", "['WORD=']", "db: the variable WORD"},
+        {"environment", "[]", "db: the variable WORD"},
+        {"ports", "['6402:7000']", "db: the port 127.0.0.1:6402:7000/tcp"},
+        {"volumes", "['shared:/data']", "db: what is mounted at /data"},
+        {"networks", "['app_default']", "db: the network proxy"},
+    };
+    (void) state;
+    describe();
+    json_t *db = swarm_get(t.file, "services.db"), *before = json_deep_copy(db);
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct strv said = {0};
+        json_object_clear(db);
+        json_object_update(db, before);
+        create_set(db, cases[i].path, parsed(cases[i].value));
+        load();
+        describe_differences(t.found, t.app, &said);
+        if (cases[i].said) expect_said(&said, cases[i].said);
+        if (!cases[i].said && said.n) fail_msg("%s", said.v[0]);
+        strv_fini(&said);
+    }
+    json_decref(before);
+}
+
+static void test_project_steps(void **state) {
+    (void) state;
+    describe();
+    plan();
+    assert_int_equal(t.plan.obstacles.n, 0);
+    expect_at(step_with("Containers", "Name", "app-db-1"), "Restart", "'on-failure:3'");
+    expect_at(step_with("Containers", "Name", "app-side-1"), "Depth", "1");
+    expect_at(t.plan.steps, "Networks", "{'proxy':{'Internal':false}}");
+    expect_at(step_with("Volumes", "Target", "/scratch"), "To", "''");
+    expect_at(step_with("Volumes", "To", "shared"), "Service", "''");
+    expect_at(found_first(t.found, "web"), "Name", "'/app-web-1'");
+    assert_false(found_has(json_object_get(t.plan.steps, "Start"), "init"));
+    expect_said(&t.plan.notes, "/srv/app/site is used where it is");
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(t.found, "Containers"), i,
+                       each) { /* there is no app-web-2 */
+        if (str_eq(found_name(each), "app-web-3")) expect_at(each, "Slot", "2");
+    }
+}
+
+static void test_project_obstacles(void **state) {
+    (void) state;
+    describe();
+    t.has_files = true;
+    json_decref(t.ours);
+    t.ours = parsed("{'Apps':['app'], 'Volumes':['shared'], 'Cluster':true}");
+    swarm_put(t.found, "Volumes.app_data.Driver", json_string("other"));
+    swarm_put(t.found, "Networks.app_default.IPAM.Config", parsed("[{'Subnet':'10.1.0.0/24'}]"));
+    swarm_put(t.file, "networks.app_default.ipam", parsed("{'config':[{'subnet':'10.1.0.0/24'}]}"));
+    swarm_put(t.file, "services.web.volumes", parsed("['/srv/web:/data']"));
+    swarm_put(found_first(t.found, "init"), "Image", json_string("sha256:other"));
+    load();
+    plan();
+    expect_said(&t.plan.obstacles, "Orlop has an app app already");
+    expect_said(&t.plan.obstacles, "Orlop has a volume shared already");
+    expect_said(&t.plan.obstacles, "the volume app_data is no plain folder");
+    expect_said(&t.plan.obstacles, "db has files in an anonymous volume at /scratch");
+    expect_said(&t.plan.obstacles, "Docker keeps 10.1.0.0/24");
+    expect_said(&t.plan.obstacles, "web has a volume at /data, and the Compose file has none");
+    expect_said(&t.plan.obstacles, "two versions of the image redis");
+}
+
+static void test_stack(void **state) {
+    (void) state;
+    describe();
+    plan();
+    assert_int_equal(t.plan.obstacles.n, 0);
+    expect_at(t.file, "services.db.networks", "{'st_default':{'aliases':['db','st_db']}}");
+    expect_at(t.file, "services.db.labels", "null");
+    expect_at(t.plan.steps, "Configs", "['st_cf']");
+    assert_non_null(step_with("Parked", "Options", "--replicas 0"));
+    assert_non_null(step_with(
+        "Parked", "Options",
+        "--constraint-add node.id==orlop.migrated --publish-rm target=6379,protocol=tcp"));
+    assert_int_equal(json_array_size(json_object_get(t.found, "Tasks")), 2);
+    t.has_files = true;
+    plan();
+    expect_said(&t.plan.obstacles,
+                "two has files in an anonymous volume at /data, and Swarm deletes");
+}
+
+static void test_stack_volume_on_another_node(void **state) {
+    (void) state;
+    create_set(t.found, "Node", json_string("other"));
+    create_set(t.found, "All", json_array());
+    describe();
+    plan();
+    expect_said(&t.plan.obstacles, "db has its volume st_data on the node");
+    expect_at(t.plan.steps, "Pull", "['redis:latest']");
+    assert_int_equal(strv_add(&t.skipped, "st_data"), 0);
+    plan();
+    assert_int_equal(t.plan.obstacles.n, 0);
+    expect_at(t.plan.steps, "Volumes", "[]");
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_project_has_what_was_wished_alone, with_project, end),
+        cmocka_unit_test_setup_teardown(test_differences_are_named, with_project, end),
+        cmocka_unit_test_setup_teardown(test_project_steps, with_project, end),
+        cmocka_unit_test_setup_teardown(test_project_obstacles, with_project, end),
+        cmocka_unit_test_setup_teardown(test_stack, with_stack, end),
+        cmocka_unit_test_setup_teardown(test_stack_volume_on_another_node, with_stack, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
