@@ -10,6 +10,7 @@ add_library(orlop_scheduler_core STATIC
   state/routes.c state/routing.c
   plan/grow.c state/net_growth.c
   state/apply_snap.c state/apply_swap.c state/snaps.c state/snaps_room.c state/swaps.c snapshot/choice.c snapshot/info.c snapshot/rollback.c
+  snapshot/clone.c snapshot/clone_app.c snapshot/landing.c snapshot/move.c
   state/webhooks.c
   plan/due.c plan/figures.c plan/scaling.c state/apply_job.c state/apply_scale.c state/job_app.c state/jobs.c state/scale.c
   state/apply.c state/apply_app.c state/apply_in_place.c state/apply_life.c state/apply_machine.c state/apply_node.c state/apply_ports.c state/apply_rename.c state/apply_spec.c state/apply_task.c
@@ -33,6 +34,7 @@ add_library(orlop_scheduler STATIC
   api/docker_face.c api/listing.c api/docker_port.c api/socket.c api/socket_app.c
   api/snapshot_files.c snapshot/bring.c snapshot/copying.c snapshot/file.c snapshot/import.c
   api/snapshots.c snapshot/create.c snapshot/snapshots.c snapshot/swapper.c snapshot/sweeps.c snapshot/taking.c snapshot/timetable.c
+  snapshot/mover.c
   api/methods.c api/route.c api/tokens.c api/write.c
   api/exposition.c api/gather.c api/history.c api/metric_names.c api/metrics.c
   api/webhooks.c webhook/courier.c webhook/couriers.c webhook/letter.c webhook/sender.c

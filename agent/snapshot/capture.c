@@ -80,7 +80,8 @@ static void run_capture_job(uv_work_t *w) {
     int r = 0;
     if (!c->n_sources) return;
     if (c->job == CAPTURE_WARMS) r = begin_taking(c);
-    if (r == 0 && (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
+    if (r == 0 && !c->request->at_rest &&
+        (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
         r = snapstore_warm(c->taking, &c->err);
     if (c->job == CAPTURE_SETTLES) r = snapstore_settle(c->taking, &c->err);
     if (c->job == CAPTURE_SEALS) r = snapstore_seal(c->taking, c->trees, &c->err);
@@ -286,6 +287,7 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
                (c->step == CAPTURE_SETTLES || c->step == CAPTURE_SETTLED)) {
         c->may_go_on = true;
         uv_timer_start(&c->timer, on_capture_late, CAPTURE_STILL_MS, 0);
+        if (!c->request->n_tasks) uv_timer_stop(&c->timer); /* nobody stands still for it */
         thaw_all(c);
     } else {
         fail_with(c, -EPROTO, "the leader's orders are out of turn");

@@ -2,6 +2,7 @@
 #include "agent/snapshot/swap.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "agent/snapshot/fill.h"
 #include "proto/tenant.h"
@@ -81,6 +82,14 @@ static int check_volume_is_free(const struct asnapshots *p, const char *volume, 
     return err_say(err, -EBUSY, "volume %s is still being removed", tenant_bare(volume));
 }
 
+static int check_volume_is_new(const struct asnapshots *p, const char *volume, const char *dir,
+                               struct err *err) {
+    if (!dir || access(dir, F_OK) < 0) return 0;
+    if (strv_has(astore_volumes_gone(p->core->store), volume) || map_get(p->volumes_going, volume))
+        return err_say(err, -EBUSY, "volume %s is still being removed", tenant_bare(volume));
+    return err_say(err, -EEXIST, "it has a volume %s already", tenant_bare(volume));
+}
+
 static int check_is_free(const struct swap_job *j, const Orlop__SnapPlace *place, struct err *err) {
     const struct rec *rec = &j->part->core->rec;
     void *value;
@@ -109,6 +118,8 @@ static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct fil
                               ? folders_volume(&c->paths, what->place->volume, buf)
                               : folders_of_slot(c, q->app, what->place, NULL, buf);
     if (present) ret->present = core_must(arena_strdup(&j->arena, present));
+    if (q->only_new && !what->was_here && what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+        return check_volume_is_new(j->part, what->place->volume, present, err);
     return 0;
 }
 

@@ -77,14 +77,18 @@ static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap 
 static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
     int64_t left_s =
         w->deadline_ms == INT64_MAX ? 0 : (w->deadline_ms - clock_mono_ms()) / 1000 + 1;
-    bool of_all = m->kind != ORLOP__SWAP__KIND__MOVE && !m->n_only;
+    bool is_move = m->kind == ORLOP__SWAP__KIND__MOVE, of_all = !m->n_only;
     int r =
         deploy_follow(w->client, &(struct deploy){.app = w->app,
-                                                  .only = of_all ? NULL : m->services,
-                                                  .n_only = of_all ? 0 : m->n_services,
+                                                  .only = is_move  ? m->only
+                                                          : of_all ? NULL
+                                                                   : m->services,
+                                                  .n_only = is_move  ? m->n_only
+                                                            : of_all ? 0
+                                                                     : m->n_services,
                                                   .timeout_s = left_s < 0 ? 1 : (uint32_t) left_s,
                                                   .starts = true});
-    if (r == EXIT_DEPLOYMENT && !m->back)
+    if (r == EXIT_DEPLOYMENT && !m->back && m->kind != ORLOP__SWAP__KIND__CLONE)
         fprintf(stderr,
                 "%s: its files of before are kept until it runs; 'orlop app rollback %s --undo' "
                 "brings them back\n",
@@ -105,7 +109,10 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     bool failed = !r && (m->back || m->phase == ORLOP__SWAP__PHASE__FAILED);
     if (failed) str_make_printable(m->text, "");
     if (failed && !undoes)
-        r = cli_fail(EXIT_FAILED, "app %s has its files as before: %s", app, m->text);
+        r = cli_fail(EXIT_FAILED, "app %s %s: %s", app,
+                     m->kind == ORLOP__SWAP__KIND__CLONE ? "was not made"
+                                                         : "has its files as before",
+                     m->text);
     if (failed && undoes) fprintf(stderr, "%s: has its files as before: %s\n", app, m->text);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
     arena_fini(&a);

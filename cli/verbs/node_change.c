@@ -31,7 +31,8 @@ static const struct usage drain_usage = {
     .line = "node drain [OPTIONS] NODE...",
     .summary =
         "Move all containers away from a node, and wait until it is empty. Each leaves when\n"
-        "its successor answers. 'orlop node activate' undoes it.",
+        "its successor answers. One with a volume stays until 'orlop move' takes both away.\n"
+        "'orlop node activate' undoes the drain.",
     .min = 1,
     .max = -1};
 static const struct usage demote_usage = {

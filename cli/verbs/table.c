@@ -15,6 +15,8 @@ const struct verb cli_verbs[] = {
     {"app", "list apps, show their history, roll one back", cmd_app},
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
     {"snapshot", "keep an app's data as it is now, to go back to", cmd_snapshot},
+    {"clone", "run a copy of an app beside it, with its data", cmd_clone},
+    {"move", "move a service to another node, with its volumes", cmd_move},
     {"route", "list the host names that lead to services; name the nodes that serve them",
      cmd_route},
     {"compose", "act as 'docker compose', with its output and exit codes", cmd_compose},

@@ -25,6 +25,8 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
 void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
                             const ProtobufCMessage *req);
+void api__app_clone(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__service_move(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__app_life(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -7,6 +7,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/rebalance.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/snapshot/move.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/placing.h"
 #include "scheduler/state/rules.h"
@@ -18,14 +19,14 @@ enum { STAYS_MAX = 32 };
 
 /* Why T does not leave its node, which is drained; "": it is on its way. */
 static void explain_stay(const struct state *s, const struct task *t, struct err *ret) {
-    char what[STAY_TEXT_MAX], name[STATE_NAME_MAX];
+    char what[STAY_TEXT_MAX], name[STATE_NAME_MAX], hint[MOVE_HINT_MAX];
     const struct task *next = rule_newest(s, t->service, t->slot);
     struct err why = {0};
     *ret = (struct err){0};
     state_task_name(t, name);
     if (rule_final(next) && !rule_current(next)) next = t; /* that was an update's, which failed */
     if (stay_ties(t, what))
-        err_say(ret, -EBUSY, "%s stays: %s is here", name, what);
+        err_say(ret, -EBUSY, "%s stays: %s is here%s", name, what, move_hint(t, hint));
     else if (next != t && rule_final(next))
         err_say(ret, -EBUSY, "%s stays: its successor has failed%s%s", name,
                 *next->status.reason ? ": " : "", next->status.reason);

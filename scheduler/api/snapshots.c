@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop snapshot`, and `orlop app rollback --snapshot`. */
+/* `orlop snapshot`, `app rollback --snapshot`, `clone` and `move`. */
 #include <errno.h>
 
 #include "handlers.h"
 #include "scheduler/snapshot/choice.h"
+#include "scheduler/snapshot/clone.h"
 #include "scheduler/snapshot/create.h"
 #include "scheduler/snapshot/info.h"
 #include "scheduler/snapshot/lists.h"
+#include "scheduler/snapshot/move.h"
 #include "scheduler/snapshot/rollback.h"
 #include "scheduler/snapshot/swapper.h"
 #include "scheduler/state/names.h"
@@ -105,6 +107,52 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     else
         api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, r->request);
     arena_fini(&a);
+}
+
+static int plan_clone(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *r,
+                      Orlop__SwapBeginRequest *ret, struct err *why) {
+    if (!*r->snapshot) return clone_foresee(a, s, r, why);
+    const Orlop__Snap *m = find_snapshot(s, r->app, r->snapshot, why);
+    return m ? clone_plan(a, s, m, r, ret, why) : -ENOENT;
+}
+
+/* R is an AppCloneRequest or a ServiceMoveRequest, of APP. One that is repeated has its answer, and is not planned again. */
+static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *r, Orlop__RequestId *id, char *app) {
+    static const Orlop__WriteAnswer nothing_done = ORLOP__WRITE_ANSWER__INIT;
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Swap bare = ORLOP__SWAP__INIT;
+    struct err why = {0};
+    struct arena a;
+    int e = 0;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    bare.app = app;
+    begin.request = id;
+    if (is_answered(&s->state, id))
+        begin.swap = &bare;
+    else if (r->descriptor == &orlop__app_clone_request__descriptor)
+        e = plan_clone(&a, &s->state, (const void *) r, &begin, &why);
+    else
+        e = move_plan(&a, &s->state, (const void *) r, &begin, &why);
+    if (e < 0) {
+        bus_fail(stream, e, "%s", why.text);
+    } else if (begin.swap) {
+        begin.swap->id = id_of_request(id);
+        api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, id);
+    } else {
+        bus_answer_pb(stream, &nothing_done.base);
+    }
+    arena_fini(&a);
+}
+
+void api__app_clone(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__AppCloneRequest *r = (const void *) req;
+    begin_clone_or_move(s, stream, req, r->request, r->app);
+}
+
+void api__service_move(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__ServiceMoveRequest *r = (const void *) req;
+    begin_clone_or_move(s, stream, req, r->request, r->app);
 }
 
 void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

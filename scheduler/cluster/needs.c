@@ -3,6 +3,8 @@
 
 #include "internal.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/snaps.h"
 #include "scheduler/state/spec.h"
 
 bool needs_task_has(const struct task *t, const char *digest) {
@@ -13,12 +15,27 @@ bool needs_task_has(const struct task *t, const char *digest) {
     return has;
 }
 
+static bool is_moving_there(const struct state *s, const Orlop__Swap *w, const char *node,
+                            const char *digest) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->n_fills < 2 || !str_eq(w->fills[1]->node, node))
+        return false;
+    for (size_t i = 0; i < w->n_only; i++) {
+        const struct service *svc = state_service(s, w->app, w->only[i]);
+        const struct spec_service *def = svc ? rule_wanted(svc) : NULL;
+        if (def && str_eq(def->def->image_digest, digest)) return true;
+    }
+    return false;
+}
+
 bool needs_image(const struct sched *s, const char *node, const char *digest) {
     void *value;
     for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (t->node && str_eq(t->node->name, node) && needs_task_has(t, digest)) return true;
     }
+    const Orlop__Swap *w;
+    for (size_t i = 0; (w = snaps_next_swap(&s->state, &i));)
+        if (is_moving_there(&s->state, w, node, digest)) return true;
     return s->cluster && copies_asked(&s->cluster->copies, digest, node);
 }
 

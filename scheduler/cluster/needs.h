@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* scheduler/cluster/needs.h - which images a node gets from others.
  *
- * Role     those that something on it runs from, and those that it was asked to keep: who has a node's keys gets no more.
+ * Role     those that something on it runs from, or is moving there with, and those that it was asked to keep: who has a node's keys gets no more.
  * Thread   [loop].
  */
 #ifndef ORLOP_SCHEDULER_NEEDS_H

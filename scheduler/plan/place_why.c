@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "runtime/base/buf.h"
+#include "runtime/base/str.h"
 #include "scheduler/state/placing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -35,8 +36,10 @@ int place__refuse(const struct place *p, const struct node *home, const char *wh
     if (lacking)
         return err_say(why, -ENOSPC, "%s wants a node with %s: no node has it (%zu looked at)",
                        p->def->def->name, lacking, nodes);
+    bool may_move = home && map_len(&p->s->nodes) > 1 && str_starts(what, "volume ");
     if (last->code && home)
-        return err_say(why, last->code, "%s; %s is on node %s", last->text, what, home->name);
+        return err_say(why, last->code, "%s; %s is on node %s%s", last->text, what, home->name,
+                       may_move ? ": `orlop move` takes it to another" : "");
     if (last->code) return err_say(why, last->code, "%s", last->text);
     if (p->only && !p->only->up) return err_say(why, -EHOSTDOWN, "node %s is down", p->only->name);
     return err_say(why, -EHOSTDOWN, p->but ? "no other node is up" : "no node is up");

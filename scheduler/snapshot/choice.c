@@ -137,7 +137,7 @@ static int add_service(struct choice *c, const struct service *svc, const struct
 
 static bool must_stand_still(const struct choice *c, const struct task *t) {
     const Orlop__Service *def = t->def->def;
-    if (!t->node || !t->node->up || !t->holds) return false;
+    if (c->unfrozen || !t->node || !t->node->up || !t->holds) return false;
     if (!t->service->oneoff && is_chosen(c, t->service->name, t->slot)) return true;
     for (size_t i = 0; i < def->n_mounts; i++)
         if (*def->mounts[i]->of_service && is_chosen(c, def->mounts[i]->of_service, 1)) return true;

@@ -19,6 +19,7 @@ struct choice {
     struct map nodes;   /* name -> Orlop__CaptureRequest */
     struct map volumes; /* full names */
     struct map tasks;   /* ids of those that stand still */
+    bool unfrozen;      /* nobody has to */
 };
 
 /* Of A; of N SERVICES (0: all); with SLOT, of that container of the one. choice_fini, whatever it returns. */

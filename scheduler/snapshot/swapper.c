@@ -5,6 +5,7 @@
 
 #include "bring.h"
 #include "lists.h"
+#include "mover.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "scheduler/session/agents.h"
@@ -24,6 +25,7 @@ struct swap_phase {
     size_t users;          /* streams and proposals */
     int64_t not_before_ms; /* of the next proposal */
     struct map nodes;      /* struct swap_node */
+    struct mover *mover;   /* NULL: the row has the trees */
     struct err failed, waiting;
 };
 
@@ -51,6 +53,7 @@ static void leave_phase(struct swap_phase *p) {
         bring_cancel(steal_ptr(&n->bringing));
         if (n->stream) bus_cancel(n->stream);
     }
+    mover_end(steal_ptr(&p->mover));
     p->left = true;
     free_phase(p);
 }
@@ -59,11 +62,13 @@ static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swa
     struct swap_phase *p = mem_zalloc(sizeof *p);
     if (!p || map_set(&x->swaps, w->app, p) < 0) sched_die("no memory");
     *p = (struct swap_phase){.x = x, .id = w->id, .phase = w->phase, .back = w->back};
+    p->mover = mover_begin(x, w);
     for (size_t i = 0; w->phase != ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         if (map_get(&p->nodes, w->fills[i]->node)) continue;
         struct swap_node *n = mem_zalloc(sizeof *n);
         if (!n || map_set(&p->nodes, w->fills[i]->node, n) < 0) sched_die("no memory");
-        *n = (struct swap_node){.phase = p, .done = w->phase == ORLOP__SWAP__PHASE__STOPPING};
+        *n = (struct swap_node){.phase = p,
+                                .done = w->phase == ORLOP__SWAP__PHASE__STOPPING && !p->mover};
     }
     return p;
 }
@@ -94,9 +99,10 @@ static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node,
     Orlop__NodeSwapRequest q = ORLOP__NODE_SWAP_REQUEST__INIT;
     auto_free Orlop__SwapFill **fills = mem_array(w->n_fills + 1, sizeof *fills);
     if (!fills) return -EAGAIN;
-    q.step = w->phase == ORLOP__SWAP__PHASE__STAGING ? ORLOP__NODE_SWAP_REQUEST__STEP__STAGE
-             : w->back                               ? ORLOP__NODE_SWAP_REQUEST__STEP__BACK
-                                                     : ORLOP__NODE_SWAP_REQUEST__STEP__SWAP;
+    q.step = w->phase != ORLOP__SWAP__PHASE__SWAPPING ? ORLOP__NODE_SWAP_REQUEST__STEP__STAGE
+             : w->back                                ? ORLOP__NODE_SWAP_REQUEST__STEP__BACK
+                                                      : ORLOP__NODE_SWAP_REQUEST__STEP__SWAP;
+    q.only_new = w->phase != ORLOP__SWAP__PHASE__SWAPPING && w->kind != ORLOP__SWAP__KIND__ROLLBACK;
     q.id = w->id;
     q.app = w->app;
     q.fills = fills;
@@ -144,7 +150,7 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
         err_say(&p->failed, n->said.code, "node %s: %s", name, n->said.text);
     if (n->done || !node || p->failed.code) return;
     if (conn && !n->stream && clock_mono_ms() >= n->not_before_ms &&
-        (w->phase != ORLOP__SWAP__PHASE__STAGING || bring_fills(n, w, name))) {
+        (w->phase == ORLOP__SWAP__PHASE__SWAPPING || bring_fills(n, w, name))) {
         int r = ask_node(n, w, name, conn);
         if (r < 0) err_set(&n->said, r, "it cannot be asked");
     }
@@ -173,6 +179,8 @@ static void propose_step(struct swap_phase *p, const Orlop__Swap *w) {
     e.from = w->phase;
     e.back = w->back;
     e.failed = p->failed.text;
+    e.fills = w->fills;
+    e.n_fills = p->mover ? w->n_fills : 0;
     p->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
     p->proposing =
         sched_propose_one(p->x->sched, ORLOP__ENTRY__WHAT_SWAP_STEP, &e, on_step_applied, p) == 0;
@@ -185,7 +193,16 @@ static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
     void *n;
     if (p->proposing) return;
     p->waiting = (struct err){0};
-    for (size_t i = 0; map_next(&p->nodes, &i, &node, &n);) look_at_node(p, n, w, node);
+    const Orlop__Swap *with_trees = p->mover ? mover_look(p->mover, w, &p->waiting, &p->failed) : w;
+    if (with_trees) w = with_trees;
+    for (size_t i = 0; with_trees && map_next(&p->nodes, &i, &node, &n);)
+        look_at_node(p, n, w, node);
+    if (p->mover && !p->failed.code && !p->waiting.code && mover_again(p->mover)) {
+        for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);)
+            *(struct swap_node *) n = (struct swap_node){.phase = p};
+        sched__soon(s);
+        return;
+    }
     if (p->failed.code ||
         (!p->waiting.code && (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||
                               swaps_may_go_on(&s->state, w, sched_now_ms(s), &p->waiting) == 0)))

@@ -130,13 +130,13 @@ static int write_back(struct state *s, Orlop__Swap *next, struct err *why) {
     return a ? apply__remove_app(s, a, &remove) : 0;
 }
 
-/* As `up` does. No update goes back to what ran on other files. */
+/* As `up` does; of a move those in `only`, as others that share their volumes may have ended for good. No update goes back to what ran on other files. */
 static void start_services(struct state *s, const Orlop__Swap *w) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     struct app *a = state_app(s, w->app);
     if (!a || a->removing || !w->n_services) return;
-    r.only = w->services;
-    r.n_only = w->n_services;
+    r.only = w->kind == ORLOP__SWAP__KIND__MOVE ? w->only : w->services;
+    r.n_only = w->kind == ORLOP__SWAP__KIND__MOVE ? w->n_only : w->n_services;
     for (size_t i = 0; *w->manifest && i < w->n_services; i++) {
         struct service *svc = map_get(&a->services, w->services[i]);
         if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) update_end(svc);
@@ -173,7 +173,7 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
     Orlop__Swap next = *w;
     if (*e->failed) return turn_back(s, next, e->failed);
     if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return swapped(s, next);
-    if (e->n_fills && w->phase == ORLOP__SWAP__PHASE__STOPPING && !w->back) {
+    if (e->n_fills && w->phase <= ORLOP__SWAP__PHASE__STOPPING && !w->back) {
         next.fills = e->fills;
         next.n_fills = e->n_fills;
     }
@@ -215,6 +215,8 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     if (!e && (r->manifest || !a)) e = apply__check_manifest(r->manifest, r->swap->app, why);
     if (!e && a && a->removing)
         e = err_say(why, -EBUSY, "app %s is being removed", tenant_bare(a->name));
+    if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
+        e = err_say(why, -EEXIST, "there is an app %s already", tenant_bare(a->name));
     if (!e && w) e = may_follow(s, w, why);
     return e < 0 ? e : snaps_room_check_swap(s, r, why);
 }

@@ -119,7 +119,7 @@ const struct node *snaps_swap_node(const struct state *s, const struct service *
     const Orlop__Swap *w = snaps_swap(s, svc->app->name);
     for (size_t i = 0; w && w->phase == ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
-        if (f->place->slot == slot && (w->back ? f->was_here : *f->tree != 0) &&
+        if (f->place->slot == slot && (w->back ? f->was_here : *f->tree || !f->was_here) &&
             str_eq(f->place->service, svc->name))
             return state_node(s, f->node);
     }

@@ -21,19 +21,19 @@ static bool is_below(const char *path, const char *const *roots, size_t n) {
     return false;
 }
 
-static bool every_machine_has(const Orlop__Mount *m) {
+bool stay_is_everywhere(const Orlop__Mount *m) {
     static const char *const roots[] = {"/dev", "/etc/localtime", "/etc/timezone", "/etc/ssl",
                                         "/lib", "/proc",          "/run",          "/sys",
                                         "/usr", "/var/run"};
     return m->is_socket || str_eq(m->source, "/") || is_below(m->source, roots, array_len(roots));
 }
 
-static bool every_machine_has_device(const char *path) {
+bool stay_is_common_device(const char *path) {
     static const char *const common[] = {"/dev/fuse", "/dev/kvm", "/dev/net", "/dev/null"};
     return is_below(path, common, array_len(common));
 }
 
-static bool is_remote(const Orlop__Volume *v) {
+bool stay_is_remote(const Orlop__Volume *v) {
     static const char *const types[] = {"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "9p"};
     for (size_t i = 0; i < v->n_options; i++)
         for (size_t k = 0; str_eq(v->options[i]->key, "type") && k < array_len(types); k++)
@@ -49,19 +49,18 @@ static const char *local_volume(const struct spec *spec, const Orlop__Service *d
     const Orlop__Mount *m = def->mounts[i];
     const Orlop__Volume *v =
         m->kind == ORLOP__MOUNT__KIND__VOLUME && *m->source ? spec_volume(spec, m->source) : NULL;
-    return v && !is_remote(v) ? volname_of(v, def, slot, buf) : NULL;
+    return v && !stay_is_remote(v) ? volname_of(v, def, slot, buf) : NULL;
 }
 
-/* Something of the host itself. */
-static bool is_bound(const Orlop__Service *def, char *what) {
+bool stay_is_bound(const Orlop__Service *def, char *what) {
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
-        if (m->kind != ORLOP__MOUNT__KIND__BIND || every_machine_has(m)) continue;
+        if (m->kind != ORLOP__MOUNT__KIND__BIND || stay_is_everywhere(m)) continue;
         snprintf(what, STAY_TEXT_MAX, "directory %s", m->source);
         return true;
     }
     for (size_t i = 0; i < def->n_devices; i++) {
-        if (every_machine_has_device(def->devices[i]->source)) continue;
+        if (stay_is_common_device(def->devices[i]->source)) continue;
         snprintf(what, STAY_TEXT_MAX, "device %s", def->devices[i]->source);
         return true;
     }
@@ -88,7 +87,7 @@ bool stay_ties(const struct task *t, char *what) {
         if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (volume) return true;
     }
-    return is_bound(t->def->def, what) || holds_address(t, what);
+    return stay_is_bound(t->def->def, what) || holds_address(t, what);
 }
 
 /* Where its app was applied; of one that came from elsewhere, or from an older release, where the
@@ -118,7 +117,7 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
         return swapped;
     }
     char bound[STAY_TEXT_MAX];
-    if (!is_bound(def->def, bound)) return NULL;
+    if (!stay_is_bound(def->def, bound)) return NULL;
     memcpy(what, bound, sizeof bound);
     return host_of(s, svc);
 }

@@ -23,6 +23,13 @@ struct home {            /* of a volume, in state.homes */
 
 const char *stay_node(const struct state *s, const char *volume); /* NULL: it is not known */
 
+/* The bind mount M, or the device at PATH, means the same on every machine. */
+bool stay_is_everywhere(const Orlop__Mount *m);
+bool stay_is_common_device(const char *path);
+/* DEF needs something of the host itself, and WHAT (STAY_TEXT_MAX) that is. */
+bool stay_is_bound(const Orlop__Service *def, char *what);
+bool stay_is_remote(const Orlop__Volume *v); /* on a file server */
+
 /* T cannot go on elsewhere, because of WHAT (may be NULL): "volume data". */
 bool stay_ties(const struct task *t, char *what);
 

@@ -78,6 +78,13 @@ static int check_arrived(const Orlop__Swap *w, const struct service *svc, int64_
     return 0;
 }
 
+static bool is_started_by(const Orlop__Swap *w, const char *service) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE) return snaps_swap_is_of(w, service);
+    for (size_t i = 0; i < w->n_only; i++)
+        if (str_eq(w->only[i], service)) return true;
+    return false;
+}
+
 int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms, struct err *why) {
     const struct app *a = state_app(s, w->app);
     bool starts = w->phase == ORLOP__SWAP__PHASE__STARTING;
@@ -89,7 +96,7 @@ int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
         const struct service *svc = value;
         if (!starts)
             r = check_ended(w, svc, why);
-        else if (snaps_swap_is_of(w, svc->name))
+        else if (is_started_by(w, svc->name))
             r = check_arrived(w, svc, now_ms, why);
     }
     return r;

@@ -42,12 +42,13 @@ orlop_integration_test(registry_trust)
 orlop_integration_test(snapshot)
 orlop_integration_test(cluster_snapshot)
 orlop_integration_test(cluster_copies)
+orlop_integration_test(snapshot_move)
 orlop_integration_test(snapstore)
 orlop_integration_test(tenants)
 orlop_integration_test(tenants_vm)
 orlop_integration_test(what_if)
 # One of these at a time: they have several machines.
-foreach(name IN ITEMS shop manual cluster_snapshot cluster_machines cluster_network cluster_ipv6 cluster_sealed cluster_dev cluster_nodes cluster_images cluster_spread cluster_schedulers
+foreach(name IN ITEMS shop manual cluster_snapshot snapshot_move cluster_machines cluster_network cluster_ipv6 cluster_sealed cluster_dev cluster_nodes cluster_images cluster_spread cluster_schedulers
     cluster_copies
     cluster_routes
     cluster_grows cluster_app cluster_heal cluster_leader cluster_drain cluster_upgrade cluster_storm cluster_join cluster_address cluster_ca cluster_lease cluster_copy cluster_follow cluster_verbs)

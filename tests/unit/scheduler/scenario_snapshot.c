@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Snapshots and rollbacks, as the leader writes them; nodes have done at once what they are asked. */
+/* Snapshots and swaps, as the leader writes them; nodes have done at once what they are asked. */
 #include "runtime/base/str.h"
 #include "scenario_int.h"
 #include "scheduler/snapshot/choice.h"
+#include "scheduler/snapshot/clone.h"
 #include "scheduler/snapshot/info.h"
 #include "scheduler/snapshot/lists.h"
+#include "scheduler/snapshot/move.h"
 #include "scheduler/snapshot/rollback.h"
+
+static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
 /* No container has anonymous volumes. */
 static void capture(struct scenario *sc, struct choice *c, char *node,
                     const Orlop__CaptureRequest *q) {
-    static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
     char name[TENANT_FULL_MAX];
     for (size_t i = 0; i < q->n_tasks; i++)
         buf_printf(sc->out, "  %s: %s stands still\n", node,
@@ -58,21 +61,35 @@ static void begin(struct scenario *sc, Orlop__SwapBeginRequest *r) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SWAP_BEGIN, r);
 }
 
-static void roll_back(struct scenario *sc, const char *snapshot) {
+static const char *fill_verb(const Orlop__SwapFill *f) {
+    return !f->was_here ? "gets" : *f->tree ? "swaps" : "puts aside";
+}
+
+/* W: a command that begins a swap. */
+static int plan(struct arena *a, const struct state *s, char **w, size_t n,
+                Orlop__SwapBeginRequest *ret, struct err *why) {
+    Orlop__AppCloneRequest copy = ORLOP__APP_CLONE_REQUEST__INIT;
+    Orlop__ServiceMoveRequest move = ORLOP__SERVICE_MOVE_REQUEST__INIT;
+    if (str_eq(w[0], "rollback")) return rollback_plan(a, s, snaps_find(s, w[1]), ret, why);
+    copy.name = move.service = w[2];
+    if (n > 3) copy.node = move.node = w[3];
+    move.app = w[1];
+    return str_eq(w[0], "move") ? move_plan(a, s, &move, ret, why)
+                                : clone_plan(a, s, snaps_find(s, w[1]), &copy, ret, why);
+}
+
+static void swap_files(struct scenario *sc, char **w, size_t n) {
     Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     char name[TENANT_FULL_MAX];
     struct err why = {0};
     struct arena a;
     arena_init(&a, LISTS_BUDGET_BYTES);
-    if (rollback_plan(&a, &sc->s, snaps_find(&sc->s, snapshot), &r, &why) < 0)
-        buf_printf(sc->out, "  refused: %s\n", why.text);
+    if (plan(&a, &sc->s, w, n, &r, &why) < 0) buf_printf(sc->out, "  refused: %s\n", why.text);
     for (size_t i = 0; !why.code && i < r.swap->n_fills; i++) {
-        const Orlop__SwapFill *f = r.swap->fills[i];
-        buf_printf(sc->out, "  %s %s %s\n", f->node,
-                   !*f->tree     ? "puts aside"
-                   : f->was_here ? "swaps"
-                                 : "gets",
+        Orlop__SwapFill *f = r.swap->fills[i];
+        buf_printf(sc->out, "  %s %s %s\n", f->node, fill_verb(f),
                    snap_place_name(r.swap->app, f->place, name));
+        if (!f->was_here && *f->place->volume) f->tree = tree; /* as a move captures it later */
     }
     for (size_t i = 0; !why.code && i < r.swap->n_notes; i++)
         buf_printf(sc->out, "  %s\n", r.swap->notes[i]);
@@ -104,8 +121,8 @@ static void step(struct scenario *sc, char **w, size_t n) {
 bool scenario__snapshot(struct scenario *sc, char **w, size_t n) {
     if (str_eq(w[0], "snapshot"))
         take(sc, w, n);
-    else if (str_eq(w[0], "rollback"))
-        roll_back(sc, w[1]);
+    else if (str_eq(w[0], "rollback") || str_eq(w[0], "clone") || str_eq(w[0], "move"))
+        swap_files(sc, w, n);
     else if (str_eq(w[0], "undo") || str_eq(w[0], "accept"))
         end(sc, w[1], str_eq(w[0], "undo"));
     else if (str_eq(w[0], "step"))

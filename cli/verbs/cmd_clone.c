@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/args.h"
+#include "cli/link/open.h"
+#include "cli/up/swap_follow.h"
+#include "runtime/base/mem.h"
+#include "snapshot_api.pb-c.h"
+#include "verbs.h"
+
+static const struct usage clone_usage = {
+    .line = "clone [OPTIONS] APP NEW-APP",
+    .summary = "Run a copy of an app beside it, on copies of its volumes and files. It has\n"
+               "networks and ports of its own, and no routes or schedules.",
+    .examples = "orlop clone shop shop-test\n"
+                "orlop clone shop monday --snapshot before-upgrade --node m3",
+    .min = 2,
+    .max = 2};
+
+static int ask_for_clone(struct client *c, struct arena *a, Orlop__AppCloneRequest q) {
+    Orlop__RequestId id;
+    void *answer;
+    client_request_id(c, &id);
+    q.request = &id;
+    return client_call(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q.base,
+                       &orlop__write_answer__descriptor, a, &answer);
+}
+
+static int take_snapshot_for(struct client *c, struct arena *a, Orlop__AppCloneRequest *clone) {
+    Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
+    Orlop__RequestId id;
+    void *answer;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.app = clone->app;
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
+                        &orlop__snap_info__descriptor, a, &answer);
+    if (!r) clone->snapshot = ((Orlop__SnapInfo *) answer)->name;
+    return r;
+}
+
+/* Nodes keep the files for as long as the clone needs them. */
+static void drop_snapshot(struct client *c, struct arena *a, char *name) {
+    Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    struct err err = {0};
+    void *answer;
+    client_request_id(c, &id);
+    q.request = &id;
+    q.name = name;
+    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base,
+                   &orlop__write_answer__descriptor, a, &answer, &err) == 0)
+        return;
+    str_make_printable(name, "");
+    fprintf(stderr, "snapshot %s may be left: %s\n", name, err.text);
+}
+
+/* Without a snapshot the first request only looks: nobody stands still for what is refused. */
+static int begin_clone(struct client *c, Orlop__AppCloneRequest q) {
+    struct arena a;
+    arena_init(&a, CLIENT_ARENA_MAX);
+    int r = ask_for_clone(c, &a, q);
+    if (!r && !*q.snapshot && (r = take_snapshot_for(c, &a, &q)) == 0) {
+        r = ask_for_clone(c, &a, q);
+        drop_snapshot(c, &a, q.snapshot);
+    }
+    arena_fini(&a);
+    return r;
+}
+
+int cmd_clone(struct cli *cli, int argc, char **argv) {
+    Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
+    char *snapshot = NULL, *node = NULL;
+    uint32_t timeout_s = 0;
+    bool detach = false;
+    struct args args;
+    const struct opt opts[] = {
+        {0, "snapshot", "SNAPSHOT", OPT_TEXT, &snapshot, "as it was then; else as it is now"},
+        {0, "node", "NODE", OPT_TEXT, &node, "all of it there; else where the original is"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once it has begun"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "wait at most so long"},
+        {0}};
+    int r = args_parse(cli, &clone_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.app = args.operands[0];
+    q.name = args.operands[1];
+    mem_free(args.operands);
+    if (!*q.app || !*q.name || (snapshot && !*snapshot) || (node && !*node))
+        return args_wrong(&clone_usage, "a name is empty");
+    if (snapshot) q.snapshot = snapshot;
+    if (node) q.node = node;
+    struct client *c = NULL;
+    r = client_open(cli, &c);
+    if (r) return r;
+    r = begin_clone(c, q);
+    if (!r && !detach) r = swap_follow(c, q.name, false, timeout_s);
+    client_close(c);
+    return r;
+}

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "clone.h"
+
+#include <errno.h>
+
+#include "choice.h"
+#include "clone_app.h"
+#include "info.h"
+#include "landing.h"
+#include "lists.h"
+#include "proto/microvm.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/quota_disk.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/stay.h"
+#include "scheduler/state/tenants.h"
+#include "scheduler/state/volname.h"
+
+struct cloning {
+    struct arena *arena;
+    const struct state *s;
+    const Orlop__Snap *snap;
+    const Orlop__AppCloneRequest *asked;
+    struct spec *original, *spec;
+    struct map taken; /* landing.h */
+    Orlop__Swap *swap;
+};
+
+/* P of the snapshot, for DEF. */
+static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
+                          const struct spec_service *def, Orlop__SwapFill **ret, struct err *why) {
+    char name[TENANT_FULL_MAX];
+    const struct node *n;
+    bool is_asked = *c->asked->node && !spec_is_global(def);
+    if (!snap_holder(c->s, p, NULL))
+        return err_say(why, -EHOSTDOWN, "no node that is up has %.120s of the snapshot",
+                       snap_place_name(c->snap->app, p->place, name));
+    int r = landing_node(c->s, is_asked ? c->asked->node : p->node, &n, why);
+    if (r < 0)
+        return err_wrap(why, r, "the place of %s, unless --node says another", def->def->name);
+    Orlop__SwapFill *f = *ret = lists_new(c->arena, &orlop__swap_fill__descriptor);
+    if (!f || !(f->place = arena_copy(c->arena, &p->place->base))) return -ENOMEM;
+    f->node = n->name;
+    f->tree = p->tree;
+    f->bytes = p->bytes;
+    f->from = p->nodes;
+    f->n_from = p->n_nodes;
+    LISTS_ADD(c->arena, c->swap, fills, f);
+    return 0;
+}
+
+/* --- volumes --------------------------------------------------------------------------------- */
+
+static int check_name_is_free(const struct cloning *c, const char *volume, struct err *why) {
+    if (!stay_node(c->s, volume) && !volname_user(c->s, volume, NULL)) return 0;
+    return err_say(why, -EEXIST, "there is a volume %s already, which the clone would replace",
+                   tenant_bare(volume));
+}
+
+static bool is_filled(const struct cloning *c, const char *volume) {
+    for (size_t i = 0; i < c->swap->n_fills; i++)
+        if (str_eq(c->swap->fills[i]->place->volume, volume)) return true;
+    return false;
+}
+
+/* The one of KEY that DEF has in SLOT. A global service has one of that name on each node. */
+static int clone_volume(struct cloning *c, const struct spec_service *def, const char *key,
+                        uint32_t slot, struct err *why) {
+    char was[TEMPLATE_VOLUME_MAX], name[TEMPLATE_VOLUME_MAX];
+    const Orlop__Volume *v = spec_volume(c->spec, key), *old = spec_volume(c->original, key);
+    if (!v || !old || is_filled(c, volname_of(v, def->def, slot, name))) return 0;
+    volname_of(old, def->def, slot, was);
+    int r = check_name_is_free(c, name, why);
+    for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
+        Orlop__SwapFill *f = NULL;
+        if (!str_eq(c->snap->parts[i]->place->volume, was)) continue;
+        r = add_clone_fill(c, c->snap->parts[i], def, &f, why);
+        if (r < 0 || !f) return r;
+        f->limit_bytes = v->size_bytes;
+        if (!(f->place->volume = arena_strdup(c->arena, name))) return -ENOMEM;
+    }
+    if (r < 0 || v->n_options || is_filled(c, name)) return r;
+    if (!old->external && !volname_user(c->s, was, state_app(c->s, c->snap->app))) return 0;
+    return err_say(why, -EINVAL,
+                   "volume %s is in no snapshot, as another app has it too, or it has options: "
+                   "the clone would have no files there",
+                   tenant_bare(was));
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+/* MORE: replicas of DEF that N gets before this one. WAS: where the original is. */
+static int check_clone_lands(struct cloning *c, const struct spec_service *def,
+                             const struct node *n, const char *was, uint32_t more,
+                             struct err *why) {
+    char what[STAY_TEXT_MAX];
+    const char *name = def->def->name;
+    uint32_t most = def->def->placement ? def->def->placement->max_replicas_per_node : 0;
+    if (was && !str_eq(was, n->name) && stay_is_bound(def->def, what))
+        return err_say(why, -EINVAL, "%s needs %s, which is on node %s", name, what, was);
+    if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
+        return err_say(why, -ENOSPC, "node %s takes nothing new: `orlop node activate %s`", n->name,
+                       n->name);
+    if (rule_has_host_port(def)) most = 1;
+    if (most && more >= most)
+        return err_say(why, -ENOSPC, "a node takes at most %u of the replicas of %s", most, name);
+    int r = rule_allows(n, def, why);
+    return r < 0 ? r : landing_take(c->arena, &c->taken, n, def, why);
+}
+
+static int clone_files(struct cloning *c, const struct spec_service *def, const Orlop__SnapPart *p,
+                       struct err *why) {
+    Orlop__SwapFill *f = NULL;
+    if (p->place->machine != microvm_wanted(def->def))
+        return err_say(why, -EINVAL, "%s has another isolation now than its files are for",
+                       def->def->name);
+    int r = add_clone_fill(c, p, def, &f, why);
+    if (f && def->def->resources &&
+        (p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT || tenant_len(c->swap->app)))
+        f->limit_bytes = def->def->resources->root_bytes;
+    return r;
+}
+
+/* One that has no files is still told its node. */
+static int pin_container(struct cloning *c, const struct spec_service *def, uint32_t slot) {
+    Orlop__SwapFill *f = lists_new(c->arena, &orlop__swap_fill__descriptor);
+    if (!f || !(f->place = lists_new(c->arena, &orlop__snap_place__descriptor))) return -ENOMEM;
+    f->node = c->asked->node;
+    f->place->kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    f->place->slot = slot;
+    f->place->service = arena_strdup(c->arena, def->def->name);
+    LISTS_ADD(c->arena, c->swap, fills, f);
+    return 0;
+}
+
+static int clone_container(struct cloning *c, const struct spec_service *def, uint32_t slot,
+                           struct err *why) {
+    const char *was = NULL;
+    bool is_asked = *c->asked->node && !spec_is_global(def);
+    int r = 0;
+    for (size_t i = 0; !r && i < def->def->n_mounts; i++)
+        if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+            r = clone_volume(c, def, def->def->mounts[i]->source, slot, why);
+    for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
+        const Orlop__SnapPart *p = c->snap->parts[i];
+        if (p->place->slot != slot || !str_eq(p->place->service, def->def->name)) continue;
+        r = clone_files(c, def, p, why);
+        was = p->node;
+    }
+    if (!r && !was && is_asked) r = pin_container(c, def, slot);
+    const struct node *n =
+        is_asked || was ? state_node(c->s, is_asked ? c->asked->node : was) : NULL;
+    return r < 0 || !n ? r : check_clone_lands(c, def, n, was, is_asked ? slot - 1 : 0, why);
+}
+
+/* The last slot of DEF at the clone's start. */
+static uint32_t first_replicas(const struct cloning *c, const struct spec_service *def) {
+    uint32_t last = 0;
+    if (!spec_is_global(def))
+        return def->def->autoscale ? def->def->autoscale->min : def->def->replicas;
+    for (size_t i = 0; i < c->snap->n_parts; i++) {
+        const Orlop__SnapPlace *p = c->snap->parts[i]->place;
+        if (p->slot > last && str_eq(p->service, def->def->name)) last = p->slot;
+    }
+    return last;
+}
+
+static int clone_service(struct cloning *c, const struct spec_service *def, struct err *why) {
+    uint32_t replicas = first_replicas(c, def);
+    int r = 0;
+    LISTS_ADD_WORD(c->arena, c->swap, services, def->def->name);
+    for (uint32_t slot = 1; !r && slot <= replicas; slot++) r = clone_container(c, def, slot, why);
+    for (size_t i = 0; !r && !replicas && i < def->def->n_mounts; i++)
+        if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+            r = clone_volume(c, def, def->def->mounts[i]->source, 1, why);
+    return r;
+}
+
+/* --- the whole ------------------------------------------------------------------------------- */
+
+static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why) {
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    const struct node *n;
+    q.app = manifest;
+    q.tenant = manifest->tenant;
+    if (state_app(c->s, c->swap->app))
+        return err_say(why, -EEXIST, "there is an app %s already", manifest->name);
+    int r = *c->asked->node ? landing_node(c->s, c->asked->node, &n, why) : 0;
+    if (!r) r = tenants_isolate(c->s, manifest, why);
+    if (!r) r = apply_admits_app(c->s, &q, why);
+    if (!r) r = spec_copy(manifest, 1, &c->spec);
+    if (!r) r = tenants_name_volumes(c->s, c->spec);
+    if (!r) r = quota_disk_limit(c->s, c->spec);
+    return r < 0 ? r : spec_seal(c->spec);
+}
+
+static int plan_clone_of(struct cloning *c, const Orlop__App *original,
+                         Orlop__SwapBeginRequest *ret, struct err *why) {
+    char key[TENANT_FULL_MAX];
+    c->swap = ret->swap = lists_new(c->arena, &orlop__swap__descriptor);
+    ret->manifest = arena_copy(c->arena, &original->base);
+    if (!c->swap || !ret->manifest) return err_set(why, -ENOMEM, "clone");
+    c->swap->kind = ORLOP__SWAP__KIND__CLONE;
+    c->swap->snapshot = c->snap->name;
+    c->swap->app = arena_strdup(c->arena, tenant_beside(c->snap->app, c->asked->name, key));
+    int r = clone_app(c->arena, ret->manifest, c->asked->name, c->swap, why);
+    if (!r) r = admit_clone(c, ret->manifest, why);
+    if (!r) r = spec_copy(original, c->snap->revision, &c->original);
+    if (!r) r = spec_seal(c->original);
+    for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
+        r = clone_service(c, &c->spec->services[i], why);
+    spec_unref(c->spec);
+    spec_unref(c->original);
+    map_fini(&c->taken);
+    return r == -ENOMEM || c->arena->exhausted ? err_set(why, -ENOMEM, "clone") : r;
+}
+
+int clone_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
+               const Orlop__AppCloneRequest *q, Orlop__SwapBeginRequest *ret, struct err *why) {
+    struct cloning c = {.arena = a, .s = s, .snap = m, .asked = q};
+    if (m->n_services)
+        return err_say(why, -EINVAL, "snapshot %s has only a part of app %s, and a clone needs all",
+                       m->name, tenant_bare(m->app));
+    return plan_clone_of(&c, snaps_manifest(s, m->manifest), ret, why);
+}
+
+/* The parts that C will have, without their trees. */
+static void foresee_parts(struct choice *c) {
+    const char *node;
+    void *value;
+    for (size_t i = 0; map_next(&c->nodes, &i, &node, &value);) {
+        const Orlop__CaptureRequest *q = value;
+        for (size_t k = 0; k < q->n_places; k++) {
+            Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
+            if (!p) return;
+            p->place = q->places[k]->place;
+            const struct spec_service *def = spec_find(c->spec, p->place->service);
+            p->place->machine = def && microvm_wanted(def->def);
+            p->node = arena_strdup(&c->arena, node);
+            LISTS_ADD(&c->arena, p, nodes, p->node);
+            LISTS_ADD(&c->arena, &c->snap, parts, p);
+        }
+    }
+}
+
+int clone_foresee(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
+                  struct err *why) {
+    Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    const struct app *app = state_app(s, q->app);
+    struct choice choice;
+    struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
+    if (!app) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(q->app));
+    int r = choice_make(&choice, app, NULL, 0, 0, why);
+    if (!r) foresee_parts(&choice);
+    if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");
+    if (!r) r = plan_clone_of(&c, app->spec->app, &unused, why);
+    choice_fini(&choice);
+    return r;
+}

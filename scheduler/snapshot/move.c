@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "move.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "landing.h"
+#include "lists.h"
+#include "proto/join.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/stay.h"
+#include "scheduler/state/swaps.h"
+#include "scheduler/state/volname.h"
+
+enum { MOVE_NOTES_MAX = 16 };
+
+struct moving {
+    struct arena *arena;
+    const struct state *s;
+    const struct app *app;
+    const struct node *to;
+    struct map volumes; /* full names of those that move */
+    struct map taken;   /* landing.h */
+    Orlop__Swap *swap;  /* its `services` grow while they are gone through */
+};
+
+/* NULL: no memory. Else the second of the two. */
+static Orlop__SwapFill *add_pair(struct moving *m, const Orlop__SnapPlace *place,
+                                 const struct node *from) {
+    Orlop__SwapFill *f = NULL;
+    for (int i = 0; i < 2; i++) {
+        f = lists_new(m->arena, &orlop__swap_fill__descriptor);
+        if (!f || !(f->place = arena_copy(m->arena, &place->base))) return NULL;
+        f->was_here = i == 0;
+        f->node = f->was_here ? from->name : m->to->name;
+        LISTS_ADD(m->arena, m->swap, fills, f);
+    }
+    return f;
+}
+
+/* A job has no replicas, and the volumes of a first one. */
+static uint32_t slots_with_volumes(const struct service *svc) {
+    return rule_replicas(svc) ? rule_replicas(svc) : 1;
+}
+
+/* --- volumes --------------------------------------------------------------------------------- */
+
+static int move_volume(struct moving *m, const Orlop__Volume *v, const char *name,
+                       struct err *why) {
+    const struct home *home = map_get(&m->s->homes, name);
+    const struct node *from = home ? state_node(m->s, home->node) : NULL;
+    if (!from || from == m->to || stay_is_remote(v) || map_get(&m->volumes, name)) return 0;
+    const struct app *other = volname_user(m->s, name, m->app);
+    if (v->n_options)
+        return err_say(why, -EINVAL,
+                       "volume %s cannot move: its files lie where its driver_opts say",
+                       tenant_bare(name));
+    if (other)
+        return err_say(why, -EBUSY, "volume %s cannot move: app %s has it, too", tenant_bare(name),
+                       tenant_bare(other->name));
+    if (!from->up)
+        return err_say(why, -EHOSTDOWN, "node %s is down, and has volume %s", from->name,
+                       tenant_bare(name));
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+    place.volume = (char *) (uintptr_t) name;
+    Orlop__SwapFill *f = add_pair(m, &place, from);
+    if (!f) return -ENOMEM;
+    f->limit_bytes = home->size_bytes > v->size_bytes ? home->size_bytes : v->size_bytes;
+    m->swap->fills[m->swap->n_fills - 2]->limit_bytes = f->limit_bytes; /* for the way back */
+    return map_set(&m->volumes, name, m);
+}
+
+static int move_volumes(struct moving *m, const struct service *svc, const Orlop__Service *def,
+                        struct err *why) {
+    char name[TEMPLATE_VOLUME_MAX];
+    int r = 0;
+    for (size_t i = 0; !r && i < def->n_mounts; i++) {
+        const Orlop__Volume *v = def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME
+                                     ? spec_volume(state_spec_of(svc), def->mounts[i]->source)
+                                     : NULL;
+        for (uint32_t slot = 1; !r && v && slot <= slots_with_volumes(svc); slot++)
+            r = move_volume(m, v, volname_of(v, def, slot, name), why);
+    }
+    return r;
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+/* One that an update is about to replace loses its own files anyway. */
+static int move_files(struct moving *m, const struct task *t, const struct spec_service *def,
+                      struct err *why) {
+    char name[STATE_NAME_MAX];
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    uint64_t root_bytes = def->def->resources ? def->def->resources->root_bytes : 0;
+    if (!t->node->up)
+        return err_say(why, -EHOSTDOWN, "node %s is down, and has %s", t->node->name,
+                       state_task_name(t, name));
+    place.service = t->service->name;
+    place.slot = t->slot;
+    place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+    Orlop__SwapFill *f = add_pair(m, &place, t->node);
+    if (f && tenant_len(m->app->name)) f->limit_bytes = root_bytes;
+    place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    if (f && str_eq(t->def->hash, def->hash) && (f = add_pair(m, &place, t->node)) != NULL)
+        f->limit_bytes = root_bytes;
+    return f ? 0 : -ENOMEM;
+}
+
+static int move_containers(struct moving *m, const struct service *svc,
+                           const struct spec_service *def, struct err *why) {
+    uint32_t coming = 0;
+    int r = 0;
+    LISTS_ADD(m->arena, m->swap, only, svc->name);
+    for (uint32_t slot = 1; !r && slot <= rule_replicas(svc); slot++) {
+        const struct task *t = swaps_placed(svc, slot);
+        if (t && t->node == m->to) continue;
+        r = rule_belongs(m->to, svc, def, coming++, why);
+        if (!r) r = landing_take(m->arena, &m->taken, m->to, def, why);
+        if (!r && t) r = move_files(m, t, def, why);
+    }
+    return r;
+}
+
+/* --- services -------------------------------------------------------------------------------- */
+
+/* DEF runs in the namespaces of SERVICE, or on its anonymous volumes. */
+static bool leans_on(const Orlop__Service *def, const char *service) {
+    const char *joined[JOIN_MAX];
+    for (size_t n = join_services(def, joined); n > 0; n--)
+        if (str_eq(joined[n - 1], service)) return true;
+    for (size_t i = 0; i < def->n_mounts; i++)
+        if (str_eq(def->mounts[i]->of_service, service)) return true;
+    return false;
+}
+
+static bool is_tied_to(const struct moving *m, const struct service *svc,
+                       const Orlop__Service *mover) {
+    const struct spec_service *def = svc->oneoff ? NULL : rule_wanted(svc);
+    for (uint32_t slot = 1; def && slot <= slots_with_volumes(svc); slot++)
+        if (swaps_mounts(state_spec_of(svc), def->def, slot, &m->volumes)) return true;
+    return def && (leans_on(def->def, mover->name) || leans_on(mover, svc->name));
+}
+
+/* What was stopped, or has done its work, is not run again for another's sake. Anonymous volumes move with a start alone. */
+static bool has_ended(const struct service *svc) {
+    for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
+        const struct task *t = rule_container(svc->app->state, svc, slot);
+        if (rule_wants(svc, slot) && !(t && rule_over(t))) return false;
+        if (t && swaps_has_anonymous(t)) return false;
+    }
+    return true;
+}
+
+static int check_may_leave(const struct moving *m, const struct spec_service *def,
+                           struct err *why) {
+    char what[STAY_TEXT_MAX];
+    if (spec_is_global(def))
+        return err_say(why, -EINVAL, "%s is global: each node has its own", def->def->name);
+    if (stay_is_bound(def->def, what))
+        return err_say(why, -EINVAL, "%s cannot move: %s stays on its node", def->def->name, what);
+    if (join_any_container(def->def))
+        return err_say(why, -EINVAL, "%s cannot move: it runs inside a container of another app",
+                       def->def->name);
+    return rule_allows(m->to, def, why);
+}
+
+static int move_service(struct moving *m, const struct service *svc, struct err *why) {
+    char note[ERR_TEXT_MAX];
+    const struct spec_service *def = rule_wanted(svc);
+    const char *asked = m->swap->services[0];
+    bool is_asked = str_eq(svc->name, asked), starts = is_asked || !has_ended(svc);
+    void *other;
+    int r = check_may_leave(m, def, why);
+    if (!r) r = move_volumes(m, svc, def->def, why);
+    if (!r && starts) r = move_containers(m, svc, def, why);
+    if (r < 0 && r != -ENOMEM && !is_asked)
+        return err_wrap(why, r, "%s would have to go along with %s", svc->name, asked);
+    for (size_t i = 0; map_next(&m->app->services, &i, NULL, &other);)
+        if (is_tied_to(m, other, def->def))
+            LISTS_ADD_WORD(m->arena, m->swap, services, ((const struct service *) other)->name);
+    snprintf(note, sizeof note,
+             starts ? "%s goes along: it shares a volume or a namespace"
+                    : "%s does not run now, and will follow its volumes",
+             svc->name);
+    if (!is_asked && m->swap->n_notes < MOVE_NOTES_MAX)
+        LISTS_ADD_WORD(m->arena, m->swap, notes, note);
+    return r;
+}
+
+static int plan_move(struct moving *m, const struct service *svc, struct err *why) {
+    int r = 0;
+    m->swap->kind = ORLOP__SWAP__KIND__MOVE;
+    m->swap->app = m->app->name;
+    LISTS_ADD(m->arena, m->swap, services, svc->name);
+    for (size_t i = 0; !r && i < m->swap->n_services; i++)
+        r = move_service(m, map_get(&m->app->services, m->swap->services[i]), why);
+    if (!r && !m->swap->n_fills)
+        return err_say(why, -EALREADY, "%s has nothing on another node than %s", svc->name,
+                       m->to->name);
+    if (!r && m->swap->n_fills > 2 * SNAPS_PARTS_MAX)
+        return err_say(
+            why, -E2BIG,
+            "a move has at most %d parts, two for each container and one for each volume",
+            SNAPS_PARTS_MAX);
+    return r;
+}
+
+int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRequest *q,
+              Orlop__SwapBeginRequest *ret, struct err *why) {
+    struct moving m = {.arena = a, .s = s, .app = state_app(s, q->app)};
+    const struct service *svc = state_service(s, q->app, q->service);
+    if (!m.app) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(q->app));
+    if (!svc || svc->oneoff || !rule_wanted(svc))
+        return err_say(why, -ENOENT, "app %s has no service %.100s", tenant_bare(q->app),
+                       q->service);
+    int r = swaps_check_none(s, q->app, why);
+    if (!r) r = landing_node(s, q->node, &m.to, why);
+    if (r < 0) return r;
+    m.swap = ret->swap = lists_new(a, &orlop__swap__descriptor);
+    r = m.swap ? plan_move(&m, svc, why) : -ENOMEM;
+    map_fini(&m.volumes);
+    map_fini(&m.taken);
+    return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "move") : r;
+}
+
+const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
+    char what[STAY_TEXT_MAX];
+    if (t->service->oneoff || stay_is_bound(t->def->def, what)) return "";
+    snprintf(buf, MOVE_HINT_MAX, "; `orlop move -p %.64s %.64s NODE` takes it along",
+             tenant_bare(t->service->app->name), t->service->name);
+    return buf;
+}

@@ -1,0 +1,114 @@
+#!/bin/bash
+# Clone and move on two machines: a clone beside its original; a move under writes, of which none that was acknowledged is lost;
+# then moves with a process killed, or a machine's power cut, at a random moment. What is refused: scenarios/snapshot_move.txt.
+# ORLOP_MOVE_KILLS: how many of these; 3 unless said.
+. "$(dirname "$0")/../lib/cluster.sh"
+. "$test_root/tests/lib/tally.sh"
+# A machine has a disk, which only it has mounted: so that goes with its power.
+eval "plug_in() $(declare -f machine_on | tail -n +2)"
+machine_on() {
+    plug_in "$1"
+    mkdir -p "$test_dir/$1/state"
+    [ -e "$test_dir/disk$1" ] || { truncate -s 700M "$test_dir/disk$1" && mkfs.xfs -q "$test_dir/disk$1"; } || fail "mkfs.xfs"
+    on "$1" mount -o loop "$test_dir/disk$1" "$test_dir/$1/state" || { echo "SKIP: no loop devices, or no xfs in this kernel" && exit 77; }
+}
+machine_stop() { { ! [ -d "$test_dir/$1/run" ] || on "$1" orlop dev --stop >/dev/null; } && on "$1" umount -q "$test_dir/$1/state"; }
+cluster_new 2 1
+orlop() { on 1 env orlop "$@"; }
+disk() { on "$1" env -C "$test_dir/$1/state" "${@:2}"; }
+mkdir "$test_dir/app" && cd "$test_dir/app" || exit 1
+import busybox
+cat >compose.yaml <<YAML
+name: shop
+services:
+$(tally_service)
+  reader:
+    image: busybox
+    command: [httpd, -f, -h, /data]
+    stop_signal: SIGKILL
+    container_name: files
+    volumes: ["data:/data:ro"]
+    networks: {default: , fixed: {ipv4_address: 10.77.0.9}}
+  once: {image: busybox, command: [sh, -c, "echo ran >>/data/once"], volumes: ["data:/data"], restart: "no"}
+volumes: {data: {name: stock}}
+networks: {fixed: {ipam: {config: [{subnet: 10.77.0.0/24}]}}}
+$(tally_config)
+YAML
+expect_code 0 orlop node cordon m2
+expect_code 0 orlop up
+expect_code 0 orlop node activate m2
+nodes_of() { orlop -p "$1" ps --format '{{.Node}}' | sort -u | xargs; }
+orlop exec -T tally sh -c 'echo original | tee /own /data/whose >/anonymous/whose; head -c 3000000 /dev/urandom >/data/bulk' || fail "exec"
+sum=$(orlop exec -T tally sha256sum /data/bulk)
+
+echo "a clone on the other machine"
+copy() { orlop -p copy "$@"; }
+expect_code 0 orlop clone shop copy --node m2
+expect_match "it says what differs" 'tally is published on other ports' "$out"
+expect "where they run" "m1, m2" "$(nodes_of shop), $(nodes_of copy)"
+expect "its snapshot is gone" "" "$(orlop snapshot ls -q)"
+expect "its files" "original original original $sum" "$(copy exec -T tally cat /own /data/whose /anonymous/whose | xargs) $(copy exec -T tally sha256sum /data/bulk)"
+copy exec -T tally sh -c 'echo clone | tee /own /data/whose >/anonymous/whose' || fail "exec"
+expect "the original's files" "original original original" "$(orlop exec -T tally cat /own /data/whose /anonymous/whose | xargs)"
+asked() { orlop -p "$1" exec -T tally sh -c 'for name in reader files; do wget -qO- $name/whose; done' | xargs; }
+expect "names lead to each one's own" "original original, clone clone" "$(asked shop), $(asked copy)"
+addresses() { orlop -p "$1" exec -T reader ip address | awk '/ether|inet .*eth/ {print $2}'; }
+expect "addresses that both have" "" "$({ addresses shop && addresses copy; } | sort | uniq -d)"
+port=$(copy port tally 80) && exec {line}<>"/dev/tcp/$(address 2)/${port##*:}" && echo 7 >&"$line" && read -r _ <&"$line" || fail "port $port"
+exec {line}>&-
+expect "its port leads to it" 7 "$(copy exec -T tally cat /data/n)"
+expect_code 0 copy down -v -t 0
+expect_code 0 orlop clone shop copy --node m2
+expect "once more under that name" original "$(copy exec -T tally cat /data/whose)"
+expect_code 0 copy down -v -t 0
+expect_code 0 orlop volume create again_data
+expect_code 1 orlop clone shop again
+expect_match "a volume that was made by hand" 'volume again_data already' "$out"
+
+echo "a move under writes"
+tally_start
+expect_code 0 orlop move tally m2
+expect_match "who shares its volume" 'reader goes along' "$out"
+expect "where they run" m2 "$(nodes_of shop)"
+tally_goes_on || fail "it does not serve on m2"
+tally_check "a move"
+expect "its files" "original $sum" "$(orlop exec -T tally cat /own) $(orlop exec -T tally sha256sum /data/bulk)"
+expect "what had done its work" ran "$(orlop exec -T tally cat /data/once)"
+
+echo "kills and power cuts"
+# The file system is stopped as it is on the disk, before anybody hears of it.
+lose_power() {
+    is_detached() { [ -z "$(losetup -j "$test_dir/disk$1")" ]; }
+    on "$1" xfs_io -x -c shutdown "$test_dir/$1/state" || fail "xfs_io"
+    machine_kill "$1" 2>/dev/null
+    wait_until 30 is_detached "$1" || fail "the disk of m$1 does not come free"
+    machine_boot "$1"
+}
+runs() { orlop why tally >"$test_dir/why" && ! grep -q move "$test_dir/why" && orlop exec -T tally true && orlop exec -T reader true; }
+other() { [ "$(nodes_of shop)" = m1 ] && echo m2 || echo m1; }
+from=${EPOCHREALTIME/./}
+expect_code 0 orlop move tally m1
+move_ms=$(((${EPOCHREALTIME/./} - from) / 1000 + 1)) missed=0
+victims=("1 scheduler" "2 power" "2 agent" "1 power" "1 agent" "2 keeper" "1 keeper")
+for ((i = 0; i < ${ORLOP_MOVE_KILLS:-3}; i++)); do
+    to=$(other) ms=$((RANDOM % move_ms))
+    read -r m victim <<<"${victims[i % ${#victims[@]}]}"
+    as 1 env orlop move tally "$to" >"$test_dir/said" 2>&1 & # not on the machine: it would keep its disk
+    client=$!
+    read -rt "$((ms / 1000)).$(printf %03d $((ms % 1000)))" <> <(:)
+    if [ "$victim" = power ]; then lose_power "$m"; else kill -9 "$(as "$m" holder "$victim")"; fi
+    wait "$client"
+    code=$? round="round $i, to $to, $victim of m$m after $ms ms, exit code $?: $(cat "$test_dir/said")"
+    wait_until 60 cluster_is 2 1 && wait_until 60 runs && tally_goes_on && wait_until 60 runs || fail "$round: it does not run: $(cat "$test_dir/why")"
+    tally_check "$round"
+    [ $code != 0 ] || expect "$round: where they run" "$to" "$(nodes_of shop)"
+    missed=$((missed + (code != 0)))
+done
+tally_stop
+echo "$(tally_count) writes acknowledged; $missed of $i moves have failed, and left all as it was or did it later"
+expect "its files" "$sum" "$(orlop exec -T tally sha256sum /data/bulk)"
+left() { for m in 1 2; do disk $m find swaps snapshots -type f -size +0 -path 'swaps/*' -o -type f -path '*/trees/*'; done; }
+is_swept() { [ -z "$(left)" ]; }
+wait_until 60 is_swept || fail "left on the nodes: $(left)"
+gone=$(other)
+expect "the old copy" "" "$(disk "${gone#m}" ls volumes | grep stock)"
