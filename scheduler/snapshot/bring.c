@@ -160,7 +160,7 @@ static void end_turn(struct bringing *b, bool by_receiver, const struct err *err
     if (!b->relayed && code == (by_receiver ? -EHOSTUNREACH : -EOPNOTSUPP)) {
         if (begin_relay(b, err->text) == 0) return;
     } else if (code) {
-        err_say(&b->failure, code, "from node %s: %s", b->source, err->text);
+        err_say(&b->failure, code, "from node %s to %s: %s", b->source, b->o.node, err->text);
     } else {
         for (size_t i = 0; i < b->o.n_trees; i++)
             if (is_of_turn(b, &b->trees[i])) b->trees[i].tree = "";
