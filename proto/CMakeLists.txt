@@ -5,6 +5,8 @@ target_link_libraries(orlop_pb_guest PUBLIC orlop_pb_keeper)
 orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto images.proto metrics.proto rpc.proto store.proto
   snapshot.proto snapshot_api.proto snapshot_pack.proto)
 target_link_libraries(orlop_pb PUBLIC PkgConfig::libprotobuf_c)
+orlop_protobuf(orlop_pb_http http.proto)
+target_link_libraries(orlop_pb_http PUBLIC orlop_pb)
 orlop_protobuf(orlop_pb_sim sim.proto)
 target_link_libraries(orlop_pb_sim PUBLIC orlop_pb)
 

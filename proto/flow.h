@@ -9,7 +9,7 @@ enum flow {
     FLOW_TALK,     /* ExecInput upwards, ExecOutput downwards */
     FLOW_UPLOAD,   /* bytes upwards, then one answer */
     FLOW_DOWNLOAD, /* bytes downwards */
-    FLOW_PIPE,     /* bytes in both directions */
+    FLOW_PIPE,     /* PortForwardData in both directions */
     FLOW_INNER,    /* the cluster's own parts ask it, no client does */
 };
 

@@ -32,6 +32,7 @@
  *          services have schedules, or scale by themselves
  *          a stop may name its signal
  *          there are webhooks
+ *          tokens for the HTTP API
  *          a move that is called off ends the successor that has no node yet
  *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
@@ -65,6 +66,7 @@ enum {
     RULES_RENAME = 7,
     RULES_STOP_SIGNAL = 7,
     RULES_WEBHOOKS = 7,
+    RULES_BEARERS = 7,
     RULES_TOKENS_END = 7,
     RULES_ASKERS = 7, /* no rule: all schedulers know FOR_MEMBER */
     RULES_VOLUMES_ON_NODES = 7,

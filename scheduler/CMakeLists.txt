@@ -35,12 +35,13 @@ add_library(orlop_scheduler STATIC
   api/snapshot_files.c snapshot/bring.c snapshot/copying.c snapshot/file.c snapshot/import.c
   api/snapshots.c snapshot/create.c snapshot/snapshots.c snapshot/swapper.c snapshot/sweeps.c snapshot/taking.c snapshot/timetable.c
   snapshot/mover.c
+  api/bearer.c api/board.c api/http_port.c api/listen.c api/overview.c
   api/methods.c api/route.c api/tokens.c api/write.c
   api/exposition.c api/gather.c api/history.c api/metric_names.c api/metrics.c
   api/webhooks.c webhook/courier.c webhook/couriers.c webhook/letter.c webhook/sender.c
   cluster/cluster.c cluster/copies.c cluster/fetch.c cluster/find.c cluster/forward.c cluster/holders.c cluster/list.c cluster/words.c cluster/members.c cluster/needs.c cluster/peers.c cluster/spread.c
   cluster/backup.c cluster/book.c cluster/load.c cluster/sign.c cluster/recover.c
   cluster/bystander.c cluster/ca.c cluster/join.c cluster/pace.c cluster/rekey.c cluster/renew.c)
-target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core orlop_pb_sim
+target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core orlop_pb_http orlop_pb_sim
   PRIVATE orlop_store orlop_bus PkgConfig::libuv)
 set_property(SOURCE api/methods.c api/metrics.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

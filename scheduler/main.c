@@ -18,6 +18,7 @@
 #include "runtime/base/log.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/docker_port.h"
+#include "scheduler/api/http_port.h"
 #include "scheduler/certificates.h"
 #include "scheduler/cluster/bystander.h"
 #include "scheduler/cluster/cluster.h"
@@ -119,6 +120,7 @@ static void handed_over(void *ctx) {
     uv_close((uv_handle_t *) &p->term, NULL);
     uv_close((uv_handle_t *) &p->interrupt, NULL);
     docker_port_close(steal_ptr(&p->docker));
+    http_port_close(steal_ptr(&p->sched.http));
     cluster_close(p->sched.cluster);
     periodic_close(&p->periodic);
     couriers_close(&p->couriers);
@@ -171,6 +173,7 @@ static int run(struct program *p, const struct paths *paths, struct err *err) {
     if (!r) r = listen_api(p, err);
     if (r < 0) return r; /* the process ends: nothing is undone by hand */
     p->docker = docker_port_open(&p->sched, getenv("ORLOP_DOCKER_TLS"));
+    p->sched.http = http_port_new(&p->sched);
     log_info("scheduler.start", "run=\"%s\" state=\"%s\" idx=%lu", paths->run, paths->state,
              (unsigned long) p->sched.state.applied_idx);
     uv_run(&p->loop, UV_RUN_DEFAULT);

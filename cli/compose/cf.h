@@ -29,11 +29,12 @@
 enum {
     CF_ARENA_BYTES = 256 << 20,
     CF_FILE_BYTES = 16 << 20,
-    CF_NODES = 1000000, /* of one document, aliases expanded */
-    CF_DEPTH = 256,     /* of collections within one another */
-    CF_FILES = 1000,    /* read in one load */
-    CF_PORTS = 65536,   /* of a service, before the next entry is read */
-    CF_ISSUES = 200,    /* kept; the rest is counted */
+    CF_NODES = 1000000,             /* of one document, aliases expanded */
+    CF_DEPTH = 256,                 /* of collections within one another */
+    CF_SENT_ARENA_BYTES = 32 << 20, /* of files that were sent: others share the process */
+    CF_FILES = 1000,                /* read in one load */
+    CF_PORTS = 65536,               /* of a service, before the next entry is read */
+    CF_ISSUES = 200,                /* kept; the rest is counted */
     CF_PATH = 2048,
     CF_STEPS = 300, /* of a path */
 };
@@ -117,6 +118,8 @@ struct compose_project {
 
     const struct compose_options *options; /* only while loading */
     bool permissive;
+    const struct compose_sent *sent; /* options.sent; they lie in CF_SENT_FOLDER */
+    size_t n_sent;
     struct cf_file **files;
     uint32_t n_files, cap_files;
 
@@ -232,6 +235,14 @@ const char *cf_path(struct compose_project *c); /* as text; one that is too long
 
 /* yaml.c: the documents of a file, one tree each, into SEQ. False after an issue. */
 bool cf_yaml_read(struct compose_project *c, uint32_t file, struct cf_node *seq);
+
+#define CF_SENT_FOLDER "/(sent)"
+/* file.c: as access(2) and fd_read_file, of the machine's files or of those that were sent. */
+must_use int cf_file_exists(struct compose_project *c, const char *path);
+must_use int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
+                           size_t *ret_len);
+/* An issue at AT if PATH, which a node is to mount, is among what was sent. */
+void cf_refuse_sent_path(struct compose_project *c, const struct cf_node *at, const char *path);
 
 /* file.c: read PATH into a new file record, shown as SHOWN; its number, or -1 after an issue at AT
  * (NULL = none). */

@@ -19,6 +19,12 @@
 
 #define COMPOSE_MORE "command line" /* the file of issues about options.more */
 
+/* A file that has come by the network. */
+struct compose_sent {
+    const char *path; /* relative */
+    const char *text;
+};
+
 struct compose_options {
     struct strv files; /* -f; empty: compose.yaml, compose.yml, docker-compose.y(a)ml here or above,
                           with their override */
@@ -32,6 +38,9 @@ struct compose_options {
     char *const *environ;          /* "K=V", NULL at the end */
     const char *more; /* YAML that goes over all files: what the command line says; NULL: nothing */
     bool no_files;    /* and it is all there is: no folder, no .env */
+    /* These are all the files that there are; kept until the project is freed. NULL: the machine's are read. */
+    const struct compose_sent *sent;
+    size_t n_sent;
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only read the files and note which variables they ask for */

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "cf.h"
 #include "runtime/base/fd.h"
@@ -29,6 +30,37 @@ static uint32_t record(struct compose_project *c, const char *path, const char *
     return c->n_files++;
 }
 
+static const struct compose_sent *find_sent(struct compose_project *c, const char *path) {
+    static const char folder[] = CF_SENT_FOLDER "/";
+    for (size_t i = 0; str_starts(path, folder) && i < c->n_sent; i++)
+        if (str_eq(c->sent[i].path, path + strlen(folder))) return &c->sent[i];
+    return NULL;
+}
+
+int cf_file_exists(struct compose_project *c, const char *path) {
+    if (c->sent) return find_sent(c, path) ? 0 : -ENOENT;
+    return access(path, F_OK) < 0 ? -errno : 0;
+}
+
+int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
+                  size_t *ret_len) {
+    if (!c->sent) return fd_read_file(AT_FDCWD, path, max, ret, ret_len);
+    const struct compose_sent *f = find_sent(c, path);
+    if (!f) return -ENOENT;
+    size_t len = strlen(f->text);
+    if (len > max) return -EFBIG;
+    if (!(*ret = mem_strdup(f->text))) return -ENOMEM;
+    *ret_len = len;
+    return 0;
+}
+
+void cf_refuse_sent_path(struct compose_project *c, const struct cf_node *at, const char *path) {
+    if (c->sent && path && str_starts(path, CF_SENT_FOLDER))
+        cf_issue(c, at, "volume-spec",
+                 "files that were sent are on no node, and cannot be mounted: use `configs`, a "
+                 "volume, or an absolute path");
+}
+
 int64_t cf_file_read(struct compose_project *c, const char *path, const char *shown,
                      const char *base, const struct cf_node *at) {
     if (c->n_files == CF_FILES) {
@@ -36,7 +68,7 @@ int64_t cf_file_read(struct compose_project *c, const char *path, const char *sh
         return -1;
     }
     struct stat st = {0};
-    if (stat(path, &st) == 0 && (S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode)) &&
+    if (!c->sent && stat(path, &st) == 0 && (S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode)) &&
         !str_eq(path, "/dev/stdin") && !str_eq(path, "/dev/null")) {
         cf_issue(c, at, "io", "cannot read %s: it is a device", shown);
         return -1;
@@ -44,8 +76,10 @@ int64_t cf_file_read(struct compose_project *c, const char *path, const char *sh
     bool huge = S_ISREG(st.st_mode) && st.st_size > CF_FILE_BYTES; /* do not even begin */
     uint32_t number = record(c, shown, base);
     int r = huge ? -EFBIG
-                 : fd_read_file(AT_FDCWD, path, CF_FILE_BYTES, &c->files[number]->text,
-                                &c->files[number]->len);
+                 : cf_file_bytes(c, path, CF_FILE_BYTES, &c->files[number]->text,
+                                 &c->files[number]->len);
+    if (r == 0 && c->sent)
+        c->arena.used += c->files[number]->len; /* one may be read a thousand times */
     if (r == 0) {
         if (text_from_utf16(&c->files[number]->text, &c->files[number]->len) == -ENOMEM)
             cf_no_memory(c);

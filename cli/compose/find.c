@@ -35,7 +35,9 @@ struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_nod
     for (uint32_t i = 0; i < paths->n; i++) {
         const char *full = cf_full_path(c, paths->items[i]->s);
         struct stat st; /* .env may be the folder of a Python environment */
-        if (optional && (stat(full, &st) < 0 || S_ISDIR(st.st_mode))) continue;
+        if (optional &&
+            (c->sent ? cf_file_exists(c, full) < 0 : stat(full, &st) < 0 || S_ISDIR(st.st_mode)))
+            continue;
         int64_t file = cf_file_read(c, full, paths->items[i]->s, ".", at);
         if (file >= 0)
             (void) cf_dotenv(c, (uint32_t) file, env, false, vars); /* issues are counted */
@@ -110,7 +112,7 @@ static const char *const overrides[] = {"compose.override.yml", "compose.overrid
 static bool try_file(struct compose_project *c, const char *dir, const char *name,
                      struct cf_node *paths) {
     const char *full = cf_path_join(c, dir, name);
-    if (access(full, F_OK) != 0) return false;
+    if (cf_file_exists(c, full) < 0) return false;
     cf_push(c, paths, cf_new_str(c, full, NULL));
     return true;
 }
@@ -118,6 +120,7 @@ static bool try_file(struct compose_project *c, const char *dir, const char *nam
 static bool is_another(struct compose_project *c, const char *dir, const char *name,
                        const char *than) {
     struct stat a, b;
+    if (c->sent) return cf_file_exists(c, cf_path_join(c, dir, name)) == 0;
     return stat(cf_path_join(c, dir, name), &a) == 0 && stat(cf_path_join(c, dir, than), &b) == 0 &&
            (a.st_ino != b.st_ino || a.st_dev != b.st_dev);
 }
@@ -145,7 +148,10 @@ static bool search(struct compose_project *c, const char *dir, struct cf_node *p
         if (try_directory(c, d, paths)) return true;
         if (str_eq(d, "/")) break;
     }
-    cf_issue(c, NULL, "io", "no compose.yaml in %s or above it; name one with -f", dir);
+    if (c->sent)
+        cf_issue(c, NULL, "io", "no compose.yaml is among the files");
+    else
+        cf_issue(c, NULL, "io", "no compose.yaml in %s or above it; name one with -f", dir);
     return false;
 }
 
@@ -170,7 +176,8 @@ static void add_from_environment(struct compose_project *c, const char *list,
  * whichever way it is reached. */
 static const char *real_directory(struct compose_project *c, const char *dir) {
     char full[PATH_MAX];
-    return realpath(dir, full) ? cf_strdup(c, full) : dir; /* who opens a file in it says why */
+    return !c->sent && realpath(dir, full) ? cf_strdup(c, full)
+                                           : dir; /* who opens a file in it says why */
 }
 
 /* The files below the directory are named from there: messages show paths as short as they can be. */
@@ -191,14 +198,14 @@ static void choose_directory(struct compose_project *c, struct cf_node *paths) {
 
 bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths) {
     struct cf_node *paths = cf_new(c, CF_SEQ, NULL);
-    char cwd[4096];
+    char cwd[4096] = CF_SENT_FOLDER;
     if (c->options->no_files) {
         c->cwd = c->directory = c->given_directory = "/";
         take_environ(c);
         c->paths = *ret_paths = paths;
         return true;
     }
-    if (!getcwd(cwd, sizeof cwd)) {
+    if (!c->sent && !getcwd(cwd, sizeof cwd)) {
         cf_issue(c, NULL, "io", "the working directory: %s", err_text(-errno));
         return false;
     }
@@ -304,6 +311,11 @@ bool cf_find_name(struct compose_project *c, const struct cf_node *files) {
     const char *name = cf_env_get(&c->env, "COMPOSE_PROJECT_NAME");
     if (!str_empty(name)) return take_name(c, name);
     name = name_in_files(c, files);
+    if (str_empty(name) && c->sent) {
+        cf_issue(c, NULL, "name",
+                 "the app has no name: give one beside the files, or by `name:` in them");
+        return false;
+    }
     if (str_empty(name)) name = name_of_directory(c);
     if (strlen(name) > 63) name = cf_strndup(c, name, 63);
     return take_name(c, name);

@@ -127,6 +127,11 @@ static void add_contexts(struct compose_project *c, struct cf_node *services) {
 
 static void load(struct compose_project *c, void *arg) {
     (void) arg;
+    if (c->sent) {
+        c->arena.budget = CF_SENT_ARENA_BYTES;
+        c->no_memory =
+            cf_printf(c, "the project needs more than %d MiB", CF_SENT_ARENA_BYTES >> 20);
+    }
     if (c->options->variables) c->variables = cf_new(c, CF_MAP, NULL);
     struct cf_node *raw = load_raw(c);
     if (c->variables) cf_list_variables(c);
@@ -180,6 +185,8 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     ensure(c); /* the caller is a command, and nothing was to be had at all */
     *ret = c;
     c->options = o;
+    c->sent = o->sent;
+    c->n_sent = o->n_sent;
     c->permissive = o->permissive;
     c->uninterpolated = o->no_interpolate;
     int r = cf_guard(c, load, NULL);

@@ -160,6 +160,7 @@ static void volume_options(struct cf_manifest *m, Orlop__Volume *v, const struct
         of[k] = value ? value : "";
     }
     struct err err = {0};
+    cf_refuse_sent_path(m->c, options, of[1]);
     if (known->n && value_volume_options(of[0], of[1], of[2], &err) < 0)
         cf_refuse(m->c, options, "%s", err.text);
     else

@@ -2,7 +2,6 @@
 /* Secrets and configs: their bytes are read here, and nowhere else kept or shown. External ones are
  * the scheduler's. */
 #include <errno.h>
-#include <fcntl.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +9,6 @@
 #include "load.h"
 #include "manifest.h"
 #include "proto/template.h"
-#include "runtime/base/fd.h"
 
 enum { CONTENT_MAX = 500 << 10 };
 
@@ -38,8 +36,7 @@ static void read_file(struct cf_manifest *m, Orlop__Content *o, const struct cf_
         return;
     }
     const char *full = cf_path_expand(c, n->s);
-    int r =
-        full ? fd_read_file(AT_FDCWD, full, CONTENT_MAX, &c->pending, &c->pending_len) : -ENOENT;
+    int r = full ? cf_file_bytes(c, full, CONTENT_MAX, &c->pending, &c->pending_len) : -ENOENT;
     if (r == -EFBIG) {
         cf_issue(c, n, "size", "%.300s is larger than %d KiB", n->s, CONTENT_MAX >> 10);
     } else if (r < 0) {

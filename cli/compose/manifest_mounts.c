@@ -33,6 +33,7 @@ static void bind(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_nod
         cf_issue(m->c, v, "volume-spec",
                  "\"%.200s\" cannot be the source of a bind mount: a path is wanted",
                  source ? source : "");
+    cf_refuse_sent_path(m->c, v, full);
     mount->kind = ORLOP__MOUNT__KIND__BIND;
     mount->source = cf_m_text(m, full);
     mount->create_host_path = !create || cf_get_bool(options, "create_host_path");

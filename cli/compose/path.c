@@ -69,5 +69,9 @@ const char *cf_path_expand(struct compose_project *c, const char *path) {
         if (!mine || str_empty(home) || *home != '/') return NULL;
         return cf_path_clean(c, cf_printf(c, "%s/%s", home, path + 1));
     }
-    return !*path || cf_path_is_fixed(path) ? NULL : cf_path_join(c, c->directory, path);
+    if (!*path || cf_path_is_fixed(path)) return NULL;
+    const char *full = cf_path_join(c, c->directory, path);
+    bool above =
+        c->sent && !str_starts(full, CF_SENT_FOLDER); /* that is no path of a node either */
+    return above ? cf_printf(c, CF_SENT_FOLDER "/(above)%s", full) : full;
 }

@@ -2,7 +2,6 @@
 /* env_file and label_file are read; what the service itself says wins. Paths become absolute. */
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "load.h"
 
@@ -16,8 +15,9 @@ static void read_one(struct compose_project *c, const struct cf_node *entry, con
                      bool required, const char *kind, const struct cf_env *env,
                      struct cf_node *vars) {
     const char *full = cf_full_path(c, path);
-    if (access(full, F_OK) != 0) {
-        if (required) cf_issue(c, entry, kind, "%.300s not found: %s", path, err_text(-errno));
+    int r = cf_file_exists(c, full);
+    if (r < 0) {
+        if (required) cf_issue(c, entry, kind, "%.300s not found: %s", path, err_text(r));
         return;
     }
     const char *format = cf_get_str(entry, "format");

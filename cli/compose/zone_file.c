@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "zone_file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/uio.h>
 
 #include "runtime/base/fd.h"
+#include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -98,22 +101,52 @@ static bool is_name(const char *s) {
     return *s >= 'A' && *s <= 'Z' && !s[strspn(s, letters)] && strlen(s) <= ZONE_NAME_MAX;
 }
 
+static const char *zones_folder(void) {
+    return str_empty(getenv("TZDIR")) ? "/usr/share/zoneinfo" : getenv("TZDIR");
+}
+
+static struct map kept_zones; /* name -> struct iovec */
+
+/* PREFIX: "" or "America/". */
+static void keep_folder(int parent, const char *folder, const char *prefix) {
+    auto_fd int dir = openat(parent, folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *entries = dir < 0 ? NULL : fd_entries(dir);
+    for (struct dirent *e; entries && (e = readdir(entries));) {
+        auto_free char *name = mem_printf("%s%s/", prefix, e->d_name);
+        auto_free struct iovec *file = mem_zalloc(sizeof *file);
+        auto_free char *data = NULL;
+        if (!name || !file || !is_name(name)) continue;
+        int r = fd_read_file(dir, e->d_name, FILE_MAX, &data, &file->iov_len);
+        if (r == -EISDIR) keep_folder(dir, e->d_name, name);
+        name[strlen(name) - 1] = 0;
+        if (r == 0 && map_set(&kept_zones, name, file) == 0)
+            steal_ptr(&file)->iov_base = steal_ptr(&data);
+    }
+    if (entries) (void) closedir(entries); /* it was only read */
+}
+
+void zone_file_keep_all(void) {
+    keep_folder(AT_FDCWD, zones_folder(), "");
+}
+
 int zone_file_load(const char *name, struct arena *a, Orlop__Zone **ret, struct err *err) {
-    const char *dir = str_empty(getenv("TZDIR")) ? "/usr/share/zoneinfo" : getenv("TZDIR");
+    const char *dir = zones_folder();
+    const struct iovec *kept = map_get(&kept_zones, name);
     auto_free char *path = mem_printf("%s/%s", dir, name);
     auto_free char *data = NULL;
-    size_t len;
+    size_t len = kept ? kept->iov_len : 0;
     Orlop__Zone *z = arena_alloc(a, sizeof *z);
     if (!path || !z) return -ENOMEM;
-    if (!is_name(name) || fd_read_file(AT_FDCWD, path, FILE_MAX, &data, &len) < 0)
+    if (!kept && (!is_name(name) || fd_read_file(AT_FDCWD, path, FILE_MAX, &data, &len) < 0))
         return err_say(
             err, -EINVAL,
             "there is no time zone \"%.64s\" in %.80s (of the package tzdata): names are "
             "as Europe/Berlin",
             name, dir);
     orlop__zone__init(z);
-    int r = (z->name = arena_strdup(a, name)) ? zone_file_parse((uint8_t *) data, len, a, z, err)
-                                              : -ENOMEM;
+    int r = (z->name = arena_strdup(a, name))
+                ? zone_file_parse(kept ? kept->iov_base : data, len, a, z, err)
+                : -ENOMEM;
     if (!r) *ret = z;
     return r;
 }

@@ -18,5 +18,7 @@ must_use int zone_file_parse(const uint8_t *data, size_t len, struct arena *a, O
                              struct err *err);
 /* NAME: "Europe/Berlin", below $TZDIR or /usr/share/zoneinfo. */
 must_use int zone_file_load(const char *name, struct arena *a, Orlop__Zone **ret, struct err *err);
+/* For a process that is about to lose its files: zone_file_load finds what is read now. To the process's end. */
+void zone_file_keep_all(void);
 
 #endif

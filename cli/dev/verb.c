@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "cli/link/anchor.h"
+#include "cli/link/dashboard.h"
 #include "cli/signals.h"
 #include "cluster.h"
 #include "lan.h"
@@ -36,6 +37,7 @@ static int start(struct cli *cli, const struct dev_cluster *d, bool detach) {
            nodes, nodes == 1 ? "node is running" : "nodes are running", nodes,
            detach ? "'orlop dev --stop'" : "^C");
     fflush(stdout);
+    dashboard_greet(cli);
     if (detach) return EXIT_OK;
     struct pollfd f = {.fd = signals, .events = POLLIN};
     while (poll(&f, 1, -1) < 0 && errno == EINTR) {

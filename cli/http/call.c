@@ -8,6 +8,7 @@
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/dump.h"
+#include "http.pb-c.h"
 #include "proto/unsure.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
@@ -35,6 +36,32 @@ struct ask {
 };
 
 /* --- questions --------------------------------------------------------------------------------- */
+
+static ProtobufCBinaryData packed(const ProtobufCMessage *m) {
+    ProtobufCBinaryData b;
+    b.data = need(pb_pack(m, &b.len));
+    return b;
+}
+
+/* REQUEST as it is sent, with the *METHOD for that; to be freed. */
+static ProtobufCBinaryData wrapped(struct call *c, uint32_t *method,
+                                   const ProtobufCMessage *request) {
+    Orlop__ForTenant t = ORLOP__FOR_TENANT__INIT;
+    Orlop__ForBearer b = ORLOP__FOR_BEARER__INIT;
+    if (!c->bearer.is || request->descriptor == &orlop__own_token_request__descriptor)
+        return packed(request);
+    t.tenant = c->bearer.tenant;
+    t.method = *method;
+    t.body = packed(request);
+    b.secret = (ProtobufCBinaryData){sizeof c->bearer.secret, c->bearer.secret};
+    b.method = *t.tenant ? ORLOP__METHOD__FOR_TENANT : t.method;
+    b.body = *t.tenant ? packed(&t.base) : t.body;
+    ProtobufCBinaryData whole = packed(&b.base);
+    if (*t.tenant) mem_free(b.body.data);
+    mem_free(t.body.data);
+    *method = ORLOP__METHOD__FOR_BEARER;
+    return whole;
+}
 
 static void on_timer_closed(uv_handle_t *h) {
     struct ask *a = h->data;
@@ -129,8 +156,10 @@ static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *
     struct ask *a = need(mem_zalloc(sizeof *a));
     a->call = c;
     a->orlop = c->orlop;
+    ProtobufCBinaryData sent = wrapped(c, &method, request);
     a->method = method;
-    a->request = need(pb_pack(request, &a->request_len));
+    a->request = sent.data;
+    a->request_len = sent.len;
     a->desc = desc;
     a->ret = ret;
     a->deadline_ms = clock_mono_ms() + PATIENCE_MS;
@@ -259,7 +288,9 @@ void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
     f->message = message;
     f->over = over;
     c->feed = f;
-    int r = bus_request_pb(c->orlop->conn, method, request, &ops, f, &f->stream);
+    ProtobufCBinaryData sent = wrapped(c, &method, request);
+    int r = bus_request(c->orlop->conn, method, sent.data, sent.len, &ops, f, &f->stream);
+    mem_free(sent.data);
     if (r == 0) return;
     struct err err = {0};
     (void) err_set(&err, r, "ask Orlop");
@@ -276,7 +307,7 @@ void call_feed_stop(struct call *c) {
     bus_cancel(f->stream);
 }
 
-static void on_drained(void *ctx) {
+void call_drained(void *ctx) {
     struct call *c = ctx;
     if (!c->feed || !c->feed->held) return;
     bus_consumed(c->feed->stream, c->feed->held);
@@ -286,9 +317,9 @@ static void on_drained(void *ctx) {
 void call_upgrade(struct call *c, const char *type,
                   bool (*input)(void *c, const char *data, size_t n)) {
     if (http_wants_upgrade(c->http))
-        http_upgrade(c->http, type, input, on_drained);
+        http_upgrade(c->http, type, input, call_drained);
     else
-        http_stream(c->http, 200, type, on_drained);
+        http_stream(c->http, 200, type, call_drained);
 }
 
 /* Orlop refuses a write that is older than its client's last one, as one would be that is asked again after a change of the
@@ -308,7 +339,7 @@ void call_request_id(struct call *c, Orlop__RequestId *id) {
 }
 
 void call_stream(struct call *c, const char *type) {
-    http_stream(c->http, 200, type, on_drained);
+    http_stream(c->http, 200, type, call_drained);
 }
 
 /* --- bodies ------------------------------------------------------------------------------------ */
@@ -464,6 +495,8 @@ static unsigned status_of(int code) {
 void call_fail(struct call *c, const struct err *err) {
     if (http_is_answered(c->http))
         http_break(c->http);
+    else if (c->orlop->refuse)
+        c->orlop->refuse(c, err);
     else if (err->code == -ENOENT && c->kind && str_eq(c->kind, "volume"))
         call_refuse(c, 404, "get %s: no such volume", c->name);
     else if (err->code == -ENOENT && c->kind)

@@ -16,6 +16,8 @@
 #include "cli/docker/shape.h"
 #include "proto/arena.h"
 #include "proto/bus/bus.h"
+#include "proto/identity/token.h"
+#include "proto/tenant.h"
 #include "route.h"
 #include "runtime/base/list.h"
 #include "server.h"
@@ -25,6 +27,8 @@ enum {
     CALL_ARENA_MAX = 512 << 20,
     CALL_AHEAD = 64 << 10, /* more that waits for the client, and Orlop sends no more */
 };
+
+struct call;
 
 /* The connection to Orlop. */
 struct orlop {
@@ -43,6 +47,8 @@ struct orlop {
     json_t *told;                       /* there: the last of our own events; NULL: none yet */
     uint64_t n_told;                    /* so far */
     json_t *images;                     /* containers.c: a digest -> its `Config`; NULL: none yet */
+    /* How a client hears of a refusal. NULL: as Docker has it. */
+    void (*refuse)(struct call *c, const struct err *err);
 };
 
 struct call {
@@ -63,6 +69,11 @@ struct call {
     bool *writer; /* in orlop.writers; NULL: it has not written */
     uint8_t id[16];
     struct removal *removal; /* call_await_removal */
+    struct {
+        bool is; /* what is asked is asked with this token, and for this tenant ("": none) */
+        uint8_t secret[TOKEN_SECRET_LEN];
+        char tenant[TENANT_NAME_MAX];
+    } bearer;
     struct err err;
     void (*next)(struct call *c);
     void (*fini)(struct call *c); /* of what the handler has in DATA; NULL allowed */
@@ -101,6 +112,8 @@ void call_stream(struct call *c, const char *type);
 void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
                void (*message)(struct call *c, const uint8_t *body, size_t len),
                void (*over)(struct call *c, const struct err *err));
+void call_drained(
+    void *c); /* for who begins the answer by server.h: what its DRAINED has to call */
 void call_feed_stop(struct call *c);
 /* Upwards on the same stream: as bus_send, and -EPIPE when there is none. */
 must_use int call_send(struct call *c, const ProtobufCMessage *m);

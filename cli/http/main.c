@@ -5,6 +5,7 @@
  *   --for SOCKET [PARENT CGROUP]  that of a container or a certificate. All that it reaches is SOCKET, where it is known for
  *                                 whom it asks (proto/bus/desk.h): it decides nothing. It takes of what CGROUP may have.
  *   --for-tenant SOCKET           the same for a tenant that has no cgroup here: all others get the processor first
+ *   --api SOCKET                  that of Orlop's own API and its page (api/README.md). At SOCKET it is nobody.
  *   --builder ORLOP               builder.h
  */
 #include <errno.h>
@@ -15,7 +16,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "api/serve.h"
 #include "builder.h"
+#include "docker.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -25,12 +28,27 @@
 
 enum { LISTENER = 3, DOOR = 4, NICEST = 19 };
 
+static int tie(struct err *err) {
+    return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ? err_set(err, -errno, "tie processes") : 0;
+}
+
 /* CGROUP: its parent and its name; NULL: none. */
 static int be_worker(const char *api, int door, char *const *cgroup, struct err *err) {
-    int r = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ? err_set(err, -errno, "tie processes") : 0;
+    static const struct http_ops ops = {
+        .request = docker_serve, .streams = docker_streams, .headers = docker_headers};
+    int r = tie(err);
     if (r == 0 && cgroup) r = confine_join(cgroup[0], cgroup[1], err);
     if (r == 0) r = worker_confine(api, err);
-    return r < 0 ? r : worker_run(LISTENER, door, "ipc:///" CONFINE_SOCKET, err);
+    return r < 0 ? r : worker_run(LISTENER, door, &ops, "ipc:///" CONFINE_SOCKET, err);
+}
+
+static int be_api_worker(const char *socket, struct err *err) {
+    int r = worker_bound(WORKER_MIB, err);
+    if (r == 0) r = tie(err);
+    if (r < 0) return r;
+    serve_prepare(LISTENER);
+    r = worker_confine(socket, err);
+    return r < 0 ? r : worker_run(LISTENER, -1, &serve_ops, "ipc:///" CONFINE_SOCKET, err);
 }
 
 static int be_builder(char *orlop, struct err *err) {
@@ -55,6 +73,8 @@ int main(int argc, char *argv[]) {
         r = setpriority(PRIO_PROCESS, 0, NICEST) < 0 ? -errno
                                                      : worker_bound(WORKER_TENANT_MIB, &err);
         if (r == 0) r = be_worker(argv[2], -1, NULL, &err);
+    } else if (argc == 3 && str_eq(argv[1], "--api")) {
+        r = be_api_worker(argv[2], &err);
     } else if (argc == 3 && str_eq(argv[1], "--builder")) {
         r = be_builder(argv[2], &err);
     } else {

@@ -33,9 +33,21 @@ struct http_server {
     struct list requests;
     struct list unread; /* of those: output waits until their clients have read the headers */
     size_t queued;      /* in all `out` */
+    uv_timer_t late;
+    struct list strangers, vouched; /* struct http_guest, the oldest first */
+    unsigned n_strangers;
 };
 
-enum { HEADER_NAME_MAX = 64 };
+/* A connection, where there are strangers. */
+struct http_guest {
+    struct list link; /* in none: it is being ended */
+    int fd;
+    uint64_t came_ms;
+    uint64_t group; /* a hash; 0: none */
+    bool stranger;
+};
+
+enum { OWN_HEADERS_MAX = 4, STRANGERS_LOOK_MS = 1000 };
 
 struct http_request {
     struct list all, unread;
@@ -51,8 +63,11 @@ struct http_request {
     bool paused;  /* and no more of it now */
     bool taken;   /* all of it, and its end */
     bool (*take)(void *ctx, const char *data, size_t n);
-    char header[HEADER_NAME_MAX]; /* "": none of its own */
-    char *value;
+    struct {
+        const char *name; /* NULL: no more */
+        char *value;
+    } headers[OWN_HEADERS_MAX];
+    bool websocket;
     bool ended;  /* OUT is all that there is */
     bool broken; /* the client has left, or is cut off */
     void (*drained)(void *ctx);
@@ -81,6 +96,7 @@ static void on_timer(uv_timer_t *t);
 static void suspend(struct http_request *r) {
     struct epoll_event e = {.events = 0, .data.ptr = r}; /* a hang-up is told always */
     if (r->suspended) return;
+    if (r->server->ops->strangers && (!r->streams || r->taken)) e.events = EPOLLRDHUP;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd_of(r), &e);
     MHD_suspend_connection(r->connection);
     r->suspended = true;
@@ -265,7 +281,7 @@ static void on_upgraded(void *cls, struct MHD_Connection *c, void *own, const ch
     r->plain = h;
     r->fd = fd;
     r->watched = EPOLLIN;
-    r->head_until_ms = uv_now(r->server->heads.loop) + HEAD_PATIENCE_MS;
+    if (!r->websocket) r->head_until_ms = uv_now(r->server->heads.loop) + HEAD_PATIENCE_MS;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd, &e);
     if (n) take_input(r, extra, n);
     if (r->plain && (http_waiting(r) || r->ended)) pump(r);
@@ -279,20 +295,29 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
     r->status = status;
     r->response = r->input ? MHD_create_response_for_upgrade(on_upgraded, r)
                            : MHD_create_response_from_callback(size, BLOCK_BYTES, on_more, r, NULL);
-    if (r->response && r->input) (void) MHD_add_response_header(r->response, "Upgrade", "tcp");
+    if (r->response && r->input)
+        (void) MHD_add_response_header(r->response, "Upgrade", r->websocket ? "websocket" : "tcp");
     for (const char *const(*h)[2] = r->server->ops->headers; r->response && (*h)[0]; h++)
         (void) MHD_add_response_header(r->response, (*h)[0], (*h)[1]); /* no memory: without it */
-    if (r->response) (void) MHD_add_response_header(r->response, "Content-Type", type);
-    if (r->response && r->value) (void) MHD_add_response_header(r->response, r->header, r->value);
+    if (r->response && type) (void) MHD_add_response_header(r->response, "Content-Type", type);
+    for (size_t i = 0; r->response && i < OWN_HEADERS_MAX && r->headers[i].value; i++)
+        (void) MHD_add_response_header(r->response, r->headers[i].name, r->headers[i].value);
     if (!r->response) r->broken = true;
     resume(r);
+}
+
+static void complain(const struct http_request *r, struct buf *to, const char *sentence) {
+    buf_init(to, HTTP_ANSWER_MAX);
+    if (r->server->ops->complain)
+        r->server->ops->complain(to, sentence);
+    else
+        buf_printf(to, "{\"message\":\"%s\"}\n", sentence);
 }
 
 void http_answer(struct http_request *r, unsigned status, const char *type, struct buf *body) {
     if (buf_error(body)) {
         buf_fini(body);
-        buf_init(body, HTTP_ANSWER_MAX);
-        buf_puts(body, "{\"message\":\"the answer is too large\"}\n");
+        complain(r, body, "the answer is too large");
         status = 500;
     }
     r->out = *body;
@@ -324,6 +349,13 @@ void http_upgrade(struct http_request *r, const char *type,
     respond(r, MHD_HTTP_SWITCHING_PROTOCOLS, type, 0);
 }
 
+void http_upgrade_websocket(struct http_request *r,
+                            bool (*input)(void *ctx, const char *data, size_t n),
+                            void (*drained)(void *ctx)) {
+    r->websocket = true;
+    http_upgrade(r, NULL, input, drained);
+}
+
 void http_write(struct http_request *r, const void *data, size_t n) {
     if (r->broken || !n) return;
     if (!r->out.max) buf_init(&r->out, HTTP_ANSWER_MAX);
@@ -346,9 +378,12 @@ bool http_is_answered(const struct http_request *r) {
 }
 
 void http_set_header(struct http_request *r, const char *name, const char *value) {
-    snprintf(r->header, sizeof r->header, "%s", name);
-    mem_free(r->value);
-    r->value = mem_strdup(value); /* no memory: without it */
+    size_t i = 0;
+    while (i < OWN_HEADERS_MAX && r->headers[i].name && !str_eq(r->headers[i].name, name)) i++;
+    ensure(i < OWN_HEADERS_MAX);
+    mem_free(r->headers[i].value);
+    r->headers[i].name = name;
+    r->headers[i].value = mem_strdup(value); /* no memory: without it */
 }
 
 void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data, size_t n)) {
@@ -405,6 +440,10 @@ const char *http_body(const struct http_request *r) {
     return buf_str(&r->body);
 }
 
+size_t http_body_len(const struct http_request *r) {
+    return r->body.len;
+}
+
 void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx) {
     r->gone = gone;
     r->ctx = ctx;
@@ -433,8 +472,7 @@ static bool says_too_much(const struct http_request *r) {
 
 static enum MHD_Result refuse_body(struct http_request *r) {
     struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
-    buf_puts(&b, "{\"message\":\"the request's body is too large\"}\n");
+    complain(r, &b, "the request's body is too large");
     http_answer(r, MHD_HTTP_CONTENT_TOO_LARGE, "application/json", &b);
     return r->broken ? MHD_NO : MHD_queue_response(r->connection, r->status, r->response);
 }
@@ -502,10 +540,92 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
     if (r->response) MHD_destroy_response(r->response);
     forget(r);
     buf_fini(&r->body);
-    mem_free(r->value);
+    for (size_t i = 0; i < OWN_HEADERS_MAX; i++) mem_free(r->headers[i].value);
     mem_free(r->method);
     mem_free(r->path);
     mem_free(r);
+}
+
+/* --- strangers --------------------------------------------------------------------------------- */
+
+static void unlist_guest(struct http_server *s, struct http_guest *g) {
+    s->n_strangers -= g->stranger;
+    g->stranger = false;
+    list_del(&g->link);
+}
+
+static void end_strangers(uv_timer_t *t) {
+    struct http_server *s = t->data;
+    list_each_safe (it, &s->strangers) {
+        struct http_guest *g = list_entry(it, struct http_guest, link);
+        bool late = uv_now(t->loop) - g->came_ms >= (uint64_t) HTTP_STRANGER_S * 1000;
+        if (!late && s->n_strangers <= HTTP_STRANGERS_MAX) return;
+        unlist_guest(s, g);
+        (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes it */
+    }
+    (void) uv_timer_stop(t);
+}
+
+static void add_stranger(struct http_server *s, struct http_guest *g) {
+    g->stranger = true;
+    g->came_ms = uv_now(s->late.loop);
+    list_add_tail(&s->strangers, &g->link);
+    s->n_strangers++;
+    (void) uv_timer_start(&s->late, end_strangers, STRANGERS_LOOK_MS, STRANGERS_LOOK_MS);
+    end_strangers(&s->late);
+}
+
+static void on_connection(void *cls, struct MHD_Connection *c, void **own,
+                          enum MHD_ConnectionNotificationCode what) {
+    struct http_server *s = cls;
+    struct http_guest *g = *own;
+    if (g) unlist_guest(s, g);
+    mem_free(g);
+    *own = NULL;
+    if (what != MHD_CONNECTION_NOTIFY_STARTED || !s->ops->strangers) return;
+    int fd = MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    *own = g = mem_zalloc(sizeof *g);
+    if (!g) {
+        (void) shutdown(fd, SHUT_RDWR);
+        return;
+    }
+    g->fd = fd;
+    add_stranger(s, g);
+}
+
+static struct http_guest *guest_of(const struct http_request *r) {
+    return MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
+        ->socket_context;
+}
+
+bool http_is_vouched(const struct http_request *r) {
+    const struct http_guest *g = guest_of(r);
+    return g && !g->stranger;
+}
+
+bool http_vouch(struct http_request *r, const char *group, unsigned most) {
+    struct http_guest *g = guest_of(r);
+    uint64_t hash = *group ? str_hash(group, strlen(group)) | 1 : 0;
+    unsigned own = 0, grouped = 0;
+    if (!g || !g->stranger) return true;
+    list_each (it, &r->server->vouched) {
+        uint64_t other = list_entry(it, struct http_guest, link)->group;
+        own += other == hash;
+        grouped += other != 0;
+    }
+    if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_STRANGERS_MAX))
+        return false;
+    unlist_guest(r->server, g);
+    g->group = hash;
+    list_add_tail(&r->server->vouched, &g->link);
+    return true;
+}
+
+void http_disown(struct http_request *r) {
+    struct http_guest *g = guest_of(r);
+    if (!g || g->stranger) return;
+    list_del(&g->link);
+    add_stranger(r->server, g);
 }
 
 /* --- the loop ---------------------------------------------------------------------------------- */
@@ -539,6 +659,8 @@ static int watch(uv_loop_t *loop, struct http_server *s) {
     if (r == 0) r = uv_poll_init(loop, &s->hangup, s->hangups);
     if (r == 0) r = uv_timer_init(loop, &s->timer);
     if (r == 0) r = uv_timer_init(loop, &s->heads);
+    if (r == 0) r = uv_timer_init(loop, &s->late);
+    s->late.data = s;
     s->traffic.data = s->hangup.data = s->timer.data = s->heads.data = s;
     if (r == 0) r = uv_poll_start(&s->traffic, UV_READABLE, on_traffic);
     return r == 0 ? uv_poll_start(&s->hangup, UV_READABLE, on_hangup) : r;
@@ -552,12 +674,14 @@ int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, v
     s->ctx = ctx;
     list_init(&s->requests);
     list_init(&s->unread);
+    list_init(&s->strangers);
+    list_init(&s->vouched);
     s->daemon = MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE, 0, NULL, NULL, on_request, s,
         MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
-        MHD_OPTION_CONNECTION_LIMIT, (unsigned) HTTP_CONNECTIONS_MAX,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t) HTTP_HEAD_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-        (unsigned) HTTP_IDLE_S, MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_CONNECTION, on_connection, s, MHD_OPTION_CONNECTION_LIMIT,
+        (unsigned) HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t) HTTP_HEAD_MAX,
+        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned) HTTP_IDLE_S, MHD_OPTION_END);
     if (!s->daemon) {
         mem_free(s);
         return err_say(err, -EIO, "libmicrohttpd does not start");

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/server.h - HTTP on a unix socket; the one place that knows libmicrohttpd.
+/* cli/http/server.h - HTTP on a socket that listens; the one place that knows libmicrohttpd.
  *
  * Role     reads whole requests, and gives each to one callback, which answers it now or later: at once, or
  *          piece by piece.
  * Thread   [loop]. `gone` is the last callback of a request, exactly once, and never inside a call of this header.
  * Limits   HTTP_HEAD_MAX for line and headers (431), HTTP_BODY_MAX for a body (413), HTTP_CONNECTIONS_MAX at once,
  *          HTTP_IDLE_S without a byte of what is being asked. HTTP_QUEUE_BYTES wait for clients that do not read:
- *          above, the one for whom most waits is cut off.
+ *          above, the one for whom most waits is cut off. Where anybody can connect (http_ops.strangers), a connection
+ *          that nobody has vouched for lasts HTTP_STRANGER_S, and the oldest of HTTP_STRANGERS_MAX makes room.
  */
 #ifndef ORLOP_CLI_HTTP_SERVER_H
 #define ORLOP_CLI_HTTP_SERVER_H
@@ -24,6 +25,8 @@ enum {
     HTTP_BODY_MAX = 1 << 20,
     HTTP_CONNECTIONS_MAX = 2048,
     HTTP_IDLE_S = 120,
+    HTTP_STRANGERS_MAX = 256,
+    HTTP_STRANGER_S = 30,
     HTTP_QUEUE_BYTES = 32 << 20,
     HTTP_ANSWER_MAX =
         128 << 20, /* one answer; what is waiting then is cut off, if need be this one */
@@ -37,6 +40,10 @@ struct http_ops {
     /* It is begun without its body, which comes piece by piece (http_take), however long it is. NULL: none is. */
     bool (*streams)(const char *method, const char *path);
     const char *const (*headers)[2]; /* of every answer; ends with a NULL name */
+    /* Anybody can connect, and by TCP, where who has left looks like one that sends no more: both are taken to have left. */
+    bool strangers;
+    /* Into TO, as JSON: what the server itself refuses. NULL: as Docker has it. */
+    void (*complain)(struct buf *to, const char *sentence);
 };
 
 /* LISTENER is borrowed: another process may go on with it. */
@@ -54,6 +61,13 @@ void http_query_each(const struct http_request *r, const char *name, struct strv
 void http_query_all(const struct http_request *r, struct strv *ret); /* each name, then its value */
 const char *http_header(const struct http_request *r, const char *name);
 const char *http_body(const struct http_request *r); /* NUL behind it; "" for none */
+size_t http_body_len(const struct http_request *r);
+
+/* Its connection is no stranger's any more, but one of at most MOST of GROUP; "": of none, for which room is left. False: there
+ * are so many. */
+must_use bool http_vouch(struct http_request *r, const char *group, unsigned most);
+void http_disown(struct http_request *r);
+bool http_is_vouched(const struct http_request *r);
 
 /* GONE is called when the request is over, however it ended. CTX may be freed then, and R is no more. */
 void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx);
@@ -66,7 +80,7 @@ void http_write(struct http_request *r, const void *data, size_t n);
 size_t http_waiting(const struct http_request *r); /* bytes that the client has not taken */
 void http_end(struct http_request *r);
 bool http_is_answered(const struct http_request *r); /* or has begun to be */
-/* Of the answer that is to be given; before it. */
+/* Of the answer that is to be given; before it. A few at most. NAME is static. */
 void http_set_header(struct http_request *r, const char *name, const char *value);
 /* TAKE gets the body of one that streams, as INPUT of http_upgrade gets what comes. What comes behind an answer is
  * passed over. */
@@ -80,6 +94,10 @@ bool http_wants_upgrade(const struct http_request *r);
  * as it is. It returns false to be called again only after http_more. Output is as for http_stream. */
 void http_upgrade(struct http_request *r, const char *type,
                   bool (*input)(void *ctx, const char *data, size_t n), void (*drained)(void *ctx));
+/* The same for a WebSocket, whose headers are set. */
+void http_upgrade_websocket(struct http_request *r,
+                            bool (*input)(void *ctx, const char *data, size_t n),
+                            void (*drained)(void *ctx));
 void http_more(struct http_request *r);
 
 #endif

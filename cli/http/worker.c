@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "docker.h"
+#include "call.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
@@ -133,7 +133,8 @@ static void say_farewell(struct worker *w) {
         (void) uv_run(&w->loop, UV_RUN_ONCE);
 }
 
-int worker_run(int listener, int door, const char *url, struct err *err) {
+int worker_run(int listener, int door, const struct http_ops *ops, const char *url,
+               struct err *err) {
     static struct worker w; /* the process ends with it */
     int r = uv_loop_init(&w.loop);
     if (r == 0) r = uv_timer_init(&w.loop, &w.timer);
@@ -143,8 +144,7 @@ int worker_run(int listener, int door, const char *url, struct err *err) {
     w.orlop.of_service = door < 0;
     r = connect_to_orlop(&w, url, err);
     if (r < 0) return r;
-    const struct http_ops ops = {docker_serve, docker_streams, docker_headers};
-    r = http_server_new(&w.loop, listener, &ops, &w.orlop, &w.server, err);
+    r = http_server_new(&w.loop, listener, ops, &w.orlop, &w.server, err);
     if (r < 0) return r;
     (void) uv_timer_start(&w.timer, on_look, LOOK_MS, LOOK_MS);
     while (!w.lost && w.quiet_ms < WORKER_IDLE_S * 1000) (void) uv_run(&w.loop, UV_RUN_ONCE);

@@ -10,11 +10,11 @@ int token_make(struct client *c, const Orlop__Cluster *cluster, const struct tok
     struct arena a;
     uint8_t hash[TOKEN_HASH_LEN];
     void *answer;
-    if (cluster->pin.len != sizeof t.pin || token_new(&t, &err) < 0)
+    if ((cluster && cluster->pin.len != sizeof t.pin) || token_new(&t, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s",
                         err.text[0] ? err.text : "the scheduler's answer is malformed");
-    memcpy(t.pin, cluster->pin.data, sizeof t.pin);
-    token_hash(t.secret, hash);
+    if (cluster) memcpy(t.pin, cluster->pin.data, sizeof t.pin);
+    (wish->kind ? token_api_hash : token_hash)(t.secret, hash);
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
     Orlop__RequestId id;
     client_request_id(c, &id);
@@ -23,10 +23,12 @@ int token_make(struct client *c, const Orlop__Cluster *cluster, const struct tok
     q.hash = (ProtobufCBinaryData){sizeof hash, hash};
     q.ttl_ms = wish->ttl_ms;
     q.uses = wish->uses;
+    q.kind = wish->kind;
     arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_call(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &orlop__write_answer__descriptor,
                         &a, &answer);
-    if (!r) token_print(&t, ret);
+    if (!r && wish->kind) token_api_print(t.secret, ret);
+    if (!r && !wish->kind) token_print(&t, ret);
     arena_fini(&a);
     return r;
 }

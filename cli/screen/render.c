@@ -86,7 +86,25 @@ static json_t *json_of_bytes(const ProtobufCBinaryData *b) {
     return j;
 }
 
-static bool is_address(const char *name) {
+bool render_is_text(const ProtobufCFieldDescriptor *f) {
+    return f->type == PROTOBUF_C_TYPE_BYTES && str_eq(f->name, "text");
+}
+
+static json_t *json_of_printed(const ProtobufCBinaryData *b) {
+    const char *s = (const char *) b->data;
+    struct buf text;
+    buf_init(&text, 3 * b->len + 1);
+    for (size_t i = 0, n; i < b->len; i += n ? n : 1) {
+        uint32_t ch;
+        n = s[i] ? str_utf8(s + i, b->len - i, &ch) : 0;
+        (void) buf_add(&text, n ? s + i : "\uFFFD", n ? n : 3); /* no memory: a part of it */
+    }
+    json_t *j = json_stringn(buf_str(&text), text.len);
+    buf_fini(&text);
+    return j;
+}
+
+bool render_is_address(const char *name) {
     return str_eq(name, "address") || str_eq(name, "vip") || str_eq(name, "gateway") ||
            str_eq(name, "subnet") || str_eq(name, "known_addresses");
 }
@@ -97,7 +115,7 @@ static json_t *json_of_value(const ProtobufCFieldDescriptor *f, const void *at) 
     case PROTOBUF_C_TYPE_STRING:
         return json_string(*(const char *const *) at);
     case PROTOBUF_C_TYPE_BYTES:
-        return json_of_bytes(at);
+        return render_is_text(f) ? json_of_printed(at) : json_of_bytes(at);
     case PROTOBUF_C_TYPE_MESSAGE:
         return render_json_of(*(const ProtobufCMessage *const *) at);
     case PROTOBUF_C_TYPE_BOOL:
@@ -106,7 +124,8 @@ static json_t *json_of_value(const ProtobufCFieldDescriptor *f, const void *at) 
         return json_of_enum(f->descriptor, *(const int *) at);
     case PROTOBUF_C_TYPE_UINT32:
     case PROTOBUF_C_TYPE_FIXED32:
-        if (is_address(f->name)) return json_string(str_from_ipv4(*(const uint32_t *) at, quad));
+        if (render_is_address(f->name))
+            return json_string(str_from_ipv4(*(const uint32_t *) at, quad));
         return json_of_u64(*(const uint32_t *) at);
     case PROTOBUF_C_TYPE_INT32:
     case PROTOBUF_C_TYPE_SINT32:
@@ -127,7 +146,7 @@ static json_t *json_of_value(const ProtobufCFieldDescriptor *f, const void *at) 
     return NULL;
 }
 
-static size_t size_of(ProtobufCType type) {
+size_t render_size_of(ProtobufCType type) {
     switch (type) {
     case PROTOBUF_C_TYPE_STRING:
     case PROTOBUF_C_TYPE_MESSAGE:
@@ -162,7 +181,7 @@ static json_t *json_of_repeated(const ProtobufCFieldDescriptor *f, const char *b
     const char *v;
     memcpy(&v, base + f->offset, sizeof v);
     for (size_t i = 0; i < n; i++)
-        ensure(json_array_append_new(list, json_of_value(f, v + i * size_of(f->type))) == 0);
+        ensure(json_array_append_new(list, json_of_value(f, v + i * render_size_of(f->type))) == 0);
     return list;
 }
 

@@ -33,6 +33,10 @@ void table_print(struct table_out *t); /* and frees */
  * numbers above 2^63 as text, addresses as dotted quads; unset sub-messages are left out. New
  * reference. */
 json_t *render_json_of(const ProtobufCMessage *m);
+/* There a number of this name is dotted, and these bytes are text, with U+FFFD for what is none. */
+bool render_is_address(const char *name);
+bool render_is_text(const ProtobufCFieldDescriptor *f);
+size_t render_size_of(ProtobufCType type); /* of one in a message */
 /* Prints with two blanks of indentation and a newline. Takes the reference. Returns an exit code.
  */
 int render_json(json_t *j);

@@ -70,5 +70,11 @@ must_use int up_watch_begin(struct cli *cli, const struct args *args, struct up_
 /* The containers run. */
 void up_watch_go(struct up_watcher *w);
 void up_watch_end(struct up_watcher *w);
+/* Of APP's services, or ONLY some, those whose tasks have failed for good: written again unchanged they would stay so. */
+void up_find_failed(const Orlop__AppStatusAnswer *status, const Orlop__App *app,
+                    const struct strv *only, struct strv *ret);
+/* Orphans, which go into RET, stay as they are, also stopped: so the write is about the services of the file ONLY. */
+void up_leave_orphans(const Orlop__AppStatusAnswer *before, const Orlop__App *app,
+                      const struct strv *keep, struct strv *only, struct strv *ret);
 
 #endif

@@ -19,9 +19,8 @@ Orlop__Service *up_find_service(const Orlop__App *app, const char *name, size_t 
     return NULL;
 }
 
-/* Whose tasks have failed for good: written again unchanged they would stay so. */
-static void find_failed(const Orlop__AppStatusAnswer *status, const Orlop__App *app,
-                        const struct strv *only, struct strv *ret) {
+void up_find_failed(const Orlop__AppStatusAnswer *status, const Orlop__App *app,
+                    const struct strv *only, struct strv *ret) {
     for (size_t i = 0; status && i < status->n_services; i++) {
         const Orlop__ServiceStatus *s = status->services[i];
         if ((!s->failed && !deploy_update_failed(s)) ||
@@ -62,7 +61,7 @@ bool up_is_named(const struct args *args, const char *service) {
 static void choose_recreated(const struct up *up, const struct args *args, const Orlop__App *app,
                              const Orlop__AppStatusAnswer *before, const struct strv *only,
                              struct strv *ret) {
-    if (!up->force_recreate) find_failed(before, app, only, ret);
+    if (!up->force_recreate) up_find_failed(before, app, only, ret);
     for (int i = 0; up->force_recreate && i < args->n; i++)
         ensure(strv_add(ret, args->operands[i]) == 0);
     for (size_t i = 0; up->recreate_deps && i < only->n; i++)
@@ -121,19 +120,24 @@ static int keep_definitions(struct client *c, const struct up *up, Orlop__App *a
     return 0;
 }
 
-/* They stay as they are, also stopped: so the write is about the services of the file alone. */
-static void leave_orphans(const struct up *up, const Orlop__App *app, const struct strv *keep,
-                          struct strv *only) {
-    struct strv file = {0}, orphans = {0};
+void up_leave_orphans(const Orlop__AppStatusAnswer *before, const Orlop__App *app,
+                      const struct strv *keep, struct strv *only, struct strv *ret) {
+    struct strv file = {0};
     for (size_t i = 0; i < keep->n; i++) ensure(strv_add(&file, keep->v[i]) == 0);
     for (size_t i = 0; i < app->n_services; i++)
         ensure(strv_add(&file, app->services[i]->name) == 0);
-    orphans_find(up->before, &file, &orphans);
-    orphans_say(&orphans);
-    for (size_t i = 0; orphans.n && !only->n && i < app->n_services; i++)
+    orphans_find(before, &file, ret);
+    for (size_t i = 0; ret->n && !only->n && i < app->n_services; i++)
         ensure(strv_add(only, app->services[i]->name) == 0);
-    strv_fini(&orphans);
     strv_fini(&file);
+}
+
+static void leave_orphans(const struct up *up, const Orlop__App *app, const struct strv *keep,
+                          struct strv *only) {
+    struct strv orphans = {0};
+    up_leave_orphans(up->before, app, keep, only, &orphans);
+    orphans_say(&orphans);
+    strv_fini(&orphans);
 }
 
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,

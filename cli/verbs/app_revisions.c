@@ -74,8 +74,7 @@ static bool same_rest(const Orlop__App *a, const Orlop__App *b) {
     return same_message(&x.base, &y.base);
 }
 
-/* Of the services named, or of all and what they use. */
-static bool differ(const Orlop__App *a, const Orlop__App *b, const struct args *names) {
+bool app_revisions_differ(const Orlop__App *a, const Orlop__App *b, const struct args *names) {
     for (int i = 0; i < names->n; i++)
         if (!same_service(service_of(a, names->operands[i]), service_of(b, names->operands[i])))
             return true;
@@ -166,42 +165,39 @@ int app_history(struct cli *cli, int argc, char **argv) {
 
 /* --- rollback -------------------------------------------------------------------------------- */
 
-/* Of services whose update failed, the oldest revision that served before; 0: none did. Those in between have
- * never come up. */
-static uint64_t good_revision(struct client *c, char *app, const struct args *names,
-                              struct arena *a) {
-    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    void *answer;
+uint64_t app_revisions_good(const Orlop__AppStatusAnswer *now, const Orlop__AppSpecAnswer *newest,
+                            const struct args *names) {
     uint64_t good = 0;
-    q.app = app;
-    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, a,
-                   &answer, NULL) < 0)
-        return 0;
-    const Orlop__AppStatusAnswer *now = answer;
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
         bool meant = !names->n || up_is_named(names, s->service);
         if (s->good_revision && meant && (!good || s->good_revision < good))
             good = s->good_revision;
     }
-    return good;
+    for (size_t i = 0; i < newest->n_kept; i++)
+        if (newest->kept[i] == good) return good;
+    return 0;
 }
 
-static bool is_kept(const Orlop__AppSpecAnswer *newest, uint64_t revision) {
-    for (size_t i = 0; i < newest->n_kept; i++)
-        if (newest->kept[i] == revision) return true;
-    return false;
+static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecAnswer *newest,
+                              const struct args *names, struct arena *a) {
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    void *answer;
+    q.app = app;
+    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
+                       a, &answer, NULL);
+    return r < 0 ? 0 : app_revisions_good(answer, newest, names);
 }
 
 static int find(struct client *c, char *app, const struct args *names, struct arena *a,
                 const Orlop__AppSpecAnswer **ret) {
     const Orlop__AppSpecAnswer *newest;
     int r = get(c, app, 0, a, &newest);
-    uint64_t good = r ? 0 : good_revision(c, app, names, a);
-    if (good && is_kept(newest, good)) return get(c, app, good, a, ret);
+    uint64_t good = r ? 0 : good_revision(c, app, newest, names, a);
+    if (good) return get(c, app, good, a, ret);
     for (size_t i = 1; !r && i < newest->n_kept; i++) {
         r = get(c, app, newest->kept[i], a, ret);
-        if (!r && differ(newest->app, (*ret)->app, names)) return 0;
+        if (!r && app_revisions_differ(newest->app, (*ret)->app, names)) return 0;
     }
     if (r) return r;
     for (int i = 0; i < names->n; i++)

@@ -12,6 +12,7 @@
 #include "cli/dev/verb.h"
 #include "cli/link/anchor.h"
 #include "cli/link/client.h"
+#include "cli/link/dashboard.h"
 #include "cli/link/pools.h"
 #include "cli/signals.h"
 #include "runtime/base/clock.h"
@@ -202,6 +203,7 @@ static int run_new(struct cli *cli, const struct dev *d, struct ends *e) {
         return stopped ? stopped : r;
     }
     say_ready(cli, d->detach ? "is running" : "is running; ^C stops it");
+    dashboard_greet(cli);
     return d->detach ? EXIT_OK : stay(cli, e, d->timeout_s);
 }
 

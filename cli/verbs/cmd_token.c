@@ -9,6 +9,7 @@
 #include "cli/duration.h"
 #include "cli/link/admission.h"
 #include "cli/link/context.h"
+#include "cli/link/dashboard.h"
 #include "cli/link/open.h"
 #include "cli/link/token_make.h"
 #include "cli/screen/render.h"
@@ -22,9 +23,10 @@ static const struct usage create_usage = {
     .summary =
         "Make a token and print it, this once. A token of the role node or scheduler is for\n"
         "'orlop join'. One of the role admin or viewer is for 'orlop context create'; with\n"
-        "--tenant it is for that tenant only.",
+        "--tenant it is for that tenant only. With --api it is for programs that use HTTP.",
     .examples = "orlop token create --role scheduler\n"
-                "orlop token create --tenant acme --role viewer"};
+                "orlop token create --tenant acme --role viewer\n"
+                "orlop token create --api --role admin --ttl 90d"};
 static const struct usage ls_usage = {
     .line = "token ls [OPTIONS]", .summary = "List the tokens that were made, not their secrets."};
 static const struct usage rm_usage = {.line = "token rm ID...",
@@ -80,25 +82,45 @@ static int create(struct cli *cli, const struct token_wish *wish) {
     return r;
 }
 
+static int create_for_api(struct cli *cli, struct token_wish *wish) {
+    char left[DURATION_TEXT_MAX];
+    struct dashboard d;
+    wish->kind = ORLOP__TOKEN_KIND__TOKEN_API;
+    int r = dashboard_open(cli, wish, &d);
+    if (r) return r;
+    puts(d.token);
+    fflush(stdout);
+    fprintf(stderr,
+            "Use it%s with:\n\n    curl -H \"Authorization: Bearer $TOKEN\" %s/api/v1/app-list\nIt "
+            "is valid for %s.\n",
+            d.elsewhere ? " on the scheduler's machine" : "", d.url,
+            duration_text(wish->ttl_ms, left));
+    return EXIT_OK;
+}
+
 static int token_create(struct cli *cli, int argc, char **argv) {
     struct token_wish wish = {.uses = 1};
     const char *ttl = "24h";
     int64_t ns;
+    bool api = false;
     struct args args;
     const struct opt opts[] = {
         {0, "role", "ROLE", OPT_TEXT, &wish.role,
          "node (default), scheduler, admin or viewer; of a tenant: admin (default) or viewer"},
         {0, "ttl", "TIME", OPT_TEXT, &ttl, "how long it is valid (24h)"},
         {0, "uses", "N", OPT_NUMBER, &wish.uses, "how many may come in with it (1); 0: any number"},
+        {0, "api", NULL, OPT_FLAG, &api, "for the HTTP API; its role is viewer (default) or admin"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
+    if (api && wish.uses != 1) return args_wrong(&create_usage, "--uses does not go with --api");
+    if (api && !wish.role) wish.role = "viewer";
     if (!wish.role) wish.role = cli->tenant || getenv("ORLOP_TENANT") ? "admin" : "node";
     if (duration_parse(ttl, &ns) < 0)
         return args_wrong(&create_usage, "--ttl: '%s' is no time: 30m, 24h, 7d", ttl);
     wish.ttl_ms = ns / 1000000;
-    return create(cli, &wish);
+    return api ? create_for_api(cli, &wish) : create(cli, &wish);
 }
 
 /* --- ls, rm ---------------------------------------------------------------------------------- */
@@ -115,6 +137,10 @@ static json_t *role(json_t *value, const struct field_of *of) {
 
 static json_t *used(json_t *value, const struct field_of *of) {
     long long n = json_integer_value(value), uses = number(of, "uses");
+    const char *kind = json_string_value(json_object_get(of->row, "kind"));
+    if (str_starts(kind, "token_") && !str_eq(kind, "token_join")) /* nobody counts */
+        return need(json_sprintf("as %s", str_eq(kind, "token_api") ? "API token"
+                                                                    : kind + strlen("token_")));
     return need(uses ? json_sprintf("%lld of %lld", n, uses) : json_sprintf("%lld", n));
 }
 

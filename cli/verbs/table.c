@@ -26,6 +26,7 @@ const struct verb cli_verbs[] = {
     {"why", "explain why something does not run", cmd_why},
     {"logs", "show what containers print", cmd_logs},
     {"events", "show what happens, as it happens", cmd_events},
+    {"dashboard", "print a link to the page that shows it all", cmd_dashboard},
     {"stats", "show the CPU and memory use of containers", cmd_stats},
     {"top", "list the processes in containers", cmd_top},
     {"port", "show where a container's port is published", cmd_port},

@@ -55,6 +55,7 @@ struct bus_peer {
     pid_t pid;
     enum role role;
     bool expired; /* name and id are true, and good for a new certificate only */
+    bool bears;   /* it has shown no certificate, but the token of the API whose hash KEY is */
     uint64_t id;  /* of its membership: another one each time that it joins */
     char name[CERT_NAME_MAX + 1];
     uint8_t key[CERT_KEY_LEN]; /* of its certificate: cert_info */

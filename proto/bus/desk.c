@@ -40,7 +40,7 @@ struct desk {
     void *ctx;
     struct bus_peer as;
     char *path, *cgroup_parent, *cgroup;
-    bool yields;
+    bool yields, own_api, vouches;
     int dir, listener;
     struct sockaddr_un address; /* of that */
     struct bus_listener *asks;  /* NULL: there was no worker yet */
@@ -97,7 +97,9 @@ static int spawn(struct desk *d, pid_t *ret, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     auto_free char *asks = mem_printf("%s/" WORKERS_SOCKET, d->path);
     char *const argv[] = {(char[]){"orlop-http"},
-                          d->yields ? (char[]){"--for-tenant"} : (char[]){"--for"},
+                          d->own_api  ? (char[]){"--api"}
+                          : d->yields ? (char[]){"--for-tenant"}
+                                      : (char[]){"--for"},
                           asks,
                           d->cgroup_parent,
                           d->cgroup,
@@ -115,7 +117,7 @@ static int listen_to_workers(struct desk *d, struct err *err) {
     if (d->asks) return 0;
     snprintf(url, sizeof url, "ipc:///proc/self/fd/%d/" WORKERS_SOCKET, d->dir);
     int r = bus_listen(d->bus, url, d->ops, d->ctx, &d->asks, err);
-    if (r == 0 && *d->as.name) bus_listener_vouch(d->asks, &d->as);
+    if (r == 0 && d->vouches) bus_listener_vouch(d->asks, &d->as);
     return r;
 }
 
@@ -162,6 +164,7 @@ static int listen_to_clients(struct desk *d, const char *name) {
     struct sockaddr_un *a = &d->address;
     d->dir = open(d->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (d->dir < 0) return -errno;
+    if (d->listener >= 0) return uv_poll_init(d->loop, &d->clients, d->listener);
     a->sun_family = AF_UNIX;
     snprintf(a->sun_path, sizeof a->sun_path, "/proc/self/fd/%d/%s", d->dir, name);
     (void) unlink(a->sun_path); /* that of an earlier process */
@@ -182,6 +185,7 @@ static void desk_free(struct desk *d) {
 }
 
 int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
+    auto_fd int given = c->listener ? *c->listener : -1;
     struct desk *d = mem_zalloc(sizeof *d);
     if (!d) return err_set(err, -ENOMEM, "listen in %s", c->dir);
     *d = (struct desk){.loop = c->loop,
@@ -192,15 +196,17 @@ int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
                        .cgroup_parent = c->cgroup ? mem_strdup(c->cgroup_parent) : NULL,
                        .cgroup = c->cgroup ? mem_strdup(c->cgroup) : NULL,
                        .yields = c->yields,
+                       .own_api = c->own_api,
+                       .vouches = c->as != NULL,
                        .dir = -1,
-                       .listener = -1,
+                       .listener = steal_fd(&given),
                        .handles = 2};
     if (c->as) d->as = *c->as;
     bool whole = d->path && (!c->cgroup || (d->cgroup_parent && d->cgroup));
     int r = whole ? listen_to_clients(d, c->socket) : -ENOMEM;
     if (r < 0) {
         desk_free(d);
-        return err_set(err, r, "listen at %s/%s", c->dir, c->socket);
+        return err_set(err, r, "listen in %s", c->dir);
     }
     (void) uv_timer_init(d->loop, &d->rest); /* cannot fail */
     d->clients.data = d->rest.data = d;

@@ -4,6 +4,7 @@
  * Role     listens at a socket, and reads nothing there: a client makes it start a worker (cli/http/main.c), which ends
  *          when nobody is left. All that a worker reaches is a listener of the bus that is this desk's alone. So whoever
  *          takes a worker over cannot ask as somebody else.
+ *          Orlop's own HTTP API has desks, too: there each request says who asks.
  * Thread   [loop]
  * Owns     both sockets, and the worker.
  */
@@ -17,8 +18,10 @@ struct desk;
 struct desk_config {
     uv_loop_t *loop;
     struct bus *bus;
-    const char *dir;                    /* root's alone, but for what SOCKET lies in */
-    const char *socket;                 /* of clients, below DIR: for whoever gets there */
+    const char *dir;     /* root's alone, but for what SOCKET lies in */
+    const char *socket;  /* of clients, below DIR: for whoever gets there */
+    const int *listener; /* instead of SOCKET: one that listens, which is TAKEN; NULL: none */
+    bool own_api;        /* the worker speaks Orlop's HTTP API, not Docker's */
     const char *cgroup_parent, *cgroup; /* that the worker joins; NULL: none */
     bool yields; /* without a cgroup: it gets the processor after all others */
     const struct bus_conn_ops

@@ -5,6 +5,7 @@
 #include "tls.h"
 
 #include <errno.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <string.h>
 
@@ -225,13 +226,52 @@ static bool make_listen(struct tls_contexts *c, const struct identity *id) {
     return trust(c->listen, id) && show(c->listen, id) && show_chain(c->listen, id);
 }
 
+static uv_once_t once = UV_ONCE_INIT;
+
 int tls_contexts_init(struct tls_contexts *c, const struct identity *id, struct err *err) {
-    static uv_once_t once = UV_ONCE_INIT;
     uv_once(&once, init_once);
     *c = (struct tls_contexts){0};
     if (bio_method && pin_index >= 0 && make_dial(c, id) && make_listen(c, id)) return 0;
     tls_contexts_fini(c);
     return err_wrap(err, explain(NULL, err), "prepare TLS");
+}
+
+static char no_password[] = ""; /* else the terminal is asked for one */
+
+static bool show_pem_chain(SSL_CTX *c, const char *chain) {
+    BIO *b = BIO_new_mem_buf(chain, -1);
+    size_t n = 0;
+    bool good = b;
+    for (X509 *x; good && (x = PEM_read_bio_X509(b, NULL, NULL, no_password)); n++) {
+        good = (n ? SSL_CTX_add1_chain_cert(c, x) : SSL_CTX_use_certificate(c, x)) == 1;
+        X509_free(x);
+    }
+    BIO_free(b);
+    return good && n;
+}
+
+static bool use_pem_key(SSL_CTX *c, const char *key) {
+    BIO *b = BIO_new_mem_buf(key, -1);
+    EVP_PKEY *k = b ? PEM_read_bio_PrivateKey(b, NULL, NULL, no_password) : NULL;
+    bool good = k && SSL_CTX_use_PrivateKey(c, k) == 1 && SSL_CTX_check_private_key(c) == 1;
+    EVP_PKEY_free(k);
+    BIO_free(b);
+    return good;
+}
+
+int tls_contexts_init_public(struct tls_contexts *c, const char *chain, const char *key,
+                             struct err *err) {
+    uv_once(&once, init_once);
+    *c = (struct tls_contexts){.listen = bio_method ? context_new() : NULL};
+    const char *fault = !c->listen                          ? "no memory"
+                        : !show_pem_chain(c->listen, chain) ? "there is no certificate in PEM"
+                        : !use_pem_key(c->listen, key)
+                            ? "the key is not the certificate's, in PEM without a password"
+                            : NULL;
+    ERR_clear_error();
+    if (!fault) return 0;
+    tls_contexts_fini(c);
+    return err_say(err, -EINVAL, "%s", fault);
 }
 
 void tls_contexts_fini(struct tls_contexts *c) {

@@ -25,6 +25,10 @@ struct tls_contexts {
     struct ssl_ctx_st *dial;   /* NULL: no identity */
 };
 must_use int tls_contexts_init(struct tls_contexts *c, const struct identity *id, struct err *err);
+/* For browsers, which would ask people for a certificate: it listens only, and asks for none.
+ * CHAIN and KEY are PEM, of any CA. */
+must_use int tls_contexts_init_public(struct tls_contexts *c, const char *chain, const char *key,
+                                      struct err *err);
 void tls_contexts_fini(struct tls_contexts *c);
 
 struct tls {

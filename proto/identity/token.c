@@ -69,3 +69,24 @@ const char *token_id(const uint8_t hash[static TOKEN_HASH_LEN], char buf[static 
     *put_hex(buf, hash, (TOKEN_ID_MAX - 1) / 2) = 0;
     return buf;
 }
+
+static const char api_prefix[] = "orlop-api-";
+
+void token_api_print(const uint8_t secret[static TOKEN_SECRET_LEN],
+                     char ret[static TOKEN_TEXT_MAX]) {
+    (void) put_hex(ret + snprintf(ret, TOKEN_TEXT_MAX, "%s", api_prefix), secret, TOKEN_SECRET_LEN);
+}
+
+int token_api_parse(const char *text, uint8_t ret[static TOKEN_SECRET_LEN]) {
+    memset(ret, 0, TOKEN_SECRET_LEN);
+    if (!str_starts(text, api_prefix)) return -EINVAL;
+    const char *end = take_hex(text + strlen(api_prefix), ret, TOKEN_SECRET_LEN);
+    return end && !*end ? 0 : -EINVAL;
+}
+
+void token_api_hash(const uint8_t secret[static TOKEN_SECRET_LEN],
+                    uint8_t ret[static TOKEN_HASH_LEN]) {
+    char text[TOKEN_TEXT_MAX];
+    token_api_print(secret, text);
+    ensure(EVP_Digest(text, strlen(text), ret, NULL, EVP_sha256(), NULL) == 1);
+}

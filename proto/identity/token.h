@@ -3,6 +3,7 @@
  *
  * Role     the pin says whom to trust, the secret that one may come in. The scheduler knows a hash of
  *          the secret alone; the first digits of it are how people call the token.
+ *          Those of the HTTP API are "orlop-api-SECRET", and have another hash: neither kind passes for the other.
  * Thread   [any].
  */
 #ifndef ORLOP_PROTO_IDENTITY_TOKEN_H
@@ -28,5 +29,11 @@ void token_print(const struct token *t, char ret[static TOKEN_TEXT_MAX]);
 must_use int token_parse(const char *text, struct token *ret, struct err *err);
 void token_hash(const uint8_t secret[static TOKEN_SECRET_LEN], uint8_t ret[static TOKEN_HASH_LEN]);
 const char *token_id(const uint8_t hash[static TOKEN_HASH_LEN], char buf[static TOKEN_ID_MAX]);
+
+void token_api_print(const uint8_t secret[static TOKEN_SECRET_LEN],
+                     char ret[static TOKEN_TEXT_MAX]);
+must_use int token_api_parse(const char *text, uint8_t ret[static TOKEN_SECRET_LEN]); /* -EINVAL */
+void token_api_hash(const uint8_t secret[static TOKEN_SECRET_LEN],
+                    uint8_t ret[static TOKEN_HASH_LEN]);
 
 #endif

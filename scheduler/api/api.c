@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "asker.h"
+#include "bearer.h"
 #include "blank.h"
 #include "method.h"
 #include "requests.h"
@@ -55,7 +56,8 @@ static int check_places(const struct sched *s, const struct scope *q, struct err
     size_t taken = 0, most = API_HELD_MAX;
     if (q->own || !(q->looks || *q->task)) return 0;
     if (q->method == ORLOP__METHOD__EVENTS) taken = length_of(&s->event_readers);
-    if (q->method == ORLOP__METHOD__APP_STATUS || q->method == ORLOP__METHOD__TASK_INSPECT)
+    if (q->method == ORLOP__METHOD__APP_STATUS || q->method == ORLOP__METHOD__TASK_INSPECT ||
+        q->method == ORLOP__METHOD__OVERVIEW)
         taken = length_of(&s->held);
     if (q->method == ORLOP__METHOD__LOGS) {
         taken = s->n_log_readers;
@@ -165,6 +167,9 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
         r = roles_check(s, peer, need_of(m, true), why);
     }
     if (r < 0) return r;
+    if (peer->bears && peer->role && m &&
+        m->flow == FLOW_INNER) /* their handlers ask who is at the other end */
+        return err_say(why, -EPERM, "this is not for tokens of the API");
     /* Not decoded yet: that takes time, which a tenant beyond its share does not have. */
     q->looks = m && m->need == NEED_READ && roles_check(s, peer, NEED_WRITE, NULL) < 0;
     *ret = m;
@@ -196,6 +201,20 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);
 }
 
+/* As it came: the leader looks the token up by itself. */
+static void pass_on_borne(struct sched *s, struct bus_stream *stream, const struct scope *came) {
+    cluster_forward(s->cluster, stream, came->method, came->body, came->len);
+}
+
+/* *ASKER: on entry who is at the other end; for whom that one asks, if it may, with Q taken out. */
+static int find_asker(struct sched *s, struct arena *a, struct bus_peer *asker, struct scope *q,
+                      struct err *why) {
+    if (q->method == ORLOP__METHOD__FOR_MEMBER) return asker_unwrap(s, a, asker, q, why);
+    if (q->method != ORLOP__METHOD__FOR_BEARER) return 0;
+    int r = asker->bears ? 0 : roles_check(s, asker, NEED_PEER, why); /* the API's worker, else */
+    return r < 0 ? r : bearer_unwrap(s, a, asker, q, why);
+}
+
 /* A tenant's container asks at the cost of its tenant, whatever it asks: else it would use up what those of others have. */
 static int afford(struct sched *s, const struct bus_peer *peer, const struct method *m,
                   const struct scope *q, struct err *why) {
@@ -211,7 +230,12 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     const struct method *m = NULL;
     struct bus_peer asker = peer;
     bool for_task = q->method == ORLOP__METHOD__FOR_TASK;
-    int r = q->method == ORLOP__METHOD__FOR_MEMBER ? asker_unwrap(s, a, &asker, q, &why) : 0;
+    const struct scope came = *q;
+    int r = find_asker(s, a, &asker, q, &why);
+    if (r == -ENOKEY && !s->ready) { /* it may be new */
+        pass_on_borne(s, stream, &came);
+        return;
+    }
     struct scope asked = *q;
     if (r == 0)
         r = for_task ? socket_let_in(s, stream, &peer, q, a, &m, &why)
@@ -229,6 +253,8 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     else if ((r = requests_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
         bus_fail(stream, r, "%s",
                  why.text); /* by a follower, too: all share its way to the leader */
+    else if (!s->ready && asker.bears)
+        pass_on_borne(s, stream, &came);
     else if (!s->ready)
         pass_on(s, stream, m, &peer, &asked, q, a);
     else if (m->effect == METHOD_READS)

@@ -149,7 +149,7 @@ static void no_memory(struct bus_stream *stream) {
 
 /* --- list ------------------------------------------------------------------------------------ */
 
-static Orlop__AppSummary *summary(struct describe *d, const struct app *a) {
+Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
     Orlop__AppSummary *m = arena_alloc(&d->arena, sizeof *m);
     if (!m) return NULL;
     orlop__app_summary__init(m);
@@ -186,7 +186,7 @@ void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     for (size_t i = 0; ok && map_next(&s->state.apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (!everybody && !names_app(r->app, a->name)) continue;
-        Orlop__AppSummary *one = summary(&d, a);
+        Orlop__AppSummary *one = api__app_summary(&d, a);
         ok = one != NULL;
         if (ok && everybody) one->name = a->name;
         m.apps[m.n_apps++] = one;

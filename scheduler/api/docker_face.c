@@ -25,7 +25,8 @@ static bool add_name(struct buf *b, const char *host) {
     return true;
 }
 
-int docker_face_init(struct docker_face *f, const char *names, struct err *err) {
+int docker_face_init(struct docker_face *f, const char *setting, const char *names,
+                     struct err *err) {
     struct buf b;
     char host[HOST_MAX];
     bool good = true;
@@ -36,8 +37,8 @@ int docker_face_init(struct docker_face *f, const char *names, struct err *err) 
         good = add_name(&b, host);
     }
     *f = (struct docker_face){.more = buf_take(&b)};
-    if (!good) return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS: '%.64s' is no name of a host", host);
-    return f->more ? 0 : err_say(err, -E2BIG, "ORLOP_DOCKER_TLS has too many names");
+    if (!good) return err_say(err, -EINVAL, "%s: '%.64s' is no name of a host", setting, host);
+    return f->more ? 0 : err_say(err, -E2BIG, "%s has too many names", setting);
 }
 
 /* IPv4 that has come to a socket for both is what it is. */
@@ -62,7 +63,7 @@ static char *names_for(const struct docker_face *f, const struct state *s, int f
     return buf_take(&b);
 }
 
-static int make(const Orlop__StoredCa *ca, const char *trusted, const char *names,
+static int make(const Orlop__StoredCa *ca, const char *trusted, const char *names, bool public,
                 struct tls_contexts *ret, struct err *err) {
     auto_free char *cert = NULL, *chain = NULL;
     struct identity *id = NULL;
@@ -72,8 +73,10 @@ static int make(const Orlop__StoredCa *ca, const char *trusted, const char *name
         r = cert_issue_server(ca->cert, ca->key, key, names, clock_unix_ms() / 1000, &cert, err);
     if (r == 0 && !(chain = mem_printf("%s%s", cert, ca->joined)))
         r = err_set(err, -ENOMEM, "sign a certificate");
-    if (r == 0) r = identity_new(trusted, chain, key, &id, err);
-    if (r == 0) r = tls_contexts_init(ret, id, err);
+    if (r == 0 && !public) r = identity_new(trusted, chain, key, &id, err);
+    if (r == 0)
+        r = public ? tls_contexts_init_public(ret, chain, key, err)
+                   : tls_contexts_init(ret, id, err);
     identity_free(id);
     cert_forget_key(key);
     return r;
@@ -89,7 +92,7 @@ int docker_face_update(struct docker_face *f, const struct state *s, int fd, str
                               (uint64_t) (clock_unix_ms() / 1000 / DAY_S)};
     uint64_t mark = str_hash(parts, sizeof parts);
     if (f->tls.listen && mark == f->mark) return 0;
-    int r = make(ca, trusted, names, &next, err);
+    int r = make(ca, trusted, names, f->public, &next, err);
     if (r < 0) return r;
     tls_contexts_fini(&f->tls);
     f->tls = next;

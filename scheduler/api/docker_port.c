@@ -10,6 +10,7 @@
 
 #include "api.h"
 #include "docker_face.h"
+#include "listen.h"
 #include "proto/bus/desk.h"
 #include "proto/bus/tls_pipe.h"
 #include "runtime/base/clock.h"
@@ -19,7 +20,7 @@
 #include "runtime/base/str.h"
 #include "socket.h"
 
-enum { LOOK_MS = 1000, BACKLOG = 128 };
+enum { LOOK_MS = 1000 };
 
 /* One certificate. */
 struct seat {
@@ -218,31 +219,13 @@ static void on_coming(uv_poll_t *h, int status, int events) {
 
 /* --- the port -------------------------------------------------------------------------------- */
 
-/* On all addresses, of both families where the machine has both. */
-static int listen_on(uint16_t port) {
-    static const int on = 1, off = 0;
-    const struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-    const struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
-    const int type = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
-    auto_fd int fd = socket(AF_INET6, type, 0);
-    bool both = fd >= 0 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) == 0;
-    if (fd < 0) fd = socket(AF_INET, type, 0);
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0) return -errno;
-    int r = both ? bind(fd, (const struct sockaddr *) &six, sizeof six)
-                 : bind(fd, (const struct sockaddr *) &four, sizeof four);
-    return r < 0 || listen(fd, BACKLOG) < 0 ? -errno : steal_fd(&fd);
-}
-
 static int set_up(struct docker_port *p, const char *wish, struct err *err) {
-    char number[8];
-    uint32_t port = 0;
-    size_t n = strcspn(wish, ",");
-    snprintf(number, sizeof number, "%.*s", (int) (n < sizeof number ? n : 0), wish);
-    if (str_to_u32(number, UINT16_MAX, &port) < 0 || !port)
-        return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS is PORT[,NAME...], as 2376");
-    int r = docker_face_init(&p->face, wish + n, err);
+    uint16_t port;
+    const char *names = listen_read_wish(wish, &port);
+    if (!names) return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS is PORT[,NAME...], as 2376");
+    int r = docker_face_init(&p->face, "ORLOP_DOCKER_TLS", names, err);
     if (r < 0) return r;
-    p->listener = listen_on((uint16_t) port);
+    p->listener = listen_everywhere(port);
     r = p->listener < 0 ? p->listener : uv_poll_init(p->sched->loop, &p->coming, p->listener);
     return r < 0 ? err_set(err, r, "listen on port %u", port) : 0;
 }

@@ -94,4 +94,14 @@ void api__token_remove(struct sched *s, struct bus_stream *stream, const Protobu
 void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__principal_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
+void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+
+/* Parts of answers, for more than one handler. NULL, -ENOMEM. ID has room for TOKEN_ID_MAX. */
+struct describe;
+Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a);
+must_use int api__node_info(const struct sched *s, const struct store_view *v, const struct node *n,
+                            struct arena *a, Orlop__NodeInfo *m);
+void api__token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
+                     Orlop__TokenInfo *m);
+
 #endif

@@ -3,7 +3,10 @@
 
 #include <errno.h>
 
+#include "bearer.h"
 #include "handlers.h"
+#include "http.pb-c.h"
+#include "http_port.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
 #include "rpc.pb-c.h"
@@ -298,6 +301,18 @@ static const struct method rows[] = {
      &orlop__restore_request__descriptor, cluster_restore, FLOW_UPLOAD,
      &orlop__write_answer__descriptor},
 
+    /* The HTTP API and its page. */
+    {ORLOP__METHOD__OVERVIEW, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
+     &orlop__overview_request__descriptor, api__overview, FLOW_MANY, &orlop__overview__descriptor},
+    {ORLOP__METHOD__HTTP_OPEN, NEED_WRITE, METHOD_WRITES, TENANTS_BY_ADMIN, BY_THIS, NODE_NONE,
+     &orlop__empty__descriptor, http_port_answer, FLOW_ONE, &orlop__http_open_answer__descriptor},
+    {ORLOP__METHOD__TOKEN_SHOW, NEED_NOTHING, METHOD_LOOKS, TENANTS_IGNORED, BY_THIS, NODE_NONE,
+     &orlop__own_token_request__descriptor, bearer_show, FLOW_INNER, NULL},
+    {ORLOP__METHOD__TOKEN_EXCHANGE, NEED_NOTHING, METHOD_WRITES, TENANTS_IGNORED, BY_LEADER,
+     NODE_NONE, &orlop__own_token_request__descriptor, bearer_exchange, FLOW_INNER, NULL},
+    {ORLOP__METHOD__TOKEN_END, NEED_NOTHING, METHOD_WRITES, TENANTS_IGNORED, BY_LEADER, NODE_NONE,
+     &orlop__own_token_request__descriptor, bearer_end, FLOW_INNER, NULL},
+
     /* What nodes and other schedulers ask. */
     {ORLOP__METHOD__IMAGE_FETCH, NEED_NODE, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_SLOW,
      &orlop__image_ref__descriptor, cluster_fetch_image, FLOW_INNER, NULL},
@@ -339,6 +354,8 @@ static const struct method rows[] = {
      &orlop__for_tenant__descriptor, not_here, FLOW_INNER, NULL},
     {ORLOP__METHOD__FOR_MEMBER, NEED_PEER, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
      &orlop__for_member__descriptor, not_here, FLOW_INNER, NULL},
+    {ORLOP__METHOD__FOR_BEARER, NEED_PEER, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
+     &orlop__for_bearer__descriptor, not_here, FLOW_INNER, NULL},
     {ORLOP__METHOD__FOR_TASK, NEED_NODE, METHOD_LOOKS, TENANTS_NEVER, BY_THIS, NODE_NONE,
      &orlop__for_task__descriptor, not_here, FLOW_INNER, NULL},
 };

@@ -70,8 +70,8 @@ static int add_notes(const struct state *s, const struct node *n, struct arena *
     return 0;
 }
 
-static int fill(const struct sched *s, const struct store_view *v, const struct node *n,
-                struct arena *a, Orlop__NodeInfo *m) {
+int api__node_info(const struct sched *s, const struct store_view *v, const struct node *n,
+                   struct arena *a, Orlop__NodeInfo *m) {
     struct agents_info soft = agents_info_of(s->agents, n->name);
     orlop__node_info__init(m);
     m->name = n->name;
@@ -154,7 +154,7 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     int r = infos && m.nodes ? 0 : -ENOMEM;
     void *value;
     for (size_t i = 0; !r && map_next(&s->state.nodes, &i, NULL, &value); m.n_nodes++) {
-        r = fill(s, &v, value, &a, &infos[m.n_nodes]);
+        r = api__node_info(s, &v, value, &a, &infos[m.n_nodes]);
         m.nodes[m.n_nodes] = &infos[m.n_nodes];
     }
     if (r < 0)
@@ -176,7 +176,7 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     struct arena a;
     store_look(s->store, &v);
     arena_init(&a, API_BUDGET_BYTES);
-    if (fill(s, &v, n, &a, &info) < 0)
+    if (api__node_info(s, &v, n, &a, &info) < 0)
         bus_fail(stream, -ENOMEM, "no memory for the answer");
     else
         bus_answer_pb(stream, &info.base);

@@ -16,7 +16,9 @@ static int tenant_of(const struct sched *s, const struct bus_peer *peer, const c
                      struct err *why) {
     bool of_tenant = peer->role == ROLE_TENANT || peer->role == ROLE_TENANT_VIEWER;
     const Orlop__StoredPrincipal *row = identities_row(&s->state, peer->name);
-    *ret = row ? row->tenant : "";
+    const Orlop__StoredToken *token =
+        peer->bears ? identities_bearer(&s->state, peer->key, 0) : NULL;
+    *ret = token ? token->tenant : row && !peer->bears ? row->tenant : "";
     if (!of_tenant || **ret) return 0;
     return err_say(why, s->ready ? -EKEYREVOKED : -EAGAIN, "%s is not known here", peer->name);
 }

@@ -22,21 +22,27 @@ void api__principal_remove(struct sched *s, struct bus_stream *stream,
     api__write(s, stream, ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE, req, r->request);
 }
 
-static Orlop__TokenInfo *describe(const struct state *s, struct arena *a,
-                                  const Orlop__StoredToken *t) {
-    Orlop__TokenInfo *m = arena_alloc(a, sizeof *m);
-    char id[TOKEN_ID_MAX];
-    if (!m) return NULL;
+void api__token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
+                     Orlop__TokenInfo *m) {
     orlop__token_info__init(m);
-    m->id = arena_strdup(a, token_id(t->hash.data, id));
+    m->id = (char *) (uintptr_t) token_id(t->hash.data, id);
     m->role = t->role;
     m->tenant = t->tenant;
+    m->kind = t->kind;
     m->uses = t->uses;
     m->used = t->used;
     m->created_unix_ms = t->created_unix_ms;
     m->until_unix_ms = t->until_unix_ms;
     m->of_older_ca = identities_is_of_older_ca(s, t);
-    return m->id ? m : NULL;
+}
+
+static Orlop__TokenInfo *describe(const struct state *s, struct arena *a,
+                                  const Orlop__StoredToken *t) {
+    Orlop__TokenInfo *m = arena_alloc(a, sizeof *m);
+    char *id = arena_alloc(a, TOKEN_ID_MAX);
+    if (!m || !id) return NULL;
+    api__token_info(s, t, id, m);
+    return m;
 }
 
 void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

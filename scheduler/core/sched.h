@@ -22,6 +22,7 @@ struct cluster;
 struct couriers;
 struct events;
 struct figures;
+struct http_port;
 struct methods;
 struct seal;
 
@@ -43,6 +44,7 @@ struct sched {
     struct cluster *cluster;
     struct events *events;
     struct couriers *couriers;     /* of webhooks; NULL: nothing is sent */
+    struct http_port *http;        /* api/http_port.h; NULL: none */
     const struct figures *figures; /* periodic.c has them; NULL: nothing is measured */
     struct snapshots *snapshots;   /* periodic.c has them, too */
     struct seal *seal;             /* NULL: what goes into the log stays plain */
@@ -83,6 +85,7 @@ struct sched {
     struct map tenants_images; /* tenant -> what registries have given it: api/image_given.h */
     struct list event_readers; /* api/events.c */
     struct list gatherings;    /* struct share: api/gather.h */
+    struct map boards;         /* tenant -> its overview, while somebody reads it: api/overview.c */
     unsigned listings;         /* api/listing.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */
 };

@@ -117,6 +117,7 @@ int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return routing_admits(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return tenants_admits(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
         return placing_is_known(s, "`orlop node placement`", why);
     return 0; /* administrators': few */

@@ -137,6 +137,7 @@ static const Orlop__StoredToken *find_token(const struct state *s, ProtobufCBina
 
 bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *t) {
     const Orlop__StoredCa *ca = identities_ca(s);
+    if (ca && t->kind && !*ca->joined) return false; /* the first one has replaced none */
     return ca && t->created_unix_ms < ca->created_unix_ms;
 }
 
@@ -164,16 +165,55 @@ int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t no
                    "makes another one");
 }
 
+const Orlop__StoredToken *identities_bearer(const struct state *s, const uint8_t *hash,
+                                            int64_t now_ms) {
+    const Orlop__StoredToken *t =
+        find_token(s, (ProtobufCBinaryData){TOKEN_HASH_LEN, (uint8_t *) (uintptr_t) hash});
+    return t && t->kind && !is_over(t, now_ms) && !identities_is_of_older_ca(s, t) ? t : NULL;
+}
+
+static bool is_of_browser(const Orlop__StoredToken *t) {
+    return t->kind == ORLOP__TOKEN_KIND__TOKEN_LINK || t->kind == ORLOP__TOKEN_KIND__TOKEN_SESSION;
+}
+
+static void forget_token(struct state *s, const Orlop__StoredToken *t) {
+    char id[TOKEN_ID_MAX];
+    free_row(map_del(&s->identities.tokens, token_id(t->hash.data, id)));
+}
+
 static void forget_old_tokens(struct state *s) {
     const Orlop__StoredToken *t;
-    char id[TOKEN_ID_MAX];
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
-        if (s->now_ms > t->until_unix_ms + IDENTITIES_ENDED_DAYS * day_ms)
-            free_row(map_del(&s->identities.tokens, token_id(t->hash.data, id)));
+        if (s->now_ms > t->until_unix_ms + (is_of_browser(t) ? 0 : IDENTITIES_ENDED_DAYS * day_ms))
+            forget_token(s, t);
+}
+
+/* Browsers that were never logged out keep no machine from joining: the oldest goes. */
+static int make_room_for_token(struct state *s, struct err *why) {
+    const Orlop__StoredToken *t;
+    if (map_len(&s->identities.tokens) < IDENTITIES_TOKENS_MAX) return 0;
+    for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));) {
+        if (!is_of_browser(t)) continue;
+        forget_token(s, t);
+        return 0;
+    }
+    return err_say(why, -ENOSPC, "there are %d tokens: remove some", IDENTITIES_TOKENS_MAX);
+}
+
+int identities_admit_token(const struct state *s, const Orlop__TokenCreateRequest *r,
+                           struct err *why) {
+    if (!r->kind || s->rules >= RULES_BEARERS) return 0;
+    return err_say(why, -ENOTSUP,
+                   "tokens for the API need all machines of the cluster at this version");
+}
+
+static Orlop__TokenKind kind_of_token(const struct state *s, const Orlop__TokenCreateRequest *r) {
+    return s->rules >= RULES_BEARERS ? r->kind : ORLOP__TOKEN_KIND__TOKEN_JOIN;
 }
 
 static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r, struct err *why) {
-    if (!identities_ca(s))
+    Orlop__TokenKind kind = kind_of_token(s, r);
+    if (!kind && !identities_ca(s))
         return err_say(why, -EINVAL, "nobody can join this machine yet: 'orlop init' allows it");
     if (r->hash.len != TOKEN_HASH_LEN)
         return err_say(why, -EINVAL, "a token's hash has %d bytes", TOKEN_HASH_LEN);
@@ -185,11 +225,28 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
                        "there is no role '%.40s': it is node, scheduler, admin or viewer", r->role);
     if (*r->tenant && role != ROLE_ADMIN && role != ROLE_VIEWER)
         return err_say(why, -EINVAL, "a tenant has no machines: its roles are admin and viewer");
+    if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER)
+        return err_say(why, -EINVAL, "the API is for people: its roles are admin and viewer");
+    if ((unsigned) kind > ORLOP__TOKEN_KIND__TOKEN_SESSION)
+        return err_say(why, -EINVAL, "there is no such kind of token");
     if (r->ttl_ms <= 0 || r->ttl_ms > IDENTITIES_TTL_DAYS_MAX * day_ms)
         return err_say(why, -EINVAL, "a token is valid for up to %d days", IDENTITIES_TTL_DAYS_MAX);
-    if (map_len(&s->identities.tokens) >= IDENTITIES_TOKENS_MAX)
-        return err_say(why, -ENOSPC, "there are %d tokens: remove some", IDENTITIES_TOKENS_MAX);
     return 0;
+}
+
+/* The link is used up, and T has its rights. */
+static int add_session(struct state *s, Orlop__StoredToken *t, ProtobufCBinaryData hash,
+                       struct err *why) {
+    const Orlop__StoredToken *link =
+        hash.len == TOKEN_HASH_LEN ? identities_bearer(s, hash.data, s->now_ms) : NULL;
+    char id[TOKEN_ID_MAX];
+    if (!link || link->kind != ORLOP__TOKEN_KIND__TOKEN_LINK)
+        return err_say(why, -ENOKEY, IDENTITIES_NO_LINK);
+    t->role = link->role;
+    t->tenant = link->tenant;
+    int r = set_row(&s->identities.tokens, token_id(t->hash.data, id), &t->base);
+    if (r == 0) forget_token(s, link);
+    return r;
 }
 
 int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, struct err *why) {
@@ -206,10 +263,13 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     if (*r->tenant) /* another word than the administrator's: an older version takes it for none */
         t.role = (char *) (uintptr_t) role_name(
             role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER);
-    t.uses = r->uses;
+    t.kind = kind_of_token(s, r);
+    t.uses = t.kind ? 0 : r->uses;
     t.created_unix_ms = s->now_ms;
     t.until_unix_ms = s->now_ms + r->ttl_ms;
-    return set_row(&s->identities.tokens, id, &t.base);
+    if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION) return add_session(s, &t, r->link, why);
+    e = make_room_for_token(s, why);
+    return e < 0 ? e : set_row(&s->identities.tokens, id, &t.base);
 }
 
 int apply__token_remove(struct state *s, const Orlop__TokenRemoveRequest *r, struct err *why) {

@@ -31,6 +31,8 @@ enum {
     IDENTITIES_ENDED_DAYS = 7, /* a token that is over is still told from one that never was */
 };
 
+#define IDENTITIES_NO_LINK "this link was used, or has run out: 'orlop dashboard' gives another one"
+
 struct state;
 
 struct identities {
@@ -60,6 +62,12 @@ bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *
  * has run out; NULL: there is none, or it is of an older CA. */
 must_use int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
                               const Orlop__StoredToken **ret, struct err *why);
+/* The token of the API with this hash, of any kind, if it counts at NOW_MS; else NULL. */
+const Orlop__StoredToken *identities_bearer(const struct state *s, const uint8_t *hash,
+                                            int64_t now_ms);
+/* Before the log has it: an older version would make a token to join of one for the API. */
+must_use int identities_admit_token(const struct state *s, const Orlop__TokenCreateRequest *r,
+                                    struct err *why);
 /* Is there room for one more member of TENANT ("": of none)? A row stays until the last certificate of who has left
  * has expired. Asked before the log has it; it leaves one free, as apply renews nothing in a full table. */
 must_use int identities_have_room(const struct state *s, const char *tenant, struct err *why);

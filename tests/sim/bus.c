@@ -19,6 +19,7 @@
 #include "proto/bus/desk.h"
 #include "runtime/base/mem.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/http_port.h"
 #include "sim.h"
 
 struct bus_conn { /* in the heap of its owner */
@@ -432,6 +433,11 @@ void bus_stream_on_free(struct bus_stream *s, void (*freed)(void *ctx), void *ct
 int desk_open(const struct desk_config *c, struct desk **ret, struct err *err) {
     (void) ret;
     return err_set(err, -ENOSYS, "listen in %s", c->dir);
+}
+
+void http_port_answer(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    (void) s, (void) req;
+    bus_fail(stream, -ENOSYS, "the simulation has no ports");
 }
 
 void desk_close(struct desk *d, bool leaving) {

@@ -94,7 +94,8 @@ static void on_request(void *ctx, struct http_request *r) {
 
 static int setup(void **state) {
     static const char *const headers[][2] = {{"Api-Version", "1.45"}, {NULL, NULL}};
-    static const struct http_ops ops = {on_request, streams, headers};
+    static const struct http_ops ops = {
+        .request = on_request, .streams = streams, .headers = headers};
     (void) state;
     snprintf(w.dir, sizeof w.dir, "/tmp/orlop-http-XXXXXX");
     assert_non_null(mkdtemp(w.dir));

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+/* cli/http/api/reply.h - answers and refusals of the API, as JSON. [loop] */
+#ifndef ORLOP_CLI_HTTP_API_REPLY_H
+#define ORLOP_CLI_HTTP_API_REPLY_H
+
+#include "cli/http/call.h"
+
+/* {"error": {"code": "ENOENT", "message": "..."}} */
+json_t *reply_error(const struct err *err);
+/* With the status that fits the errno: what call_fail does here. */
+void reply_refuse(struct call *c, const struct err *err);
+/* With this one. */
+void reply_status(struct call *c, unsigned status, int code, const char *fmt, ...)
+    printf_like(4, 5);
+void reply_message(struct call *c, const ProtobufCMessage *m);
+/* BODY, a packed DESC, as JSON. NULL: it is malformed. */
+json_t *reply_unpack(const ProtobufCMessageDescriptor *desc, const void *body, size_t len);
+void reply_complain(struct buf *to, const char *sentence); /* http_ops.complain */
+
+#endif

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "bearer.h"
+
+#include <errno.h>
+
+#include "handlers.h"
+#include "http.pb-c.h"
+#include "proto/identity/token.h"
+#include "scheduler/cluster/cluster.h"
+#include "write.h"
+
+_Static_assert((int) TOKEN_HASH_LEN == (int) CERT_KEY_LEN,
+               "a peer has its token's hash as its key");
+
+/* NULL: none counts that has SECRET. */
+static const Orlop__StoredToken *token_of(struct sched *s, ProtobufCBinaryData secret,
+                                          uint8_t ret_hash[static TOKEN_HASH_LEN]) {
+    memset(ret_hash, 0, TOKEN_HASH_LEN);
+    if (secret.len != TOKEN_SECRET_LEN) return NULL;
+    token_api_hash(secret.data, ret_hash);
+    return identities_bearer(&s->state, ret_hash, sched_now_ms(s));
+}
+
+static bool is_link(const Orlop__StoredToken *t) {
+    return t && t->kind == ORLOP__TOKEN_KIND__TOKEN_LINK;
+}
+
+int bearer_unwrap(struct sched *s, struct arena *a, struct bus_peer *peer, struct scope *q,
+                  struct err *why) {
+    const Orlop__ForBearer *m = arena_unpack(a, &orlop__for_bearer__descriptor, q->body, q->len);
+    char id[TOKEN_ID_MAX];
+    *peer = (struct bus_peer){.uid = (uid_t) -1, .bears = true};
+    if (!m) return err_say(why, -EBADMSG, "the request does not decode");
+    const Orlop__StoredToken *t = token_of(s, m->secret, peer->key);
+    if (!t || is_link(t)) return err_say(why, -ENOKEY, BEARER_UNKNOWN);
+    peer->role = role_of_name(t->role);
+    snprintf(peer->name, sizeof peer->name, "token %s", token_id(peer->key, id));
+    q->method = m->method;
+    q->body = m->body.data;
+    q->len = m->body.len;
+    return 0;
+}
+
+/* One that does not lead may not have heard of a token that is new. */
+static void ask_leader(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    size_t len;
+    auto_free uint8_t *body = pb_pack(req, &len);
+    if (body)
+        cluster_forward(s->cluster, stream, ORLOP__METHOD__TOKEN_SHOW, body, len);
+    else
+        bus_fail(stream, -ENOMEM, "no memory");
+}
+
+void bearer_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__OwnTokenRequest *r = (const void *) req;
+    uint8_t hash[TOKEN_HASH_LEN];
+    char id[TOKEN_ID_MAX];
+    Orlop__TokenInfo m;
+    const Orlop__StoredToken *t = token_of(s, r->secret, hash);
+    if (t && !is_link(t)) {
+        api__token_info(&s->state, t, id, &m);
+        bus_answer_pb(stream, &m.base);
+    } else if (!t && !s->ready) {
+        ask_leader(s, stream, req);
+    } else {
+        bus_fail(stream, -ENOKEY, BEARER_UNKNOWN);
+    }
+}
+
+static void answer_done(struct bus_stream *stream) {
+    static const Orlop__WriteAnswer done = ORLOP__WRITE_ANSWER__INIT;
+    bus_answer_pb(stream, &done.base);
+}
+
+/* Who has no link writes nothing to the log. */
+void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__OwnTokenRequest *r = (const void *) req;
+    Orlop__TokenCreateRequest m = ORLOP__TOKEN_CREATE_REQUEST__INIT;
+    uint8_t link[TOKEN_HASH_LEN];
+    if (r->hash.len == TOKEN_HASH_LEN &&
+        identities_bearer(&s->state, r->hash.data, sched_now_ms(s))) {
+        answer_done(stream); /* it is asked again */
+        return;
+    }
+    if (!is_link(token_of(s, r->secret, link))) {
+        bus_fail(stream, -ENOKEY, IDENTITIES_NO_LINK);
+        return;
+    }
+    m.request = r->request;
+    m.kind = ORLOP__TOKEN_KIND__TOKEN_SESSION;
+    m.role = (char *) (uintptr_t) role_name(ROLE_VIEWER); /* the link's own word counts */
+    m.hash = r->hash;
+    m.link = (ProtobufCBinaryData){sizeof link, link};
+    m.ttl_ms = (int64_t) BEARER_SESSION_DAYS * 24 * 3600 * 1000;
+    api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_CREATE, &m.base, m.request);
+}
+
+/* A token for programs may be in use elsewhere, and is not its bearer's to end. */
+void bearer_end(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__OwnTokenRequest *r = (const void *) req;
+    Orlop__TokenRemoveRequest m = ORLOP__TOKEN_REMOVE_REQUEST__INIT;
+    uint8_t hash[TOKEN_HASH_LEN];
+    char id[TOKEN_ID_MAX];
+    const Orlop__StoredToken *t = token_of(s, r->secret, hash);
+    if (!t || t->kind != ORLOP__TOKEN_KIND__TOKEN_SESSION) {
+        answer_done(stream);
+        return;
+    }
+    m.request = r->request;
+    m.id = (char *) (uintptr_t) token_id(hash, id);
+    api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_REMOVE, &m.base, m.request);
+}

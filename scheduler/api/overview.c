@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+/* OVERVIEW: apps, services, nodes and containers, and then what changes of them. However many read it, it is made once for
+ * each tenant (board.h): after entries, and now and then for what is not in the log. After each pass it rests for many times
+ * as long as that took, so a large cluster is told a little later, and does not keep the scheduler busy. */
+#include <errno.h>
+
+#include "board.h"
+#include "describe.h"
+#include "handlers.h"
+#include "held.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/str.h"
+#include "scheduler/core/times.h"
+#include "scheduler/core/turns.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/slots.h"
+
+enum {
+    OVERVIEW_REST_MS = 100,
+    OVERVIEW_REST_TIMES = 20,
+    OVERVIEW_QUIET_MS = 2000,
+    OVERVIEW_PIECE = 64 << 10,
+    OVERVIEW_GONE_MAX = 100000, /* that a reader has not taken: then it has to begin anew */
+};
+
+struct overview {
+    struct sched *sched;
+    struct sched_waiter waiter;
+    uv_timer_t timer;
+    struct board board;
+    struct list readers;
+    int64_t rests_until_ms;
+    uint64_t idx;                /* of the state at the last pass */
+    char whose[TENANT_FULL_MAX]; /* "<tenant>@" */
+};
+
+struct overview_reader {
+    struct list link;
+    struct held_place place;
+    struct overview *of;
+    struct bus_stream *stream;
+    uint64_t read;
+    bool follow, greeted;
+    bool waits; /* until its stream is writable */
+};
+
+/* --- rows ------------------------------------------------------------------------------------ */
+
+static void tell_container(const struct state *s, const struct task *t,
+                           Orlop__OverviewContainer *m) {
+    const Orlop__Service *def = t->def->def;
+    orlop__overview_container__init(m);
+    m->task = t->id;
+    m->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
+    m->service = def->oneoff ? def->oneoff->service : t->service->name;
+    m->slot = t->slot;
+    m->revision = t->spec->revision;
+    if (t->node) m->node = t->node->name;
+    m->state = t->status.state;
+    m->health = t->status.health;
+    m->restarts = t->status.restarts;
+    m->started_unix_ms = t->status.started_unix_ms;
+    m->ended_unix_ms = t->status.ended_unix_ms;
+    m->exit_known = t->status.exit_known;
+    m->exit_code = t->status.exit_code;
+    m->current = rule_current(t);
+    m->stopped =
+        slots_has(&t->service->resting, t->slot) && rule_container(s, t->service, t->slot) == t;
+    m->paused = rule_paused(t) && t->status.paused;
+    m->oneoff = def->oneoff != NULL;
+}
+
+/* Cheaper than to name and pack it. Its name changes with a revision of its app alone. */
+static uint64_t mark_of_container(const struct task *t, const Orlop__OverviewContainer *m) {
+    const uint64_t parts[] = {
+        t->service->app->spec->revision,
+        m->revision,
+        t->node ? t->node->number + 1 : 0,
+        (uint64_t) m->state << 8 | (uint64_t) m->health << 4 |
+            (uint64_t) (m->exit_known << 3 | m->current << 2 | m->stopped << 1 | m->paused),
+        (uint64_t) m->restarts << 32 | (uint32_t) m->exit_code,
+        (uint64_t) m->started_unix_ms,
+        (uint64_t) m->ended_unix_ms,
+        *m->trouble ? str_hash(m->trouble, strlen(m->trouble)) : 0};
+    return str_hash(parts, sizeof parts);
+}
+
+static int put_container(struct board *b, struct describe *d, const struct task *t) {
+    Orlop__OverviewContainer m, *list = &m;
+    Orlop__Overview row = ORLOP__OVERVIEW__INIT;
+    char name[STATE_NAME_MAX];
+    struct err trouble;
+    if (rule_final(t) && (t->forget || rule_container(d->s, t->service, t->slot) != t)) return 0;
+    tell_container(d->s, t, &m);
+    describe_trouble(d, t, &trouble);
+    if (!m.stopped) m.trouble = trouble.text;
+    uint64_t mark = mark_of_container(t, &m);
+    if (board_keep(b, BOARD_CONTAINER, t->id, mark)) return 0;
+    m.name = (char *) (uintptr_t) state_task_name(t, name);
+    row.containers = &list;
+    row.n_containers = 1;
+    return board_put(b, BOARD_CONTAINER, t->id, mark, &row);
+}
+
+static int put_service(struct board *b, struct describe *d, const struct service *svc) {
+    Orlop__OverviewService m = ORLOP__OVERVIEW_SERVICE__INIT, *list = &m;
+    Orlop__Overview row = ORLOP__OVERVIEW__INIT;
+    const struct spec_service *wanted = rule_wanted(svc);
+    char key[2 * TENANT_FULL_MAX];
+    m.app = (char *) (uintptr_t) tenant_bare(svc->app->name);
+    if (wanted) m.image = wanted->def->image;
+    m.status = describe_service(d, svc, false);
+    if (!m.status) return -ENOMEM;
+    snprintf(key, sizeof key, "%s/%s", m.app, svc->name);
+    row.services = &list;
+    row.n_services = 1;
+    return board_put(b, BOARD_SERVICE, key, 0, &row);
+}
+
+static int put_app(struct board *b, struct describe *d, const struct app *a) {
+    Orlop__AppSummary *m = api__app_summary(d, a);
+    Orlop__Overview row = ORLOP__OVERVIEW__INIT;
+    void *value;
+    row.apps = &m;
+    row.n_apps = 1;
+    int r = m ? board_put(b, BOARD_APP, m->name, 0, &row) : -ENOMEM;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (!svc->oneoff) r = put_service(b, d, svc);
+        list_each (it, &svc->tasks)
+            if (!r) r = put_container(b, d, list_entry(it, struct task, service_link));
+    }
+    return r;
+}
+
+static int put_nodes(struct board *b, struct sched *s, struct arena *a) {
+    Orlop__NodeInfo m, *list = &m;
+    Orlop__Overview row = ORLOP__OVERVIEW__INIT;
+    struct store_view v = {0};
+    void *value;
+    int r = 0;
+    store_look(s->store, &v);
+    row.nodes = &list;
+    row.n_nodes = 1;
+    for (size_t i = 0; !r && map_next(&s->state.nodes, &i, NULL, &value);) {
+        r = api__node_info(s, &v, value, a, &m);
+        m.acked_idx = 0; /* else each entry would change every node */
+        if (!r) r = board_put(b, BOARD_NODE, m.name, 0, &row);
+    }
+    return r;
+}
+
+static uint64_t read_by_all(const struct overview *o) {
+    uint64_t least = o->board.last;
+    list_each (it, &o->readers) {
+        const struct overview_reader *r = list_entry(it, struct overview_reader, link);
+        if (r->read < least) least = r->read;
+    }
+    return least;
+}
+
+static int make_pass(struct overview *o) {
+    struct sched *s = o->sched;
+    struct describe d;
+    const char *name;
+    void *value;
+    describe_init(&d, s);
+    d.without_values = true;
+    int r = *o->whose ? 0 : put_nodes(&o->board, s, &d.arena);
+    for (size_t i = 0; !r && map_next(&s->state.apps, &i, &name, &value);)
+        if (tenant_same(o->whose, name)) r = put_app(&o->board, &d, value);
+    arena_fini(&d.arena);
+    o->idx = s->state.applied_idx;
+    return r < 0 ? r : board_end_pass(&o->board, read_by_all(o));
+}
+
+/* --- readers --------------------------------------------------------------------------------- */
+
+static int send_rows(struct overview_reader *r) {
+    const struct board *b = &r->of->board;
+    Orlop__Overview last = ORLOP__OVERVIEW__INIT;
+    uint8_t more[8];
+    struct buf piece;
+    if (r->waits) return -EAGAIN;
+    buf_init(&piece, BUS_FRAME_MAX);
+    uint64_t read = board_read(b, r->read, OVERVIEW_PIECE, &piece);
+    last.more = read != b->last;
+    (void) buf_add(&piece, more, orlop__overview__pack(&last, more));
+    int e = buf_error(&piece) ? buf_error(&piece) : bus_send(r->stream, buf_str(&piece), piece.len);
+    buf_fini(&piece);
+    r->waits = e == -EAGAIN;
+    if (e < 0) return e;
+    r->read = read;
+    r->greeted = true;
+    return 0;
+}
+
+static void serve_reader(void *ctx, struct bus_stream *stream) {
+    struct overview_reader *r = ctx;
+    const struct board *b = &r->of->board;
+    int e = 0;
+    while (!e && (!r->greeted || r->read != b->last)) e = send_rows(r);
+    if (!e && !r->follow) bus_end(stream);
+    if (e == -EAGAIN && b->last - r->read > OVERVIEW_GONE_MAX && b->n_gone > OVERVIEW_GONE_MAX)
+        bus_fail(stream, -EAGAIN, "the overview is read too slowly: ask again");
+    if (e < 0 && e != -EAGAIN && e != -EPIPE) bus_fail(stream, e, "the overview cannot be sent");
+}
+
+static void on_reader_room(void *ctx, struct bus_stream *stream) {
+    ((struct overview_reader *) ctx)->waits = false;
+    serve_reader(ctx, stream);
+}
+
+static void on_rested(uv_timer_t *t) {
+    struct overview *o = t->data;
+    o->rests_until_ms = 0;
+    turns_look_at(o->sched, &o->waiter);
+}
+
+static void refresh(struct overview *o) {
+    int64_t began_ns = times_cpu_ns();
+    int e = o->sched->ready ? make_pass(o) : 0;
+    list_each (it, &o->readers) {
+        struct overview_reader *r = list_entry(it, struct overview_reader, link);
+        if (e < 0)
+            bus_fail(r->stream, e, "no memory for the overview");
+        else if (api__leads(o->sched, r->stream))
+            serve_reader(r, r->stream);
+    }
+    int64_t rest_ms = (times_cpu_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
+    if (rest_ms < OVERVIEW_REST_MS) rest_ms = OVERVIEW_REST_MS;
+    o->rests_until_ms = clock_mono_ms() + rest_ms;
+    (void) uv_timer_start(&o->timer, on_rested, (uint64_t) rest_ms + OVERVIEW_QUIET_MS, 0);
+}
+
+static void on_news(struct sched_waiter *w) {
+    struct overview *o = container_of(w, struct overview, waiter);
+    int64_t left_ms = o->rests_until_ms - clock_mono_ms();
+    if (left_ms > 0)
+        (void) uv_timer_start(&o->timer, on_rested, (uint64_t) left_ms, 0);
+    else
+        refresh(o);
+}
+
+static void on_overview_closed(uv_handle_t *h) {
+    struct overview *o = h->data;
+    board_fini(&o->board);
+    mem_free(o);
+}
+
+static void reader_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct overview_reader *r = ctx;
+    struct overview *o = r->of;
+    (void) stream, (void) err;
+    held_leave(&r->place);
+    list_del(&r->link);
+    mem_free(r);
+    if (!list_empty(&o->readers)) return;
+    (void) map_del(&o->sched->boards, o->whose);
+    if (!map_len(&o->sched->boards)) map_fini(&o->sched->boards);
+    sched_drop_waiter(&o->waiter);
+    uv_close((uv_handle_t *) &o->timer, on_overview_closed);
+}
+
+/* NULL: no memory. */
+static struct overview *overview_of(struct sched *s, const char *whose) {
+    struct overview *o = map_get(&s->boards, whose);
+    if (o) return o;
+    o = mem_zalloc(sizeof *o);
+    if (!o || map_set(&s->boards, whose, o) < 0) {
+        mem_free(o);
+        return NULL;
+    }
+    o->sched = s;
+    snprintf(o->whose, sizeof o->whose, "%s", whose);
+    board_init(&o->board);
+    list_init(&o->readers);
+    (void) uv_timer_init(s->loop, &o->timer); /* cannot fail */
+    o->timer.data = o;
+    o->waiter = (struct sched_waiter){.turn = on_news, .app = o->whose};
+    sched_add_waiter(s, &o->waiter);
+    return o;
+}
+
+void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct bus_stream_ops ops = {.writable = on_reader_room, .closed = reader_closed};
+    const Orlop__OverviewRequest *q = (const void *) req;
+    char whose[TENANT_FULL_MAX];
+    struct err why = {0};
+    struct overview_reader *r = mem_zalloc(sizeof *r);
+    int e = r ? held_enter(s, &r->place, tenant_full(q->tenant, "", whose), &why) : -ENOMEM;
+    struct overview *o = e == 0 ? overview_of(s, whose) : NULL;
+    if (!o) {
+        if (r) held_leave(&r->place);
+        mem_free(r);
+        bus_fail(stream, e ? e : -ENOMEM, "%s", why.code ? why.text : "no memory");
+        return;
+    }
+    r->of = o;
+    r->stream = stream;
+    r->follow = q->follow;
+    list_add_tail(&o->readers, &r->link);
+    bus_stream_accept(stream, &ops, r);
+    if (!o->idx ||
+        (!r->follow && o->idx != s->state.applied_idx)) /* who follows hears of it soon */
+        refresh(o);
+    else
+        serve_reader(r, stream);
+}
