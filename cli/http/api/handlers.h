@@ -14,6 +14,7 @@ typedef void api_handler(struct call *c, const struct api_call *what, ProtobufCM
 
 /* The scheduler's methods, by their flow. */
 api_handler relay_one, relay_upload, relay_download; /* relay.c */
+api_handler scrape_metrics, scrape_targets;          /* scrape.c */
 api_handler sse_begin;
 api_handler talk_begin;
 

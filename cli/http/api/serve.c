@@ -15,6 +15,7 @@
 #include "gate.h"
 #include "handlers.h"
 #include "message.h"
+#include "metrics.pb-c.h"
 #include "openapi.h"
 #include "reply.h"
 #include "www.h"
@@ -30,6 +31,12 @@ static api_handler give_description;
 
 /* What is no method of the scheduler. Name, 0, flow; writes, viewers, tenants; request, answer. */
 static const struct endpoint own[] = {
+    {{"/metrics", 0, FLOW_DOWNLOAD, false, true, true, &orlop__metrics_request__descriptor, NULL},
+     scrape_metrics,
+     false},
+    {{"/metrics/targets", 0, FLOW_ONE, false, true, false, &orlop__empty__descriptor, NULL},
+     scrape_targets,
+     false},
     {{API_ROOT "openapi.json", 0, FLOW_ONE, false, true, true, &orlop__empty__descriptor, NULL},
      give_description,
      true},

@@ -1,0 +1,122 @@
+# For `promtool test rules`: each alert is about what is bad or down, and about nothing that is good.
+rule_files: [../../deploy/monitoring/alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="orlop",instance="good"}', values: 1x20}
+      - {series: 'up{job="orlop",instance="bad"}', values: 0x20}
+      - {series: 'orlop_cluster_has_leader{instance="good"}', values: 1x20}
+      - {series: 'orlop_cluster_has_leader{instance="bad"}', values: 0x20}
+      - {series: 'orlop_scheduler_up{scheduler="good"}', values: 1x20}
+      - {series: 'orlop_scheduler_up{scheduler="bad"}', values: 0x20}
+      - {series: 'orlop_log_term{instance="good"}', values: 2x10 3x9}
+      - {series: 'orlop_log_term{instance="bad"}', values: 2+1x20}
+      - {series: 'orlop_node_up{node="good"}', values: 1x20}
+      - {series: 'orlop_node_up{node="bad"}', values: 1x20}
+      - {series: 'orlop_node_up{node="down"}', values: 0x20}
+      - {series: 'orlop_node_scrape_success{node="good"}', values: 1x20}
+      - {series: 'orlop_node_scrape_success{node="bad"}', values: 0x20}
+      - {series: 'orlop_node_scrape_success{node="down"}', values: 0x20}
+      - {series: 'orlop_node_disk_size_bytes{node="good"}', values: 100x20}
+      - {series: 'orlop_node_disk_size_bytes{node="bad"}', values: 100x20}
+      - {series: 'orlop_node_disk_free_bytes{node="good"}', values: 11x20}
+      - {series: 'orlop_node_disk_free_bytes{node="bad"}', values: 9x20}
+      - {series: 'machine_memory_bytes{node="good"}', values: 100x20}
+      - {series: 'machine_memory_bytes{node="bad"}', values: 100x20}
+      - {series: 'orlop_node_memory_used_bytes{node="good"}', values: 94x20}
+      - {series: 'orlop_node_memory_used_bytes{node="bad"}', values: 96x20}
+      - {series: 'orlop_service_replicas_wanted{app="shop",service="good"}', values: 2x20}
+      - {series: 'orlop_service_replicas_wanted{app="shop",service="stopped"}', values: 0x20}
+      - {series: 'orlop_service_replicas_wanted{app="shop",service="bad"}', values: 2x20}
+      - {series: 'orlop_service_replicas_wanted{app="shop",service="down"}', values: 2x20}
+      - {series: 'orlop_service_replicas_ready{app="shop",service="good"}', values: 2x20}
+      - {series: 'orlop_service_replicas_ready{app="shop",service="stopped"}', values: 0x20}
+      - {series: 'orlop_service_replicas_ready{app="shop",service="bad"}', values: 1x20}
+      - {series: 'orlop_service_replicas_ready{app="shop",service="down"}', values: 0x20}
+      - {series: 'orlop_service_update_failed{app="shop",service="good"}', values: 0x20}
+      - {series: 'orlop_service_update_failed{app="shop",service="bad"}', values: 1x20}
+      - {series: 'orlop_container_restarts_total{name="good"}', values: 9x20}
+      - {series: 'orlop_container_restarts_total{name="bad"}', values: 0+1x20}
+      - {series: 'container_memory_working_set_bytes{id="/orlop/good",name="good"}', values: 80x20}
+      - {series: 'container_memory_working_set_bytes{id="/orlop/unlimited",name="unlimited"}', values: 95x20}
+      - {series: 'container_memory_working_set_bytes{id="/orlop/bad",name="bad"}', values: 95x20}
+      - {series: 'container_spec_memory_limit_bytes{id="/orlop/good",name="good"}', values: 100x20}
+      - {series: 'container_spec_memory_limit_bytes{id="/orlop/unlimited",name="unlimited"}', values: 0x20}
+      - {series: 'container_spec_memory_limit_bytes{id="/orlop/bad",name="bad"}', values: 100x20}
+      - {series: 'orlop_webhook_waiting{webhook="good"}', values: 3x20}
+      - {series: 'orlop_webhook_waiting{webhook="idle"}', values: 0x20}
+      - {series: 'orlop_webhook_waiting{webhook="bad"}', values: 3x20}
+      - {series: 'orlop_webhook_delivered_total{webhook="good"}', values: 0+5x20}
+      - {series: 'orlop_webhook_delivered_total{webhook="idle"}', values: 7x20}
+      - {series: 'orlop_webhook_delivered_total{webhook="bad"}', values: 7x20}
+    alert_rule_test:
+      - alertname: OrlopUnreachable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: orlop, instance: bad}
+            exp_annotations: {summary: "Orlop's metrics cannot be read at bad"}
+      - alertname: OrlopNoLeader
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: bad}
+            exp_annotations: {summary: "No scheduler leads: containers run on, but nothing is changed or mended"}
+      - alertname: OrlopSchedulerDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, scheduler: bad}
+            exp_annotations: {summary: "The scheduler on bad is not heard"}
+      - alertname: OrlopElections
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: bad}
+            exp_annotations: {summary: "The schedulers elect again and again: look at their disks and their network"}
+      - alertname: OrlopNodeDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: down}
+            exp_annotations: {summary: "Node down is down"}
+      - alertname: OrlopNodeWithoutFigures
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, node: bad}
+            exp_annotations: {summary: "Node bad does not tell its figures in time"}
+      - alertname: OrlopNodeDiskFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, node: bad}
+            exp_annotations: {summary: "Less than a tenth of the disk of bad is free"}
+      - alertname: OrlopNodeMemoryFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, node: bad}
+            exp_annotations: {summary: "Node bad has almost no memory left"}
+      - alertname: OrlopServiceDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, app: shop, service: down}
+            exp_annotations: {summary: "No replica of down is ready: orlop -p shop why"}
+      - alertname: OrlopServiceDegraded
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, app: shop, service: bad}
+            exp_annotations: {summary: "bad lacks replicas: orlop -p shop why"}
+      - alertname: OrlopUpdateFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, app: shop, service: bad}
+            exp_annotations: {summary: "The update of bad has failed: orlop -p shop why"}
+      - alertname: OrlopContainerRestarts
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, name: bad}
+            exp_annotations: {summary: "bad ends again and again"}
+      - alertname: OrlopContainerNearMemoryLimit
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, id: /orlop/bad, name: bad}
+            exp_annotations: {summary: "bad has nearly all the memory that it may have"}
+      - alertname: OrlopWebhookStuck
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, webhook: bad}
+            exp_annotations: {summary: "Webhook bad takes no events: orlop webhook ls"}
