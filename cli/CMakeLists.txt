@@ -17,6 +17,7 @@ target_link_libraries(orlop_cli PUBLIC orlop_options orlop_base orlop_tree orlop
 target_link_libraries(orlop_cli PRIVATE orlop_tunnel)
 
 add_subdirectory(http)
+add_subdirectory(page)
 
 # The daemons' mains and the planner for `orlop sim`: all of scheduler/ and agent/ that cli/ knows (main.c).
 add_executable(orlop main.c)

@@ -12,6 +12,10 @@ orlop_check(format)
 orlop_check(defaults)
 orlop_check(manual $<TARGET_FILE:orlop>)
 orlop_check(output $<TARGET_FILE:orlop>)
+if(TARGET orlop_page)
+  orlop_check(page)
+  set_tests_properties(check/page PROPERTIES ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
+endif()
 # The public files beside the tree, where they are there.
 add_test(NAME check/compose_schema COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_schema $<TARGET_FILE:compose_config>
   ${PROJECT_SOURCE_DIR}/tests/unit/compose/data ${PROJECT_SOURCE_DIR}/deploy ${PROJECT_SOURCE_DIR}/../shared/compose/public)

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// One request, one answer. messages.d.ts is made of the .proto files for the type check.
+import type * as M from "./messages";
+import { actsFor, signOut, token } from "./session";
+
+export type Issue = M.DeployIssue;
+
+interface Methods {
+  login: [M.LoginRequest, M.TokenAnswer];
+  logout: [M.Empty, M.Empty];
+  whoami: [M.Empty, M.TokenInfo];
+  deploy: [M.DeployRequest, M.DeployAnswer];
+  rollback: [M.RollbackRequest, M.RollbackAnswer];
+  why: [M.WhyRequest, M.WhyAnswer];
+  "app-life": [M.AppLifeRequest, M.AppLifeAnswer];
+  "app-remove": [M.AppRemoveRequest, M.WriteAnswer];
+  "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
+  "content-list": [M.ContentListRequest, M.ContentListAnswer];
+  "image-list": [M.Empty, M.ImageListAnswer];
+  "job-run": [M.JobRunRequest, M.JobRunAnswer];
+  "node-mode": [M.NodeModeRequest, M.WriteAnswer];
+  "route-list": [M.RouteListRequest, M.RouteListAnswer];
+  "task-inspect": [M.TaskInspectRequest, M.TaskInspectAnswer];
+  "tenant-list": [M.TenantListRequest, M.TenantListAnswer];
+  "usage-history": [M.UsageHistoryRequest, M.UsageHistoryAnswer];
+  "volume-list": [M.VolumeListRequest, M.VolumeListAnswer];
+}
+
+export type Method = keyof Methods;
+export type Question<K extends Method> = Partial<Methods[K][0]>;
+export type Answer<K extends Method> = Methods[K][1];
+
+/** Orlop has answered, with no. */
+export class Refused extends Error {
+  constructor(
+    message: string,
+    readonly status: number,
+    readonly issues: Issue[] = [],
+  ) {
+    super(message);
+  }
+}
+
+export const textOf = (error: unknown) => (error instanceof Refused ? error.message : "Orlop does not answer");
+
+export async function post(method: string, body: object, signal?: AbortSignal, own = false): Promise<Response> {
+  const sent = token.get();
+  const headers = new Headers({ "Content-Type": "application/json" });
+  if (sent && method !== "login") headers.set("Authorization", `Bearer ${sent}`);
+  if (actsFor && !own) headers.set("Orlop-Tenant", actsFor);
+  const response = await fetch(`api/v1/${method}`, { method: "POST", headers, body: JSON.stringify(body), signal });
+  if (response.ok) return response;
+  const said = await response.json().catch(() => ({}));
+  const refused = new Refused(said.error?.message ?? `HTTP ${response.status}`, response.status, said.issues);
+  if (refused.status === 401 && method !== "login" && sent === token.get()) signOut(refused.message);
+  throw refused;
+}
+
+/** These are about who asks, whomever that one acts for. */
+const OWN: Method[] = ["login", "logout", "whoami", "tenant-list"];
+
+export async function call<K extends Method>(method: K, body: Question<K>, signal?: AbortSignal): Promise<Answer<K>> {
+  return (await post(method, body, signal, OWN.includes(method))).json();
+}
+
+/** A browser gives a WebSocket no headers: the token goes as a protocol. */
+export function socketOf(method: string) {
+  const url = new URL(`api/v1/${method}`, location.href.replace(/^http/, "ws"));
+  return new WebSocket(url, ["orlop", `bearer.${token.get()}`, ...(actsFor ? [`tenant.${actsFor}`] : [])]);
+}

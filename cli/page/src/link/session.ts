@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// Who the page is in as. The token is no cookie: another site cannot make the browser send it.
+import { Value } from "../model/value";
+import type { TokenInfo } from "./messages";
+
+export const token = new Value(localStorage.getItem("token") ?? "");
+export const me = new Value<TokenInfo | undefined>(undefined);
+/** Why the page asks for a token. */
+export const refusal = new Value("");
+/** The tenant whom an administrator acts for, in this tab. */
+export const actsFor = sessionStorage.getItem("tenant") ?? "";
+
+export function signIn(given: string) {
+  localStorage.setItem("token", given);
+  refusal.set("");
+  me.set(undefined);
+  token.set(given);
+}
+
+export function signOut(why: string) {
+  // Another tab may have logged in since.
+  if (localStorage.getItem("token") === token.get()) localStorage.removeItem("token");
+  refusal.set(why);
+  me.set(undefined);
+  token.set("");
+}
+
+export function actFor(tenant: string) {
+  sessionStorage.setItem("tenant", tenant);
+  location.hash = "#/";
+  location.reload();
+}
+
+export const mayWrite = () => me.get()?.role === "admin" || me.get()?.role === "tenant";
+/** Nodes and images are no tenant's. */
+export const seesMachines = () => !actsFor && !me.get()?.tenant;

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+// The page's copy of the cluster, kept by the stream `overview`, and whether it is still true.
+import type * as M from "../link/messages";
+import { follow } from "../link/stream";
+import { Value } from "./value";
+import { naturally } from "./words";
+
+export type Container = M.OverviewContainer;
+/** STRANDED: a container of it is on a node that does not answer. */
+export type Service = M.ServiceStatus & { app: string; image: string; stranded?: boolean };
+
+export interface Cluster {
+  apps: M.AppSummary[];
+  services: Service[];
+  nodes: M.NodeInfo[];
+  containers: Container[];
+}
+
+/** Undefined until it has come whole. */
+export const cluster = new Value<Cluster | undefined>(undefined);
+/** Set while what is shown is old. */
+export const lost = new Value<{ why: string; since: number } | undefined>(undefined);
+
+interface Entry<T> {
+  key: string;
+  row: T;
+  order: string;
+}
+
+/** Rows by key. Their list is made again only when one has changed, so views can tell by its identity. */
+class Rows<T> {
+  private readonly byKey = new Map<string, Entry<T>>();
+  /** In the order of last time, and the new ones behind: that is quick to sort. */
+  private entries: Entry<T>[] = [];
+  private sorted: T[] | undefined;
+
+  put(key: string, row: T, name = key) {
+    const entry = { key, row, order: naturally(name) };
+    const old = this.byKey.get(key);
+    if (old) Object.assign(old, entry);
+    else this.entries.push(entry);
+    this.byKey.set(key, old ?? entry);
+    this.sorted = undefined;
+  }
+
+  remove(key: string) {
+    if (this.byKey.delete(key)) this.sorted = undefined;
+  }
+
+  list() {
+    if (this.sorted) return this.sorted;
+    this.entries = this.entries.filter((entry) => this.byKey.get(entry.key) === entry);
+    this.entries.sort((a, b) => (a.order < b.order ? -1 : 1));
+    this.sorted = this.entries.map(({ row }) => row);
+    return this.sorted;
+  }
+}
+
+const noRows = () => ({
+  app: new Rows<M.AppSummary>(),
+  service: new Rows<Service>(),
+  node: new Rows<M.NodeInfo>(),
+  container: new Rows<Container>(),
+});
+
+function take(rows: ReturnType<typeof noRows>, news: M.Overview) {
+  for (const app of news.apps) rows.app.put(app.name, app);
+  for (const node of news.nodes) rows.node.put(node.name, node);
+  for (const one of news.containers) rows.container.put(one.task, one, `${one.name} ${one.task}`);
+  for (const { app, image, status } of news.services)
+    if (status) rows.service.put(`${app}/${status.service}`, { ...status, app, image });
+  for (const { kind, key } of news.gone) rows[kind as keyof typeof rows]?.remove(key);
+}
+
+function clusterOf({ app, service, node, container }: ReturnType<typeof noRows>): Cluster {
+  const containers = container.list();
+  const stranded = new Set(containers.filter((c) => c.unknown).map((c) => `${c.app}/${c.service}`));
+  const marked = (s: Service) => (stranded.has(`${s.app}/${s.service}`) ? { ...s, stranded: true } : s);
+  const services = stranded.size ? service.list().map(marked) : service.list();
+  return { apps: app.list(), services, nodes: node.list(), containers };
+}
+
+export function followCluster() {
+  let rows = noRows();
+  const stop = follow(
+    "overview",
+    { follow: true },
+    {
+      opened() {
+        rows = noRows(); // what is shown stays until the new copy is whole
+      },
+      data(news) {
+        take(rows, news);
+        if (news.more) return;
+        cluster.set(clusterOf(rows));
+        lost.set(undefined);
+      },
+      lost: (why, since) => lost.set({ why, since: lost.get()?.since ?? since }),
+    },
+  );
+  return () => {
+    stop();
+    cluster.set(undefined);
+    lost.set(undefined);
+  };
+}
+
+export function groupBy<T>(rows: T[], keyOf: (row: T) => string) {
+  const groups = new Map<string, T[]>();
+  for (const row of rows) {
+    const key = keyOf(row);
+    if (!groups.get(key)?.push(row)) groups.set(key, [row]);
+  }
+  return groups;
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// CPU, memory and network of the last hour.
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Question } from "../link/api";
+import { useAnswer } from "../link/ask";
+import { theme } from "../model/theme";
+import { useValue } from "../model/value";
+import { bytes, clock, percent } from "../model/words";
+import { Failure } from "./basics";
+import type { plot, Scale } from "./plot";
+
+interface Props {
+  title: string;
+  scale: Scale;
+  seconds: number[];
+  /** -1: nothing was measured. */
+  lines: [name: string, values?: number[]][];
+}
+
+const CPU: Scale = { words: percent, least: 10 };
+const MEMORY: Scale = { words: bytes, least: 1 << 20, binary: true };
+const NETWORK: Scale = { words: (n) => `${bytes(n)}/s`, least: 1024, binary: true };
+const FRESH = 3; // the newest points may still be on their way
+
+function Chart({ title, scale, seconds, lines }: Props) {
+  const box = useRef<HTMLDivElement>(null);
+  const [chart, setChart] = useState<ReturnType<typeof plot>>();
+  const [at, setAt] = useState<number>();
+  const values = lines.map(([, all = []]) => all.map((value) => (value < 0 ? null : value)));
+  useEffect(() => {
+    const made = import("./plot").then(({ plot }) =>
+      box.current ? plot(box.current, lines.length, scale, setAt) : undefined,
+    );
+    void made.then(setChart);
+    return () => void made.then((one) => one?.close());
+  }, []);
+  useEffect(() => chart?.draw(seconds, values), [chart, lines[0]?.[1], useValue(theme)]);
+
+  const wordsOf = (all: (number | null)[]) => {
+    const value = at === undefined ? all.slice(-FRESH).findLast((one) => one !== null) : all[at];
+    return typeof value === "number" ? scale.words(value) : "–";
+  };
+  const most = Math.max(-1, ...lines.flatMap(([, all = []]) => all));
+  const summary = most < 0 ? "nothing was measured yet" : `at most ${scale.words(most)}`;
+  return (
+    <figure class="card chart">
+      <figcaption>
+        <span class="muted">{`${title}, ${at === undefined ? "last hour" : clock((seconds[at] ?? 0) * 1000)}`}</span>
+        {lines.map(([name], i) => (
+          <b key={name} class={name && `key line-${i}`}>
+            {name && <small>{name}</small>} {wordsOf(values[i] ?? [])}
+          </b>
+        ))}
+      </figcaption>
+      <div
+        ref={box}
+        role="img"
+        aria-label={`${title} in the last hour: ${summary}`}
+        data-none={most < 0 ? summary : undefined}
+      />
+    </figure>
+  );
+}
+
+export function Charts({ of }: { of: Question<"usage-history"> }) {
+  const { answer, error } = useAnswer("usage-history", of, 15_000);
+  const series = answer?.series[0];
+  const seconds =
+    answer && series ? series.cpu_millis.map((_, i) => (answer.first_unix_ms + i * answer.step_ms) / 1000) : [];
+  const silent = answer?.silent_nodes.join(", ");
+  const network: Props["lines"] = [
+    ["in", series?.received_bytes_per_second],
+    ["out", series?.sent_bytes_per_second],
+  ];
+  return (
+    <>
+      <Failure error={error} old={answer} />
+      <Failure error={silent && `these charts lack what runs on ${silent}: no answer came from there`} />
+      <div class="charts">
+        <Chart title="CPU" scale={CPU} seconds={seconds} lines={[["", series?.cpu_millis]]} />
+        <Chart title="Memory" scale={MEMORY} seconds={seconds} lines={[["", series?.memory_bytes]]} />
+        <Chart title="Network" scale={NETWORK} seconds={seconds} lines={network} />
+      </div>
+    </>
+  );
+}

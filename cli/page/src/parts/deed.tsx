@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+// How anything is changed: a button, the question before it, and the word of how it went.
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Refused } from "../link/api";
+import { mayWrite } from "../link/session";
+import { lost } from "../model/cluster";
+import { useValue, Value } from "../model/value";
+import { sentence } from "../model/words";
+
+export interface Deed {
+  verb: string;
+  subject: string;
+  /** What follows from it. With this, people are asked first. */
+  question?: string;
+  fields?: ComponentChildren;
+  danger?: boolean;
+  /** Answers what has happened. */
+  run(form: FormData): Promise<string>;
+}
+
+const asked = new Value<Deed | undefined>(undefined);
+const told = new Value<{ text: string; failed: boolean } | undefined>(undefined);
+let toldTimer = 0;
+
+export function tell(text: string, failed = false) {
+  told.set({ text, failed });
+  clearTimeout(toldTimer);
+  toldTimer = setTimeout(() => told.set(undefined), failed ? 20_000 : 6000);
+}
+
+export const failureOf = (error: unknown) =>
+  error instanceof Refused ? sentence(error.message) : "Orlop has not answered. It may have been done all the same.";
+
+/** Viewers get none; while what is shown is old, nobody acts on it. */
+export function DeedButton({ deed, first }: { deed: Deed; first?: boolean }) {
+  const old = useValue(lost);
+  if (!mayWrite()) return null;
+  function press() {
+    if (deed.question) asked.set(deed);
+    else deed.run(new FormData()).then(tell, (error) => tell(failureOf(error), true));
+  }
+  return (
+    <button
+      type="button"
+      class={first ? "button first" : "button"}
+      aria-label={`${deed.verb} ${deed.subject}`}
+      disabled={!!old}
+      onClick={press}
+    >
+      {deed.verb}
+    </button>
+  );
+}
+
+function Question({ deed }: { deed: Deed }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [{ busy, failure }, setState] = useState({ busy: false, failure: "" });
+  useLayoutEffect(() => {
+    dialog.current?.showModal();
+    dialog.current?.querySelector<HTMLInputElement>("input[type=number]")?.select();
+  }, []);
+  async function submit(form: HTMLFormElement) {
+    setState({ busy: true, failure: "" });
+    try {
+      tell(await deed.run(new FormData(form)));
+      dialog.current?.close();
+    } catch (error) {
+      if (!dialog.current) tell(failureOf(error), true);
+      setState({ busy: false, failure: failureOf(error) });
+    }
+  }
+  return (
+    <dialog ref={dialog} aria-labelledby="asked" aria-describedby="follows" onClose={() => asked.set(undefined)}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!busy) void submit(event.currentTarget);
+        }}
+      >
+        <h2 id="asked">{`${deed.verb} ${deed.subject}?`}</h2>
+        <p id="follows">{deed.question}</p>
+        {deed.fields}
+        {failure && (
+          <p class="notice bad" role="alert">
+            {failure}
+          </p>
+        )}
+        <div class="buttons">
+          <button type="button" class="button" onClick={() => dialog.current?.close()}>
+            Cancel
+          </button>
+          <button type="submit" class={deed.danger ? "button danger" : "button first"} aria-disabled={busy}>
+            {deed.verb}
+          </button>
+        </div>
+      </form>
+    </dialog>
+  );
+}
+
+/** Once in the page. */
+export function Deeds() {
+  const deed = useValue(asked);
+  const word = useValue(told);
+  return (
+    <>
+      {deed && <Question key={deed} deed={deed} />}
+      <div class="told" role="status">
+        {word && <p class={word.failed ? "bad" : "good"}>{word.text}</p>}
+      </div>
+    </>
+  );
+}

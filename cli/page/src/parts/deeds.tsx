@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+// All that the page can change, but for deploying.
+import { call } from "../link/api";
+import type { LifeVerb, NodeInfo } from "../link/messages";
+import type { Service } from "../model/cluster";
+import { count } from "../model/words";
+import type { Deed } from "./deed";
+
+/** NAME is a service or a container; without one, the app is meant. */
+function life(verb: LifeVerb, does: string, app: string, name?: string) {
+  const subject = name ?? app;
+  async function run() {
+    const answer = await call("app-life", { app, verb, names: name ? [name] : [] });
+    const n = answer.containers.length + answer.unlisted;
+    return n ? `${subject}: ${does} ${count(n, "container")}` : `${subject}: there was nothing to do`;
+  }
+  return { subject, run };
+}
+
+export const start = (app: string, name?: string): Deed => ({
+  verb: "Start",
+  ...life("life_start", "starting", app, name),
+});
+
+export const stop = (app: string, name?: string): Deed => ({
+  verb: "Stop",
+  question: "It answers nobody until it is started again. Its files stay.",
+  danger: true,
+  ...life("life_stop", "stopping", app, name),
+});
+
+export const restart = (app: string, name?: string): Deed => ({
+  verb: "Restart",
+  question: "All of it stops and starts again, and answers nobody meanwhile. Its files stay.",
+  ...life("life_restart", "restarting", app, name),
+});
+
+export const unpause = (app: string, name: string): Deed => ({
+  verb: "Unpause",
+  ...life("life_unpause", "unpausing", app, name),
+});
+
+export const scale = ({ app, service, replicas }: Service): Deed => ({
+  verb: "Scale",
+  subject: service,
+  question: `It has ${count(replicas, "replica")}. Those above the new number are removed.`,
+  fields: (
+    <label class="field">
+      Replicas
+      <input name="replicas" type="number" min={0} max={10000} required defaultValue={String(replicas)} />
+    </label>
+  ),
+  async run(form) {
+    const wanted = Number(form.get("replicas"));
+    await call("app-scale", { app, services: [{ service, replicas: wanted }] });
+    return `${service}: scaling to ${count(wanted, "replica")}`;
+  },
+});
+
+export function rollback(app: string, service?: Service): Deed {
+  const subject = service?.service ?? app;
+  const to = service?.good_revision
+    ? `revision ${service.good_revision}, which served before`
+    : "the revision that served before an update failed, or else to the newest that differs";
+  return {
+    verb: "Roll back",
+    subject,
+    question: `It goes back to ${to}. Volumes and their data stay as they are.`,
+    async run() {
+      const answer = await call("rollback", { app, services: service ? [subject] : [] });
+      return `${subject}: ${answer.changed ? "going back to" : "was already as"} revision ${answer.as_revision}`;
+    },
+  };
+}
+
+export const runJob = ({ app, service }: Service): Deed => ({
+  verb: "Run",
+  subject: service,
+  question: "The job runs once, now, whatever its schedule says.",
+  run: async () => `${service}: its run is ${(await call("job-run", { app, service })).name}`,
+});
+
+export const remove = (app: string): Deed => ({
+  verb: "Remove",
+  subject: app,
+  question: "Its containers and revisions are deleted. This cannot be undone.",
+  danger: true,
+  fields: (
+    <label class="check">
+      <input name="volumes" type="checkbox" /> Delete its volumes and their data, too
+    </label>
+  ),
+  async run(form) {
+    await call("app-remove", { app, volumes: form.has("volumes") });
+    return `${app}: being removed`;
+  },
+});
+
+export const drain = ({ name, tasks }: NodeInfo): Deed => ({
+  verb: "Drain",
+  subject: name,
+  question: `It gets nothing new, and what it has (${count(tasks, "container")}) moves to other nodes where that can be.`,
+  danger: true,
+  run: () => call("node-mode", { node: name, mode: "node_draining" }).then(() => `${name}: draining`),
+});
+
+export const activate = ({ name }: NodeInfo): Deed => ({
+  verb: "Activate",
+  subject: name,
+  run: () => call("node-mode", { node: name, mode: "node_active" }).then(() => `${name}: takes containers again`),
+});

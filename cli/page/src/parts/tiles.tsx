@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+// Containers as small squares. A picture: the lists lead to the same places, for keyboards and fingers.
+import { type Container, groupBy } from "../model/cluster";
+import { href } from "../model/place";
+import { isUnwell, ofContainer } from "../model/verdict";
+import { number } from "../model/words";
+
+export function Tiles({ containers, most = 24 }: { containers: Container[]; most?: number }) {
+  const all = containers.map((one) => ({ one, verdict: ofContainer(one) }));
+  const said = [...groupBy(all, ({ verdict }) => verdict.word)].map(([word, { length }]) => `${length} ${word}`);
+  // What is not well is never among those that are left out.
+  if (all.length > most) all.sort((a, b) => +isUnwell(b.verdict) - +isUnwell(a.verdict));
+  return (
+    <span class="tiles" role="img" aria-label={said.join(", ") || "no containers"}>
+      {all.slice(0, most).map(({ one, verdict }) => (
+        // biome-ignore lint/a11y: see the head of this file
+        <i
+          key={one.task}
+          class={one.current ? verdict.tone : `${verdict.tone} older`}
+          title={`${one.name}: ${verdict.word}${one.current ? "" : `, of revision ${one.revision}`}`}
+          onClick={() => location.assign(href(["containers", one.name], { task: one.task }))}
+        />
+      ))}
+      {all.length > most && <small class="muted">+{number(all.length - most)}</small>}
+    </span>
+  );
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+// One app: its services with their rollouts, and its containers, logs and events.
+import { type Cluster, type Container, groupBy, type Service } from "../model/cluster";
+import { href, useQuery } from "../model/place";
+import { hasEnded, isUnwell, ofApp, ofContainer, ofService } from "../model/verdict";
+import { ago, number, port, sentence } from "../model/words";
+import { Bar, Choice, Head, State, Tabs } from "../parts/basics";
+import { Charts } from "../parts/charts";
+import { DeedButton } from "../parts/deed";
+import { remove, restart, rollback, runJob, scale, start, stop } from "../parts/deeds";
+import { Logs } from "../parts/logs";
+import { Routes } from "../parts/routes";
+import { Tiles } from "../parts/tiles";
+import { WhyService } from "../parts/why";
+import { ContainerList } from "./containers";
+import { EventList } from "./events";
+import { Missing } from "./missing";
+
+function Rollout({ service: s }: { service: Service }) {
+  const parts: [string, number][] = [
+    ["good", s.ready],
+    ["busy", s.older_ready],
+    ["idle", s.ended],
+  ];
+  const older = s.outdated ? `, ${number(s.older_ready)} older still serve${s.older_ready === 1 ? "s" : ""}` : "";
+  return (
+    <div class="rollout">
+      <span>{s.schedule ? sentence(s.schedule) : `${number(s.ready)} of ${number(s.replicas)} ready${older}`}</span>
+      {!s.schedule && <Bar whole={Math.max(s.replicas, s.ready + s.older_ready)} parts={parts} />}
+    </div>
+  );
+}
+
+function ServiceRow({ s, containers, cluster }: { s: Service; containers: Container[]; cluster: Cluster }) {
+  const verdict = ofService(s);
+  const stopped = containers.some((c) => c.stopped) || (containers.length > 0 && containers.every(hasEnded));
+  const waits = !s.settled && containers.some((c) => isUnwell(ofContainer(c)));
+  return (
+    <article aria-label={s.service}>
+      <div class="service">
+        <div>
+          <h3>
+            <a href={href(["apps", s.app, "containers"], { service: s.service })}>{s.service}</a> <State of={verdict} />
+          </h3>
+          <p class="muted mono">
+            {[s.image, ...s.ports.slice(0, 4).map(port)].join("  ·  ")}
+            {s.ports.length > 4 && " …"}
+          </p>
+        </div>
+        <Rollout service={s} />
+        <Tiles containers={containers} />
+        <div class="buttons">
+          {s.schedule ? <DeedButton deed={runJob(s)} /> : <DeedButton deed={scale(s)} />}
+          {!s.schedule && <DeedButton deed={(stopped ? start : restart)(s.app, s.service)} />}
+        </div>
+      </div>
+      {isUnwell(verdict) || waits ? (
+        <WhyService service={s} cluster={cluster} />
+      ) : (
+        s.detail && <p class="muted">{s.detail}</p>
+      )}
+    </article>
+  );
+}
+
+export function App({ cluster, name, tab }: { cluster: Cluster; name: string; tab: string }) {
+  const [only] = useQuery("service");
+  const app = cluster.apps.find((one) => one.name === name);
+  if (!app) return <Missing what={`app ${name}`} />;
+  const services = cluster.services.filter((s) => s.app === name);
+  const containers = cluster.containers.filter((c) => c.app === name && (!only || c.service === only));
+  const ofServices = groupBy(containers, ({ service }) => service);
+  const to = (part: string) => href(["apps", name, part], { service: only });
+  const names = services.map(({ service }): [string, string] => [service, service]);
+  const choice = <Choice name="service" label="Service" options={[["", "All services"], ...names]} />;
+  return (
+    <>
+      <Head
+        title={name}
+        above={[["Apps", "#/"]]}
+        state={ofApp(app, services)}
+        note={`revision ${app.revision}, ${ago(app.updated_unix_ms)}`}
+      >
+        {app.revision > 1 && <DeedButton deed={rollback(name)} />}
+        <DeedButton deed={app.state === "stopped" ? start(name) : stop(name)} />
+        <DeedButton deed={remove(name)} />
+      </Head>
+      <Tabs
+        now={tab}
+        tabs={[
+          ["Services", href(["apps", name])],
+          ["Containers", to("containers")],
+          ["Logs", to("logs")],
+          ["Events", href(["apps", name, "events"])],
+        ]}
+      />
+      {tab === "services" && (
+        <>
+          <h2 class="unseen">Services</h2>
+          <div class="card stack">
+            {services.map((s) => (
+              <ServiceRow key={s.service} s={s} containers={ofServices.get(s.service) ?? []} cluster={cluster} />
+            ))}
+          </div>
+          <Routes app={name} news={[app.revision, ...services.map(({ ready }) => ready)].join()} />
+          <Charts of={{ app: name }} />
+        </>
+      )}
+      {tab === "containers" && (
+        <>
+          <Charts of={{ app: name, service: only }} />
+          <ContainerList containers={containers}>{choice}</ContainerList>
+        </>
+      )}
+      {tab === "logs" && (
+        <Logs app={name} of={only} containers={containers.length}>
+          {choice}
+        </Logs>
+      )}
+      {tab === "events" && <EventList app={name} />}
+    </>
+  );
+}

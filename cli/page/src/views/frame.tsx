@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+// The page of one who is logged in: which view a place means, and what all views have around them.
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useAnswer } from "../link/ask";
+import { mayWrite, me } from "../link/session";
+import { cluster, followCluster, lost } from "../model/cluster";
+import { place } from "../model/place";
+import { useValue } from "../model/value";
+import { moment, sentence } from "../model/words";
+import { Empty, Failure } from "../parts/basics";
+import { Deeds } from "../parts/deed";
+import { App } from "./app";
+import { Apps } from "./apps";
+import { OneContainer } from "./container";
+import { Containers } from "./containers";
+import { Deploy, dropProject, forgetDraft } from "./deploy";
+import { Events } from "./events";
+import { Manual } from "./manual";
+import { Missing } from "./missing";
+import { Nodes, OneNode } from "./nodes";
+import { isOffered, Side } from "./side";
+import { Images, Secrets, Volumes } from "./stores";
+
+const PLAIN = new Map(
+  Object.entries({ events: Events, images: Images, volumes: Volumes, secrets: Secrets, deploy: Deploy }),
+);
+const AGES_MS = 20_000; // "5 min ago" goes on when nothing else happens
+
+function View({ path: [kind = "apps", ...rest] }: { path: string[] }) {
+  const all = useValue(cluster);
+  const old = useValue(lost);
+  const [error] = useErrorBoundary((caught) => console.error(caught));
+  const [name, tab] = rest;
+  const Plain = PLAIN.get(kind);
+  if (error) return <Failure error={`this view has failed: ${error}`} />;
+  if (!isOffered(kind)) return <Missing what="such page for your role" />;
+  if (kind === "manual") return <Manual name={rest.join("/") || "dashboard"} />;
+  if (Plain) return <Plain />;
+  if (!all) return old ? null : <Empty>Loading…</Empty>;
+  if (kind === "apps") return name ? <App cluster={all} name={name} tab={tab ?? "services"} /> : <Apps cluster={all} />;
+  if (kind === "nodes") return name ? <OneNode cluster={all} name={name} /> : <Nodes cluster={all} />;
+  if (kind !== "containers") return <Missing what="such page" />;
+  return name ? <OneContainer cluster={all} name={name} tab={tab ?? "details"} /> : <Containers cluster={all} />;
+}
+
+function onKey(event: KeyboardEvent) {
+  const typing = (event.target as Element).closest("input, textarea, select, dialog");
+  const search = document.querySelector<HTMLInputElement>("input[type=search]");
+  if (event.key !== "/" || event.ctrlKey || event.metaKey || typing || !search) return;
+  event.preventDefault();
+  search.focus();
+}
+
+function onDrag(event: DragEvent) {
+  if (!mayWrite() || !event.dataTransfer?.types.includes("Files")) return;
+  event.preventDefault();
+  document.body.classList.toggle("dropping", event.type === "dragover");
+  if (event.type === "drop") dropProject(event.dataTransfer);
+}
+
+function useWholePage() {
+  const [, setNow] = useState(0);
+  useLayoutEffect(() => {
+    const over = new AbortController();
+    const stop = followCluster();
+    const ages = setInterval(() => setNow(Date.now()), AGES_MS);
+    addEventListener("keydown", onKey, { signal: over.signal });
+    for (const kind of ["dragover", "dragleave", "drop"] as const)
+      addEventListener(kind, onDrag, { signal: over.signal });
+    return () => {
+      stop();
+      clearInterval(ages);
+      over.abort();
+      forgetDraft();
+    };
+  }, []);
+}
+
+export function Frame() {
+  const { path } = useValue(place);
+  const old = useValue(lost);
+  const who = useValue(me);
+  const { answer } = useAnswer("whoami", {}, Number.POSITIVE_INFINITY, String(!old));
+  const main = useRef<HTMLElement>(null);
+  const subject = path.slice(0, 2).join("/");
+  const first = useRef(subject);
+  useWholePage();
+  useLayoutEffect(() => me.set(answer), [answer]);
+  useEffect(() => {
+    // As after a link to another document: a screen reader begins with what is new.
+    if (first.current !== subject) main.current?.focus({ preventScroll: true });
+    first.current = "?";
+  }, [subject]);
+  useLayoutEffect(() => scrollTo(0, 0), [subject]);
+  return (
+    <div class="frame">
+      <button type="button" class="button skip" onClick={() => main.current?.focus()}>
+        Skip to the content
+      </button>
+      <Side />
+      <main ref={main} tabIndex={-1} class={old && "old"}>
+        <div class="lost" role="alert">
+          {old && (
+            <p class="notice warn">
+              <b>Not live. {cluster.get() && `What you see is old: it was so at ${moment(old.since)}.`}</b>{" "}
+              {sentence(old.why)} The page keeps trying.
+            </p>
+          )}
+        </div>
+        <div class="view">{who && <View key={subject} path={path} />}</div>
+      </main>
+      <Deeds />
+    </div>
+  );
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+import { refusal, signIn } from "../link/session";
+import { useValue } from "../model/value";
+import { sentence } from "../model/words";
+
+export function Login() {
+  const why = useValue(refusal);
+  return (
+    <main class="login">
+      <form
+        class="card"
+        onSubmit={(event) => {
+          event.preventDefault();
+          signIn(String(new FormData(event.currentTarget).get("token")).trim());
+        }}
+      >
+        <img src="icon.svg" alt="" width={40} height={40} />
+        <h1>Log in to Orlop</h1>
+        {why && (
+          <p class="notice warn" role="alert">
+            {sentence(why)}
+          </p>
+        )}
+        <p class="muted">
+          <code>orlop dashboard</code> prints a link that logs you in. Or paste what{" "}
+          <code>orlop token create --api</code> prints.
+        </p>
+        <label class="field">
+          Token
+          <input name="token" type="password" autocomplete="off" required pattern="\s*[!-~]+\s*" />
+        </label>
+        <button type="submit" class="button first">
+          Log in
+        </button>
+      </form>
+    </main>
+  );
+}

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Empty, Head } from "../parts/basics";
+
+export function Missing({ what }: { what: string }) {
+  return (
+    <>
+      <Head title="Not here" />
+      <div class="card">
+        <Empty>
+          There is no {what}. <a href="#/">To the overview</a>
+        </Empty>
+      </div>
+    </>
+  );
+}

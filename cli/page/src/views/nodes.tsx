@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+// The nodes as a map of who runs where, and one of them.
+import { useMemo, useState } from "preact/hooks";
+import type { NodeInfo } from "../link/messages";
+import { type Cluster, type Container, groupBy } from "../model/cluster";
+import { href, useQuery } from "../model/place";
+import { hasEnded, isUnwell, ofContainer, ofNode } from "../model/verdict";
+import { bytes, count, matcher, moment, number } from "../model/words";
+import { Bar, Empty, Facts, Head, Search, State } from "../parts/basics";
+import { Charts } from "../parts/charts";
+import { DeedButton } from "../parts/deed";
+import { activate, drain } from "../parts/deeds";
+import { Tiles } from "../parts/tiles";
+import { Sentences } from "../parts/why";
+import { ContainerList } from "./containers";
+import { Missing } from "./missing";
+
+const NODES_AT_ONCE = 24;
+const SERVICES_MAX = 8;
+
+const deedOf = (n: NodeInfo) => (n.mode === "node_active" ? drain(n) : activate(n));
+const serviceOf = (c: Container) => `${c.app} / ${c.service}`;
+
+function silenceOf(n: NodeInfo) {
+  if (n.state !== "down") return n.connected ? [] : [`${n.name} does not answer just now`];
+  const since = n.down_unix_ms ? ` since ${moment(n.down_unix_ms)}` : "";
+  return [`${n.name} has not answered${since}`, "on that machine, `orlop doctor` says what is wrong"];
+}
+
+export function WhyNode({ node: n }: { node: NodeInfo }) {
+  const lines = [...silenceOf(n), ...n.stays, ...n.notes];
+  if (!lines.length) return null;
+  const verdict = ofNode(n);
+  return (
+    <Sentences tone={isUnwell(verdict) ? verdict.tone : "idle"} lines={lines.slice(0, 8)}>
+      {isUnwell(verdict) && n.mode !== "node_draining" && <DeedButton deed={drain(n)} first />}
+    </Sentences>
+  );
+}
+
+function Meter({ what, taken, of, words }: { what: string; taken: number; of: number; words(n: number): string }) {
+  return (
+    <div class="rollout">
+      <small>
+        <span class="muted">{what}</span> {words(taken)} of {words(of)}
+      </small>
+      <Bar whole={Math.max(of, taken)} parts={[[taken > 0.9 * of ? "warn" : "busy", taken]]} />
+    </div>
+  );
+}
+
+function Reserved({ node: n }: { node: NodeInfo }) {
+  if (!n.inventory) return null;
+  return (
+    <div class="meters">
+      <Meter
+        what="Cores reserved"
+        taken={n.cpu_reserved_millis}
+        of={n.inventory.cpu_millis}
+        words={(m) => number(m / 1000)}
+      />
+      <Meter what="Memory reserved" taken={n.memory_reserved_bytes} of={n.inventory.memory_bytes} words={bytes} />
+    </div>
+  );
+}
+
+function NodeCard({ node: n, containers }: { node: NodeInfo; containers: Container[] }) {
+  const ill = (some: Container[]) => +some.some((c) => isUnwell(ofContainer(c)));
+  const services = [...groupBy(containers, serviceOf)].sort(([, a], [, b]) => ill(b) - ill(a));
+  const more = services.length - SERVICES_MAX;
+  return (
+    <article class="card node">
+      <header>
+        <h2>
+          <a href={href(["nodes", n.name])}>{n.name}</a> <State of={ofNode(n)} />
+        </h2>
+        {(!isUnwell(ofNode(n)) || n.mode !== "node_active") && <DeedButton deed={deedOf(n)} />}
+      </header>
+      <p class="muted">
+        {[count(containers.length, "container"), n.scheduler && `scheduler (${n.scheduler})`]
+          .filter(Boolean)
+          .join(" · ")}
+      </p>
+      <Reserved node={n} />
+      <WhyNode node={n} />
+      <ul>
+        {services.slice(0, SERVICES_MAX).map(([name, own]) => (
+          <li key={name}>
+            <a href={href(["apps", own[0]?.app ?? ""])}>{name}</a>
+            <Tiles containers={own} most={30} />
+          </li>
+        ))}
+        {more > 0 && (
+          <li>
+            <a href={href(["nodes", n.name])}>and {count(more, "more service")}</a>
+          </li>
+        )}
+      </ul>
+    </article>
+  );
+}
+
+export function Nodes({ cluster }: { cluster: Cluster }) {
+  const [search] = useQuery("q");
+  const [most, setMost] = useState(NODES_AT_ONCE);
+  const found = useMemo(() => {
+    const matches = matcher(search);
+    const live = cluster.containers.filter((c) => !hasEnded(c) && matches(`${c.node} ${c.name}`));
+    const on = groupBy(live, ({ node }) => node);
+    return cluster.nodes
+      .filter(({ name }) => on.has(name) || matches(name))
+      .sort((a, b) => +isUnwell(ofNode(b)) - +isUnwell(ofNode(a)))
+      .map((node) => ({ node, containers: on.get(node.name) ?? [] }));
+  }, [cluster.nodes, cluster.containers, search]);
+  return (
+    <>
+      <Head title="Nodes" />
+      <div class="tools">
+        <Search what="nodes and containers" />
+        <span class="muted total">{count(found.length, "node")}</span>
+      </div>
+      <div class="map">
+        {found.slice(0, most).map((one) => (
+          <NodeCard key={one.node.name} {...one} />
+        ))}
+      </div>
+      {!found.length && <Empty>No node matches.</Empty>}
+      {found.length > most && (
+        <button type="button" class="button" onClick={() => setMost(most + NODES_AT_ONCE)}>
+          Show more: {number(found.length - most)} are left
+        </button>
+      )}
+    </>
+  );
+}
+
+export function OneNode({ cluster, name }: { cluster: Cluster; name: string }) {
+  const containers = useMemo(() => cluster.containers.filter(({ node }) => node === name), [cluster.containers, name]);
+  const n = cluster.nodes.find((one) => one.name === name);
+  if (!n) return <Missing what={`node ${name}`} />;
+  const has = n.inventory;
+  return (
+    <>
+      <Head title={name} above={[["Nodes", "#/nodes"]]} state={ofNode(n)}>
+        <DeedButton deed={deedOf(n)} />
+      </Head>
+      <WhyNode node={n} />
+      <Charts of={{ by: "nodes", node: name }} />
+      <div class="card">
+        <Facts
+          facts={[
+            ["Machine", has && `${count(has.cpu_millis / 1000, "core")}, ${bytes(has.memory_bytes)}, ${has.arch}`],
+            ["Software", has && `Orlop ${has.version}, Linux ${has.kernel}`],
+            ["Scheduler", n.scheduler],
+            ["Network", n.network],
+            ["Labels", n.labels.map(({ key, value }) => `${key}=${value}`).join(", ")],
+          ]}
+        />
+      </div>
+      <h2>Containers</h2>
+      <ContainerList containers={containers} />
+    </>
+  );
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+// What is beside every view: where to go, whether the page is live, and who is in.
+import { useEffect, useState } from "preact/hooks";
+import { call } from "../link/api";
+import { useAnswer } from "../link/ask";
+import { actFor, actsFor, mayWrite, me, seesMachines, signOut } from "../link/session";
+import { cluster, lost } from "../model/cluster";
+import { place } from "../model/place";
+import { switchTheme, theme } from "../model/theme";
+import { useValue } from "../model/value";
+import type { Verdict } from "../model/verdict";
+import { State } from "../parts/basics";
+import { Icon, type IconName } from "../parts/icon";
+
+const PLACES: [IconName, string][] = [
+  ["apps", "Overview"],
+  ["containers", "Containers"],
+  ["nodes", "Nodes"],
+  ["events", "Events"],
+  ["images", "Images"],
+  ["volumes", "Volumes"],
+  ["secrets", "Secrets"],
+  ["deploy", "Deploy"],
+  ["manual", "Manual"],
+];
+
+export function isOffered(name: string) {
+  if (name === "deploy") return mayWrite();
+  return seesMachines() || (name !== "nodes" && name !== "images");
+}
+
+function Tenants() {
+  const { answer } = useAnswer("tenant-list", {}, 60_000);
+  const names = new Set([actsFor, ...(answer?.tenants.map(({ wanted }) => wanted?.name ?? "") ?? [])].filter(Boolean));
+  if (!names.size) return null;
+  return (
+    <select aria-label="Whose apps" value={actsFor} onChange={(event) => actFor(event.currentTarget.value)}>
+      <option value="">The cluster's own</option>
+      {[...names].map((name) => (
+        <option key={name} value={name}>{`Tenant ${name}`}</option>
+      ))}
+    </select>
+  );
+}
+
+function Pulse() {
+  const old = useValue(lost);
+  const known = useValue(cluster);
+  const live: Verdict = known ? { tone: "good", word: "live" } : { tone: "busy", word: "connecting" };
+  return <State of={old ? { tone: "warn", word: "not live" } : live} />;
+}
+
+const logOut = () =>
+  call("logout", {}).then(
+    () => signOut(""),
+    () => signOut("this browser has forgotten the token, but Orlop has not ended it"),
+  );
+
+export function Side() {
+  const now = useValue(place);
+  const who = useValue(me);
+  const [open, setOpen] = useState(false);
+  const other = useValue(theme) === "dark" ? "Light" : "Dark";
+  useEffect(() => setOpen(false), [now]);
+  return (
+    <header class={open ? "side open" : "side"}>
+      <div class="brand">
+        <img src="icon.svg" alt="" width={24} height={24} />
+        <b>Orlop</b>
+        <Pulse />
+        <button type="button" class="plain menu" aria-label="Menu" aria-expanded={open} onClick={() => setOpen(!open)}>
+          <Icon name="menu" />
+        </button>
+      </div>
+      {who?.role === "admin" && <Tenants />}
+      <nav aria-label="Main">
+        {PLACES.filter(([name]) => who && isOffered(name)).map(([name, text]) => (
+          <a
+            key={name}
+            href={name === "apps" ? "#/" : `#/${name}`}
+            aria-current={name === (now.path[0] ?? "apps") ? "page" : undefined}
+          >
+            <Icon name={name} />
+            {text}
+          </a>
+        ))}
+      </nav>
+      <div class="who">
+        <span class="muted">{who?.tenant ? `${who.tenant} (${who.role})` : who?.role}</span>
+        <button
+          type="button"
+          class="plain"
+          aria-label={`${other} colours`}
+          title={`${other} colours`}
+          onClick={switchTheme}
+        >
+          <Icon name="theme" />
+        </button>
+        <button type="button" class="plain" aria-label="Log out" title="Log out" onClick={logOut}>
+          <Icon name="leave" />
+        </button>
+      </div>
+    </header>
+  );
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+// The decisions of cli/page/src/model, without a browser. tests/check/page.sh bundles this beside `src`.
+import assert from "node:assert/strict";
+import test from "node:test";
+import { LINES_MAX, withLines } from "./src/model/lines";
+import { composeFiles, ofFolder, withFiles } from "./src/model/project";
+import { ofApp, ofContainer, ofService, remedies } from "./src/model/verdict";
+import { bytes, naturally, number } from "./src/model/words";
+
+const given = (files) =>
+  Object.entries(files).map(([path, text]) => ({ path, size: text.length, text: async () => text }));
+const COMPOSE = "include: [db/db.yaml]\nconfigs:\n  site: {file: ./web/site.conf} # not id_rsa\n";
+
+test("of a folder only what the project names is sent", async () => {
+  const named = {
+    "compose.yaml": COMPOSE,
+    ".env": "A=1",
+    "web/site.conf": "",
+    "db/db.yaml": "env_file: env",
+    "db/env": "",
+  };
+  assert.deepEqual(await ofFolder(given({ ...named, id_rsa: "secret", "old/site.conf": "" })), named);
+  await assert.rejects(ofFolder(given({ "a.txt": "" })), /no compose.yaml/);
+});
+
+test("files by themselves go where the project names them, and a new project begins anew", async () => {
+  const files = await withFiles({}, given({ "site.conf": "x", "compose.yaml": COMPOSE }));
+  assert.deepEqual(Object.keys(files), ["compose.yaml", "web/site.conf"]);
+  assert.deepEqual(await withFiles(files, given({ "compose.yml": "" })), { "compose.yml": "" });
+  assert.deepEqual(composeFiles(files), []);
+  assert.deepEqual(composeFiles({ ".env": "", "stack.yml": "" }), ["stack.yml"]);
+});
+
+test("what would arrive changed is refused", async () => {
+  await assert.rejects(withFiles({}, given({ "key.der": "\ufffd" })), /key.der is no text/);
+  await assert.rejects(withFiles({}, given({ big: "x".repeat(1 << 20) })), /big is too large/);
+});
+
+test("lines are joined, cleaned and bounded", () => {
+  const said = (text, task = "a") => ({ task, name: task, stream: 1, time_unix_ns: 0, text });
+  const lines = withLines([], [said("\x1b[31mone "), said("\u202eline\r\n"), said("cut"), said("other\n", "b")]);
+  assert.deepEqual(
+    lines.map(({ text }) => text),
+    ["one line", "cut", "other"],
+  );
+  const flood = withLines(lines, Array(LINES_MAX).fill(said(`${"x".repeat(5000)}\n`)));
+  assert.deepEqual([flood.length, flood[0].text.length], [LINES_MAX, 4001]);
+});
+
+test("nothing is called well that is not", () => {
+  const runs = { state: "running", health: "health_healthy", trouble: "" };
+  assert.equal(ofContainer(runs).tone, "good");
+  assert.equal(ofContainer({ ...runs, unknown: true }).word, "unknown");
+  assert.equal(ofContainer({ ...runs, state: "starting", restarts: 3 }).word, "restarting");
+  assert.equal(ofContainer({ state: "failed", exit_known: true, exit_code: 3 }).word, "exited (3)");
+  assert.equal(ofContainer({ state: "failed", stopped: true }).tone, "idle");
+  const service = { settled: true, running: 1, notes: [], update: "update_rolled_back" };
+  assert.equal(ofService(service).tone, "warn");
+  assert.equal(ofService({ stranded: true }).word, "node lost");
+  assert.equal(ofApp({ state: "running" }, [service]).tone, "warn");
+});
+
+test("the remedy fits the trouble", () => {
+  assert.deepEqual(remedies({ good_revision: 2 }, { revision: 3 }, []), ["rollback"]);
+  assert.deepEqual(remedies({ failed: true }, { revision: 1 }, []), ["restart"]);
+  assert.deepEqual(remedies({ failed: true }, { revision: 2 }, [{ state: "pending" }]), ["scale", "rollback"]);
+  assert.deepEqual(remedies({ failed: true, blocked: true }, { revision: 2 }, []), []);
+});
+
+test("numbers", () => {
+  assert.deepEqual([0, 1023, 1536, 200 << 20].map(bytes), ["0 B", "1023 B", "1.5 KiB", "200 MiB"]);
+  assert.deepEqual([999, 1234567, 0.125].map(number), ["999", "1,234,567", "0.125"]);
+  assert.ok(naturally("web-9") < naturally("web-10"));
+});
