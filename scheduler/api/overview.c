@@ -14,6 +14,7 @@
 #include "scheduler/core/turns.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
+#include "told.h"
 
 enum {
     OVERVIEW_REST_MS = 100,
@@ -76,7 +77,7 @@ static uint64_t mark_of_container(const struct task *t, const Orlop__OverviewCon
         t->service->app->spec->revision,
         m->revision,
         t->node ? t->node->number + 1 : 0,
-        (uint64_t) m->state << 8 | (uint64_t) m->health << 4 |
+        (uint64_t) m->unknown << 16 | (uint64_t) m->state << 8 | (uint64_t) m->health << 4 |
             (uint64_t) (m->exit_known << 3 | m->current << 2 | m->stopped << 1 | m->paused),
         (uint64_t) m->restarts << 32 | (uint32_t) m->exit_code,
         (uint64_t) m->started_unix_ms,
@@ -88,12 +89,13 @@ static uint64_t mark_of_container(const struct task *t, const Orlop__OverviewCon
 static int put_container(struct board *b, struct describe *d, const struct task *t) {
     Orlop__OverviewContainer m, *list = &m;
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
-    char name[STATE_NAME_MAX];
+    char name[STATE_NAME_MAX], unknown[TOLD_TEXT_MAX];
     struct err trouble;
     if (rule_final(t) && (t->forget || rule_container(d->s, t->service, t->slot) != t)) return 0;
     tell_container(d->s, t, &m);
     describe_trouble(d, t, &trouble);
     if (!m.stopped) m.trouble = trouble.text;
+    m.unknown = told_unknown(t, d->now_ms, unknown);
     uint64_t mark = mark_of_container(t, &m);
     if (board_keep(b, BOARD_CONTAINER, t->id, mark)) return 0;
     m.name = (char *) (uintptr_t) state_task_name(t, name);
