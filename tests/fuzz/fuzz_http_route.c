@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Paths, filters, arguments of ps and the query of a build, of clients of Docker's API. The first byte chooses. */
+/* Paths, filters, arguments of ps and the query of a build, of clients of Docker's API; JSON, headers and frames
+ * of those of Orlop's. The first byte chooses. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -7,6 +8,10 @@
 #include "cli/docker/build.h"
 #include "cli/docker/keys.h"
 #include "cli/docker/ps.h"
+#include "cli/http/api/calls.h"
+#include "cli/http/api/frames.h"
+#include "cli/http/api/gate.h"
+#include "cli/http/api/message.h"
 #include "cli/http/route.h"
 #include "runtime/base/mem.h"
 
@@ -71,12 +76,51 @@ static void ps(const char *text) {
     json_decref(table);
 }
 
+/* As the request of every call. What is taken, the scheduler can decode. */
+static void json(const char *text) {
+    for (const struct api_call *call = api_calls; call->name; call++) {
+        struct err err = {0};
+        struct arena a;
+        arena_init(&a, MESSAGE_BYTES);
+        const ProtobufCMessage *m = message_of_text(call->request, text, strlen(text), &a, &err);
+        ensure(m ? arena_copy(&a, m) != NULL : err.code < 0);
+        arena_fini(&a);
+    }
+}
+
+static void headers(const char *text) {
+    const struct gate_headers h = {.host = text, .origin = text, .protocols = text};
+    uint8_t secret[TOKEN_SECRET_LEN];
+    char tenant[TENANT_NAME_MAX];
+    (void) gate_is_loopback(text);
+    ensure(!gate_is_own_site(&h, false));
+    ensure(gate_read_bearer(&h, secret, tenant, NULL) < 0 || strstr(text, "orlop-api-"));
+}
+
+static void websocket(const uint8_t *data, size_t size) {
+    struct frames f;
+    struct frames_message m;
+    int r = 0;
+    frames_init(&f);
+    for (size_t at = 0; at < size && r == 0; at += 7) {
+        (void) buf_add(&f.in, data + at, size - at < 7 ? size - at : 7);
+        while ((r = frames_next(&f, &m)) > 0) ensure(m.len < size && m.kind != FRAMES_MORE);
+    }
+    frames_fini(&f);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 1 || size > 4096) return 0;
     auto_free char *text = mem_strndup((const char *) data + 1, size - 1);
     if (!text) return 0;
     if (data[0] == 'b')
         build(text);
+    else if (data[0] == 'J')
+        json(text);
+    else if (data[0] == 'H')
+        headers(text);
+    else if (data[0] == 'W')
+        websocket(data + 1, size - 1);
     else if (data[0] == 'k')
         keys(text);
     else if (data[0] == 'p')

@@ -14,6 +14,7 @@ foreach(name IN ITEMS cluster_app cluster_heal cluster_leader cluster_drain clus
 endforeach()
 orlop_integration_test(api)
 orlop_integration_test(dashboard)
+orlop_integration_test(cluster_api)
 orlop_integration_test(docker_api)
 orlop_integration_test(docker_remote)
 orlop_integration_test(docker_socket)

@@ -1,5 +1,5 @@
 # cmake -DMETHODS=scheduler/api/methods.c -DOUTPUT=calls.c -P calls.cmake: the rows that are for people, as calls.h has them.
-# tests/unit/http/test_api_calls.c holds the result against the table itself.
+# tests/unit/http/test_api.c holds the result against the table itself.
 file(READ ${METHODS} table)
 string(REGEX MATCHALL "#include \"[a-z_]+[.]pb-c[.]h\"" includes "${table}")
 list(JOIN includes "\n" includes)
