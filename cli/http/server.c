@@ -157,6 +157,14 @@ static void cut_off(struct http_request *r) {
     resume(r);
 }
 
+/* A stranger before all others, else for whom most waits. */
+static bool goes_before(const struct http_request *r, const struct http_request *other) {
+    bool strangers = r->server->ops->strangers;
+    bool first = strangers && r->out.len && !http_is_vouched(r),
+         second = strangers && other->out.len && !http_is_vouched(other);
+    return first != second ? first : r->out.len > other->out.len;
+}
+
 static void keep_to_limit(struct http_server *s) {
     while (s->queued > HTTP_QUEUE_BYTES) {
         struct http_request *most = NULL;
@@ -164,7 +172,7 @@ static void keep_to_limit(struct http_server *s) {
         list_each (it, &s->requests) {
             struct http_request *r = list_entry(it, struct http_request, all);
             waiting += r->out.len > 0;
-            if (!most || r->out.len > most->out.len) most = r;
+            if (!most || goes_before(r, most)) most = r;
         }
         if (waiting < 2) return; /* nobody suffers from it */
         cut_off(most);

@@ -1,4 +1,5 @@
 """Of api.sh: api.py BUSYBOX.TAR [CHECK...], on a node that has just started."""
+import contextlib
 import io
 import json
 import os
@@ -300,8 +301,9 @@ def check_deaths():
         stream = admin.send("overview?follow=true")
         for pid in pids():
             os.kill(pid, signal.SIGKILL)
-        while stream.fp.read1():  # to its end, however that looks
-            pass
+        with contextlib.suppress(ConnectionError):  # to its end, however that looks
+            while stream.fp.read1():
+                pass
         soon(f"after {what}: the same port, the same token", lambda: admin.ask("app-list")[0] == 200)
 
 
