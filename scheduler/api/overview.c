@@ -18,7 +18,7 @@
 
 enum {
     OVERVIEW_REST_MS = 100,
-    OVERVIEW_REST_TIMES = 20,
+    OVERVIEW_REST_TIMES = 12, /* so it takes below 8 % of a core */
     OVERVIEW_QUIET_MS = 2000,
     OVERVIEW_PIECE = 64 << 10,
     OVERVIEW_GONE_MAX = 100000, /* that a reader has not taken: then it has to begin anew */
