@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -243,6 +244,22 @@ static void test_fd_replace_file_is_whole_or_nothing(void **state) {
     assert_int_equal(fd_replace_file(d, "missing/f", "x", 1, 0600), -ENOENT);
 }
 
+static void test_fd_read_file_takes_a_socket_as_input(void **state) {
+    (void) state;
+    auto_fd int own = dup(STDIN_FILENO);
+    auto_free char *text = NULL;
+    int pair[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), 0);
+    assert_int_equal(fd_write_all(pair[1], "word", 4), 0);
+    assert_int_equal(dup2(pair[0], STDIN_FILENO), STDIN_FILENO);
+    fd_close(&pair[0]);
+    fd_close(&pair[1]);
+    int r = fd_read_file(AT_FDCWD, "/dev/stdin", 100, &text, NULL);
+    assert_int_equal(dup2(own, STDIN_FILENO), STDIN_FILENO);
+    assert_int_equal(r, 0);
+    assert_string_equal(text, "word");
+}
+
 /* Whoever may write to the folder has made the file beforehand. */
 static void test_fd_replace_file_writes_to_no_file_of_others(void **state) {
     (void) state;
@@ -415,6 +432,7 @@ int main(void) {
         cmocka_unit_test(test_map_survives_each_failed_allocation),
         cmocka_unit_test(test_buf_stops_at_its_maximum),
         cmocka_unit_test(test_fd_replace_file_is_whole_or_nothing),
+        cmocka_unit_test(test_fd_read_file_takes_a_socket_as_input),
         cmocka_unit_test(test_fd_replace_file_writes_to_no_file_of_others),
         cmocka_unit_test(test_fd_remove_tree_does_not_follow_symlinks),
         cmocka_unit_test(test_fd_remove_tree_of_any_depth),
