@@ -155,7 +155,7 @@ static void on_certificates_look(uv_timer_t *t) {
     if (c->order) {
         look_at_order(c);
     } else if (s->ready && !c->proposing && proxies_can_answer(s)) {
-        const char *host = routing_next_due(&s->state, clock_unix_ms());
+        const char *host = routing_next_due(&s->state, clock_unix_ms(), c->turn);
         if (host) begin_order(c, host);
     }
     uint64_t ms = c->order || c->proposing ? CERTIFICATES_BUSY_MS : CERTIFICATES_LOOK_MS;

@@ -10,6 +10,7 @@
 #ifndef ORLOP_SCHEDULER_CERTIFICATES_H
 #define ORLOP_SCHEDULER_CERTIFICATES_H
 
+#include "proto/tenant.h"
 #include "scheduler/core/sched.h"
 
 struct certificate_order;
@@ -19,6 +20,7 @@ struct certificates {
     uv_timer_t timer;
     struct certificate_order *order; /* NULL: none is under way */
     bool proposing;
+    char turn[TENANT_NAME_MAX]; /* of routing_next_due */
 };
 
 void certificates_start(struct certificates *c, struct sched *s);

@@ -51,9 +51,13 @@ static const char challenge[] =
     "if { path -m reg '^/\\.well-known/acme-challenge/[-_0-9A-Za-z]+$' } "
     "{ str(" STEPS_THUMBPRINT "),map_beg(routes) -m found }\n";
 
+/* To CGI, WSGI and PHP a "_" in the name of a header is a "-". */
 static const char pass_on[] = "  http-request del-header forwarded\n"
-                              "  http-request del-header x-forwarded- -m beg\n"
-                              "  http-request del-header x_forwarded_ -m beg\n"
+                              "  http-request del-header x-forwarded -m beg\n"
+                              "  http-request del-header x_forwarded -m beg\n"
+                              "  http-request del-header x_real_ip\n"
+                              "  http-request del-header x_real-ip\n"
+                              "  http-request del-header x-real_ip\n"
                               "  http-request set-header x-real-ip %[src]\n"
                               "  option forwardfor\n"
                               "  use_backend %[var(txn.route),field(1,:)]\n";

@@ -179,6 +179,11 @@ static void tell_applied(struct aroutes *r, uint64_t idx) {
     r->ops->applied(r->ctx, idx);
 }
 
+/* Views do not wait for a proxy that is not there. One that serves, and lacks only a certificate, has everybody's requests. */
+static bool is_out_of_order(const struct aroutes *r) {
+    return r->fault.code && !r->status.idx;
+}
+
 static void go_tend(struct aroutes *r) {
     r->busy = true;
     r->core->jobs++;
@@ -196,7 +201,7 @@ static void follow_view(struct aroutes *r) {
     r->owed = true;
     if (!same) go_tend(r);
     if (same && r->status.idx) r->status.idx = r->view_idx;
-    if (same || r->fault.code) tell_applied(r, r->view_idx);
+    if (same || is_out_of_order(r)) tell_applied(r, r->view_idx);
 }
 
 static void proxy_tended(void *ctx) {
@@ -239,7 +244,7 @@ void aroutes_view(struct aroutes *r, uint64_t idx) {
     r->behind = true;
     if (!r->busy)
         follow_view(r);
-    else if (r->fault.code)
+    else if (is_out_of_order(r))
         tell_applied(r, idx);
 }
 

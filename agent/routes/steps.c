@@ -20,7 +20,8 @@ struct planner {
     struct map
         servers; /* "b7/<name>" -> its admin state, "0" while it serves; taken out once it is found wanted */
     struct map stored, listed; /* names of certificates; "*<name>": a change of it was begun */
-    bool busy[STEPS_BACKENDS];
+    bool busy[STEPS_BACKENDS], wanted[STEPS_BACKENDS];
+    bool full; /* a route has found no backend */
     size_t next_free;
     int error;
 };
@@ -38,12 +39,12 @@ static int next_words(char **text, char *ret[static STEPS_WORDS]) {
     return n;
 }
 
-/* Of "b7", "b7:tls"; STEPS_BACKENDS: none. */
+/* Of "b7", "b7:tls", "b7/<server>"; STEPS_BACKENDS: none. */
 static uint32_t backend_of(const char *text) {
     char digits[VALUE_MAX];
     uint32_t n = STEPS_BACKENDS;
     if (!text || *text != 'b') return n;
-    snprintf(digits, sizeof digits, "%.*s", (int) strcspn(text + 1, ":"), text + 1);
+    snprintf(digits, sizeof digits, "%.*s", (int) strcspn(text + 1, ":/"), text + 1);
     return str_to_u32(digits, STEPS_BACKENDS - 1, &n) == 0 ? n : STEPS_BACKENDS;
 }
 
@@ -107,10 +108,12 @@ static void put_route(struct planner *p, const char *key, const struct table_rou
     while (backend == STEPS_BACKENDS && p->next_free < STEPS_BACKENDS)
         if (!p->busy[p->next_free++]) backend = (uint32_t) p->next_free - 1;
     if (backend == STEPS_BACKENDS) {
+        p->full = true;
         (void) err_say(&p->out->fault, -ENOSPC,
                        "no room for %.100s while routes that are gone have connections", key);
         return;
     }
+    p->wanted[backend] = true;
     for (size_t i = 0; i < r->n; i++) put_server(p, backend, &r->servers[i]);
     snprintf(value, sizeof value, "b%u:%s", backend, r->plain ? "plain" : "tls");
     put_entry(p, key, value);
@@ -161,13 +164,20 @@ static bool is_on_lost_node(const struct route_table *t, const char *key) {
     return false;
 }
 
+/* Else one tenant, who changes its routes and keeps a connection to each, would have all backends. */
+static bool is_in_the_way(const struct planner *p, const char *key) {
+    uint32_t backend = backend_of(key);
+    return p->full && backend < STEPS_BACKENDS && !p->wanted[backend];
+}
+
 /* One that has connections is not deleted, and is found again. Those to a dead machine would wait for a quarter of an hour. */
 static void drop_servers(struct planner *p) {
     const char *key;
     void *state;
     for (size_t i = 0; map_next(&p->servers, &i, &key, &state);) {
         if (str_eq(state, "0")) NEED(p, "disable server %s", key);
-        if (is_on_lost_node(p->t, key)) TIDY(p, "shutdown sessions server %s", key);
+        if (is_on_lost_node(p->t, key) || is_in_the_way(p, key))
+            TIDY(p, "shutdown sessions server %s", key);
         /* Not at once: another thread of the proxy may just have chosen it. */
         if (!str_eq(state, "0")) TIDY(p, "del server %s", key);
     }

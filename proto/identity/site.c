@@ -3,12 +3,14 @@
 
 #include <errno.h>
 #include <openssl/core_names.h>
+#include <openssl/decoder.h>
 #include <stdio.h>
 
 #include "openssl.h"
 #include "proto/route.h"
+#include "runtime/base/mem.h"
 
-enum { LEAST_SECURITY_BITS = 112, COORDINATE_BYTES = 32 };
+enum { LEAST_SECURITY_BITS = 112, MOST_RSA_BITS = 4096, COORDINATE_BYTES = 32 };
 
 openssl__auto(site_free_bio, BIO, BIO_free);
 #define auto_bio __attribute__((cleanup(site_free_bio)))
@@ -73,14 +75,62 @@ static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err 
     }
 }
 
+/* Only as TYPE: to decode a DSA or DH key is to raise one of its numbers to the power of another, however long that takes. */
+static EVP_PKEY *decode_site_key(const char *type, const uint8_t *der, size_t len) {
+    EVP_PKEY *key = NULL;
+    OSSL_DECODER_CTX *d =
+        OSSL_DECODER_CTX_new_for_pkey(&key, "DER", NULL, type, EVP_PKEY_KEYPAIR, NULL, NULL);
+    if (d) (void) OSSL_DECODER_from_data(d, &der, &len); /* else KEY stays NULL */
+    OSSL_DECODER_CTX_free(d);
+    return key;
+}
+
+/* 0: it has no such number. */
+static int bits_in_key(const EVP_PKEY *key, const char *name) {
+    BIGNUM *n = NULL;
+    int bits = EVP_PKEY_get_bn_param(key, name, &n) == 1 ? BN_num_bits(n) : 0;
+    BN_clear_free(n);
+    return bits;
+}
+
+/* The proxy, which is everybody's, computes with each of them in each handshake; the certificate tells only the first two. */
+static bool is_cheap_rsa(const EVP_PKEY *key) {
+    static const char *const numbers[] = {
+        OSSL_PKEY_PARAM_RSA_N,        OSSL_PKEY_PARAM_RSA_E,       OSSL_PKEY_PARAM_RSA_D,
+        OSSL_PKEY_PARAM_RSA_FACTOR1,  OSSL_PKEY_PARAM_RSA_FACTOR2, OSSL_PKEY_PARAM_RSA_EXPONENT1,
+        OSSL_PKEY_PARAM_RSA_EXPONENT2};
+    for (size_t i = 0; i < array_len(numbers); i++) {
+        int bits = bits_in_key(key, numbers[i]);
+        if (!bits || bits > MOST_RSA_BITS) return false;
+    }
+    return !bits_in_key(key, OSSL_PKEY_PARAM_RSA_FACTOR3);
+}
+
+/* *RET is the caller's, whatever is returned. */
+static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
+    uint8_t *der = NULL;
+    char *kind = NULL;
+    long len = 0;
+    bool open =
+        PEM_bytes_read_bio(&der, &len, &kind, PEM_STRING_EVP_PKEY, in, no_passphrase, NULL) == 1 &&
+        !str_eq(kind, PEM_STRING_PKCS8);
+    if (open) *ret = decode_site_key("RSA", der, (size_t) len);
+    bool cheap = !*ret || is_cheap_rsa(*ret);
+    if (open && !*ret) *ret = decode_site_key("EC", der, (size_t) len);
+    OPENSSL_clear_free(der, (size_t) len);
+    OPENSSL_free(kind);
+    if (!open) return err_say(err, -EINVAL, "there is no key in PEM, or it has a passphrase");
+    if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
+    if (cheap) return 0;
+    return err_say(err, -EINVAL, "an RSA key has two primes, and at most %d bits", MOST_RSA_BITS);
+}
+
 static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {
     auto_bio BIO *keys = reader(pem, len), *in = reader(pem, len);
     if (!keys || !in || !out) return err_set(err, -ENOMEM, "read a certificate");
-    auto_key EVP_PKEY *key = PEM_read_bio_PrivateKey(keys, NULL, no_passphrase, NULL);
-    if (!key) return err_say(err, -EINVAL, "there is no key in PEM, or it has a passphrase");
-    if (!EVP_PKEY_is_a(key, "RSA") && !EVP_PKEY_is_a(key, "EC"))
-        return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
-    int r = copy_certificates(in, key, out, err);
+    auto_key EVP_PKEY *key = NULL;
+    int r = read_site_key(keys, &key, err);
+    if (!r) r = copy_certificates(in, key, out, err);
     if (r < 0 || PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) == 1) return r;
     return err_set(err, -ENOMEM, "copy a key");
 }

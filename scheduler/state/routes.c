@@ -29,6 +29,10 @@ int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *
     if (!cert || !key)
         return err_say(why, -ENOENT, "there is no secret %.100s", cert ? r->key : r->certificate);
     size_t first = cert->data.len, second = key == cert ? 0 : key->data.len;
+    /* Also for nodes: two requests that were each admitted may together give a route any secret. */
+    if (first + 1 + second > ROUTE_PEM_MAX)
+        return err_say(why, -EINVAL, "certificates and key have more than %d KiB",
+                       ROUTE_PEM_MAX >> 10);
     uint8_t *both = arena_alloc(a, first + 1 + second);
     if (!both) return -ENOMEM;
     if (first) memcpy(both, cert->data.data, first);

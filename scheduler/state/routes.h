@@ -22,7 +22,7 @@ must_use int routes_take(const struct state *s, const struct app *a, struct spec
 const struct spec_service *routes_def(const struct service *svc);
 /* A tenant may have lost a host since it made the route. */
 bool routes_is_allowed(const struct state *s, const char *tenant, const char *host);
-/* The certificate that R brings and its key, in A; no data: it brings none. -ENOENT, -ENOMEM. */
+/* The certificate that R brings and its key, in A; no data: it brings none. -ENOENT, -EINVAL: too large, -ENOMEM. */
 must_use int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *a,
                               ProtobufCBinaryData *ret, struct err *why);
 

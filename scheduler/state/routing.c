@@ -175,25 +175,36 @@ int64_t routing_due_ms(const struct state *s, const char *host) {
 struct most_due {
     const struct state *s;
     int64_t now_ms;
-    const char *host;
+    const char *turn, *tenant, *host;
     int64_t ms; /* since when it waits */
 };
+
+/* A tenant may make up hosts all day. So those of no tenant come first, and tenants take turns by their names. */
+static int by_turn(const char *turn, const char *a, const char *b) {
+    if (!*a || !*b) return !*b - !*a;
+    int had = (strcmp(a, turn) <= 0) - (strcmp(b, turn) <= 0);
+    return had ? had : strcmp(a, b);
+}
 
 static bool note_due(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct most_due *d = ctx;
     const char *tenant = svc->app->spec->app->tenant;
     if (r->plain || *r->certificate || !routes_is_allowed(d->s, tenant, r->host)) return false;
     int64_t ms = routing_due_ms(d->s, r->host);
-    if (!ms && *tenant) ms = d->now_ms; /* it may make up hosts all day: all others come first */
-    if (ms > d->now_ms || (d->host && ms >= d->ms)) return false;
+    if (!ms && *tenant) ms = d->now_ms; /* what serves already is renewed first */
+    int order = d->host ? by_turn(d->turn, tenant, d->tenant) : -1;
+    if (ms > d->now_ms || order > 0 || (!order && ms >= d->ms)) return false;
+    d->tenant = tenant;
     d->host = r->host;
     d->ms = ms;
     return false;
 }
 
-const char *routing_next_due(const struct state *s, int64_t now_ms) {
-    struct most_due d = {.s = s, .now_ms = now_ms};
+const char *routing_next_due(const struct state *s, int64_t now_ms,
+                             char turn[static TENANT_NAME_MAX]) {
+    struct most_due d = {.s = s, .now_ms = now_ms, .turn = turn, .tenant = ""};
     if (*routing_settings(s)->routing->acme_server) (void) routes_each(s, note_due, &d);
+    if (*d.tenant) snprintf(turn, TENANT_NAME_MAX, "%s", d.tenant);
     return d.host;
 }
 

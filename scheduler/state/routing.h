@@ -10,6 +10,7 @@
 #define ORLOP_SCHEDULER_STATE_ROUTING_H
 
 #include "proto/route.h"
+#include "proto/tenant.h"
 #include "state.h"
 
 enum {
@@ -28,8 +29,9 @@ bool routing_is_proxy(const struct state *s, const char *node);
 const Orlop__StoredCertificate *routing_certificate(const struct state *s, const char *host);
 /* From when on, in unix ms, the ACME server is to be asked for HOST: for a first one, or the next. */
 int64_t routing_due_ms(const struct state *s, const char *host);
-/* A host for which that is so at NOW_MS, borrowed; NULL: none. */
-const char *routing_next_due(const struct state *s, int64_t now_ms);
+/* A host for which that is so at NOW_MS, borrowed; NULL: none. TURN, in and out: the tenant that was served last. */
+const char *routing_next_due(const struct state *s, int64_t now_ms,
+                             char turn[static TENANT_NAME_MAX]);
 
 /* Before the log has R. */
 must_use int routing_admits(const struct state *s, const Orlop__RouteSetRequest *r,

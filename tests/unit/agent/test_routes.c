@@ -8,6 +8,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
+#include "agent/routes/config.h"
 #include "agent/routes/steps.h"
 #include "runtime/base/mem.h"
 
@@ -149,6 +150,34 @@ static void test_a_certificate_stays_until_its_successor_is_listed(void **state)
                  "del ssl crt-list certificates shop.test_1;del ssl cert shop.test_1;");
 }
 
+static void test_routes_that_are_gone_make_room(void **state) {
+    struct buf servers, want;
+    struct view v;
+    (void) state;
+    view_init(&v);
+    buf_init(&servers, 1 << 20);
+    buf_init(&want, 1 << 20);
+    for (int i = 0; i < STEPS_BACKENDS; i++) {
+        buf_printf(&servers, SERVER("b%d", "s", "1"), i);
+        buf_printf(&want, "shutdown sessions server b%d/s;del server b%d/s;", i, i);
+    }
+    assert_int_not_equal(expect_steps(&v, HAS(READY, buf_str(&servers)), buf_str(&want)).code, 0);
+    buf_fini(&servers);
+    buf_fini(&want);
+}
+
+static void test_no_spelling_of_the_clients_address_is_passed_on(void **state) {
+    static const char *const lines[] = {"del-header x-forwarded -m beg\n",
+                                        "del-header x_forwarded -m beg\n", "del-header x_real_ip\n",
+                                        "del-header x_real-ip\n", "del-header x-real_ip\n"};
+    struct buf text;
+    (void) state;
+    buf_init(&text, 1 << 20);
+    config_write(&(struct config){80, 443, {3, -1, 4, -1}}, &text);
+    for (size_t i = 0; i < array_len(lines); i++) assert_non_null(strstr(buf_str(&text), lines[i]));
+    buf_fini(&text);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_servers_come_before_the_map_and_ready_comes_last),
@@ -157,6 +186,8 @@ int main(void) {
         cmocka_unit_test(test_tasks_of_the_revision_before_keep_their_port),
         cmocka_unit_test(test_no_text_of_an_app_becomes_a_command),
         cmocka_unit_test(test_a_certificate_stays_until_its_successor_is_listed),
+        cmocka_unit_test(test_routes_that_are_gone_make_room),
+        cmocka_unit_test(test_no_spelling_of_the_clients_address_is_passed_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

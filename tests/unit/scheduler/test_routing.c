@@ -118,13 +118,14 @@ static void hear(struct fixture *f, char *host, char *refusal) {
 static void test_when_a_certificate_is_due(void **state) {
     struct fixture *f = *state;
     const struct state *s = &f->state;
+    char turn[TENANT_NAME_MAX] = "";
     assert_int_equal(up_with(f, "", "a", "a.test", false).code, 0);
-    assert_null(routing_next_due(s, NOW_MS));
+    assert_null(routing_next_due(s, NOW_MS, turn));
     assert_int_equal(set_server(f, "http://acme.test", "first"), -EINVAL);
     assert_int_equal(set_server(f, "https://acme.test", "first"), 0);
-    assert_string_equal(routing_next_due(s, NOW_MS), "a.test");
+    assert_string_equal(routing_next_due(s, NOW_MS, turn), "a.test");
     hear(f, "a.test", "");
-    assert_null(routing_next_due(s, NOW_MS));
+    assert_null(routing_next_due(s, NOW_MS, turn));
     assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + 60 * DAY_S * 1000);
     hear(f, "a.test", "no");
     hear(f, "a.test", "no");
@@ -132,7 +133,7 @@ static void test_when_a_certificate_is_due(void **state) {
     for (int i = 0; i < 70; i++) hear(f, "a.test", "no");
     assert_int_equal(routing_due_ms(s, "a.test"), NOW_MS + ROUTING_PAUSE_MAX_MS);
     assert_int_equal(set_server(f, "https://other.test", "second"), 0);
-    assert_string_equal(routing_next_due(s, NOW_MS), "a.test");
+    assert_string_equal(routing_next_due(s, NOW_MS, turn), "a.test");
 
     static struct state again;
     auto_free uint8_t *bytes = NULL;
@@ -159,6 +160,82 @@ static void test_certificates_without_a_route_make_room(void **state) {
     assert_non_null(routing_certificate(&f->state, "h2.test"));
 }
 
+static void give_hosts(struct fixture *f, char *tenant) {
+    Orlop__Tenant t = tenancy_tenant(tenant);
+    t.hosts = (char *[]){"*.test"};
+    t.n_hosts = 1;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+}
+
+static void test_tenants_take_turns_with_the_acme_server(void **state) {
+    struct fixture *f = *state;
+    char turn[TENANT_NAME_MAX] = "";
+    give_hosts(f, "acme");
+    give_hosts(f, "beta");
+    assert_int_equal(set_server(f, "https://acme.test", "key"), 0);
+    assert_int_equal(up_with(f, "acme", "a", "a1.test", false).code, 0);
+    assert_int_equal(up_with(f, "beta", "a", "b.test", false).code, 0);
+    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "a1.test");
+    assert_int_equal(up_with(f, "acme", "a", "a2.test", false).code, 0);
+    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "b.test");
+    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "a2.test");
+    assert_int_equal(up_with(f, "", "a", "own.test", false).code, 0);
+    assert_string_equal(routing_next_due(&f->state, NOW_MS, turn), "own.test");
+}
+
+static void test_a_tenant_does_not_publish_the_proxies_ports(void **state) {
+    struct fixture *f = *state;
+    Orlop__StoredRouting stored = ORLOP__STORED_ROUTING__INIT;
+    Orlop__Routing wanted = ORLOP__ROUTING__INIT;
+    Orlop__Snapshot m = ORLOP__SNAPSHOT__INIT;
+    struct shop s;
+    wanted.nodes = (char *[]){"web1"};
+    wanted.n_nodes = 1;
+    wanted.http_port = 8080;
+    wanted.https_port = 8443;
+    stored.routing = &wanted;
+    m.routing = &stored;
+    assert_int_equal(routing_restore(&f->state, &m, NULL), 0);
+    give_hosts(f, "acme");
+    tenancy_shop_init(&s, "acme");
+    s.web.ports = s.ports;
+    s.web.n_ports = 1;
+    s.port.published = 8080;
+    assert_string_equal(tenancy_up(f, &s).text, "port 8080/tcp is for routes: choose another one");
+    s.port.published = 8443;
+    assert_int_equal(tenancy_up(f, &s).code, -EADDRINUSE);
+    s.port.published = 8081;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+static void test_no_secret_gets_to_the_proxies_unchecked(void **state) {
+    static uint8_t junk[ROUTE_PEM_MAX];
+    struct fixture *f = *state;
+    Orlop__Route r = ORLOP__ROUTE__INIT, *list[] = {&r};
+    Orlop__Content secret = ORLOP__CONTENT__INIT, *secrets[] = {&secret};
+    ProtobufCBinaryData pem;
+    struct arena a;
+    struct shop s;
+    tenancy_shop_init(&s, "");
+    secret.name = r.certificate = r.key = "junk";
+    secret.data = (ProtobufCBinaryData){sizeof junk, junk};
+    s.app.secrets = secrets;
+    s.app.n_secrets = 1;
+    r.host = "a.test";
+    r.port = 80;
+    r.of_labels = true;
+    s.web.routes = list;
+    s.web.n_routes = 1;
+    assert_non_null(strstr(tenancy_up(f, &s).text, "a route of labels takes no certificate"));
+    s.web.n_routes = 0;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    arena_init(&a, SPEC_BUDGET_BYTES);
+    assert_int_equal(routes_given_pem(state_app(&f->state, "shop")->spec, &r, &a, &pem, NULL),
+                     -EINVAL);
+    assert_int_equal(pem.len, 0);
+    arena_fini(&a);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, tenancy_teardown)
 int main(void) {
     const struct CMUnitTest tests[] = {
@@ -167,6 +244,9 @@ int main(void) {
         TEST(test_older_schedulers_get_no_routes),
         TEST(test_when_a_certificate_is_due),
         TEST(test_certificates_without_a_route_make_room),
+        TEST(test_tenants_take_turns_with_the_acme_server),
+        TEST(test_a_tenant_does_not_publish_the_proxies_ports),
+        TEST(test_no_secret_gets_to_the_proxies_unchecked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Which keys a route may have: none that costs the scheduler or the proxy what its owner likes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <openssl/core_names.h>
+#include <openssl/param_build.h>
+
+#include "proto/identity/openssl.h"
+#include "proto/identity/site.h"
+#include "runtime/base/mem.h"
+
+enum key_form { FORM_PKCS8, FORM_OLD, FORM_LOCKED };
+
+/* Numbers of the right length are enough: nothing is signed. The one that is called LARGE has 4104 bits. */
+static EVP_PKEY *made_up_rsa(int bits, const char *large) {
+    static const char *const names[] = {
+        OSSL_PKEY_PARAM_RSA_N,         OSSL_PKEY_PARAM_RSA_E,
+        OSSL_PKEY_PARAM_RSA_D,         OSSL_PKEY_PARAM_RSA_FACTOR1,
+        OSSL_PKEY_PARAM_RSA_FACTOR2,   OSSL_PKEY_PARAM_RSA_EXPONENT1,
+        OSSL_PKEY_PARAM_RSA_EXPONENT2, OSSL_PKEY_PARAM_RSA_COEFFICIENT1};
+    BIGNUM *numbers[array_len(names)];
+    OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, "RSA", NULL);
+    EVP_PKEY *key = NULL;
+    for (size_t i = 0; i < array_len(names); i++) {
+        int length = strcmp(names[i], large) == 0 ? 4104 : i ? bits / 2 : bits;
+        numbers[i] = BN_new();
+        assert_true(BN_set_bit(numbers[i], length - 1) && BN_set_bit(numbers[i], 0));
+        assert_true(OSSL_PARAM_BLD_push_BN(b, names[i], numbers[i]));
+    }
+    OSSL_PARAM *all = OSSL_PARAM_BLD_to_param(b);
+    assert_int_equal(EVP_PKEY_fromdata_init(ctx), 1);
+    assert_int_equal(EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_KEYPAIR, all), 1);
+    for (size_t i = 0; i < array_len(names); i++) BN_free(numbers[i]);
+    OSSL_PARAM_free(all);
+    OSSL_PARAM_BLD_free(b);
+    EVP_PKEY_CTX_free(ctx);
+    return key;
+}
+
+static void write_certificate(BIO *out, EVP_PKEY *key) {
+    auto_key EVP_PKEY *issuer = EVP_EC_gen("P-256");
+    auto_x509 X509 *x = X509_new();
+    assert_true(X509_NAME_add_entry_by_txt(X509_get_subject_name(x), "CN", MBSTRING_ASC,
+                                           (const uint8_t *) "shop.test", -1, -1, 0));
+    assert_true(X509_gmtime_adj(X509_getm_notBefore(x), 0) &&
+                X509_gmtime_adj(X509_getm_notAfter(x), 60));
+    assert_true(X509_set_pubkey(x, key) && X509_sign(x, issuer, EVP_sha256()));
+    assert_true(PEM_write_bio_X509(out, x));
+}
+
+/* Frees KEY. */
+static void expect_key(EVP_PKEY *key, enum key_form form, const char *refusal) {
+    BIO *out = BIO_new(BIO_s_mem());
+    struct site_times times;
+    struct err why = {0};
+    char *pem = NULL;
+    write_certificate(out, key);
+    if (form == FORM_OLD)
+        assert_true(PEM_write_bio_PrivateKey_traditional(out, key, NULL, NULL, 0, NULL, NULL));
+    else
+        assert_true(PEM_write_bio_PrivateKey(out, key,
+                                             form == FORM_LOCKED ? EVP_aes_128_cbc() : NULL,
+                                             (const uint8_t *) "word", 4, NULL, NULL));
+    long len = BIO_get_mem_data(out, &pem);
+    int r = site_read(pem, (size_t) len, "shop.test", &times, NULL, &why);
+    assert_string_equal(why.text, refusal);
+    assert_int_equal(r < 0, *refusal != 0);
+    BIO_free(out);
+    EVP_PKEY_free(key);
+}
+
+static void test_usual_keys_are_read_in_both_forms(void **state) {
+    (void) state;
+    for (enum key_form form = FORM_PKCS8; form <= FORM_OLD; form++) {
+        expect_key(EVP_EC_gen("P-256"), form, "");
+        expect_key(made_up_rsa(2048, ""), form, "");
+        expect_key(made_up_rsa(4096, ""), form, "");
+    }
+    expect_key(EVP_EC_gen("P-256"), FORM_LOCKED, "there is no key in PEM, or it has a passphrase");
+    expect_key(EVP_PKEY_Q_keygen(NULL, NULL, "ED25519"), FORM_PKCS8,
+               "the key is neither RSA nor ECDSA");
+}
+
+static void test_no_number_of_a_key_is_large(void **state) {
+    static const char *const names[] = {OSSL_PKEY_PARAM_RSA_N, OSSL_PKEY_PARAM_RSA_E,
+                                        OSSL_PKEY_PARAM_RSA_D, OSSL_PKEY_PARAM_RSA_FACTOR1,
+                                        OSSL_PKEY_PARAM_RSA_EXPONENT2};
+    (void) state;
+    for (size_t i = 0; i < array_len(names); i++)
+        expect_key(made_up_rsa(2048, names[i]), FORM_PKCS8,
+                   "an RSA key has two primes, and at most 4096 bits");
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_usual_keys_are_read_in_both_forms),
+        cmocka_unit_test(test_no_number_of_a_key_is_large),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
