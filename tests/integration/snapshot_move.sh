@@ -1,7 +1,7 @@
 #!/bin/bash
 # Clone and move on two machines: a clone beside its original; a move under writes, of which none that was acknowledged is lost;
 # then moves with a process killed, or a machine's power cut, at a random moment. What is refused: scenarios/snapshot_move.txt.
-# ORLOP_MOVE_KILLS: how many of these; 3 unless said.
+# ORLOP_MOVE_KILLS: how many of these; 4 unless said.
 . "$(dirname "$0")/../lib/cluster.sh"
 . "$test_root/tests/lib/tally.sh"
 # A machine has a disk, which only it has mounted: so that goes with its power.
@@ -90,7 +90,7 @@ from=${EPOCHREALTIME/./}
 expect_code 0 orlop move tally m1
 move_ms=$(((${EPOCHREALTIME/./} - from) / 1000 + 1)) missed=0
 victims=("1 scheduler" "2 power" "2 agent" "1 power" "1 agent" "2 keeper" "1 keeper")
-for ((i = 0; i < ${ORLOP_MOVE_KILLS:-3}; i++)); do
+for ((i = 0; i < ${ORLOP_MOVE_KILLS:-4}; i++)); do
     to=$(other) ms=$((RANDOM % move_ms))
     read -r m victim <<<"${victims[i % ${#victims[@]}]}"
     as 1 env orlop move tally "$to" >"$test_dir/said" 2>&1 & # not on the machine: it would keep its disk
