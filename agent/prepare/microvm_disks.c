@@ -108,7 +108,9 @@ static int make_once(const char *path, uint64_t bytes, struct stat *ret, struct 
     if (r < 0) return r;
     r = access(path, F_OK) < 0 ? make(path, bytes, err) : 0;
     volume_unlock(&lock);
-    if (r == 0 && stat(path, ret) < 0) r = err_set(err, -errno, "the disk %s", path);
+    if (r == 0 && lstat(path, ret) < 0) r = err_set(err, -errno, "the disk %s", path);
+    if (r == 0 && !S_ISREG(ret->st_mode)) /* its folder may come from a snapshot */
+        r = err_say(err, -EINVAL, "the disk %s is no plain file", path);
     return r;
 }
 

@@ -82,6 +82,24 @@ static bool has_shape(const struct fill *f, int tree) {
     return ok;
 }
 
+static uint64_t size_of_disk(int dir, const char *folder) {
+    char path[FOLDERS_PATH_MAX + 8];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/disk", folder);
+    return fstatat(dir, path, &st, AT_SYMLINK_NOFOLLOW) < 0 ? 0 : (uint64_t) st.st_size;
+}
+
+static bool has_quota(const struct fill *f) {
+    return tenant_len(f->app) && f->what->limit_bytes;
+}
+
+/* A guest can fill its disk. The one that is there may be of before the quota. */
+static bool disk_fits(const struct fill *f, int tree) {
+    uint64_t bytes = has_quota(f) && f->what->place->machine ? size_of_disk(tree, ".") : 0;
+    return bytes <= f->what->limit_bytes ||
+           (f->present && bytes <= size_of_disk(AT_FDCWD, f->present));
+}
+
 /* Before anything is in it, so that all counts. */
 static int make_part(const struct fill *f, int dir, struct err *err) {
     char path[FOLDERS_PATH_MAX + 8];
@@ -103,6 +121,9 @@ static int restore_part(const struct fill *f, int dir, const struct snapstore *s
     if (!has_shape(f, part))
         return err_say(err, -EBADMSG,
                        "the snapshot has links or devices where volumes and disks should be");
+    if (!disk_fits(f, part))
+        return err_say(err, -EDQUOT, "a disk of the snapshot is larger than its `size` of %llu MiB",
+                       (unsigned long long) (f->what->limit_bytes >> 20));
     r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
     if (r == 0) r = move_durably(dir, "part", "new");
     if (r == 0) r = sync_folder(dir, "..");
@@ -113,7 +134,7 @@ static int restore_part(const struct fill *f, int dir, const struct snapstore *s
 
 /* One that is staged with another tree gets the difference. */
 int fill_stage(const struct fill *f, const struct snapstore *store, struct err *err) {
-    struct snapstore_restore how = {0};
+    struct snapstore_restore how = {.obey_quotas = has_quota(f)};
     struct snapstore_id has;
     struct snapstore_tree known;
     auto_free char *staged = NULL;

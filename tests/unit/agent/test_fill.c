@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/microvm.h"
 #include "agent/snapshot/fill.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -36,6 +37,13 @@ int __wrap_renameat(int from_dir, const char *from, int to_dir, const char *to) 
 int __wrap_fsync(int fd);
 int __wrap_fsync(int fd) {
     return fd < 0 ? -1 : 0;
+}
+
+/* Nor are its quotas. */
+static bool has_obeyed;
+void __wrap_sys_obey_quotas(bool yes);
+void __wrap_sys_obey_quotas(bool yes) {
+    if (yes) has_obeyed = true;
 }
 
 static int setup(void **state) {
@@ -179,10 +187,41 @@ static void test_a_tree_says_nothing_of_how_it_is_mounted(void **state) {
     assert_int_equal(fill_swap(&fill, NULL), -ENODATA);
 }
 
+static void test_a_tenants_tree_is_held_to_its_size(void **state) {
+    (void) state;
+    put("source", "disk", "12345678");
+    capture_source();
+    begin(ORLOP__SNAP_PLACE__KIND__VOLUME, true);
+    fill.app = "acme@shop";
+    what.limit_bytes = 7;
+    has_obeyed = false;
+    assert_int_equal(fill_stage(&fill, &store, NULL), -EDQUOT);
+    assert_true(has_obeyed);
+    put("volumes/v", "disk", "of before");
+    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+}
+
+static void test_a_guest_gets_no_disk_that_is_no_file(void **state) {
+    Orlop__Service service = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    const Orlop__Mount mount = ORLOP__MOUNT__INIT;
+    const struct prepare_input in = {.task = &task};
+    struct microvm vm = {.in = &in};
+    struct err err = {0};
+    (void) state;
+    task.spec = &service;
+    assert_int_equal(fd_mkdirs(AT_FDCWD, "volumes/v/_data", 0755), 0);
+    assert_int_equal(mkfifo("volumes/v/disk", 0600), 0);
+    assert_int_equal(microvm_add_volume(&vm, "volumes/v", &mount, &err), -EINVAL);
+    assert_non_null(strstr(err.text, "is no plain file"));
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {TEST(test_a_swap_that_is_cut_short_goes_on_or_back),
                                        TEST(test_what_is_not_staged_replaces_nothing),
+                                       TEST(test_a_tenants_tree_is_held_to_its_size),
+                                       TEST(test_a_guest_gets_no_disk_that_is_no_file),
                                        TEST(test_staged_again_it_is_the_newer_tree),
                                        TEST(test_a_tree_says_nothing_of_how_it_is_mounted)};
     return cmocka_run_group_tests(tests, NULL, NULL);
