@@ -4,6 +4,7 @@
 #include "tls_pipe.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include "runtime/base/fd.h"
@@ -156,6 +157,11 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
     p->handles = 1;
     watch(&p->outer, true, false);
     return p;
+}
+
+bool tls_pipe_is_left(const struct tls_pipe *p) {
+    struct pollfd inner = {.fd = p->inner.fd, .events = POLLRDHUP};
+    return poll(&inner, 1, 0) > 0;
 }
 
 static void on_closed(uv_handle_t *h) {

@@ -24,6 +24,8 @@ struct tls_pipe_ops {
 /* TAKES FD, also where it fails. OPS is kept. NULL: no memory. */
 struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int fd,
                               const struct tls_pipe_ops *ops, void *ctx);
+/* The inner socket was hung up, and the pipe is there only as the client does not read. */
+bool tls_pipe_is_left(const struct tls_pipe *p);
 void tls_pipe_close(struct tls_pipe *p); /* no callback follows */
 
 #endif

@@ -14,6 +14,7 @@
 #include "docker_face.h"
 #include "http.pb-c.h"
 #include "listen.h"
+#include "proto/api_port.h"
 #include "proto/bus/desk.h"
 #include "proto/bus/tls_pipe.h"
 #include "proto/identity/token.h"
@@ -150,7 +151,7 @@ static int listen_as_before(const char *dir, uint16_t *ret_port) {
     snprintf(file, sizeof file, "%s/port", dir);
     if (fd_read_file(AT_FDCWD, file, sizeof number, &text, &len) < 0 ||
         !listen_read_wish(text, ret_port))
-        *ret_port = HTTP_PORT_USUAL;
+        *ret_port = API_PORT_USUAL;
     int fd = listen_on_loopback(ret_port);
     if (fd == -EADDRINUSE) {
         *ret_port = 0;
@@ -266,12 +267,21 @@ static int update_given(struct http_port *p, struct err *err) {
     return 0;
 }
 
+/* Who does not read would keep its place for ever, though the worker has sent it away. */
+static void end_left_clients(struct http_port *p) {
+    list_each_safe (it, &p->shaken) {
+        struct tls_client *k = list_entry(it, struct tls_client, link);
+        if (tls_pipe_is_left(k->pipe)) end_tls_client(k);
+    }
+}
+
 static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
     static const struct tls_pipe_ops ops = {.shaken = on_handshake, .over = end_tls_client};
     static const int on = 1;
     auto_fd int fd = accepted;
     if (p->n_shaking >= HTTP_PORT_SHAKES)
         end_tls_client(list_entry(p->shaking.next, struct tls_client, link));
+    if (p->n_clients >= HTTP_PORT_CLIENTS) end_left_clients(p);
     if (p->n_clients >= HTTP_PORT_CLIENTS) return 0;
     int r = p->cert_file ? update_given(p, err)
                          : docker_face_update(&p->face, &p->sched->state, fd, err);

@@ -9,8 +9,10 @@
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
-#include "proto/bus/tls.h"
+#include "proto/bus/tls_pipe.h"
 #include "runtime/base/mem.h"
 #include "tests/lib/authority.h"
 
@@ -122,12 +124,58 @@ static void test_a_little_data_buys_no_keys(void **state) {
     assert_int_equal(receive(e, &n), -EPROTO);
 }
 
+static int give_inner(void *ctx, const struct bus_peer *who) {
+    int ends[2];
+    (void) who;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
+    *(int *) ctx = ends[1];
+    return ends[0];
+}
+
+static void is_not_over(void *ctx) {
+    (void) ctx;
+    fail();
+}
+
+static void test_a_pipe_whose_client_does_not_read_is_seen_to_be_left(void **state) {
+    static const struct tls_pipe_ops ops = {give_inner, is_not_over};
+    struct ends *e = *state;
+    struct tls *client = tls_new(&e->here, false);
+    char block[ROOM] = {0};
+    int outer[2], worker = -1;
+    uv_loop_t loop;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, outer), 0);
+    struct tls_pipe *p = tls_pipe_new(&loop, &e->there, outer[0], &ops, &worker);
+    for (int i = 0; i < 8 && worker < 0; i++) {
+        ssize_t n = read(outer[1], block, sizeof block);
+        if (n > 0) memcpy(bytes_append(&client->in, (size_t) n), block, (size_t) n);
+        assert_true(client->up || tls_shake(client, NULL) >= 0);
+        n = write(outer[1], client->out.p + client->out.at, bytes_left(&client->out));
+        client->out.at += n > 0 ? (size_t) n : 0;
+        (void) uv_run(&loop, UV_RUN_NOWAIT);
+    }
+    while (write(worker, block, sizeof block) > 0) (void) uv_run(&loop, UV_RUN_NOWAIT);
+    assert_int_equal(errno, EAGAIN);
+    assert_false(tls_pipe_is_left(p));
+    assert_int_equal(shutdown(worker, SHUT_RDWR), 0);
+    (void) uv_run(&loop, UV_RUN_NOWAIT);
+    assert_true(tls_pipe_is_left(p));
+    tls_pipe_close(p);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    tls_free(client);
+    close(worker);
+    close(outer[1]);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_new_keys_now_and_then_are_fine),
         T(test_who_demands_them_all_the_time_is_ended),
         T(test_a_little_data_buys_no_keys),
+        T(test_a_pipe_whose_client_does_not_read_is_seen_to_be_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
