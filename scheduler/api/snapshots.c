@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* `orlop snapshot`, `app rollback --snapshot`, `clone` and `move`. */
 #include <errno.h>
+#include <sys/random.h>
 
 #include "handlers.h"
 #include "scheduler/snapshot/choice.h"
@@ -11,6 +12,7 @@
 #include "scheduler/snapshot/move.h"
 #include "scheduler/snapshot/rollback.h"
 #include "scheduler/snapshot/swapper.h"
+#include "scheduler/snapshot/sweeps.h"
 #include "scheduler/state/names.h"
 #include "write.h"
 
@@ -18,6 +20,13 @@
 static uint64_t id_of_request(const Orlop__RequestId *id) {
     return id && id->client.len ? (str_hash(id->client.data, id->client.len) + 2 * id->number) | 1
                                 : 0;
+}
+
+/* Not of the client's choosing: nodes keep the files of a swap by its id alone. Never 0. */
+static uint64_t new_swap_id(void) {
+    uint64_t id;
+    ensure(getrandom(&id, sizeof id, 0) == sizeof id); /* so few bytes never come short */
+    return id | 1;
 }
 
 static const Orlop__Snap *find_snapshot(const struct state *s, const char *app, const char *name,
@@ -82,6 +91,19 @@ static bool is_answered(const struct state *s, const Orlop__RequestId *id) {
     return c && c->number == id->number;
 }
 
+static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
+    struct map asked = {0};
+    int r = 0;
+    for (size_t i = 0; !r && i < w->n_fills; i++) {
+        const char *node = w->fills[i]->node;
+        if (map_get(&asked, node)) continue;
+        if (map_set(&asked, node, s) < 0) sched_die("no memory");
+        r = sweeps_admit(s->snapshots, node, w->app, why);
+    }
+    map_fini(&asked);
+    return r;
+}
+
 void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
                             const ProtobufCMessage *req) {
     const Orlop__SnapRollbackRequest *r = (const void *) req;
@@ -99,8 +121,9 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
         err_say(&why, -EINVAL, "a rollback has a snapshot, or is undone, or is accepted");
     } else if (*r->snapshot && !is_answered(&s->state, r->request)) {
         const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
-        if (m && rollback_plan(&a, &s->state, m, &begin, &why) == 0)
-            begin.swap->id = id_of_request(r->request);
+        if (m && rollback_plan(&a, &s->state, m, &begin, &why) == 0 &&
+            admit_swap(s, begin.swap, &why) == 0)
+            begin.swap->id = new_swap_id();
     }
     if (why.code)
         bus_fail(stream, why.code, "%s", why.text);
@@ -134,10 +157,12 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
         e = plan_clone(&a, &s->state, (const void *) r, &begin, &why);
     else
         e = move_plan(&a, &s->state, (const void *) r, &begin, &why);
+    if (!e && begin.swap && begin.swap->kind == ORLOP__SWAP__KIND__CLONE)
+        e = admit_swap(s, begin.swap, &why);
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
     } else if (begin.swap) {
-        begin.swap->id = id_of_request(id);
+        begin.swap->id = new_swap_id();
         api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, id);
     } else {
         bus_answer_pb(stream, &nothing_done.base);

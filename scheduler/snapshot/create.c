@@ -188,6 +188,7 @@ static int fill_entry(struct creation *c, const struct create_order *o, struct e
 static int begin_creation(struct creation *c, const struct create_order *o, struct err *why) {
     struct sched *s = c->x->sched;
     uint64_t room_bytes = 0;
+    const char *node;
     int r = choice_make(&c->choice, o->app, o->services, o->n_services, o->slot, why);
     if (!r) r = check_turn(c->x, o, why);
     if (!r) r = fill_entry(c, o, why);
@@ -196,6 +197,8 @@ static int begin_creation(struct creation *c, const struct create_order *o, stru
         r = err_say(
             why, -ENODATA,
             "there is nothing to keep yet: no node that is up has a container or a volume of it");
+    for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, NULL);)
+        r = sweeps_admit(c->x, node, o->app->name, why);
     if (!r) r = taking_begin(s, &c->choice, room_bytes, on_taken, c, &c->taking, why);
     if (!r && map_set(&c->x->creations, o->app->name, c) < 0) sched_die("no memory");
     return r;

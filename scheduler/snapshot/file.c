@@ -178,6 +178,8 @@ int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImpor
     struct arrival_row w = {a,
                             state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full)),
                             c, lists_new(a, &orlop__snap__descriptor)};
+    if (c->key.len && *q->tenant && !tenant_same(full, c->snap->app)) /* it would get to read it */
+        return err_say(why, -EPERM, "the file is encrypted, and is not of tenant %s", q->tenant);
     const struct node *n = w.app && !w.app->removing ? node_of_app(&w) : NULL;
     if (!n)
         return err_say(why, -ENOENT,

@@ -160,6 +160,7 @@ static int begin_import(struct snap_import *m, const Orlop__SnapImportRequest *q
     tenant_beside(row->app, row->name, m->key);
     if (getrandom(&row->id, sizeof row->id, 0) < 0) return err_set(why, -errno, "snapshot");
     r = check_import(m, why);
+    if (r == 0) r = sweeps_admit(m->x, m->node, row->app, why);
     return r < 0 ? r : ask_for_pack(m, c, why);
 }
 

@@ -74,6 +74,8 @@ static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err 
     for (size_t i = 0; i < b->spec->app->n_volumes; i++)
         if (volname_is(b->spec, b->spec->app->volumes[i], name))
             f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
+    const struct home *had = map_get(&b->s->homes, name); /* a smaller `size` removes no data */
+    if (f->limit_bytes && had && had->size_bytes > f->limit_bytes) f->limit_bytes = had->size_bytes;
     return map_set(&b->volumes, name, f);
 }
 

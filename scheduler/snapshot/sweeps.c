@@ -2,6 +2,7 @@
 #include "sweeps.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "lists.h"
 #include "runtime/base/clock.h"
@@ -9,6 +10,7 @@
 #include "runtime/base/mem.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/snaps.h"
+#include "scheduler/state/tenants.h"
 #include "snapshot_api.pb-c.h"
 
 enum { SWEEP_BUSY_MS = 2000, SWEEP_FAILED_MS = 600000 };
@@ -17,6 +19,7 @@ struct node_sweep {
     size_t holds;
     bool due, asked;
     int64_t not_before_ms;
+    struct map begun; /* tenant -> unsigned: what it has begun here since a sweep is due */
     char node[];
 };
 
@@ -28,6 +31,36 @@ static struct node_sweep *sweep_of(struct snapshots *x, const char *node) {
     if (!w || map_set(&x->sweeps, node, w) < 0) sched_die("no memory");
     memcpy(w->node, node, len);
     return w;
+}
+
+static void forget_begun(struct node_sweep *w) {
+    void *n;
+    for (size_t i = 0; map_next(&w->begun, &i, NULL, &n);) mem_free(n);
+    map_fini(&w->begun);
+    w->begun = (struct map){0};
+}
+
+static void free_node_sweep(struct node_sweep *w) {
+    forget_begun(w);
+    mem_free(w);
+}
+
+int sweeps_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
+    char tenant[TENANT_FULL_MAX];
+    struct node_sweep *w = map_get(&x->sweeps, node);
+    if (!tenant_len(app) || !w || !(w->due || w->asked)) return 0;
+    snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(app) - 1, app);
+    const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant);
+    if (!owner || !owner->disk_bytes) return 0;
+    unsigned *n = map_get(&w->begun, tenant);
+    if (!n && (!(n = mem_zalloc(sizeof *n)) || map_set(&w->begun, tenant, n) < 0))
+        sched_die("no memory");
+    if (*n == SWEEPS_BEGUN_MAX)
+        return err_say(
+            why, -EBUSY,
+            "a node has still to clear away what earlier snapshots have left: try again");
+    ++*n;
+    return 0;
 }
 
 void sweeps_hold(struct snapshots *x, const char *node) {
@@ -103,7 +136,10 @@ static void on_swept(void *ctx, struct bus_stream *stream, const struct err *err
     struct node_sweep *w = ctx;
     (void) stream;
     w->asked = false;
-    if (err->code && err->code != -ENOSYS) sweep_again(w, err->code);
+    if (err->code && err->code != -ENOSYS)
+        sweep_again(w, err->code);
+    else
+        forget_begun(w);
 }
 
 static void ask_to_sweep(struct snapshots *x, struct node_sweep *w, struct bus_conn *conn) {
@@ -143,7 +179,7 @@ void sweeps_tick(struct snapshots *x) {
         struct bus_conn *conn = agents_conn(x->sched->agents, w->node);
         if (w->holds || w->asked) continue;
         if (!w->due || !state_node(&x->sched->state, w->node))
-            mem_free(map_del(&x->sweeps, w->node));
+            free_node_sweep(map_del(&x->sweeps, w->node));
         else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SWEEPS_A_SECOND)
             ask_to_sweep(x, w, conn);
     }
@@ -151,6 +187,6 @@ void sweeps_tick(struct snapshots *x) {
 
 void sweeps_fini(struct snapshots *x) {
     void *w;
-    for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &w);) mem_free(w);
+    for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &w);) free_node_sweep(w);
     map_fini(&x->sweeps);
 }

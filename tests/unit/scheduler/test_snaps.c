@@ -8,9 +8,14 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "proto/check.h"
 #include "runtime/base/str.h"
+#include "scheduler/snapshot/file.h"
+#include "scheduler/snapshot/rollback.h"
+#include "scheduler/snapshot/sweeps.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/snaps.h"
+#include "scheduler/state/stay.h"
 #include "tenancy.h"
 
 enum { HOUR_MS = 3600000 };
@@ -40,6 +45,8 @@ static struct err add(struct fixture *f, struct order o) {
     place.volume = volume;
     part.place = &place;
     part.tree = tree;
+    part.nodes = (char *[]){part.node = "node"};
+    part.n_nodes = 1;
     part.bytes = o.bytes;
     m.name = name;
     m.app = app;
@@ -138,10 +145,96 @@ static void test_a_manifest_is_kept_once_and_without_external_secrets(void **sta
     assert_null(snaps_next_manifest(&f->state, &(size_t){0}));
 }
 
+static void test_a_tenant_begins_few_while_a_sweep_is_due(void **state) {
+    static struct sched s;
+    struct fixture *f = *state;
+    struct snapshots x = {.sched = &s};
+    Orlop__Tenant acme = tenancy_tenant("acme"), other = tenancy_tenant("other");
+    acme.disk_bytes = other.disk_bytes = 1 << 30;
+    assert_int_equal(tenancy_set(f, acme, true).code, 0);
+    assert_int_equal(tenancy_set(f, other, true).code, 0);
+    s.state.tenants = f->state.tenants;
+    sweeps_hold(&x, "n");
+    for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++)
+        assert_int_equal(sweeps_admit(&x, "n", "acme@shop", NULL), 0);
+    sweeps_release(&x, "n", true);
+    for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++) {
+        assert_int_equal(sweeps_admit(&x, "n", i % 2 ? "acme@shop" : "acme@blog", NULL),
+                         i < SWEEPS_BEGUN_MAX ? 0 : -EBUSY);
+        assert_int_equal(sweeps_admit(&x, "n", "shop", NULL), 0);
+    }
+    assert_int_equal(sweeps_admit(&x, "n", "other@shop", NULL), 0);
+    sweeps_fini(&x);
+}
+
+static void test_a_tenant_has_only_its_own_files_decrypted(void **state) {
+    struct fixture *f = *state;
+    Orlop__SnapImportRequest q = ORLOP__SNAP_IMPORT_REQUEST__INIT;
+    Orlop__SnapFileContent c = ORLOP__SNAP_FILE_CONTENT__INIT;
+    Orlop__Snap snap = ORLOP__SNAP__INIT;
+    Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
+    char *const apps[] = {"acme@shop", "other@shop", "shop"}, *node;
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    q.tenant = "acme";
+    c.snap = &snap;
+    c.key.len = SNAP_FILE_KEY_BYTES;
+    for (int i = 0; i < 3; i++) {
+        snap.app = apps[i];
+        assert_int_equal(snap_file_row(&a, &f->state, &q, &c, &e, &node, NULL),
+                         i ? -EPERM : -ENOENT); /* its own lacks only the app */
+    }
+    arena_fini(&a);
+}
+
+static void test_no_tenant_gets_the_port_of_the_api(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.ports = s.ports;
+    s.web.n_ports = s.web.replicas = 1;
+    s.port.published = 7380;
+    struct err err;
+    assert_int_equal(check_app(&s.app, &err), -EINVAL);
+    assert_non_null(strstr(err.text, "must not have port 7380"));
+    s.port.published = 0;
+    s.port.slot = 1;
+    s.port.first = 7380;
+    s.port.last = 7381;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(state_app(&f->state, "acme@shop")->spec->app->services[0]->ports[0]->published,
+                     7381);
+}
+
+static void test_a_volume_comes_back_with_the_largest_size_it_had(void **state) {
+    struct fixture *f = *state;
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    struct err err = {0};
+    struct shop s;
+    struct arena a;
+    tenancy_shop_init(&s, "");
+    s.volume.size_bytes = 16 << 20;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    (void) tenancy_run_task(f, "shop", 1);
+    assert_int_equal(stay_remember(&f->state, "shop_data", "node", 64 << 20), 0);
+    assert_int_equal(add(f, (struct order){"", .hour = 1, .manifest = &s.app}).code, 0);
+    arena_init(&a, 1 << 20);
+    (void) !rollback_plan(&a, &f->state, snaps_find(&f->state, "s1"), &r, &err);
+    assert_string_equal(err.text, "");
+    assert_int_equal(r.swap->fills[0]->limit_bytes, 64 << 20);
+    arena_fini(&a);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(test_a_schedule_drops_its_own_alone), TEST(test_a_tenant_has_its_share),
+        TEST(test_a_schedule_drops_its_own_alone),
+        TEST(test_a_tenant_has_its_share),
+        TEST(test_a_tenant_begins_few_while_a_sweep_is_due),
+        TEST(test_a_tenant_has_only_its_own_files_decrypted),
+        TEST(test_no_tenant_gets_the_port_of_the_api),
+        TEST(test_a_volume_comes_back_with_the_largest_size_it_had),
         TEST(test_a_manifest_is_kept_once_and_without_external_secrets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
