@@ -142,8 +142,22 @@ static int check_stopped(const struct move *m) {
         m->name, m->name);
 }
 
+/* By `orlop up` or `start`, on a copy that was not whole. To copy again would empty the volumes under it; and the way back has to keep
+ * what it has written. */
+static int check_not_started(struct move *m) {
+    bool ran = shape_flag(m->journal.steps, "Started");
+    int r = ran ? 0 : ours_has_run(m->cli, m->journal.steps, &ran);
+    if (r || !ran) return r;
+    create_set(m->journal.steps, "Started", json_true());
+    (void) !journal_enter(&m->journal, m->journal.phase); /* has said why not */
+    return cli_fail(EXIT_FAILED,
+                    "%s was started in Orlop before its volumes were whole: 'orlop migrate --undo "
+                    "%s' goes back, and keeps what it has written",
+                    m->name, m->name);
+}
+
 /* The plan stands: nothing that it was made of may be different now. */
-static int check_unchanged(const struct move *m) {
+static int check_unchanged(struct move *m) {
     json_t *now = need(source_fingerprint(m->journal.steps));
     bool same = json_equal(now, json_object_get(m->journal.steps, "Meaning"));
     json_decref(now);
@@ -156,19 +170,23 @@ static int check_unchanged(const struct move *m) {
     if (m->cli->project.files.n || m->output || m->skipped.n)
         fprintf(stderr, "%s: -f, --output and --skip-volume stay as they were given at first\n",
                 m->name);
-    return m->journal.phase == PHASE_STARTING ? check_stopped(m) : 0;
+    return m->journal.phase == PHASE_STARTING ? check_stopped(m) : check_not_started(m);
 }
 
 static int take_over(struct move *m) {
     struct journal *j = &m->journal;
     int r = 0;
     if (j->phase < PHASE_STARTING) {
-        fprintf(stderr, "%s: stopping it in Docker\n", m->name);
+        fprintf(stderr,
+                "%s: stopping it in Docker. If this is cut short, it stays down until "
+                "'orlop migrate %s' goes on, or --undo goes back\n",
+                m->name, m->name);
         r = journal_enter(j, PHASE_STOPPING);
         if (!r) r = old_stop(&m->engine, j->steps, m->wait_s);
         if (!r) r = journal_enter(j, PHASE_COPYING);
         if (!r) r = ours_copy(m->cli, j->steps);
         if (!r) r = check_stopped(m);
+        if (!r) r = check_not_started(m);
         if (!r) r = journal_enter(j, PHASE_STARTING);
     }
     if (!r) r = ours_start(m->cli, j->steps, m->wait_s);
@@ -180,6 +198,9 @@ static int go_back(struct move *m) {
     json_t *kept = need(json_array());
     if (j->phase == PHASE_STOPPING) create_set(j->steps, "Stopping", json_true());
     bool started = shape_flag(j->steps, "Started");
+    /* An Orlop that does not answer removes nothing either, and must not keep Docker's containers down. */
+    if (!started && ours_has_run(m->cli, j->steps, &started) == 0 && started)
+        create_set(j->steps, "Started", json_true());
     /* A full disk must not keep Docker's containers down; who goes on from an older phase finds that they run. */
     (void) !journal_enter(j, PHASE_UNDOING);
     int r = ours_remove(m->cli, j->steps, kept);

@@ -341,15 +341,19 @@ static int look_into(struct asker *k, const json_t *volume) {
                : 0;
 }
 
-/* *RET: where the files of the anonymous VOLUME are, or will be; NULL: there is no such container. */
-static int find_anonymous(struct asker *k, const json_t *volume, const char **ret) {
+static int list_tasks(struct asker *k, void **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
-    char dir[2 * PATHS_FULL_MAX];
-    void *answer;
     q.app = text_in(k, shape_text(k->steps, "Name"));
     q.all = true;
-    int r = ask_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL,
-                      &orlop__task_list_answer__descriptor, &answer);
+    return ask_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL,
+                     &orlop__task_list_answer__descriptor, ret);
+}
+
+/* *RET: where the files of the anonymous VOLUME are, or will be; NULL: there is no such container. */
+static int find_anonymous(struct asker *k, const json_t *volume, const char **ret) {
+    char dir[2 * PATHS_FULL_MAX];
+    void *answer;
+    int r = list_tasks(k, &answer);
     const Orlop__TaskListAnswer *all = answer;
     *ret = NULL;
     for (size_t i = 0; !r && i < all->n_tasks; i++) {
@@ -389,6 +393,23 @@ static int copy_volume(struct asker *k, const json_t *volume) {
     r = folder ? folder_copy(shape_text(volume, "Path"), folder)
                : cli_fail(EXIT_FAILED, "%s is not on this machine", line.v[0]);
     strv_fini(&line);
+    return r;
+}
+
+int ours_has_run(struct cli *cli, const json_t *steps, bool *ret) {
+    ASKER(k, cli, steps);
+    void *answer = NULL;
+    bool exists = false;
+    int r = list_of(&k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &answer);
+    const Orlop__AppListAnswer *apps = answer;
+    for (size_t i = 0; !r && i < apps->n_apps; i++)
+        exists |= str_eq(apps->apps[i]->name, shape_text(steps, "Name"));
+    *ret = false;
+    if (!exists) return r;
+    r = list_tasks(&k, &answer);
+    const Orlop__TaskListAnswer *all = answer;
+    for (size_t i = 0; !r && i < all->n_tasks; i++)
+        *ret |= all->tasks[i]->status && all->tasks[i]->status->started_unix_ms;
     return r;
 }
 

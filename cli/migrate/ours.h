@@ -16,6 +16,8 @@ must_use int ours_foresee(struct cli *cli, Orlop__App *app, struct migration *p)
 /* Images, external networks and configs: what no container of Docker's minds. They stay after an undo. */
 must_use int ours_provide(struct cli *cli, const struct engine *e, const json_t *found,
                           const json_t *steps);
+/* *RET: a container of the app runs here, or has. */
+must_use int ours_has_run(struct cli *cli, const json_t *steps, bool *ret);
 /* The app with its containers, none of which has run, and the files of its volumes. */
 must_use int ours_copy(struct cli *cli, const json_t *steps);
 must_use int ours_start(struct cli *cli, const json_t *steps, uint32_t wait_s);

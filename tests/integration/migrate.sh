@@ -78,6 +78,20 @@ killed_and_undone() {
     expect "apps and volumes" "" "$(orlop app ls -q && orlop volume ls -q)"
 }
 
+# Somebody starts the half of it that is there. What that writes is neither copied over, nor removed.
+started_by_hand() {
+    local again
+    for again in yes no; do
+        killed_at cp "$old/." orlop migrate notes && says 'cut short, it stays down'
+        quiet orlop up db
+        quiet orlop exec db touch /data/written
+        if [ $again = yes ]; then expect_code 1 orlop migrate notes && says 'before its volumes were whole'; fi
+        expect_code 0 orlop migrate --undo notes && says "stays in Orlop's volumes:.* notes_data"
+        [ -e "$(folder orlop)/written" ] || fail "what was written is gone"
+        quiet orlop volume prune -af
+    done
+}
+
 never_ready() {
     rm gate/open
     expect_code 6 orlop migrate --wait-timeout 1 notes && says 'notes is back in Docker'
@@ -169,7 +183,7 @@ EOF
     expect_match "its port" 6400 "$(docker service ls --format '{{.Ports}}')"
 }
 
-for part in refusals killed_and_undone never_ready killed_and_finished undone made_of_what_runs stack; do
+for part in refusals killed_and_undone started_by_hand never_ready killed_and_finished undone made_of_what_runs stack; do
     echo "== $part"
     $part
 done
