@@ -123,3 +123,12 @@ expect_code 0 o snapshot export three file
 roll_back four
 expect "from the copy" "$four" "$(state)"
 machine_boot 2
+
+echo "the node is back, with the volume as it had it"
+volumes_are() { [ "$(o volume ls --format '{{.Node}} {{.InUse}}' | sort | xargs)" = "$1" ]; }
+wait_until 60 volumes_are "m2 no m3 yes" || fail "volumes: $(o volume ls)"
+expect_code 1 o volume rm t_data
+volumes_are "m2 no m3 yes" || fail "a refusal has removed something: $(o volume ls)"
+expect_code 1 o volume rm --node m3 t_data
+expect_code 0 o volume rm --node m2 t_data
+volumes_are "m3 yes" || fail "volumes: $(o volume ls)"
