@@ -25,6 +25,7 @@ static const struct {
     {"history", "'orlop image history' shows the steps of an image"},
     {"load", "'orlop image load' does"},
     {"rmi", "'orlop image rm' does"},
+    {"rollback", "'orlop app rollback' goes back to a revision, or to a snapshot"},
     {"save", "'orlop image save' does"},
     {"tag", "'orlop image tag' does"},
 };

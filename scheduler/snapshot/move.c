@@ -196,7 +196,7 @@ static int plan_move(struct moving *m, const struct service *svc, struct err *wh
     for (size_t i = 0; !r && i < m->swap->n_services; i++)
         r = move_service(m, map_get(&m->app->services, m->swap->services[i]), why);
     if (!r && !m->swap->n_fills)
-        return err_say(why, -EALREADY, "%s has nothing on another node than %s", svc->name,
+        return err_say(why, -EALREADY, "%s is on %s already, or has nothing to move", svc->name,
                        m->to->name);
     if (!r && m->swap->n_fills > 2 * SNAPS_PARTS_MAX)
         return err_say(

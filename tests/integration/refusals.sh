@@ -18,6 +18,8 @@ expect_code 4 orlop ps
 expect_match "not running" "orlop is not running.*orlop dev" "$out"
 expect_code 2 orlop rmi
 expect_match "a verb of Docker's alone" "no verb 'rmi'; .*orlop image rm" "$out"
+expect_code 2 orlop rollback
+expect_match "a verb of a group" "orlop app rollback" "$out"
 
 node_start
 import busybox
