@@ -385,7 +385,11 @@ static const struct service *lone_service(const struct state *s, const Orlop__Wh
 static void explain_swap(struct why *w, const struct app *a) {
     const Orlop__Swap *swap = snaps_swap(w->d.s, a->name);
     const char *app = tenant_bare(a->name), *waiting = swapper_waiting(w->snapshots, a->name);
-    if (!swap || snaps_swap_is_over(swap)) return;
+    if (!swap) return;
+    if (swap->phase == ORLOP__SWAP__PHASE__FAILED && w->d.now_ms - swap->since_unix_ms < LIMIT_MS)
+        say(w, describe_printf(&w->d, "%s: its last %s was given up: %s", app,
+                               snaps_swap_word(swap), swap->text));
+    if (snaps_swap_is_over(swap)) return;
     if (swap->phase != ORLOP__SWAP__PHASE__STARTING)
         say(w, describe_printf(&w->d, "%s: its %s %s%s%s", app, snaps_swap_word(swap),
                                swap->back ? "is being undone" : "is under way",

@@ -375,7 +375,8 @@ static int set_replicas(const struct spec *old, Orlop__App *app, const Orlop__Ap
 static int make_scaled(const struct state *s, const struct app *a, const Orlop__AppScaleRequest *r,
                        struct spec **ret, struct err *why) {
     struct spec *p;
-    int e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
+    int e = swaps_check_none(s, a->name, why);
+    if (!e) e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
     if (e < 0) return e;
     e = set_replicas(a->spec, p->app, r, why);
     if (!e) e = check_app_kept(p->app, why);

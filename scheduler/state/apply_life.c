@@ -12,6 +12,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "swaps.h"
 
 enum { ANSWER_LIST_MAX = 48 << 10, SIGNAL_MAX = 64 };
 
@@ -331,6 +332,28 @@ static int check_older(const Orlop__AppLifeRequest *r, const char *name, struct 
     return err_say(why, -EINVAL, "%s has been replaced and is to end: it can only be killed", name);
 }
 
+static bool halts(const Orlop__AppLifeRequest *r) {
+    if (r->verb == ORLOP__LIFE_VERB__LIFE_KILL)
+        return !r->signal || r->signal == SIGKILL || asks_for_the_end(r->signal);
+    return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE ||
+           r->verb == ORLOP__LIFE_VERB__LIFE_REMOVE;
+}
+
+/* A swap starts its services, whatever was said of them meanwhile. One-offs may be ended: it waits for that. */
+static int check_halt_would_hold(const struct state *s, const struct app *a,
+                                 const Orlop__AppLifeRequest *r, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, r->app);
+    if (!w || a->removing || !halts(r)) return 0;
+    bool meets = !r->n_names;
+    for (size_t i = 0; !meets && i < r->n_names; i++) {
+        char full[TENANT_FULL_MAX];
+        const struct task *t = state_task_named(s, tenant_beside(r->app, r->names[i], full));
+        meets = snaps_swap_is_of(w, r->names[i]) ||
+                (t && !t->service->oneoff && snaps_swap_is_of(w, t->service->name));
+    }
+    return meets ? swaps_check_none(s, r->app, why) : 0;
+}
+
 int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
     const struct app *a = state_app(s, r->app);
     if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(r->app));
@@ -356,7 +379,7 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
         return err_say(why, -ENOENT, "app %s has no service or container %s", tenant_bare(a->name),
                        r->names[i]);
     }
-    return starts(r) ? apply__check_start(s, a, why) : 0;
+    return starts(r) ? apply__check_start(s, a, why) : check_halt_would_hold(s, a, r, why);
 }
 
 /* --- the answer ------------------------------------------------------------------------------ */

@@ -188,7 +188,9 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
     const char *app = tenant_bare(r->swap->app);
     if (!w || snaps_swap_is_over(w))
         return err_say(why, -ENOENT,
-                       "app %s has no rollback that is under way, or has not come to run", app);
+                       "app %s has no rollback or move to %s: what one replaces is kept only "
+                       "until the app has run for %d s",
+                       app, r->undo ? "undo" : "accept", SWAPS_PROVEN_MS / 1000);
     if (r->undo && w->back)
         return err_say(why, -EALREADY, "the %s of app %s is being undone already",
                        snaps_swap_word(w), app);

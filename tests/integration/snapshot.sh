@@ -79,6 +79,8 @@ expect_code 1 orlop app rollback --snapshot one
 expect_match "not on top of it" 'has not come to run' "$out"
 expect_code 0 orlop app rollback --undo
 expect "undone" "4 4 4 4 4 4, 4" "$(marks), $(version)"
+is_given_up() { [[ $(orlop why t) == *'its last rollback was given up: by `orlop app rollback --undo`'* ]]; }
+wait_until 30 is_given_up || fail "why: $(orlop why t)"
 
 echo "hooks, and who is paused"
 cat >hooks.yaml <<'YAML'
@@ -189,7 +191,7 @@ lose_power() {
     wait_until 30 is_free && wait_until 30 is_detached && mount_state || fail "the disk does not come back"
     node_start >/dev/null
 }
-runs() { orlop why t >"$test_dir/why" && ! grep -q rollback "$test_dir/why" && [ "$(marks | wc -w)" = 6 ]; }
+runs() { orlop why t >"$test_dir/why" && ! grep -v 'was given up' "$test_dir/why" | grep -q rollback && [ "$(marks | wc -w)" = 6 ]; }
 # hit MS COMMAND...: somebody dies within MS of its beginning. $code is what it ends with.
 hit() {
     local victims=(agent scheduler power keeper power) ms=$((RANDOM % $1))

@@ -84,7 +84,7 @@ lose_power() {
     wait_until 30 is_detached "$1" || fail "the disk of m$1 does not come free"
     machine_boot "$1"
 }
-runs() { orlop why tally >"$test_dir/why" && ! grep -q move "$test_dir/why" && orlop exec -T tally true && orlop exec -T reader true; }
+runs() { orlop why tally >"$test_dir/why" && ! grep -v 'was given up' "$test_dir/why" | grep -q move && orlop exec -T tally true && orlop exec -T reader true; }
 other() { [ "$(nodes_of shop)" = m1 ] && echo m2 || echo m1; }
 from=${EPOCHREALTIME/./}
 expect_code 0 orlop move tally m1
