@@ -49,8 +49,8 @@ static void add_part_info(struct arena *a, Orlop__SnapInfo *to, const Orlop__Sna
     one->of = arena_strdup(a, owner_of_place(m->app, p->place, owner));
     one->tree = p->tree;
     one->bytes = p->bytes;
-    one->nodes = p->nodes;
-    one->n_nodes = p->n_nodes;
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (!snaps_is_former_disk(p->nodes[i])) LISTS_ADD(a, one, nodes, p->nodes[i]);
     LISTS_ADD(a, to, parts, one);
 }
 

@@ -44,6 +44,12 @@ static Orlop__SwapFill *add_fill(struct rollback *b, const Orlop__SnapPlace *pla
 
 static int refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     char name[TENANT_FULL_MAX];
+    bool is_lost = true;
+    for (size_t i = 0; i < p->n_nodes; i++) is_lost &= snaps_is_former_disk(p->nodes[i]);
+    if (is_lost)
+        return err_say(why, -EHOSTDOWN,
+                       "the snapshot has lost %.120s: node %s has another disk now, or was removed",
+                       snap_place_name(b->snap->app, p->place, name), p->node);
     return err_say(why, -EHOSTDOWN,
                    "no node that is up has %.120s of the snapshot: it was taken on %s",
                    snap_place_name(b->snap->app, p->place, name), p->node);

@@ -109,6 +109,15 @@ static int add_roots_of_swap(struct roots *o, const Orlop__Swap *w, const char *
     return r;
 }
 
+/* Also on a former disk: the agent's store may be all that is new, and the trees still there. */
+static bool may_lie_on(const Orlop__SnapPart *p, const char *node) {
+    size_t len = strlen(node);
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (strncmp(p->nodes[i], node, len) == 0 && (!p->nodes[i][len] || p->nodes[i][len] == '/'))
+            return true;
+    return false;
+}
+
 static int find_roots(struct roots *o, const struct state *s, const char *node) {
     const Orlop__Snap *m;
     const Orlop__Swap *w;
@@ -118,8 +127,7 @@ static int find_roots(struct roots *o, const struct state *s, const char *node) 
     for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) r = add_roots_of_swap(o, w, node);
     for (size_t i = 0; !r && (m = snaps_next(s, &i));)
         for (size_t k = 0; !r && k < m->n_parts; k++)
-            if (lists_has(m->parts[k]->nodes, m->parts[k]->n_nodes, node))
-                r = add_root(o, m->app, m->parts[k]->tree);
+            if (may_lie_on(m->parts[k], node)) r = add_root(o, m->app, m->parts[k]->tree);
     return o->arena.exhausted ? -ENOMEM : r;
 }
 

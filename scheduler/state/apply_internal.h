@@ -55,6 +55,9 @@ int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struc
 int apply__check_manifest(const Orlop__App *manifest, const char *app, struct err *why);
 void apply__tell_of_app(struct state *s, enum change_kind kind, const char *app,
                         const char *text); /* which may be gone */
+/* N goes on without the disk that has its store, or has got that disk. */
+must_use int apply__snaps_lose_disk(struct state *s, const struct node *n);
+must_use int apply__snaps_find_disk(struct state *s, const struct node *n);
 /* apply_swap.c */
 int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);
 int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);

@@ -98,6 +98,7 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
         e = apply__principal_remove(s, &p, why);
     }
     if (!e) e = empty(s, n);
+    if (!e) e = apply__snaps_lose_disk(s, n);
     if (!e) e = state__tomb(s, TOMB_NODE, 0, n->name, NULL);
     if (e < 0) return e;
     stay_forget_node(s, n->name);

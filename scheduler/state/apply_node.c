@@ -50,11 +50,12 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
         return err_say(why, -EEXIST, "node %s is up with another store", e->node);
     if (!n && map_len(&s->nodes) >= state_nodes_max(s))
         return err_say(why, -ENOSPC, "there are %u nodes, which is the limit", state_nodes_max(s));
-    int r = n ? 0 : state__add_node(s, e->node, &n);
+    int r = !n ? state__add_node(s, e->node, &n) : fresh ? apply__snaps_lose_disk(s, n) : 0;
     if (!r && fresh) r = lose_all(s, n);
     if (!r) r = state__take_inventory(n, e->inventory);
     if (r < 0) return r;
     memcpy(n->store, e->store.data, 16);
+    if (fresh && apply__snaps_find_disk(s, n) < 0) return -ENOMEM;
     n->boot = e->boot;
     if (fresh) n->up = false;
     if (fresh) n->returning_idx = 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Snapshots of apps: added, copied, removed. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "apply_internal.h"
 #include "proto/check.h"
@@ -104,4 +105,52 @@ int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err 
     if (!r) r = snaps__set(s, m);
     arena_fini(&a);
     return r;
+}
+
+/* --- disks that go, and come back ------------------------------------------------------------ */
+
+enum { FORMER_DISK_MAX = STATE_NAME_MAX + 34 };
+
+static char *former_disk(const struct node *n, char buf[static FORMER_DISK_MAX]) {
+    char hex[2 * sizeof n->store + 1];
+    for (size_t i = 0; i < sizeof n->store; i++) snprintf(hex + 2 * i, 3, "%02x", n->store[i]);
+    snprintf(buf, FORMER_DISK_MAX, "%s/%s", n->name, hex);
+    return buf;
+}
+
+static bool is_held_by(const Orlop__Snap *m, const char *holder) {
+    for (size_t i = 0; i < m->n_parts; i++)
+        for (size_t k = 0; k < m->parts[i]->n_nodes; k++)
+            if (str_eq(m->parts[i]->nodes[k], holder)) return true;
+    return false;
+}
+
+static int rename_holder_of(struct state *s, const Orlop__Snap *old, const char *from, char *to) {
+    struct arena a;
+    arena_init(&a, SPEC_BUDGET_BYTES);
+    Orlop__Snap *m = arena_copy(&a, &old->base);
+    for (size_t i = 0; m && i < m->n_parts; i++)
+        for (size_t k = 0; k < m->parts[i]->n_nodes; k++)
+            if (str_eq(m->parts[i]->nodes[k], from)) m->parts[i]->nodes[k] = to;
+    int r = m ? snaps__set(s, m) : -ENOMEM;
+    arena_fini(&a);
+    return r;
+}
+
+static int rename_holder(struct state *s, const char *from, char *to) {
+    const Orlop__Snap *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next(s, &i));)
+        if (is_held_by(m, from)) r = rename_holder_of(s, m, from, to);
+    return r;
+}
+
+int apply__snaps_lose_disk(struct state *s, const struct node *n) {
+    char disk[FORMER_DISK_MAX];
+    return rename_holder(s, n->name, former_disk(n, disk));
+}
+
+int apply__snaps_find_disk(struct state *s, const struct node *n) {
+    char disk[FORMER_DISK_MAX];
+    return rename_holder(s, former_disk(n, disk), n->name);
 }

@@ -9,6 +9,8 @@
 #ifndef ORLOP_SCHEDULER_STATE_SNAPS_H
 #define ORLOP_SCHEDULER_STATE_SNAPS_H
 
+#include <string.h>
+
 #include "state.h"
 
 enum {
@@ -56,6 +58,12 @@ bool snaps_swap_is_of(const Orlop__Swap *w, const char *service);
 const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback" */
 /* The node where a swap has left the files for the next task of SLOT; NULL: none has. */
 const struct node *snaps_swap_node(const struct state *s, const struct service *svc, uint32_t slot);
+
+/* Among a part's nodes "NODE/STORE" is a disk that NODE had, and has no more. It is no node's name, so nobody is sent there;
+ * and it is not forgotten, as a disk that was only not mounted comes back. */
+static inline bool snaps_is_former_disk(const char *holder) {
+    return strchr(holder, '/') != NULL;
+}
 
 /* A node that may have what no row names any more, until it is taken here; no part of the state. False: none. */
 bool snaps_take_stale(struct state *s, char ret[static TENANT_FULL_MAX]);

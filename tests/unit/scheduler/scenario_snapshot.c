@@ -118,6 +118,18 @@ static void step(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SWAP_STEP, &e);
 }
 
+static void list_snapshots(struct scenario *sc) {
+    const Orlop__Snap *m;
+    struct arena a;
+    arena_init(&a, LISTS_BUDGET_BYTES);
+    for (size_t i = 0; (m = snaps_next(&sc->s, &i));) {
+        const Orlop__SnapInfo *info = snap_info(&a, &sc->s, m, true);
+        buf_printf(sc->out, "  %s is %s; its first part is on %s\n", info->name, info->state,
+                   info->parts[0]->n_nodes ? info->parts[0]->nodes[0] : "no node");
+    }
+    arena_fini(&a);
+}
+
 bool scenario__snapshot(struct scenario *sc, char **w, size_t n) {
     if (str_eq(w[0], "snapshot"))
         take(sc, w, n);
@@ -127,6 +139,8 @@ bool scenario__snapshot(struct scenario *sc, char **w, size_t n) {
         end(sc, w[1], str_eq(w[0], "undo"));
     else if (str_eq(w[0], "step"))
         step(sc, w, n);
+    else if (str_eq(w[0], "snapshots"))
+        list_snapshots(sc);
     else
         return false;
     return true;
