@@ -112,6 +112,8 @@ expect "events" "create start kill die stop" "$(grep -o '"action":"[a-z]*"' told
 expect_match "what an event has" '"action":"kill","attributes":\{"image":"busybox","name":"ci-db-1","signal":"9"\}' "$(cat told)"
 
 { orlop up -d && orlop scale web=2 && orlop up -d && orlop stop web; } 2>/dev/null || fail "up, scale, up, stop"
+second_is_gone() { ! orlop up --dry-run 2>&1 | grep -q ci-web-2; } # `up -d` does not wait for what leaves
+wait_until 30 second_is_gone || fail "the second replica stays"
 expect "dry run of what is stopped" " DRY-RUN MODE -  Container ci-web-1  Started on $on
  DRY-RUN MODE -  Container ci-db-1  Unchanged on $on" "$(orlop up --dry-run 2>&1)"
 

@@ -77,6 +77,7 @@ services:
   looks: {image: x, networks: [n], volumes: [/var/run/docker.sock:/var/run/docker.sock], x-orlop: {docker_api: app}}
   routed: {image: x, networks: [n], x-orlop: {route: {host: a.test, path: /x, port: 9, protocol: h2c, certificate: s, key: s}}}
   plain: {image: x, networks: [n], x-orlop: {route: {host: b.test, tls: false}}}
+  kept: {image: x, networks: [n], x-orlop: {snapshot: {before: [flush], after: [resume], schedule: "@daily", timezone: Asia/Tokyo, keep: 3, copies: [n2]}}}
 networks:
   n:
     name: other
