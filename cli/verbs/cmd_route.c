@@ -140,6 +140,22 @@ static void say_routing(const Orlop__RouteListAnswer *m) {
            r->acme_email);
 }
 
+/* What a change has ended without being told to in so many words. */
+static void say_routing_losses(const struct routing_wish *w, const Orlop__Routing *was,
+                               const Orlop__Routing *is) {
+    for (size_t i = 0; is->n_nodes && i < was->n_nodes; i++) {
+        bool stays = false;
+        for (size_t k = 0; k < is->n_nodes; k++) stays |= str_eq(is->nodes[k], was->nodes[i]);
+        if (stays) continue;
+        str_make_printable(was->nodes[i], "");
+        fprintf(stderr, "orlop: %s serves routes no more: --node names all that do\n",
+                was->nodes[i]);
+    }
+    if (*was->acme_root && !*is->acme_root && !w->root && *is->acme_server)
+        fputs("orlop: the root of the ACME server before is forgotten: --acme-root names one\n",
+              stderr);
+}
+
 /* W: NULL, they are shown. */
 static int change_routing(struct client *c, const struct routing_wish *w, struct arena *a) {
     Orlop__RouteListRequest list = ORLOP__ROUTE_LIST_REQUEST__INIT;
@@ -153,12 +169,15 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
     if (!now->routing)
         return cli_fail(EXIT_FAILED, "this is of the whole cluster, not of a tenant");
     if (!w) say_routing(now);
+    const Orlop__Routing was = *now->routing;
     if (!w || (r = take_wish(w, a, now->routing))) return r;
     client_request_id(c, &id);
     q.request = &id;
     q.wanted = now->routing;
-    return client_call(c, ORLOP__METHOD__ROUTE_SET, &q.base, &orlop__write_answer__descriptor, a,
-                       &answer);
+    r = client_call(c, ORLOP__METHOD__ROUTE_SET, &q.base, &orlop__write_answer__descriptor, a,
+                    &answer);
+    if (!r) say_routing_losses(w, &was, q.wanted);
+    return r;
 }
 
 static int run_routing(struct cli *cli, const struct routing_wish *w) {

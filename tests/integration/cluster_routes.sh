@@ -30,7 +30,11 @@ ask() { curl -sf --cacert acme-ca.crt "$@"; }
 why_says() { on 1 orlop why | grep -q "$1"; }
 
 echo "== certificates"
-on 1 orlop route set --node m1 --node m2 || fail "route set"
+on 1 orlop route set --node m1 --node m3 --acme "$acme/typo" --acme-root acme.crt || fail "route set"
+out=$(on 1 orlop route set --node m1 --node m2 --acme "$acme" 2>&1) || fail "route set"
+expect "who is dropped" "m3" "$(sed -n 's/^orlop: \(.*\) serves routes no more.*/\1/p' <<<"$out")"
+expect_match "the root" "root of the ACME server before is forgotten" "$out"
+on 1 orlop route set --acme none || fail "route set"
 site_conf one >web.conf
 shop "shop.test, second.test, forbidden.test, elsewhere.test" 80
 expect_match "up" "https://shop.test: (it has no certificate, and there is no ACME server|no proxy serves it)" "$out"
