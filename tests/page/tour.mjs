@@ -24,6 +24,14 @@ async function logIn() {
   await late.close();
 }
 
+async function routeNeedsAttention() {
+  orlop("up -p routed -f", "services: {web: {image: nginx, x-orlop: {route: shop.test}}}");
+  await page.reload();
+  await see(page.getByRole("region", { name: "Needs attention" }), "no node serves routes");
+  orlop("down -p routed");
+  await page.getByRole("region", { name: "Needs attention" }).waitFor({ state: "detached" });
+}
+
 async function mistake() {
   await page.getByRole("link", { name: "Deploy a Compose file" }).click();
   await editor.fill("name: hello\nservices:\n  web:\n    image: nginx\n    prots: [80]\n");
@@ -232,6 +240,7 @@ async function lossIsSaid() {
 
 try {
   await logIn();
+  await routeNeedsAttention();
   await mistake();
   await deploy();
   await scaleByKeyboard();

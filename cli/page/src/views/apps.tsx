@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The first page: how all is, what is not well, and the apps.
 import { useMemo } from "preact/hooks";
+import { useAnswer } from "../link/ask";
 import type { AppSummary } from "../link/messages";
 import { mayWrite, seesMachines } from "../link/session";
 import { type Cluster, groupBy } from "../model/cluster";
@@ -10,7 +11,7 @@ import { ago, count, number } from "../model/words";
 import { Bar, Head, State } from "../parts/basics";
 import { Charts } from "../parts/charts";
 import { type Column, Table } from "../parts/table";
-import { WhyService } from "../parts/why";
+import { Sentences, WhyService } from "../parts/why";
 import { WhyNode } from "./nodes";
 
 type Row = AppSummary & { verdict: Verdict };
@@ -61,8 +62,12 @@ function Figure({ what, to, verdicts }: { what: string; to: string; verdicts: Ve
 function Attention({ cluster }: { cluster: Cluster }) {
   const nodes = cluster.nodes.filter((n) => isUnwell(ofNode(n)));
   const services = cluster.services.filter((s) => isUnwell(ofService(s))).sort((a, b) => +a.blocked - +b.blocked);
-  const more = Math.max(nodes.length - SHOWN_MAX, 0) + Math.max(services.length - SHOWN_MAX, 0);
-  if (!nodes.length && !services.length) return null;
+  const { answer } = useAnswer("route-list", {}, 30_000, `${cluster.apps.length} ${services.length}`);
+  // As in `why`, labels count only where a proxy is named. A route without containers is its service's trouble.
+  const proxies = answer?.proxies.length;
+  const routes = answer?.routes.filter((r) => r.trouble && r.serving && (proxies || !r.route?.of_labels)) ?? [];
+  const more = [nodes, services, routes].reduce((sum, { length }) => sum + Math.max(length - SHOWN_MAX, 0), 0);
+  if (!nodes.length && !services.length && !routes.length) return null;
   return (
     <section aria-labelledby="attention">
       <h2 id="attention">Needs attention</h2>
@@ -81,6 +86,14 @@ function Attention({ cluster }: { cluster: Cluster }) {
               <a href={href(["apps", s.app])}>{`${s.app} / ${s.service}`}</a> <State of={ofService(s)} />
             </h3>
             <WhyService service={s} cluster={cluster} />
+          </article>
+        ))}
+        {routes.slice(0, SHOWN_MAX).map(({ app, url, trouble }) => (
+          <article key={url}>
+            <h3>
+              <a href={href(["apps", app])}>{`${app}: ${url}`}</a>
+            </h3>
+            <Sentences tone="warn" lines={[trouble]} />
           </article>
         ))}
         {more > 0 && <p class="muted">And {count(more, "other")}: see the lists of apps and nodes.</p>}
