@@ -2,7 +2,7 @@
 /* agent/network/silent.h - published ports on which nothing listens in the container.
  *
  * Role     from the start of an attempt looks who listens in its network namespace, until each TCP port
- *          that its service publishes has been listened on: -> REC_EV_PORTS. Whoever shares that
+ *          that its service publishes or routes to has been listened on: -> REC_EV_PORTS. Whoever shares that
  *          namespace may be the one. Holds no policy.
  * Thread   [loop]. It looks in the pool: that takes as long as the containers of the node have listeners.
  * Limits   the pause between two looks doubles from SILENT_FIRST_MS to SILENT_PAUSE_MAX_MS.

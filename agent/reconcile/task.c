@@ -119,6 +119,7 @@ void task_published_ports(const struct task *t, struct task_ports *ret) {
         bool its = !p->slot || p->slot == t->st->spec->slot;
         if (its && p->protocol == ORLOP__PORT__PROTOCOL__TCP) add_port(ret, p->target);
     }
+    for (size_t i = 0; i < s->n_routes; i++) add_port(ret, s->routes[i]->port);
 }
 
 void task_status(const struct task *t, Orlop__TaskStatus *s) {

@@ -160,6 +160,13 @@ answers 404 || fail "the route outlives its app"
 
 echo "== claims, labels, tenants"
 app() { printf 'name: %s\nservices:\n  one:\n    image: nginx\n    %s\n%s\n' "$1" "$2" "${3-}" >"$1.yaml"; }
+app deaf 'x-orlop: {route: "http://slow.test"}'
+expect_code 0 orlop -f deaf.yaml up
+app deaf 'x-orlop: {route: "http://slow.test"}' '    expose: ["81"]'
+expect_code 0 orlop -f deaf.yaml up -d
+wait_until 30 why_says "nothing listens on .*81.*it listens on 80" -p deaf || fail "an update to a wrong port: $(orlop -p deaf why)"
+answers 200 || fail "an update to a wrong port has taken the site down"
+expect_code 0 orlop -p deaf down
 app other 'x-orlop: {route: "plain.test/api/"}'
 expect_code 1 orlop -f other.yaml up
 expect_match "claim" "the route plain.test/api is that of app shop" "$out"
