@@ -63,7 +63,7 @@ node_kill() {
     [ -z "$r" ] || kill -STOP $r # a keeper that sees its anchor die before it would start another
     # shellcheck disable=SC2086
     [ -z "$r" ] || kill -KILL $r
-    for p in $(node_processes); do kill -9 "$p" 2>/dev/null; done
+    for p in $(node_processes) $(pgrep -f "haproxy -db -C $ORLOP_RUN_DIR/routes "); do kill -9 "$p" 2>/dev/null; done
     for p in $(node_cgroups -name freezer.state); do echo THAWED 2>/dev/null >"$p"; done # cgroup v1 keeps even the killed
     none() { [ -z "$(node_processes)" ]; }
     wait_until 20 none || fail "the sandboxes do not die"
