@@ -124,7 +124,7 @@ const Orlop__StoredWebhook *courier_webhook(const struct courier *c) {
 }
 
 static void free_courier(struct courier *c) {
-    if (c->to) explicit_bzero(c->to->secret.data, c->to->secret.len);
+    if (c->to && c->to->secret.len) explicit_bzero(c->to->secret.data, c->to->secret.len);
     arena_fini(&c->arena);
     mem_free(c);
 }
