@@ -13,9 +13,12 @@
 
 #include "cli/link/client.h"
 #include "cli/link/context.h"
+#include "http.pb-c.h"
 #include "metrics.pb-c.h"
 #include "rpc.pb-c.h"
 #include "runtime/base/mem.h"
+#include "snapshot_api.pb-c.h"
+#include "snapshot_pack.pb-c.h"
 
 enum { DEPTH = 4, PATIENCE_MS = 5000 };
 
@@ -138,8 +141,9 @@ static struct answer ask(struct client *c, uint32_t method, const ProtobufCMessa
 
 /* --- everything --- */
 
-#define ROW(method, message)                                                                       \
-    { ORLOP__METHOD__##method, &orlop__##message##__descriptor }
+#define ROW_OF(kind, method, message)                                                              \
+    { ORLOP__##kind##__##method, &orlop__##message##__descriptor }
+#define ROW(method, message) ROW_OF(METHOD, method, message)
 static const struct row {
     uint32_t method;
     const ProtobufCMessageDescriptor *request;
@@ -231,6 +235,28 @@ static const struct row {
     ROW(POOLS, pools_request),
     ROW(SESSION, hello),
     ROW(IMAGE_FETCH, image_ref),
+    ROW(FOR_BEARER, for_bearer),
+    ROW(TOKEN_SHOW, own_token_request),
+    ROW(TOKEN_EXCHANGE, own_token_request),
+    ROW(TOKEN_END, own_token_request),
+    ROW(HTTP_OPEN, empty),
+    ROW(OVERVIEW, overview_request),
+    ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_CREATE, snap_create_request),
+    ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_LIST, snap_list_request),
+    ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_REMOVE, snap_remove_request),
+    ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_ROLLBACK, snap_rollback_request),
+    ROW_OF(SNAPSHOT_METHOD, SWAP_STATUS, swap_status_request),
+    ROW_OF(SNAPSHOT_METHOD, APP_CLONE, app_clone_request),
+    ROW_OF(SNAPSHOT_METHOD, SERVICE_MOVE, service_move_request),
+    ROW_OF(SNAPSHOT_METHOD, NODE_CAPTURE, capture_request),
+    ROW_OF(SNAPSHOT_METHOD, NODE_SWAP, node_swap_request),
+    ROW_OF(SNAPSHOT_METHOD, NODE_SWEEP, node_sweep_request),
+    ROW_OF(PACK_METHOD, SNAPSHOT_HEAD, snap_head_request),
+    ROW_OF(PACK_METHOD, SNAPSHOT_READ, snap_read_request),
+    ROW_OF(PACK_METHOD, SNAPSHOT_IMPORT, snap_import_request),
+    ROW_OF(PACK_METHOD, SNAPSHOT_ADOPT, snap_import_request),
+    ROW_OF(PACK_METHOD, SNAPSHOT_COPY, snap_copy_request),
+    ROW_OF(PACK_METHOD, NODE_PACK, pack_order),
 };
 
 static const struct row *row_of(uint32_t method) {
@@ -263,13 +289,9 @@ static bool try_one(struct client *c, const struct row *row, const char *method,
     return got.code == 0;
 }
 
-int main(int argc, char **argv) {
+static int try_all(const ProtobufCEnumDescriptor *all, int argc, char **argv) {
     struct client *c;
     struct err err = {0};
-    const ProtobufCEnumDescriptor *all = &orlop__method__descriptor;
-    if (argc < 4) return 2;
-    canary = argv[2];
-    (void) setvbuf(stdout, NULL, _IOLBF, 0);
     for (unsigned i = 0; i < all->n_values; i++) {
         const char *method = all->values[i].name;
         const struct row *row = row_of((uint32_t) all->values[i].value);
@@ -292,4 +314,13 @@ int main(int argc, char **argv) {
         if (ok) printf("%s ok\n", method);
     }
     return 0;
+}
+
+int main(int argc, char **argv) {
+    if (argc < 4) return 2;
+    canary = argv[2];
+    (void) setvbuf(stdout, NULL, _IOLBF, 0);
+    return try_all(&orlop__method__descriptor, argc, argv) ||
+           try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
+           try_all(&orlop__pack_method__descriptor, argc, argv);
 }

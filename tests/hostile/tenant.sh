@@ -57,6 +57,7 @@ services:
 YAML
 cd "$test_dir/vault" && alice up --wait >"$test_dir/up" 2>&1 || fail "up of alice: $(cat "$test_dir/up")"
 cd "$test_dir/probe" && mallory up --wait >"$test_dir/up" 2>&1 || fail "up of mallory: $(cat "$test_dir/up")"
+for name in jewel canary; do alice -p vault snapshot create --name $name near >"$test_dir/up" 2>&1 || fail "snapshot: $(cat "$test_dir/up")"; done
 address_of() { alice exec -T "$1" hostname -i | awk '{print $1}'; }
 near=$(address_of near) far=$(address_of far) friend=$(address_of friend)
 
@@ -67,7 +68,7 @@ everything() {
 list() {
     alice ps -a --format '{{.ID}} {{.Name}} {{.Image}} {{.State}}'
     alice exec -T near sh -c 'cat /proc/1/stat | cut -d" " -f22; ls -lR /safe /run/secrets; cat /run/secrets/jewel'
-    alice volume ls && alice secret ls && alice network ls
+    alice volume ls && alice snapshot ls -q && alice secret ls && alice network ls
     on 1 orlop tenant ls --format '{{.Name}} {{.Tasks}} {{.Volumes}}' && on 1 orlop token ls && on 1 orlop ca ls && on 1 orlop node ls -q
 }
 before=$(everything) || fail "look at everything: $before"

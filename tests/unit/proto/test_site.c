@@ -15,7 +15,8 @@
 
 enum key_form { FORM_PKCS8, FORM_OLD, FORM_LOCKED };
 
-/* Numbers of the right length are enough: nothing is signed. The one that is called LARGE has 4104 bits. */
+/* Numbers of the right length are enough: nothing is signed. The one that is called LARGE has 4104 bits.
+ * NULL: OpenSSL makes no such key. */
 static EVP_PKEY *made_up_rsa(int bits, const char *large) {
     static const char *const names[] = {
         OSSL_PKEY_PARAM_RSA_N,         OSSL_PKEY_PARAM_RSA_E,
@@ -34,7 +35,9 @@ static EVP_PKEY *made_up_rsa(int bits, const char *large) {
     }
     OSSL_PARAM *all = OSSL_PARAM_BLD_to_param(b);
     assert_int_equal(EVP_PKEY_fromdata_init(ctx), 1);
-    assert_int_equal(EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_KEYPAIR, all), 1);
+    /* Later ones than 3.0 refuse a number that is longer than N. */
+    if (EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_KEYPAIR, all) != 1)
+        assert_true(OPENSSL_VERSION_PREREQ(3, 1) && *large && strcmp(large, names[0]) != 0);
     for (size_t i = 0; i < array_len(names); i++) BN_free(numbers[i]);
     OSSL_PARAM_free(all);
     OSSL_PARAM_BLD_free(b);
@@ -91,9 +94,10 @@ static void test_no_number_of_a_key_is_large(void **state) {
                                         OSSL_PKEY_PARAM_RSA_D, OSSL_PKEY_PARAM_RSA_FACTOR1,
                                         OSSL_PKEY_PARAM_RSA_EXPONENT2};
     (void) state;
-    for (size_t i = 0; i < array_len(names); i++)
-        expect_key(made_up_rsa(2048, names[i]), FORM_PKCS8,
-                   "an RSA key has two primes, and at most 4096 bits");
+    for (size_t i = 0; i < array_len(names); i++) {
+        EVP_PKEY *key = made_up_rsa(2048, names[i]);
+        if (key) expect_key(key, FORM_PKCS8, "an RSA key has two primes, and at most 4096 bits");
+    }
 }
 
 int main(void) {
