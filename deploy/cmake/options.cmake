@@ -3,7 +3,7 @@
 option(ORLOP_WERROR "Warnings are errors (CI)" OFF)
 option(ORLOP_FUZZ_NUMBERS "Fuzzers learn from compared numbers; no run is like another then" OFF)
 option(ORLOP_DEBUG_INFO "For debuggers, in release builds" ON)
-option(ORLOP_QUICK "A release build that is optimised less, and takes two thirds of the time" OFF)
+option(ORLOP_QUICK "A release build that is optimised less, and takes little more than half the time" OFF)
 set(ORLOP_SANITIZE "" CACHE STRING "'' | address | thread")
 
 set(CMAKE_C_STANDARD 17)
@@ -17,7 +17,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 # Assertions of ours (ensure) never depend on NDEBUG.
 if(ORLOP_QUICK)
-  set(CMAKE_C_FLAGS_RELEASE "-O1 -pipe")
+  set(CMAKE_C_FLAGS_RELEASE "-Og -pipe")
 elseif(ORLOP_DEBUG_INFO)
   set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
 else()
