@@ -84,7 +84,7 @@ snapshot_bytes() { find "$ORLOP_STATE_DIR/raft" -name 'snapshot-*' ! -name '*.me
 rounds=0 started=0
 once
 once # caches are warm, the threads of the pools are there
-read -rt 1 <> <(:)
+nap 1
 counts >before
 declare -A pss_before
 for r in $all_roles; do pss_before[$r]=$(pss "$r"); done

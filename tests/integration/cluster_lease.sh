@@ -59,7 +59,7 @@ wait_until 30 moved || fail "db does not begin elsewhere: $(on "${others[0]}" or
     fail "two at a time: it ended at $(when "$home" waiting), the next began at $(when "$next" running)"
 replaced() { [ "$(run_on "${others[@]}")" = "6 1 2" ]; }
 wait_until 30 replaced || fail "api, db and web elsewhere: $(run_on "${others[@]}")"
-read -rt "${ORLOP_CUT_SECONDS:-0.01}" <> <(:)
+nap "${ORLOP_CUT_SECONDS:-0.01}"
 expect "api, db and web where it is cut off" "${here/ 1 1/ 0 1}" "$(run_on "$home")"
 
 began=$(when "$home" running)

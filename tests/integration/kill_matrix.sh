@@ -185,7 +185,7 @@ row() { # apart|all KILLS
     check_machine
 }
 cut() { # MILLISECONDS from now
-    read -rt "$(printf '%d.%03d' $(($1 / 1000)) $(($1 % 1000)))" <> <(:)
+    nap "$(printf '%d.%03d' $(($1 / 1000)) $(($1 % 1000)))"
     read -r uptime _ </proc/uptime
     power_cut
     node_start

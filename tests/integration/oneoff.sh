@@ -27,7 +27,7 @@ expect "its output" out "$out"
 grep -q '^err$' "$test_dir/err" || fail "its errors: $(cat "$test_dir/err")"
 expect "what is left" "o-db-1 " "$(names -a)"
 expect "standard input" 2 "$(printf 'a\nb\n' | run --rm -T web wc -l | tr -d ' ')"
-expect "much output, slowly read" 33554432 "$(run --rm -T web dd if=/dev/zero bs=1M count=32 | { read -rt 0.2 <> <(:); wc -c; })"
+expect "much output, slowly read" 33554432 "$(run --rm -T web dd if=/dev/zero bs=1M count=32 | { nap 0.2; wc -c; })"
 
 # As the options say, over what the file says.
 echo here >"$test_dir/o/note"

@@ -89,7 +89,7 @@ while [ $kills -lt "${ORLOP_PULL_KILLS:-8}" ]; do
     pid=$!
     after=$((RANDOM * took / 32768))
     printf -v after '%d.%06d' $((after / 1000000)) $((after % 1000000))
-    read -rt "$after" <> <(:) || true
+    nap "$after"
     who=$pid
     [ $((kills % 2)) = 0 ] || who=$(pgrep -P $pid -x orlop-fetch) # its child, which does the work, dies with it
     if [ -n "$who" ] && kill -9 $who 2>/dev/null; then kills=$((kills + 1)); fi

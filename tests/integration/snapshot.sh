@@ -197,7 +197,7 @@ hit() {
     local victims=(agent scheduler power keeper power) ms=$((RANDOM % $1))
     "${@:2}" >"$test_dir/said" 2>&1 &
     client=$!
-    read -rt "$((ms / 1000)).$(printf %03d $((ms % 1000)))" <> <(:)
+    nap "$((ms / 1000)).$(printf %03d $((ms % 1000)))"
     victim=${victims[i / 2 % 5]}
     if [ "$victim" = power ]; then lose_power; else kill -9 "$(holder "$victim")"; fi
     wait "$client"

@@ -95,7 +95,7 @@ for ((i = 0; i < ${ORLOP_MOVE_KILLS:-4}; i++)); do
     read -r m victim <<<"${victims[i % ${#victims[@]}]}"
     as 1 env orlop move tally "$to" >"$test_dir/said" 2>&1 & # not on the machine: it would keep its disk
     client=$!
-    read -rt "$((ms / 1000)).$(printf %03d $((ms % 1000)))" <> <(:)
+    nap "$((ms / 1000)).$(printf %03d $((ms % 1000)))"
     if [ "$victim" = power ]; then lose_power "$m"; else kill -9 "$(as "$m" holder "$victim")"; fi
     wait "$client"
     code=$? round="round $i, to $to, $victim of m$m after $ms ms, exit code $?: $(cat "$test_dir/said")"

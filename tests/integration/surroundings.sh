@@ -32,7 +32,7 @@ ask_all() {
     while [ -e asking ]; do
         for a in $neighbours; do ask "$a"; done
         echo >>rounds
-        read -rt 0.02 <> <(:)
+        nap 0.02
     done
 }
 : >asking

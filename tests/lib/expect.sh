@@ -4,6 +4,9 @@ fail() {
     echo "FAILED: $*"
     exit 1
 }
+# nap SECONDS: on a pipe whose both ends are ours, without a process. Never `<(:)`: bash 5.2 may miss the end of so short a process
+# substitution, and then waits for ever for the next child that gets its pid.
+nap() { { read -r _ && read -rt "$1" _ <>/proc/self/fd/0; } <<<"" || true; }
 # wait_until SECONDS COMMAND...: the deadline is only there so that a failure ends; nothing measures it. So it is two
 # minutes at least: a busy machine may stand still for longer than an idle one needs. An emulated machine (tests/vm) has
 # ORLOP_TEST_PATIENCE times that.
@@ -17,7 +20,7 @@ wait_until() {
         8) pause=0.2 ;;
         25) pause=0.5 ;;
         esac
-        read -rt $pause <> <(:) || true
+        nap $pause
     done
 }
 # patient COMPOSE-FILE: probes of an emulated machine take their time, and at their usual pace they would leave it little.
