@@ -273,12 +273,12 @@ int child__find_program(struct child *c, struct err *err) {
 
 /* clang-format off */
 const struct child_phase child__start_phases[] = {
-    {"prepare", child__alone},
+    {"prepare", child__alone},        /* first: no pipe of a sibling stays open */
     {"apparmor", child__apparmor},
-    {"log", stdio__open_fifos},
+    {"log", stdio__open_fifos},       /* the FIFOs are the host's paths */
     {"cgroup", child__join_tasks},
-    {"network", make_namespaces},
-    {"ipc", join__ipc},
+    {"network", make_namespaces},     /* needs the host's /proc */
+    {"ipc", join__ipc},               /* another sandbox's /dev/shm: before we have a new root */
     {"sysctls", set_sysctls},
     {"mounts", rootfs__private},
     {"root", rootfs__attach},
@@ -287,20 +287,20 @@ const struct child_phase child__start_phases[] = {
     {"cgroup", rootfs__cgroup},
     {"dev", rootfs__dev},
     {"dev", rootfs__console},
-    {"devices", devices__apply},
-    {"mounts", mounts__apply},
+    {"devices", devices__apply},      /* before the service's mounts: nobody else can write there */
+    {"mounts", mounts__apply},        /* after the kernel's: a target on those is seen, and refused */
     {"workdir", mounts__workdir},
-    {"hook", hooks__run},
-    {"masks", masks__apply},
-    {"oom", child__set_oom_score},
+    {"hook", hooks__run},             /* all is mounted, and the root is still writable */
+    {"masks", masks__apply},          /* the last mounts: nothing covers a mask */
+    {"oom", child__set_oom_score},    /* needs /proc */
     {"root", rootfs__pivot},
-    {"hostname", set_hostname},
+    {"hostname", set_hostname},       /* while there are capabilities */
     {"user", child__look_up_user},
     {"stdio", child__stdio},
     {"stdio", lead_session},
-    {"limits", set_limits},
+    {"limits", set_limits},           /* late: the phases above must not run into them */
     {"user", child__become},
-    {"exec", child__find_program},
+    {"exec", child__find_program},    /* as the user: a missing program is known before the go byte */
     {NULL, NULL},
 };
 /* clang-format on */

@@ -6,6 +6,11 @@
  * writers all lines of a few milliseconds cost one wake-up together. Requests and exits never wait
  * for that.
  *
+ * A container that splices from a silent socket into its FIFO holds the pipe's lock, and we wait with it
+ * (container/prepare_project.c); no call asks for that lock without waiting. Each cure costs all containers:
+ * a socket cannot be opened as /dev/stdout, a waiting thread prevents our end and upgrade, a process each
+ * takes memory.
+ *
  * A stream is idle (edge-triggered epoll wakes it), ready (has its turn), or waiting (its token
  * bucket is empty, or the disk is full: the bytes stay in the pipe and the container waits:
  * back-pressure). FIFOs have names, so a keeper after us opens them again as long as anybody holds
