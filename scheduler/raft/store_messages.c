@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Messages on their way into C-Raft and out of it, and what is put right there. The corrections are for faults of
- * 0.15 or 0.22: tests/sim/README.md says how soon each shows when it is taken out. */
+ * 0.15 or 0.22: tests/sim/raft/guards says how soon each shows when it is taken out. */
 #include <errno.h>
 #include <string.h>
 
