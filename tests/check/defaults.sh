@@ -5,7 +5,7 @@ bad=0
 # value NAME [SHIFT]: of the enum in one of these files, with commas between thousands.
 value() {
     local text
-    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/{defaults,limits,check_bounds}.h scheduler/state/state.h scheduler/cluster/backup.c \
+    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/{defaults,limits,check_bounds}.h scheduler/state/{state,slots}.h scheduler/cluster/backup.c \
         runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
@@ -33,7 +33,7 @@ says reference/limits "$(value CHECK_SERVICES_MAX) services, $(value LIMIT_REPLI
 says reference/limits "$(value CHECK_CONTENT_BYTES 1024) KiB; all of an app $(mib CHECK_CONTENTS_BYTES)"
 says reference/limits "$(value LIMIT_SERVICE_MOUNTS) mounts, with its secrets and configs; $(value LIMIT_NETWORKS) networks"
 says reference/limits "$(value LIMIT_PORTS) for an app"
-says reference/limits "$(value STATE_NODES_MAX) nodes, $(value STATE_MEMBERS_MAX) schedulers"
+says reference/limits "$(value SLOTS_MAX) nodes, $(value STATE_MEMBERS_MAX) schedulers"
 says reference/limits "a backup | $(mib BACKUP_MAX)"
 says reference/limits "a Compose file | $(mib CF_FILE_BYTES)"
 says reference/limits "more than $(mib STREAM_RATE) a second"
