@@ -218,6 +218,11 @@ static bool is_surplus(const struct task *t) {
     return !rule_wants(t->service, t->slot);
 }
 
+/* The next plan ends it, and a command's answer may come before that plan: what it lacks is nobody's trouble. */
+static bool is_given_up(const struct task *t) {
+    return is_surplus(t) || (!t->node && !rule_current(t));
+}
+
 static bool hopeless(const struct task *t, int64_t now_ms) {
     if (!rule_current(t) || is_surplus(t) || t->want != ORLOP__WANT__WANT_RUN) return false;
     if (t->status.state == ORLOP__TASK_STATE__COMPLETE) /* the one before it serves, and stays */
@@ -251,7 +256,7 @@ static void count(struct census *c, const struct describe *d, const struct task 
         rule_newest(d->s, t->service, t->slot) == t; /* also when the one before it goes on */
     bool fails = last && known && hopeless(t, d->now_ms);
     c->hopeless |= fails;
-    if (last && !ready && t->want == ORLOP__WANT__WANT_RUN &&
+    if (last && !ready && t->want == ORLOP__WANT__WANT_RUN && !is_given_up(t) &&
         (!c->troubled || fails || st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY))
         c->troubled = t;
 }
