@@ -95,6 +95,7 @@ static void on_hurry(uv_timer_t *t) {
     _Exit(EXIT_SUCCESS);
 }
 
+/* A write may wait for room on the disk for ever. The next agent begins anew what was under way. */
 static void hurry(struct process *p) {
     if (!uv_is_active((uv_handle_t *) &p->hurry)) uv_timer_start(&p->hurry, on_hurry, HURRY_MS, 0);
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+/* No text of an app gets in here: routes and servers come by commands (steps.h). */
 #include "agent/routes/config.h"
 
 #include <stdio.h>

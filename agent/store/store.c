@@ -87,6 +87,7 @@ static int open_attempts(struct astore *s, struct err *err) {
         snprintf(i->damage, sizeof i->damage, "%s: the last note was cut short and is undone",
                  attempts_name);
     if (r != -EBADMSG) return r < 0 ? err_say(err, r, "%s", why.text) : 0;
+    /* Unlike the log it may be done without: the keeper has the attempts' numbers, too. */
     if (renameat(s->dirfd, attempts_name, s->dirfd, attempts_aside) < 0)
         return err_set(err, -errno, "put %s aside", attempts_name);
     snprintf(i->damage, sizeof i->damage, "%.160s: kept aside as %s; counts of restarts begin anew",

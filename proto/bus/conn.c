@@ -214,7 +214,7 @@ void conn__beat(struct bus_conn *c) {
         places__end(c, "without a certificate nobody stays");
         return;
     }
-    c->silent++;
+    c->silent++; /* beats, not time: who was stopped does not take its own pause for the peer's */
     unsigned slow = is_idle(c) ? IDLE_SLOWER : 1;
     if (c->silent > SILENT_DEAD * slow)
         conn__break(c, -ETIMEDOUT, "no answer for %u s", BUS_DEAD_MS / 1000 * slow);

@@ -2,7 +2,9 @@
 /* A stream's life: endpoint.c makes it; then at most one receive and one send are with nng. wire_close() closes the nng stream, which ends both aios; their mails, the last ones, free
  * it. When none is under way a mail of our own does, so that freeing always happens at the top of
  * the loop. What nng's threads touch is the aio, the buffer it was given and the mail: never a
- * field of ours. */
+ * field of ours.
+ * What is received passes nng's poller, its worker, then the loop: nng calls back from a worker alone, and does not
+ * give its descriptors away. */
 #include "wire.h"
 
 #include <arpa/inet.h>

@@ -3,7 +3,8 @@
  * rights by the functions of a start, so that an exec is confined as pid 1 is. Entering a pid
  * namespace moves only children, so the last step is one more process, which takes its place
  * (handover.h): who may trace all processes of the sandbox (CAP_SYS_PTRACE) meets none that has
- * more than itself. */
+ * more than itself.
+ * For that moment it takes one more of `pids` and `ulimits.nproc`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>

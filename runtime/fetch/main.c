@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-fetch: speaks with one registry for the agent (protocol.h says how), apart from it; or with the receiver of
+/* orlop-fetch: speaks with one registry for the agent (image/fetch_protocol.h says how), apart from it; or with the receiver of
  * a webhook for the scheduler (webhook.h), or with its ACME server (acme.h). */
 #include <curl/curl.h>
 #include <errno.h>

@@ -179,6 +179,8 @@ static int find(const char *folder, const char *file, const char *wanted, char *
     return r;
 }
 
+/* Agreed with vm/qemu.c: disk i has the serial number "disk<i>", and link i the address 02:4f:00:00:00:<i> until its
+ * own is set. */
 int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct err *err) {
     char serial[16], name[MACHINE_DISK_MAX - sizeof "/dev/"];
     snprintf(serial, sizeof serial, "disk%u", index);

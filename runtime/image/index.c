@@ -104,6 +104,7 @@ static void take_name(struct image_index *x, size_t i) {
     *x->v[i].index = 0;
 }
 
+/* An image stays without its last name: a revision of an app may be pinned to its digest. */
 void image__index_untag(struct image_index *x, size_t i) {
     char index[IMAGE_HEX_MAX] = "";
     if (!image__is_alias(x->v[i].name)) memcpy(index, x->v[i].index, sizeof index);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The functions of reader.h by a process of its own, which dies with the thread that asked. */
+/* The functions of reader.h by a process of its own, which dies with the thread that asked.
+ * So the agent parses no archive, and keeps neither a decompressor nor its memory. */
 #include "runtime/image/worker.h"
 
 #include <errno.h>

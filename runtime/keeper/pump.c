@@ -7,9 +7,10 @@
  * for that.
  *
  * A container that splices from a silent socket into its FIFO holds the pipe's lock, and we wait with it
- * (container/prepare_project.c); no call asks for that lock without waiting. Each cure costs all containers:
- * a socket cannot be opened as /dev/stdout, a waiting thread prevents our end and upgrade, a process each
- * takes memory.
+ * (container/prepare_project.c); no call asks for that lock without waiting: poll says nothing of it, RWF_NOWAIT
+ * is not for FIFOs, and no signal ends the wait. Each cure costs all containers: a socket cannot be opened as
+ * /dev/stdout, to a terminal programs write as to a screen, a waiting thread prevents our end and upgrade,
+ * a process each takes memory.
  *
  * A stream is idle (edge-triggered epoll wakes it), ready (has its turn), or waiting (its token
  * bucket is empty, or the disk is full: the bytes stay in the pipe and the container waits:

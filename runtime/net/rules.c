@@ -330,7 +330,8 @@ static void each_missing(struct writer *w, const char *verb, element_cb cb, size
 }
 
 /* The chains that count, one pair for all shares of a size. Made anew, they count on: that is in the set.
- * The kernel looks at all that it has counted before it adds one: so a share is counted in parts. */
+ * The kernel looks at all that it has counted before it adds one: so a share is counted in parts.
+ * When the whole table is loaded anew, counting begins anew. */
 static void share_chains(struct buf *out, const struct net__state *loaded,
                          const struct net__state *wanted) {
     uint32_t last = 0;

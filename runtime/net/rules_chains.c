@@ -162,7 +162,8 @@ static void guard_far(struct buf *out, const struct net_own *own, const struct j
 
 /* Dropping what may never pass, before anything remembers it: this sees every packet, hence the
  * link group by its bits and not by a set. IPv6 of tasks does not exist yet: nothing of it passes
- * either. */
+ * either. The source of each packet is judged, not only of the first: a forged one could end a neighbour's
+ * connection. */
 static void guard(struct buf *out, const struct net_own *own, const struct judge *j) {
     static const char doors[] = "    iifgroup vmap { " OVERLAY " : goto frame, " SEALED
                                 " : goto unsealed, " ADMITTED " : goto admitted }\n";

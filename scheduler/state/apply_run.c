@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* One-offs, `orlop run`: each is a service of its app that is in none of the app's revisions, but has
  * one of its own. So the planner treats it as all others, while `up`, `scale` and updates know
- * nothing of it. It goes by its removal, or with its app. */
+ * nothing of it. It goes by its removal, or with its app.
+ * It runs once: it is not replaced when it ends, is rejected or loses its node, and a drained node waits for it. */
 #include <errno.h>
 
 #include "apply.h"
