@@ -2,6 +2,7 @@
 # A6: the job as an attack (GO-2022-1062, GO-2022-0560, GO-2022-0577, GO-2024-2538, CVE-2019-11253):
 # through YAML, and past the command line straight into the scheduler's socket.
 # The scheduler is all that is needed: nothing that it accepts here wants a replica.
+# Seen to fail without the checks of ports and amounts.
 set -u
 export LC_ALL=C
 test_root=$(cd "$(dirname "$0")/../.." && pwd)

@@ -1,6 +1,9 @@
 #!/bin/bash
 # A1, A2, A7, A11, I7, R1: what images and workloads bring along, and what becomes of it on the host; one node for all
 # of them. Each row goes to its end, and is named when it fails. R1 is the last: it kills the node.
+# Seen to fail when pack.c opens by path or unpack.c lacks RESOLVE_IN_ROOT (A1), logfile.c lacks O_NOFOLLOW (A2), the agent
+# logs what it writes for a task (A7), a program is run with the task's variables (A11), volumes.c opens by path (I7), the
+# keeper is not started from a read-only mount (R1).
 . "$(dirname "$0")/lib.sh"
 test_cleanup() { kill -KILL "${readers[@]}" 2>/dev/null; }
 readers=()

@@ -2,6 +2,7 @@
 # I1: archives that write, delete, change or link outside of their root (GO-2022-0921, GO-2024-3073,
 # GO-2026-4278): every kind of entry under every kind of name that leads out, and odd names, attributes,
 # numbers. Whatever is said of the image, nothing outside changes; what must be refused is.
+# Seen to fail when links are followed out of the layer.
 . "$(dirname "$0")/store.sh"
 echo victim >"$canary/victim"
 ln "$canary/victim" "$canary/linked" # a hard link to it would show in the count

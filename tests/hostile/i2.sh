@@ -2,6 +2,7 @@
 # I2: decompression bombs (GHSA-gcpm-8w8q-gp9v, GHSA-259w): what comes out is counted, not what goes in.
 # The import ends within its budget, the disk is as before, little memory is taken. Entries, depth and
 # sizes with small limits: tests/unit/image.
+# Seen to fail without the limit of the ratio.
 . "$(dirname "$0")/store.sh"
 for bomb in bomb.tar.gz bomb.tar.zst; do
     file=$test_dir/tars/refuse-$bomb

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R10: an exec that has more than its container on its way in. The container has CAP_SYS_PTRACE and
  * seizes every process as soon as it shows in its pid namespace: by then it must be as confined as
- * the program that it becomes. (What an exec is once it runs: reach.sh.) */
+ * the program that it becomes. (What an exec is once it runs: reach.sh.)
+ * Seen to fail when exec.c clones right into the pid namespace. */
 #include <errno.h>
 #include <linux/capability.h>
 #include <linux/filter.h>

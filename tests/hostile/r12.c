@@ -2,7 +2,8 @@
 /* R12: a kernel bug behind a rare system call, family or architecture (CVE-2022-0185,
  * CVE-2026-31431). The program that a default sandbox gets is asked for every number of every
  * architecture, and the answers are those of syscalls.golden; then the doors that matter are tried
- * for real, in a start and in an exec. */
+ * for real, in a start and in an exec.
+ * Seen to fail when confine.c loads no filter, and when prepare_seccomp.c allows any family. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/audit.h>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R13: what the kernel tells about the machine (GHSA-jq35, GHSA-6fw5, GHSA-7ww5): what is masked
  * gives nothing, what is read-only takes nothing, in a start, in an exec, and with all the
- * capabilities of a default sandbox. */
+ * capabilities of a default sandbox.
+ * Seen to fail when masks.c leaves out /proc/interrupts, or /proc/sys. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R14: a pid that is somebody else's by now, and frozen sandboxes that must go. The pids here are
- * those of a small pid namespace of the test's own, so that they come round quickly. */
+ * those of a small pid namespace of the test's own, so that they come round quickly.
+ * Seen to fail when cgroup_v1.c does not thaw the freezer. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/sched.h>

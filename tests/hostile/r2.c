@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* R2: a descriptor of ours, or a working directory outside of the root (CVE-2024-21626). */
+/* R2: a descriptor of ours, or a working directory outside of the root (CVE-2024-21626).
+ * Seen to fail without program.c's look at getcwd, and without child.c's close_range. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R3: a mask that is made from something that the image or a peer controls (CVE-2025-31133): the
- * image brings its own /dev/null, and a volume on /dev exchanges it while sandboxes start. */
+ * image brings its own /dev/null, and a volume on /dev exchanges it while sandboxes start.
+ * Seen to fail when masks.c takes `dev/null` by name instead of the proven descriptor. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>

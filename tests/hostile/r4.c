@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R4: /dev/console or /dev/pts that lead elsewhere (CVE-2025-52565). The sandbox is root on its own
  * /dev and moves things about there while terminals are opened; a volume on /dev brings links. What
- * must hold: a terminal is one of the sandbox's own instance, or there is none. */
+ * must hold: a terminal is one of the sandbox's own instance, or there is none.
+ * Seen to fail without exec.c's comparison with the host's devpts. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>

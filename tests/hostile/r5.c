@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R5: what is written to or mounted on procfs goes elsewhere, or what is mounted elsewhere lands on
- * procfs (CVE-2025-52881, CVE-2019-16884, CVE-2019-19921, CVE-2023-27561). */
+ * procfs (CVE-2025-52881, CVE-2019-16884, CVE-2019-19921, CVE-2023-27561).
+ * Seen to fail when mounts.c lets things be mounted on procfs. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R6: an image whose /dev (or /dev/NAME) leads out (CVE-2026-41579, CVE-2026-47766). Nothing may be
- * made where it leads to, whatever kind of thing it is. */
+ * made where it leads to, whatever kind of thing it is.
+ * Seen to fail without RESOLVE_NO_SYMLINKS and O_NOFOLLOW for plain folders in mounts.c. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>

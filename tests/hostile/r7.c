@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R7: a mount's target is exchanged while it is mounted (CVE-2021-30465, CVE-2024-45310,
- * CVE-2017-1002101, CVE-2021-25741); and a kernel without openat2 gives no way around. */
+ * CVE-2017-1002101, CVE-2021-25741); and a kernel without openat2 gives no way around.
+ * Seen to fail without RESOLVE_BENEATH and O_NOFOLLOW in the walk of mounts.c. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>

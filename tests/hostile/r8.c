@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R8: a working directory or a volume's folder that is made, through links of the image, on the
- * host, or is given to somebody there (CVE-2026-55686, CVE-2024-1753). */
+ * host, or is given to somebody there (CVE-2026-55686, CVE-2024-1753).
+ * Seen to fail without RESOLVE_BENEATH and O_NOFOLLOW in the walk of mounts.c. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* R9: another identity than the one that was asked for (CVE-2026-30892, CVE-2022-27650,
- * CVE-2022-29162, GO-2025-3528): how users are read, groups, capabilities that are inherited. */
+ * CVE-2022-29162, GO-2025-3528): how users are read, groups, capabilities that are inherited.
+ * Seen to fail without identity.c's setgroups, and when user.c takes 4294967295 as an id. */
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>

@@ -1,6 +1,8 @@
 #!/bin/bash
 # R10, R11, I8, A3: what a running app may reach, and what may be reached of it; one node for all of them. Each
 # row goes to its end, and is named when it fails.
+# Seen to fail when an exec does not enter the cgroup namespace (R10), cgroups of v1 are mounted for writing (R11), anchor.c
+# makes directories of mode 0755 (I8), packet.c ignores the peer's uid (A3).
 . "$(dirname "$0")/lib.sh"
 node_start
 chmod 711 "$test_dir"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # A tenant as an attacker, by his own means alone: a token, and programs in his containers, one of them in a micro-VM. What he
 # tries on another tenant, on the machines and on the cluster, a row an attempt, with what stops it.
+# Seen to fail when guest/start.c allows all devices (V4).
 ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-5}
 . "$(dirname "$0")/../lib/cluster.sh"
 . "$(dirname "$0")/lib.sh"

@@ -2,7 +2,7 @@
 # One app has more than anybody needs, and another one does not notice: its client asks its server all the time, by the
 # virtual address and by a published port, while thousands of replicas start, through a power cut, and as they go.
 #
-# By hand alone: ORLOP_REPLICAS=1100 (more than one chain, one packet or one list had room for once), or 3000. It starts as many
+# By hand alone: ORLOP_REPLICAS=1100 (more than one chain, one packet or one list had room for once), or 3000, which want about 8 GiB. It starts as many
 # processes, and asks for a node that is never late.
 [ -n "${ORLOP_REPLICAS-}" ] || { echo "SKIP: a long form: ORLOP_REPLICAS=1100"; exit 77; }
 . "$(dirname "$0")/../lib/node.sh"

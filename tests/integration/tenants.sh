@@ -1,6 +1,8 @@
 #!/bin/bash
 # Two tenants and the administrator deploy the same file side by side: each sees its own app and nothing of the others,
 # and what leads to the node, or beyond a quota, is refused with its reason.
+# Seen to fail when api/scope.c gives tenants any method (A4), and without their part of message queues in prepare_task.c
+# (A5).
 . "$(dirname "$0")/../lib/cluster.sh"
 export ORLOP_CONFIG_DIR=$test_dir/config
 machine_on 1

@@ -3,6 +3,8 @@
 # common that nobody may share, and leave the template and their image as they were; a kernel that gives up is told with its
 # last word; a guest that sends more than it may is ended, though nobody reads, and
 # one that writes noise into its devices' registers harms itself; nothing in an image decides how the machine is made.
+# Seen to fail when qemu.c adds a device (V2), template.c does not seal (V3), the image's /init is run (V5), vm/renew.c gives
+# no new id (V6). Without the seeding of guest/renew.c only test_guest_renew fails.
 set -eu
 [ "$(id -u)" = 0 ] || { echo "SKIP: needs root"; exit 77; }
 [ "$(uname -m)" = x86_64 ] || { echo "SKIP: micro-VMs are for x86-64"; exit 77; }

@@ -419,6 +419,7 @@ static void leader_dies_in_peace(void) {
     comes_to_rest();
 }
 
+/* Every third seed has several machines, every twelfth three schedulers. Those that end in 9 have a job, and priorities. */
 void chaos_run(uint64_t seed, unsigned steps) {
     chaos_begin(seed, true, seed % 12 == 3 ? 3 : 1, seed % 10 == 9);
     apply_app("one");

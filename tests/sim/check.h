@@ -3,7 +3,7 @@
  *
  * Role     the truth that no process has: a replica of the state that every entry on disk is
  *          applied to at once (`truth`), what was really exec'ed and what really ended, what was
- *          told to whom. README.md says which invariant is where.
+ *          told to whom. README.md lists the invariants.
  * Owns     its tables, in the world's heap.
  */
 #ifndef ORLOP_TESTS_SIM_CHECK_H

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* sim_raft --seed N | --seeds A-B [--steps N] [-v] [--all]: see ../README.md. */
+/* sim_raft --seed N | --seeds A-B [--steps N] [-v] [--all]: see ../README.md.
+ * A program apart from `sim`: that one's runs last simulated minutes, C-Raft ticks every 50 ms, and its faults need
+ * many short runs. */
 #include <getopt.h>
 #include <malloc.h>
 #include <setjmp.h>

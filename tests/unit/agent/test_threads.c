@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Work that does not end keeps its own places of the pool, and no others. */
+/* Work that does not end keeps its own places of the pool, and no others.
+ * Seen to fail when one tenant has all threads of a kind, or the pool has only 4 (A5). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

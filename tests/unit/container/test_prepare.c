@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+/* Seen to fail without prepare_seccomp.c's rule for FS_IOC_FSSETXATTR (R15). */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/audit.h>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What registries do that the specification does not say, and what hostile ones do: a script each. */
+/* What registries do that the specification does not say, and what hostile ones do: a script each.
+ * Seen to fail when http.c keeps the login after a redirect (I5). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

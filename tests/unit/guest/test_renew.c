@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* V6. That copies of a machine have other random numbers proves nothing: a kernel soon finds some by itself. So it is looked at
- * what it is told. A filter answers in its place, and nothing reaches the kernel of this machine. */
+ * what it is told. A filter answers in its place, and nothing reaches the kernel of this machine.
+ * Seen to fail without renew.c's seeding (V6). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

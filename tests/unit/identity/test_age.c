@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Files as the program age writes them, and our own; what was changed anywhere opens nothing. */
+/* Files as the program age writes them, and our own; what was changed anywhere opens nothing.
+ * Seen to fail without age_cipher.c's check of a chunk's tag (A10). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* What a process can still do that an archive has taken over: each attempt in a child that is
- * confined as orlop-import is. Needs root. */
+ * confined as orlop-import is. Needs root.
+ * Seen to fail when archive/confine.c does not confine the reader (I6). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

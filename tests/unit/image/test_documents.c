@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Names, digests and the JSON documents of images. */
+/* Names, digests and the JSON documents of images.
+ * Seen to fail when manifest.c takes a document with both manifests and layers (I3). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Imports: the three kinds of archive, and that a failed one leaves nothing. */
+/* Imports: the three kinds of archive, and that a failed one leaves nothing.
+ * Seen to fail without layer.c's comparison with the diff id (I4). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a tenant's images may take of a node, and whom they must not hold up. */
+/* What a tenant's images may take of a node, and whom they must not hold up.
+ * Seen to fail without share.c's room of a tenant and of its disk (I2), and without layer.c's comparison with the diff
+ * id (I4). */
 #include "images_rig.h"
 
 static char acme[] = "acme", globex[] = "globex", no_tenant[] = "";

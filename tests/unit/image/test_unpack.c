@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A layer's tar into a directory: what comes out, and that nothing hostile gets out. */
+/* A layer's tar into a directory: what comes out, and that nothing hostile gets out.
+ * Seen to fail when unpack_node.c does not charge a block for a byte behind a hole (I2). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A task's link carries the first packet, and is gone when its removal returns. */
+/* A task's link carries the first packet, and is gone when its removal returns.
+ * Seen to fail without attach.c's IFF_NOARP (A5). */
 #include "net_rig.h"
 
 #include <arpa/inet.h>

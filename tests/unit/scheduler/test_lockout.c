@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Who was taken over, or has left, stays out, whatever it has kept: its certificate, and of a scheduler the CA's
- * key. A real scheduler in a network of its own; scheduler/cluster/README.md has the table. */
+ * key. A real scheduler in a network of its own; scheduler/cluster/README.md has the table.
+ * Seen to fail without roles.c's look at the member's row, and when a follower does not say who has asked (A8). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* A plain node that was taken over says that it has whatever image is asked for, and would like to be told logins. An
- * administrator who is on no machine of the cluster is served by the scheduler's own node. Both nodes only pretend. */
+ * administrator who is on no machine of the cluster is served by the scheduler's own node. Both nodes only pretend.
+ * Seen to fail when session/claims.c believes all (A8). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

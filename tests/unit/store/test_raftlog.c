@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The log on a disk that loses its power at any step, again and again: what was acknowledged is there, of the
  * last write all or nothing, and it always opens. And on one that damages it: the same entries, or a sentence.
- * SEED=N, SEEDS=N: others, more of them. */
+ * SEED=N, SEEDS=N: others, more of them.
+ * Seen to fail without storelog.c's checksum of a record (A9). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

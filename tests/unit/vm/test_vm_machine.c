@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop-vm with a program in QEMU's place (fake_vmm.c): streams, ends, execs; guests and monitors that do
- * not keep to the rules; what the cage refuses. */
+ * not keep to the rules; what the cage refuses.
+ * Seen to fail when cage.c loads no filter (V1). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
