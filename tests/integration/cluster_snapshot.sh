@@ -32,7 +32,8 @@ has_said() { [ "$(said "$1" "$2")" = "$3" ]; }
 hold() {
     orlop snapshot create --name never >/dev/null 2>&1 &
     client=$! agent=$(as 1 holder agent)
-    wait_until 60 has_said 1 ready "$1" && kill -STOP "$agent" && orlop exec -T b touch /go || fail "m1 does not get ready"
+    wait_until 60 has_said 1 ready "$1" && orlop exec -T a true || fail "m1 does not get ready" # so the leader has heard it, too
+    kill -STOP "$agent" && orlop exec -T b touch /go || fail "the hook of m2 cannot be ended"
     wait_until 60 has_said 2 frozen "$1" || fail "m2 does not stand still"
 }
 has_gone_on() { [ -z "$(ls "$test_dir/2/run/stilled")" ]; }

@@ -9,8 +9,13 @@ eval "plug_in() $(declare -f machine_on | tail -n +2)"
 machine_on() {
     plug_in "$1"
     mkdir -p "$test_dir/$1/state"
-    [ -e "$test_dir/disk$1" ] || { truncate -s 700M "$test_dir/disk$1" && mkfs.xfs -q "$test_dir/disk$1"; } || fail "mkfs.xfs"
-    on "$1" mount -o loop "$test_dir/disk$1" "$test_dir/$1/state" || { echo "SKIP: no loop devices, or no xfs in this kernel" && exit 77; }
+    mount_disk() { on "$1" mount -o loop "$test_dir/disk$1" "$test_dir/$1/state"; }
+    if [ -e "$test_dir/disk$1" ]; then
+        mount_disk "$1" || fail "the disk of m$1 does not come back"
+    else
+        truncate -s 700M "$test_dir/disk$1" && mkfs.xfs -q "$test_dir/disk$1" || fail "mkfs.xfs"
+        mount_disk "$1" || { echo "SKIP: no loop devices, or no xfs in this kernel" && exit 77; }
+    fi
 }
 machine_stop() { { ! [ -d "$test_dir/$1/run" ] || on "$1" orlop dev --stop >/dev/null; } && on "$1" umount -q "$test_dir/$1/state"; }
 cluster_new 2 1
@@ -79,6 +84,8 @@ echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.
 lose_power() {
     is_detached() { [ -z "$(losetup -j "$test_dir/disk$1")" ]; }
+    # shellcheck disable=SC2046 # one that ended of it would be started again
+    kill -STOP $(for role in anchor keeper scheduler agent; do as "$1" holder $role; done)
     on "$1" xfs_io -x -c shutdown "$test_dir/$1/state" || fail "xfs_io"
     machine_kill "$1" 2>/dev/null
     wait_until 30 is_detached "$1" || fail "the disk of m$1 does not come free"

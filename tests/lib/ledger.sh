@@ -39,9 +39,10 @@ services:
     $db
   queue:
     image: redis
-    command: [redis-server, --appendonly, "yes", --protected-mode, "no"]
+    # With an fsync each second, it answers before it writes for as long as the disk keeps that waiting.
+    command: [redis-server, --appendonly, "yes", --appendfsync, "no", --protected-mode, "no"]
     volumes: [/data]
-    healthcheck: {<<: *check, test: [CMD, redis-cli, get, n]}
+    healthcheck: {<<: *check, test: [CMD, redis-cli, -e, get, n]} # -e: not while it loads
     $queue
   web:
     image: postgres
