@@ -352,7 +352,7 @@ static bool note_image(struct describe *d, const struct service *svc, Orlop__Ser
     char text[ERR_TEXT_MAX];
     const struct spec_service *wanted = rule_wanted(svc);
     if (!d->cluster || !wanted) return true;
-    if (!cluster_lacks_copy(d->cluster, wanted->def->image_digest, text) &&
+    if (!cluster_lacks_copy(d->cluster, svc, wanted->def->image_digest, text) &&
         !(lacks_image(svc) && is_image_away(d, wanted->def, text)))
         return true;
     out->notes[out->n_notes] = arena_strdup(&d->arena, text);

@@ -49,8 +49,9 @@ static const Orlop__Members *members_for_agents(void *ctx, struct arena *a) {
     return book_members(ctx, a);
 }
 
-bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static ERR_TEXT_MAX]) {
-    return copies_lack(&c->copies, digest, text);
+bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
+                        char text[static ERR_TEXT_MAX]) {
+    return copies_lack(&c->copies, svc, digest, text);
 }
 
 /* --- life ------------------------------------------------------------------------------------ */

@@ -53,8 +53,9 @@ const char *cluster_note(const struct store_view *v, char *buf, size_t size);
 /* IMAGE_FETCH, of api/methods.c: from a node that has the image. */
 void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
-/* The image DIGEST is on one machine alone, and nobody else can give it: TEXT says so. */
-bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static ERR_TEXT_MAX]);
+/* The image DIGEST of SVC is on one machine alone, and nobody else can give it: TEXT says so. */
+bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
+                        char text[static ERR_TEXT_MAX]);
 
 /* Let another one lead before we end; DONE at once when there is none. */
 void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx);

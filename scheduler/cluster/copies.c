@@ -31,6 +31,8 @@ struct copy {
     char digest[DIGEST_MAX];
     const struct node *on, *also;    /* where it runs, of this look */
     char holder[CHECK_NAME_MAX + 1]; /* the same, to be told */
+    char had[CHECK_NAME_MAX + 1]; /* another one that it came to, or ran on: that is asked first */
+    int64_t ran_ms;               /* when it was last seen to run */
     enum copy_state state;
     char to[CHECK_NAME_MAX + 1]; /* the node that was asked last; "": there is none */
     struct bus_stream *stream;   /* while ASKED */
@@ -103,14 +105,22 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     become(c, WANTED, clock_mono_ms() + (busy ? 0 : COPIES_AGAIN_MS));
     if (busy) return;
     c->refused++;
+    if (str_eq(c->to, c->had)) *c->had = 0;
     snprintf(c->why, sizeof c->why, "%s", err->text);
     log_warn("image.copy", "image=%s to=%s err=\"%s\"", c->digest, c->to, err->text);
+}
+
+/* It need not take anything new to keep what it has. */
+static const struct node *who_had_it(const struct copy *c, struct sched *s) {
+    const struct node *n = state_node(&s->state, c->had);
+    return n && n != c->on && n->up && is_connected(s, n->name) ? n : NULL;
 }
 
 static void ask(struct copy *c, struct sched *s) {
     static const struct bus_stream_ops ops = {.data = on_kept, .closed = on_closed};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    const struct node *n = copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
+    const struct node *n = who_had_it(c, s);
+    if (!n) n = copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
     snprintf(c->to, sizeof c->to, "%s", n ? n->name : "");
     if (!n || c->owner->open >= COPIES_AT_ONCE) return;
     ref.name = c->digest;
@@ -140,7 +150,8 @@ static void drop_all(struct copies *c) {
     for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) drop(row);
 }
 
-static struct copy *row_of(struct copies *c, const char *digest) {
+static struct copy *row_of(struct copies *c, const Orlop__ImageName *file) {
+    const char *digest = file->digest;
     struct copy *row = map_get(&c->rows, digest);
     if (row) return row;
     row = mem_zalloc(sizeof *row);
@@ -150,23 +161,29 @@ static struct copy *row_of(struct copies *c, const char *digest) {
     }
     row->owner = c;
     snprintf(row->digest, sizeof row->digest, "%s", digest);
+    snprintf(row->had, sizeof row->had, "%s", file->node);
     return row;
 }
 
 /* Without memory the next look finds it. */
 static void note(struct copies *c, const struct map *files, const char *digest,
                  const struct node *on) {
-    struct copy *row = map_get(files, digest) ? row_of(c, digest) : NULL;
+    const Orlop__ImageName *file = map_get(files, digest);
+    struct copy *row = file ? row_of(c, file) : NULL;
     if (!row) return;
     if (!row->on) row->on = on;
     if (row->on != on) row->also = on;
+}
+
+static bool runs_there(const struct task *t) {
+    return t->node && t->node->up && t->status.state == ORLOP__TASK_STATE__RUNNING;
 }
 
 static void find_runs(struct copies *c, const struct map *files) {
     void *value;
     for (size_t i = 0; map_next(&c->sched->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (!t->node || !t->node->up || t->status.state != ORLOP__TASK_STATE__RUNNING) continue;
+        if (!runs_there(t)) continue;
         const Orlop__Service *def = t->def->def;
         note(c, files, def->image_digest, t->node);
         for (size_t k = 0; k < def->n_mounts; k++)
@@ -185,10 +202,15 @@ static int list_files(const struct state *s, struct map *ret) {
 }
 
 static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
-    if (!c->on || c->also) { /* it does not run, or does so on several machines */
+    if (c->on) c->ran_ms = now_ms;
+    if (c->also ||
+        now_ms - c->ran_ms > COPIES_SURE_MS) { /* on several machines, or on none for long */
         drop(c);
         return;
     }
+    if (!c->on && c->state == KEPT) become(c, WANTED, now_ms); /* nothing keeps a prune from it */
+    if (!c->on) return;                                        /* it may be on its way to another */
+    if (*c->holder && !str_eq(c->holder, c->on->name)) memcpy(c->had, c->holder, sizeof c->had);
     snprintf(c->holder, sizeof c->holder, "%s", c->on->name);
     const struct node *to = state_node(&s->state, c->to);
     bool lost = !to || !to->up || to == c->on;
@@ -238,10 +260,24 @@ void copies_look(struct copies *c) {
 
 /* ---- */
 
-bool copies_lack(struct copies *c, const char *digest, char text[static ERR_TEXT_MAX]) {
+/* The last look may be older than its start. */
+static bool runs_beside(const struct service *svc, const char *digest, const char *holder) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (runs_there(t) && !str_eq(t->node->name, holder) &&
+            str_eq(t->def->def->image_digest, digest))
+            return true;
+    }
+    return false;
+}
+
+bool copies_lack(struct copies *c, const struct service *svc, const char *digest,
+                 char text[static ERR_TEXT_MAX]) {
     look_after(c, COPIES_ASKED_MS);
     const struct copy *row = map_get(&c->rows, digest);
-    if (!row || row->state == KEPT || !*row->holder) return false;
+    if (!row || !row->on || row->state == KEPT || who_had_it(row, c->sched) ||
+        runs_beside(svc, digest, row->holder))
+        return false;
     int n = snprintf(text, ERR_TEXT_MAX,
                      "its image is on %s alone, and no registry has it: ", row->holder);
     size_t room = ERR_TEXT_MAX - (size_t) n;

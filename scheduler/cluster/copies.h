@@ -34,8 +34,9 @@ void copies_look(struct copies *c); /* entries were applied, or time has passed 
 void copies_close(struct copies *c);
 void copies_fini(struct copies *c); /* after the loop has run out */
 
-/* The image DIGEST is on one machine alone, and no registry has it: TEXT says so. */
-bool copies_lack(struct copies *c, const char *digest, char text[static ERR_TEXT_MAX]);
+/* The image DIGEST of SVC is on one machine alone, and no registry has it: TEXT says so. */
+bool copies_lack(struct copies *c, const struct service *svc, const char *digest,
+                 char text[static ERR_TEXT_MAX]);
 
 /* NODE was asked to keep the image DIGEST, and has not answered. */
 bool copies_asked(const struct copies *c, const char *digest, const char *node);

@@ -31,7 +31,9 @@ bool cluster_leader_hears_askers(const struct cluster *c) {
 }
 
 /* Machines have no images here. */
-bool cluster_lacks_copy(struct cluster *c, const char *digest, char text[static ERR_TEXT_MAX]) {
+bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
+                        char text[static ERR_TEXT_MAX]) {
+    (void) svc;
     (void) c;
     (void) digest;
     (void) text;
