@@ -20,6 +20,7 @@
 #include "agent/prepare/quota.h"
 #include "proto/tenant.h"
 #include "runtime/base/fd.h"
+#include "runtime/base/machine_id.h"
 #include "runtime/base/mem.h"
 
 static bool is_volume_fill(const struct fill *f) {
@@ -112,11 +113,21 @@ static int make_part(const struct fill *f, int dir, struct err *err) {
                  : 0;
 }
 
+/* A micro-VM gets one at each start. */
+static int give_own_id(const struct fill *f, int tree, struct err *err) {
+    char id[MACHINE_ID_DIGITS + 1];
+    const Orlop__SnapPlace *p = f->what->place;
+    if (!f->of_clone || p->kind != ORLOP__SNAP_PLACE__KIND__ROOT || p->machine) return 0;
+    int r = machine_id_make(id);
+    return r < 0 ? err_set(err, r, "make a machine-id") : machine_id_replace(tree, id, err);
+}
+
 static int restore_part(const struct fill *f, int dir, const struct snapstore *store,
                         const struct snapstore_restore *how, struct err *err) {
     auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (part < 0) return err_set(err, -errno, "open a folder in %s", f->dir);
     int r = snapstore_restore(store, how, part, err);
+    if (r == 0) r = give_own_id(f, part, err);
     if (r < 0) return r;
     if (!has_shape(f, part))
         return err_say(err, -EBADMSG,

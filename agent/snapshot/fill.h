@@ -17,6 +17,7 @@ struct fill {
     const char *dir; /* folders_swap */
     const char
         *present; /* the folder of the volume, there or not; of a container: folders_of_slot */
+    bool of_clone;
 };
 
 must_use int fill_stage(const struct fill *f, const struct snapstore *store, struct err *err);

@@ -12,6 +12,7 @@
 
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
+#include "runtime/base/machine_id.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
@@ -58,5 +59,5 @@ int renew_id(int root, const char *id, struct err *err) {
         sys_open_in_root(root, "etc/machine-id", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0444);
     if (fd == -ENOENT) return 0;
     int r = fd < 0 ? fd : fd_write_all(fd, line, (size_t) n);
-    return r < 0 ? err_set(err, r, "write /etc/machine-id") : 0;
+    return r < 0 ? err_set(err, r, "write /etc/machine-id") : machine_id_replace(root, id, err);
 }

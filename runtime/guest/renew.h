@@ -11,7 +11,7 @@
 #include "runtime/base/err.h"
 
 must_use int renew_machine(const Orlop__GuestRenew *r, struct err *err);
-/* /etc/machine-id below ROOT. An image without /etc has nobody who reads it. */
+/* /etc/machine-id below ROOT, and D-Bus's if there is one. An image without /etc has nobody who reads it. */
 must_use int renew_id(int root, const char *id, struct err *err);
 
 #endif

@@ -103,6 +103,7 @@ static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node,
              : w->back                                ? ORLOP__NODE_SWAP_REQUEST__STEP__BACK
                                                       : ORLOP__NODE_SWAP_REQUEST__STEP__SWAP;
     q.only_new = w->phase != ORLOP__SWAP__PHASE__SWAPPING && w->kind != ORLOP__SWAP__KIND__ROLLBACK;
+    q.of_clone = w->kind == ORLOP__SWAP__KIND__CLONE;
     q.id = w->id;
     q.app = w->app;
     q.fills = fills;

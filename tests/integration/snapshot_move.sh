@@ -45,6 +45,8 @@ expect_code 0 orlop node activate m2
 nodes_of() { orlop -p "$1" ps --format '{{.Node}}' | sort -u | xargs; }
 orlop exec -T tally sh -c 'echo original | tee /own /data/whose >/anonymous/whose; head -c 3000000 /dev/urandom >/data/bulk' || fail "exec"
 sum=$(orlop exec -T tally sha256sum /data/bulk)
+id=0123456789abcdef0123456789abcdef
+orlop exec -T tally sh -c "mkdir -p /etc && echo $id >/etc/machine-id" || fail "exec"
 
 echo "a clone on the other machine"
 copy() { orlop -p copy "$@"; }
@@ -53,6 +55,7 @@ expect_match "it says what differs" 'tally is published on other ports' "$out"
 expect "where they run" "m1, m2" "$(nodes_of shop), $(nodes_of copy)"
 expect "its snapshot is gone" "" "$(orlop snapshot ls -q)"
 expect "its files" "original original original $sum" "$(copy exec -T tally cat /own /data/whose /anonymous/whose | xargs) $(copy exec -T tally sha256sum /data/bulk)"
+expect_match "a machine-id of its own" '^[0-9a-f]{32}$' "$(copy exec -T tally grep -v $id /etc/machine-id)"
 copy exec -T tally sh -c 'echo clone | tee /own /data/whose >/anonymous/whose' || fail "exec"
 expect "the original's files" "original original original" "$(orlop exec -T tally cat /own /data/whose /anonymous/whose | xargs)"
 asked() { orlop -p "$1" exec -T tally sh -c 'for name in reader files; do wget -qO- $name/whose; done' | xargs; }
@@ -72,13 +75,16 @@ expect_match "a volume that was made by hand" 'volume again_data already' "$out"
 
 echo "a move under writes"
 tally_start
+expect_code 0 orlop node cordon m1
 expect_code 0 orlop move tally m2
 expect_match "who shares its volume" 'reader goes along' "$out"
 expect "where they run" m2 "$(nodes_of shop)"
 tally_goes_on || fail "it does not serve on m2"
 tally_check "a move"
-expect "its files" "original $sum" "$(orlop exec -T tally cat /own) $(orlop exec -T tally sha256sum /data/bulk)"
+expect "its files" "original $id $sum" "$(orlop exec -T tally cat /own /etc/machine-id | xargs) $(orlop exec -T tally sha256sum /data/bulk)"
 expect "what had done its work" ran "$(orlop exec -T tally cat /data/once)"
+expect "both have its image" "" "$(orlop why tally | grep alone)"
+expect_code 0 orlop node activate m1
 
 echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.

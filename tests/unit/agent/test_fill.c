@@ -64,10 +64,10 @@ static void put(const char *folder, const char *name, const char *text) {
 }
 
 static const char *text_of(const char *path) {
-    static char text[16];
+    static char text[40];
     auto_free char *data = NULL;
     snprintf(text, sizeof text, "%s",
-             fd_read_file(AT_FDCWD, path, 15, &data, NULL) < 0 ? "none" : data);
+             fd_read_file(AT_FDCWD, path, sizeof text - 1, &data, NULL) < 0 ? "none" : data);
     return text;
 }
 
@@ -201,6 +201,39 @@ static void test_a_tenants_tree_is_held_to_its_size(void **state) {
     assert_int_equal(fill_stage(&fill, &store, NULL), 0);
 }
 
+static const char *staged_id(Orlop__SnapPlace__Kind kind, bool of_clone) {
+    capture_source();
+    begin(kind, false);
+    fill.of_clone = of_clone;
+    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+    return text_of("swaps/1/v/new/etc/machine-id");
+}
+
+/* V6 */
+static void test_a_clone_has_a_machine_id_of_its_own(void **state) {
+    static const char original[] = "0123456789abcdef0123456789abcdef\n";
+    const Orlop__SnapPlace__Kind root = ORLOP__SNAP_PLACE__KIND__ROOT;
+    char first[sizeof original], outside[96];
+    (void) state;
+    put("source/etc", "machine-id", original);
+    put("source/var/lib/dbus", "machine-id", original);
+    assert_string_equal(staged_id(root, false), original);
+    assert_string_equal(staged_id(ORLOP__SNAP_PLACE__KIND__VOLUME, true), original);
+    snprintf(first, sizeof first, "%.33s", staged_id(root, true));
+    assert_string_not_equal(first, original);
+    assert_string_equal(first + strspn(first, "0123456789abcdef"), original + 32);
+    assert_string_equal(text_of("swaps/1/v/new/var/lib/dbus/machine-id"), first);
+    assert_string_not_equal(staged_id(root, true), first);
+
+    put("source/etc", "machine-id", "uninitialized\n");
+    put(".", "outside", original);
+    snprintf(outside, sizeof outside, "%s/outside", top);
+    assert_int_equal(unlink("source/var/lib/dbus/machine-id"), 0);
+    assert_int_equal(symlink(outside, "source/var/lib/dbus/machine-id"), 0);
+    assert_string_equal(staged_id(root, true), "uninitialized\n");
+    assert_string_equal(text_of("outside"), original);
+}
+
 static void test_a_guest_gets_no_disk_that_is_no_file(void **state) {
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
@@ -221,6 +254,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {TEST(test_a_swap_that_is_cut_short_goes_on_or_back),
                                        TEST(test_what_is_not_staged_replaces_nothing),
                                        TEST(test_a_tenants_tree_is_held_to_its_size),
+                                       TEST(test_a_clone_has_a_machine_id_of_its_own),
                                        TEST(test_a_guest_gets_no_disk_that_is_no_file),
                                        TEST(test_staged_again_it_is_the_newer_tree),
                                        TEST(test_a_tree_says_nothing_of_how_it_is_mounted)};
