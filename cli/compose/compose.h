@@ -175,7 +175,7 @@ must_use int compose_read_env(struct compose_project *p, const char *path, struc
 /* What would become of it: issues of the manifest are warnings here. How many of them would be
  * errors to compose_to_manifest(). */
 size_t compose_foresee(struct compose_project *p);
-/* A Markdown table of every key of the specification and what this version does with it. */
+/* Markdown tables of the keys that differ from the specification, and of Orlop's own. */
 void compose_print_keys(FILE *out);
 /* A JSON schema of what this version accepts. */
 must_use int compose_print_schema(FILE *out);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The schema as a table for people: each key of which there is more to say than "yes". */
+/* The schema as tables for people: each key of which there is more to say than "it works". */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,34 +7,42 @@
 
 enum { KEY_PATH = 256 };
 
-static const char *const uses[] = {
-    [CF_DOES] = "yes",
-    [CF_PARTLY] = "partly",
-    [CF_WARNS] = "accepted, with a warning",
-    [CF_REFUSES] = "refused",
+enum section { DIFFERENT, REFUSED, NO_EFFECT, OWN, NOWHERE };
+
+static const char *const headings[] = {
+    [DIFFERENT] = "## Different\n\n| key | how |",
+    [REFUSED] = "## Refused\n\n| key | why |",
+    [NO_EFFECT] = "## Without effect, with a warning\n\n| key | why |",
+    [OWN] = "## Orlop's own keys\n\n| key of a service | means |",
 };
 
-static void print_table(FILE *out, const struct cf_table *t, const char *path);
+struct walk {
+    FILE *out;
+    enum section section;
+    const struct cf_key *row; /* whose text is still to be printed, behind the keys that share it */
+};
+
+static void walk_table(struct walk *w, const struct cf_table *t, const char *path);
+
+static enum section section_of(const struct cf_key *k, const char *path) {
+    if (!k->why || k->flags & CF_ALL_WORDS) return NOWHERE;
+    if (strstr(path, "x-orlop")) return OWN;
+    return k->use == CF_REFUSES ? REFUSED : k->use == CF_WARNS ? NO_EFFECT : DIFFERENT;
+}
 
 /* What lies below a row, when Orlop looks into it. */
-static void print_below(FILE *out, const struct cf_key *k, const char *path) {
+static void walk_below(struct walk *w, const struct cf_key *k, const char *path) {
     char below[KEY_PATH];
     const struct {
         const struct cf_key *key;
         const char *suffix;
     } ways[] = {{k->value, ".*"}, {k->item, "[]"}};
-    if (k->table) print_table(out, k->table, path);
+    if (k->table) walk_table(w, k->table, path);
     for (size_t i = 0; !k->table && i < array_len(ways); i++) {
         if (!ways[i].key) continue;
         snprintf(below, sizeof below, "%s%s", path, ways[i].suffix);
-        print_below(out, ways[i].key, below);
+        walk_below(w, ways[i].key, below);
     }
-}
-
-/* "only `a`, `b`: " */
-static void print_done(FILE *out, const char *const *done) {
-    for (const char *const *w = done; w && *w; w++)
-        fprintf(out, "%s`%s`%s", w == done ? "only " : ", ", *w, w[1] ? "" : ": ");
 }
 
 /* A service has so many keys that they are looked up by the alphabet. */
@@ -47,24 +55,40 @@ static const struct cf_key *nth_key(const struct cf_table *t, size_t n) {
     return &t->keys[n];
 }
 
-static void print_row(FILE *out, const struct cf_key *k, const char *path) {
-    fprintf(out, "| `%s` | %s | ", path, uses[k->use]);
-    if (k->use == CF_PARTLY) print_done(out, k->done);
-    fprintf(out, "%s |\n", k->why ? k->why : "");
+static void end_row(struct walk *w) {
+    if (!w->row) return;
+    const char *const *done = w->row->use == CF_PARTLY ? w->row->done : NULL;
+    fputs(" | ", w->out);
+    for (const char *const *word = done; word && *word; word++)
+        fprintf(w->out, "%s`%s`%s", word == done ? "only " : ", ", *word, word[1] ? "" : ": ");
+    fprintf(w->out, "%s |\n", w->row->why);
 }
 
-static void print_table(FILE *out, const struct cf_table *t, const char *path) {
+/* Neighbours that read the same share a row. */
+static void add_key(struct walk *w, const struct cf_key *k, const char *path) {
+    bool same = w->row && !w->row->done && !k->done && str_eq(w->row->why, k->why);
+    if (!same) end_row(w);
+    fprintf(w->out, "%s`%s`", same ? ", " : "| ",
+            w->section == OWN ? strstr(path, "x-orlop") : path);
+    w->row = k;
+}
+
+static void walk_table(struct walk *w, const struct cf_table *t, const char *path) {
     char below[KEY_PATH];
     for (size_t i = 0; i < t->n; i++) {
         const struct cf_key *k = nth_key(t, i);
         if (!k->use) continue; /* part of something that is refused as a whole */
         snprintf(below, sizeof below, "%s%s%s", path, *path ? "." : "", k->name);
-        if (k->use != CF_DOES || k->why) print_row(out, k, below);
-        if (k->use == CF_DOES || k->use == CF_PARTLY) print_below(out, k, below);
+        if (section_of(k, below) == w->section) add_key(w, k, below);
+        if (k->use == CF_DOES || k->use == CF_PARTLY) walk_below(w, k, below);
     }
 }
 
 void compose_print_keys(FILE *out) {
-    fputs("| key | Orlop | |\n|---|---|---|\n", out);
-    print_table(out, &cf_root_table, "");
+    for (enum section s = DIFFERENT; s < NOWHERE; s++) {
+        struct walk w = {.out = out, .section = s};
+        fprintf(out, "\n%s\n|---|---|\n", headings[s]);
+        walk_table(&w, &cf_root_table, "");
+        end_row(&w);
+    }
 }

@@ -18,6 +18,7 @@
 #define DOES .use = CF_DOES
 #define PARTLY(text) .use = CF_PARTLY, .why = (text)
 #define ONLY(text, ...) PARTLY(text), .done = WORDS(__VA_ARGS__)
+#define ALL(...) ONLY(__VA_ARGS__), .flags = CF_ALL_WORDS
 #define WARNS(text) .use = CF_WARNS, .why = (text)
 #define REFUSES(text) .use = CF_REFUSES, .why = (text)
 
@@ -133,8 +134,8 @@ static const struct cf_key port_keys[] = {
     {"target", .type = &t_int, .max = 65535, .min = 1, DOES},
     {"published", .type = &t_text_int, DOES,
      .why =
-         "of a range each replica gets one that no service publishes; if another program has it, "
-         "the replica waits"},
+         "of a range each container gets one that no service publishes; if another program has it, "
+         "the container waits"},
     {"protocol", TEXT, ONLY("other protocols are not forwarded", "tcp", "udp")},
     {"app_protocol", TEXT, WARNS("a hint for proxies; nothing reads it")},
 };
@@ -143,7 +144,7 @@ static const struct cf_key i_port = {"", .type = &t_port, .table = &port_table};
 
 static const struct cf_key bind_keys[] = {
     {"propagation", TEXT,
-     ONLY("there are no others", "private", "rprivate", "slave", "rslave", "shared", "rshared")},
+     ALL("there are no others", "private", "rprivate", "slave", "rslave", "shared", "rshared")},
     {"create_host_path", FLAG, .flags = CF_KEEP, DOES},
     {"recursive", TEXT, .words = WORDS("enabled", "disabled", "writable", "readonly"), DOES},
     {"selinux", TEXT, .words = WORDS("z", "Z"), WARNS("files are not relabelled")},
@@ -231,10 +232,10 @@ static const struct cf_table build_table = {KEYS(build_keys), .finish = cf_finis
 static const struct cf_key update_keys[] = {
     {"parallelism", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"delay", DURATION, DOES, .why = "from the start of what was replaced last"},
-    {"failure_action", TEXT, ONLY("there are no others", "pause", "continue", "rollback")},
+    {"failure_action", TEXT, ALL("there are no others", "pause", "continue", "rollback")},
     {"monitor", DURATION, DOES,
      .why = "5 s unless it says otherwise; without this section a second, but 5 s for the first "
-            "new replica if it has no health check"},
+            "new container if it has no health check"},
     {"max_failure_ratio", NUM, DOES},
     {"order", TEXT, .words = WORDS("start-first", "stop-first"), DOES,
      .why = "what serves stays until its successor does, whatever this says; where there can be "
@@ -274,7 +275,7 @@ static const struct cf_key i_generic = {"", OBJECT(generic_table)};
 static const struct cf_key limit_keys[] = {
     {"cpus", NUM, DOES},
     {"memory", .type = &t_size_text, DOES},
-    {"pids", INT, DOES, .why = "as pids_limit"},
+    {"pids", INT, DOES},
 };
 static const struct cf_table limit_table = {KEYS(limit_keys)};
 static const struct cf_key reservation_keys[] = {
@@ -293,8 +294,8 @@ static const struct cf_table resources_table = {KEYS(resources_keys)};
 
 static const struct cf_key restart_keys[] = {
     {"condition", TEXT,
-     ONLY("it is none of the specification's, nor of `restart`", "none", "on-failure", "any", "no",
-          "always", "unless-stopped")},
+     ALL("it is none of the specification's, nor of `restart`", "none", "on-failure", "any", "no",
+         "always", "unless-stopped")},
     {"delay", DURATION, DOES},
     {"max_attempts", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"window", DURATION, DOES},
@@ -302,11 +303,11 @@ static const struct cf_key restart_keys[] = {
 static const struct cf_table restart_table = {KEYS(restart_keys)};
 
 static const struct cf_key preference_keys[] = {
-    {"spread", TEXT, DOES, .why = "replicas spread over all nodes, whatever their labels"}};
+    {"spread", TEXT, DOES, .why = "only the first two preferences count"}};
 static const struct cf_table preference_table = {KEYS(preference_keys)};
 static const struct cf_key i_preference = {"", OBJECT(preference_table)};
 static const struct cf_key placement_keys[] = {
-    {"constraints", LIST, DOES, .why = "`orlop node label` gives a node its labels"},
+    {"constraints", LIST, DOES},
     {"preferences", OBJECTS(i_preference), DOES},
     {"max_replicas_per_node", INT, .max = INT32_MAX, DOES},
 };
@@ -314,12 +315,12 @@ static const struct cf_table placement_table = {KEYS(placement_keys)};
 
 static const struct cf_key deploy_keys[] = {
     {"mode", TEXT,
-     ONLY("there are no other modes", "replicated", "global", "replicated-job", "global-job")},
+     ALL("there are no other modes", "replicated", "global", "replicated-job", "global-job")},
     {"endpoint_mode", TEXT, ONLY("dnsrr: names lead to the containers", "vip", "dnsrr")},
     {"replicas", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
-    {"labels", KEYVALUE, DOES, .why = "`orlop ps --format json` shows them"},
+    {"labels", KEYVALUE, DOES},
     {"update_config", OBJECT(update_table), DOES},
-    {"rollback_config", OBJECT(update_table), DOES, .why = "absent: as update_config says"},
+    {"rollback_config", OBJECT(update_table), DOES, .why = "without it, `update_config` counts"},
     {"resources", OBJECT(resources_table), DOES},
     {"restart_policy", OBJECT(restart_table), DOES},
     {"placement", OBJECT(placement_table), DOES},
@@ -453,9 +454,8 @@ static const struct cf_key network_use_keys[] = {
     {"mac_address", TEXT, DOES, .fine = value_mac,
      .why = "several containers may have the same: each is alone on its link"},
     {"driver_opts", OPTIONS, REFUSES(DRIVER_OPTS)},
-    {"priority", .type = &t_int_number, DOES, .why = "the higher, the earlier: eth0, eth1, ..."},
-    {"gw_priority", .type = &t_int_number, DOES,
-     .why = "the highest is eth0 and has the default route"},
+    {"priority", .type = &t_int_number, DOES},
+    {"gw_priority", .type = &t_int_number, DOES},
     {"use_service_name_alias", FLAG, .flags = CF_KEEP, DOES,
      .why = "false: known there by its other names only"},
 };
@@ -477,11 +477,11 @@ static const struct cf_key scale_keys[] = {
     {"min", INT, .flags = CF_KEEP, DOES, .why = "1 unless said"},
     {"max", INT, .flags = CF_NEED | CF_KEEP, DOES, .why = "quotas and limits count so many"},
     {"cpu", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "`70%` of a replica's reservation, else of its limit, else of a processor"},
+     .why = "`70%` of a container's reservation, else of its limit, else of a processor"},
     {"memory", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "`70%` of a replica's reservation, else of its limit; or a size"},
+     .why = "`70%` of a container's reservation, else of its limit; or a size"},
     {"requests", INT, .flags = CF_KEEP, DOES,
-     .why = "new TCP connections a second, for each replica"},
+     .why = "new TCP connections a second, for each container"},
     {"up_after", DURATION, DOES, .why = "30 s unless said"},
     {"down_after", DURATION, DOES, .why = "5 min unless said"},
 };
@@ -489,21 +489,22 @@ static const struct cf_table scale_table = {KEYS(scale_keys), .closed = true};
 
 static const struct cf_key snapshot_keys[] = {
     {"before", .type = &t_command, .item = &i_text, DOES,
-     .why = "runs in each container before it stands still; a minute at most"},
+     .why = "a command for each container; if it fails, there is no snapshot"},
     {"after", .type = &t_command, .item = &i_text, DOES,
-     .why = "when it goes on, also if the snapshot has failed"},
+     .why = "a command for when it goes on, also after a failure"},
     {"schedule", TEXT, .flags = CF_KEEP, DOES,
      .why = "as a job's; services that have the same are taken together"},
     {"timezone", TEXT, DOES, .why = "of `schedule`; UTC unless said"},
     {"keep", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "how long, or how many; `7d` unless said"},
+     .why = "how long, or how many; `7d` unless said. Older ones go when the schedule takes a new "
+            "one"},
     {"copies", LIST, .identity = cf_id_text, DOES,
      .why = "nodes, and `s3:SECRET` for a store outside"},
 };
 static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
 
 static const struct cf_key route_keys[] = {
-    {"host", TEXT, .flags = CF_NEED, DOES},
+    {"host", TEXT, .flags = CF_NEED, DOES, .why = "the name that clients ask for"},
     {"path", TEXT, DOES, .why = "and all below it; the containers see it as it is"},
     {"port", INT, .flags = CF_KEEP, DOES,
      .why = "of the containers; else their only one in `expose` and `ports`, or 80"},
@@ -533,9 +534,9 @@ static const struct cf_key orlop_keys[] = {
     {"timeout", DURATION, DOES, .why = "how long a run may take"},
     {"keep", INT, .flags = CF_KEEP, DOES,
      .why = "runs that have completed, and as many others; 3 unless said"},
-    {"scale", OBJECT(scale_table), DOES, .why = "as many replicas as its load needs"},
+    {"scale", OBJECT(scale_table), DOES, .why = "as many containers as its load needs"},
     {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
-    {"drain", DURATION, DOES},
+    {"drain", DURATION, DOES, .why = "how long its connections may last before a container stops"},
     {"priority", INT, .max = LIMIT_PRIORITY, DOES,
      .why = "where no node has room, containers of a lower one leave"},
     {"prefer", LIST, DOES, .why = "constraints that need not hold, or `service == NAME`"},
@@ -552,7 +553,7 @@ static const struct cf_table orlop_table = {KEYS(orlop_keys), .closed = true};
 
 static const struct cf_key service_keys[] = {
     SETTINGS(SETTING) /* those that are only passed on */
-    {"annotations", KEYVALUE, DOES, .why = "`orlop task inspect` shows them"},
+    {"annotations", KEYVALUE, DOES},
     {"attach", FLAG, .flags = CF_KEEP, DOES, .why = "for `orlop up --follow`"},
     {"blkio_config", OBJECT(blkio_table), DOES, .why = "weights need BFQ on the node"},
     {"build", .type = &t_build, .table = &build_table, DOES, .why = "by Buildah"},
@@ -563,11 +564,10 @@ static const struct cf_key service_keys[] = {
     {"command", .type = &t_command, .item = &i_text, DOES},
     {"configs", .type = &t_uses, .item = &i_use, .identity = cf_id_config, .fallback = "/", DOES},
     {"container_name", TEXT, .pattern = "[a-zA-Z0-9][a-zA-Z0-9_.-]+", DOES, .fine = value_container,
-     .why =
-         "of a service with one replica: the name of its container, and an alias in its networks"},
+     .why = "of a service with one container: its name, and an alias in its networks"},
     {"cpu_count", INT, .max = INT32_MAX, REFUSES(WINDOWS)},
     {"cpu_percent", NUM, .max = 100, REFUSES(WINDOWS)},
-    {"cpu_period", .type = &t_int_number, DOES, .why = "with `cpu_quota`"},
+    {"cpu_period", .type = &t_int_number, DOES},
     {"cpu_quota", .type = &t_int_number, DOES},
     {"cpu_rt_period", .type = &t_int_number, REFUSES(CGROUP_V1)},
     {"cpu_rt_runtime", .type = &t_int_number, REFUSES(CGROUP_V1)},
@@ -578,8 +578,7 @@ static const struct cf_key service_keys[] = {
     {"depends_on", .type = &t_depends, .flags = CF_UNIQUE | CF_NAMES, .item = &i_text,
      .value = &i_dependency, DOES},
     {"deploy", .type = &t_object_null, .table = &deploy_table, DOES},
-    {"develop", .type = &t_object_null, .table = &develop_table, DOES,
-     .why = "`orlop watch` does it"},
+    {"develop", .type = &t_object_null, .table = &develop_table, DOES},
     {"device_cgroup_rules", LIST, .flags = CF_UNIQUE, DOES},
     {"devices", .type = &t_devices, .item = &i_device, .identity = cf_id_device,
      PARTLY("files of the node, each by its own name; vendor.com/class=name " BY_CDI)},
@@ -591,16 +590,14 @@ static const struct cf_key service_keys[] = {
     {"env_file", .type = &t_env_files, .item = &i_env_file, .identity = cf_id_path, DOES},
     {"environment", .type = &t_env, .item = &i_text, .value = &i_scalar, DOES,
      .fine = value_variable},
-    {"expose", NUMBERED, .flags = CF_UNIQUE, .identity = cf_id_text, DOES,
-     .why = "every port of a service is open to its networks"},
+    {"expose", NUMBERED, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"extends", .type = &t_extends, .table = &extends_table, DOES},
     {"external_links", LIST, .flags = CF_UNIQUE, DOES,
      .why = "in an external network that both are in; NAME is a service.app, a container_name or "
             "app-service-1"},
     {"extra_hosts", .type = &t_hosts, .item = &i_text, .value = &i_host, DOES},
     {"gpus", .type = &t_gpus, .item = &i_gpu, .words = WORDS("all"), DOES, .why = BY_CDI},
-    {"group_add", NUMBERED, .flags = CF_UNIQUE, DOES,
-     .why = "names are those of the image's /etc/group"},
+    {"group_add", NUMBERED, .flags = CF_UNIQUE, DOES},
     {"healthcheck", OBJECT(health_table), DOES},
     {"hostname", TEXT, DOES, .fine = value_hostname},
     {"image", TEXT, DOES, .fine = value_image},
@@ -611,11 +608,11 @@ static const struct cf_key service_keys[] = {
      ONLY("`microvm` gives each container a kernel of its own; the others are for Windows",
           "default", "container", "microvm")},
     {"label_file", TEXTS, .flags = CF_HOSTPATH, DOES},
-    {"labels", KEYVALUE, DOES, .why = "`orlop ps --format json` shows them"},
+    {"labels", KEYVALUE, DOES},
     {"links", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES,
      .why = "services find each other by name; an alias is one for all in the network"},
     {"logging", .type = &t_logging, .table = &logging_table, DOES},
-    {"mac_address", TEXT, DOES, .fine = value_mac, .why = "that of its first network"},
+    {"mac_address", TEXT, DOES, .fine = value_mac},
     {"mem_limit", SIZE, DOES},
     {"mem_reservation", .type = &t_size_int, DOES},
     {"mem_swappiness", .type = &t_int, .flags = CF_KEEP, .min = -1, .max = 100, DOES,
@@ -632,7 +629,7 @@ static const struct cf_key service_keys[] = {
     {"pid", .type = &t_text_null,
      ONLY("a container of this app", "host", "service:NAME", "container:NAME")},
     {"pids_limit", .type = &t_int_number, DOES,
-     .why = "without it 15 % of the machine's, so that a fork bomb harms nobody; -1: none. "
+     .why = "without it 15 % of the node's, so that a fork bomb harms nobody; -1: none. "
             "All containers together have 80 %"},
     {"platform", TEXT, PARTLY("Linux, on a node of this architecture: nothing is emulated")},
     {"ports", .type = &t_ports, .flags = CF_UNIQUE, .item = &i_port, .identity = cf_id_port, DOES},
@@ -647,8 +644,7 @@ static const struct cf_key service_keys[] = {
      .pattern =
          "always|never|build|if_not_present|missing|refresh|daily|weekly|every_([0-9]+[wdhms])+",
      DOES},
-    {"pull_refresh_after", TEXT, .pattern = "^([0-9]+[wdhms])+$", DOES,
-     .why = "with `pull_policy: refresh`"},
+    {"pull_refresh_after", TEXT, .pattern = "^([0-9]+[wdhms])+$", DOES},
     {"restart", TEXT, DOES},
     {"runtime", TEXT,
      ONLY("Orlop has one runtime of its own, which does what runc does; microvm is `isolation: "
@@ -692,9 +688,9 @@ static const struct cf_table external_table = {KEYS(external_keys)};
 static const struct cf_key subnet_keys[] = {
     {"subnet", TEXT, DOES,
      .why = "a node that has an address or a route in it refuses the containers"},
-    {"ip_range", TEXT, DOES, .why = "an `ipv4_address` may be outside of it"},
+    {"ip_range", TEXT, DOES},
     {"gateway", TEXT, DOES},
-    {"aux_addresses", .type = &t_options, .value = &i_text, DOES, .why = "no container gets them"},
+    {"aux_addresses", .type = &t_options, .value = &i_text, DOES},
 };
 static const struct cf_table subnet_table = {KEYS(subnet_keys)};
 static const struct cf_key i_subnet = {"", OBJECT(subnet_table)};
@@ -722,7 +718,7 @@ static const struct cf_key i_network = {"", .type = &t_object_null, .table = &ne
 
 static const struct cf_key volume_res_keys[] = {
     {"name", TEXT, DOES, .fine = value_volume,
-     .why = "`{{.Task.Slot}}` in it: one for each replica"},
+     .why = "`{{.Task.Slot}}` in it: one for each container"},
     {"driver", TEXT, ONLY("volumes are directories of the node", "local")},
     {"driver_opts", OPTIONS, DOES,
      .why = "`type` none, tmpfs or nfs (`o: addr=` is an IP address), `device`, `o`; or `size` "
@@ -736,7 +732,7 @@ static const struct cf_key i_volume_res = {"", .type = &t_object_null, .table = 
                                            DOES};
 
 static const struct cf_key secret_keys[] = {
-    {"name", TEXT, DOES, .fine = value_resource, .why = "of an external one: which"},
+    {"name", TEXT, DOES, .fine = value_resource},
     {"environment", TEXT, .flags = CF_KEEP, DOES},
     {"file", TEXT, .flags = CF_HOSTPATH | CF_KEEP, DOES},
     {"external", EXTERNAL, DOES, .why = "`orlop secret create` makes it"},
@@ -749,7 +745,7 @@ static const struct cf_table secret_table = {KEYS(secret_keys), .finish = cf_fin
 static const struct cf_key i_secret = {"", OBJECT(secret_table), DOES};
 
 static const struct cf_key config_keys[] = {
-    {"name", TEXT, DOES, .fine = value_resource, .why = "of an external one: which"},
+    {"name", TEXT, DOES, .fine = value_resource},
     {"content", TEXT, .flags = CF_KEEP, DOES},
     {"environment", TEXT, .flags = CF_KEEP, DOES},
     {"file", TEXT, .flags = CF_HOSTPATH | CF_KEEP, DOES},

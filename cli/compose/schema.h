@@ -45,13 +45,14 @@ struct cf_type {
 };
 
 enum {
-    CF_NEED = 1,       /* the mapping must have it */
-    CF_UNIQUE = 2,     /* list: no two items the same */
-    CF_KEEP = 4,       /* like cf_type.keep */
-    CF_HOSTPATH = 8,   /* relative to the file's base directory */
-    CF_CONTEXT = 16,   /* the same, unless it is remote */
-    CF_NOT_EMPTY = 32, /* list: empty strings are dropped */
-    CF_NAMES = 64,     /* mapping: keys are names of services and resources */
+    CF_NEED = 1,        /* the mapping must have it */
+    CF_UNIQUE = 2,      /* list: no two items the same */
+    CF_KEEP = 4,        /* like cf_type.keep */
+    CF_HOSTPATH = 8,    /* relative to the file's base directory */
+    CF_CONTEXT = 16,    /* the same, unless it is remote */
+    CF_NOT_EMPTY = 32,  /* list: empty strings are dropped */
+    CF_NAMES = 64,      /* mapping: keys are names of services and resources */
+    CF_ALL_WORDS = 128, /* `done` has all that the specification names */
 };
 
 struct cf_key {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Every verb and option of Docker Compose is known here: done, or refused with a reason. What is done with each
+/* Every verb and option of Docker Compose is known here: done, or refused with a reason. What is refused
  * stands in the manual (reference/scripts.md), as this test writes it with UPDATE=1. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -27,7 +27,7 @@ static const char begin[] = "<!-- options: written by test_cli_docker -->\n",
 struct line {
     char *options[WORDS_MAX];
     size_t n;
-    struct buf done, refused;
+    struct buf refused;
     char missing[256];
 };
 
@@ -39,8 +39,6 @@ static void take_option(struct line *l, const char *name, const struct opt *opts
         snprintf(l->missing, sizeof l->missing, "--%s", name);
     else if (o->kind == OPT_REFUSED)
         buf_printf(&l->refused, "%s`--%s`: %s", l->refused.len ? "; " : "", name, o->help);
-    else
-        buf_printf(&l->done, "%s`%s`", l->done.len ? " " : "", name);
 }
 
 static void take_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
@@ -82,13 +80,12 @@ static void add_line(char *text, struct buf *out) {
     for (char *w = strtok_r(colon + 1, " ", &save); w && l.n < WORDS_MAX;
          w = strtok_r(NULL, " ", &save))
         l.options[l.n++] = w;
-    buf_init(&l.done, FILE_MAX);
     buf_init(&l.refused, FILE_MAX);
     ask(text, &l);
     if (*l.missing) fail_msg("docker compose %s: %s is not known here", text, l.missing);
-    buf_printf(out, "| %s%s%s | %s | %s |\n", *text ? "`" : "before the verb", text,
-               *text ? "`" : "", buf_str(&l.done), buf_str(&l.refused));
-    buf_fini(&l.done);
+    if (l.refused.len)
+        buf_printf(out, "| %s%s%s | %s |\n", *text ? "`" : "before the verb", text,
+                   *text ? "`" : "", buf_str(&l.refused));
     buf_fini(&l.refused);
 }
 
@@ -106,7 +103,7 @@ static void test_every_option_of_docker_compose_is_known(void **state) {
     read_file(PAGE_FILE, &page);
     buf_init(&table, FILE_MAX);
     buf_init(&whole, FILE_MAX);
-    buf_puts(&table, "| verb | options | refused, and why |\n|---|---|---|\n");
+    buf_puts(&table, "| verb | refused, and why |\n|---|---|\n");
     for (char *line = strtok_r(names, "\n", &save); line; line = strtok_r(NULL, "\n", &save))
         if (*line != '#') add_line(line, &table);
     char *from = strstr(page, begin), *to = strstr(page, end);
