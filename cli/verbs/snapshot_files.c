@@ -250,7 +250,7 @@ int snapshot_import(struct cli *cli, int argc, char **argv) {
                                {0, "foreign", NULL, OPT_FLAG, &o.foreign,
                                 "believe a file that this cluster has not written"},
                                {0, "keys", "DIR", OPT_TEXT, &o.keys,
-                                "a copy of STATE/cluster of the cluster that has written it"},
+                                "a copy of /var/lib/orlop/cluster from where it was written"},
                                {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
