@@ -25,6 +25,7 @@
 #include "agent/prepare/mounts.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/folders.h"
+#include "agent/snapshot/snapshots.h"
 #include "proto/join.h"
 #include "proto/microvm.h"
 #include "proto/tenant.h"
@@ -390,7 +391,8 @@ static void watch(struct agent *a, struct task *t) {
     if (t->state != TASK_RUNNING) return;   /* no more, within the same step */
     silent_watch(&a->core, t);
     health_watch(a->health, t);
-    if (p) hooks_run(&a->core, a->klink, t, HOOKS_POST_START);
+    bool resumed = t->st && t->st->orders.swap && asnapshots_has_resumed(a->snapshots, t);
+    if (p && !resumed) hooks_run(&a->core, a->klink, t, HOOKS_POST_START);
 }
 
 /* ---- the keeper ---- */

@@ -16,6 +16,7 @@ enum { PREPARE_PATH_MAX = PATHS_FULL_MAX + 128 };
 /* Parts of a task's files that the next one of its slot may go on with. */
 #define PREPARE_ANONYMOUS ANONYMOUS_FOLDER
 #define PREPARE_ROOT "upper"
+#define PREPARE_MEMORY "memory" /* of a snapshot; nobody inherits it (memory.h) */
 /* Of an attempt's private files: the folder with its docker.sock, and where the container has that. */
 #define PREPARE_SOCKET_DIR "docker"
 #define PREPARE_SOCKET "docker.sock"

@@ -13,6 +13,7 @@
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/confine.h"
 #include "agent/prepare/devices.h"
+#include "agent/prepare/memory.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/quota.h"
@@ -43,6 +44,7 @@ struct prepare {
     struct cgroup_device *devices; /* beyond the default ones */
     size_t n_devices;
     struct microvm *vm; /* NULL: a container */
+    int memory;         /* the folder that it goes on from; -1: it starts anew */
 };
 
 static int find_image(struct prepare *p, const char *image, const char *pinned, struct err *err) {
@@ -362,11 +364,18 @@ static int set_identity(struct prepare *p, struct err *err) {
     return keeper_client_check(m->argv, m->n_argv, m->env, m->n_env, err);
 }
 
+static void add_memory(const struct prepare *p) {
+    struct err why = {0};
+    if (memory_container_prepare(p->in, p->out, p->memory, &why) < 0)
+        prepare_memory_tell(p->in->paths, p->in->task->task, why.text);
+}
+
 static int run(struct prepare *p, struct err *err) {
     int r = read_images(p, err);
     if (r == 0) r = find_devices(p, err);
     if (r == 0) r = set_identity(p, err);
     if (r == 0) r = make_private(p, err);
+    if (r == 0) r = prepare_memory_open(p->in, &p->memory, err);
     if (r == 0) r = begin_machine(p, err);
     if (r == 0) r = make_root(p, err);
     if (r == 0) r = add_mounts(p, err);
@@ -380,6 +389,7 @@ static int run(struct prepare *p, struct err *err) {
     if (r == 0) r = add_links(p, err);
     if (r == 0) r = set_log(p, err);
     if (r == 0 && p->vm) r = microvm_finish(p->vm, err);
+    if (r == 0 && !p->vm && p->memory >= 0) add_memory(p);
     return r;
 }
 
@@ -389,7 +399,7 @@ bool prepare_may_pass(int code) {
 }
 
 static void begin(struct prepare *p, const struct prepare_input *in) {
-    *p = (struct prepare){.in = in, .out = prepared_new()};
+    *p = (struct prepare){.in = in, .out = prepared_new(), .memory = -1};
     task_sandbox_name(in->task->task, in->boot, in->attempt, p->sandbox);
     prepare_task_dir(in->paths, in->task->task, p->task_dir);
     prepare_private_dir(in->paths, p->sandbox, p->private_dir);
@@ -398,6 +408,7 @@ static void begin(struct prepare *p, const struct prepare_input *in) {
 static int end(struct prepare *p, int r, struct prepared **ret) {
     image_config_fini(&p->image);
     strv_fini(&p->layers);
+    fd_close(&p->memory);
     if (r < 0)
         prepared_free(p->out);
     else

@@ -5,6 +5,7 @@
 #include "agent/network/firewall.h"
 #include "agent/network/view.h"
 #include "agent/prepare/dirs.h"
+#include "agent/prepare/memory.h"
 #include "agent/session/internal.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
@@ -74,6 +75,7 @@ bool say_hello(struct link *l) {
 /* Of the tasks that are untold. */
 static Orlop__TaskStatus **statuses(struct asession *s, struct arena *a, size_t *ret_n) {
     Orlop__TaskStatus **v = arena_alloc(a, (map_len(&s->core->rec.tasks) + 1) * sizeof *v);
+    char why_not[ERR_TEXT_MAX];
     size_t n = 0;
     if (!v) return NULL;
     list_each (it, &s->untold) {
@@ -81,6 +83,8 @@ static Orlop__TaskStatus **statuses(struct asession *s, struct arena *a, size_t 
         v[n] = arena_alloc(a, sizeof **v);
         if (!v[n]) return NULL;
         task_status(t, v[n]);
+        v[n]->resumed = prepare_memory_read(&s->core->paths, t, why_not) == PREPARE_MEMORY_RESUMED;
+        if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
         v[n++]->anonymous = prepare_has_anonymous(&s->core->paths, t->id);
     }
     *ret_n = n;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   WARMS ─► WARM ─HOOKS─► HOOKS ─► WARMS_AGAIN ─► READY ─FREEZE─► FREEZES ─► SETTLES ─► SETTLED ─GO_ON─► SEALS ─► OVER
+/*   WARMS ─► WARM ─HOOKS─► HOOKS ─► WARMS_AGAIN ─► READY ─FREEZE─► FREEZES ─► SAVES ─► SETTLES ─► SETTLED ─GO_ON─► SEALS ─► OVER
  *
- * GO_ON may come while it settles. Whatever fails, at whatever step, thaws at once; a job in the pool is told to end, and the
+ * Memory is written into folders while it SAVES; nothing changes those, so the store takes them only when all go on again.
+ * GO_ON may come while it saves or settles. Whatever fails, at whatever step, thaws at once; a job in the pool is told to end, and the
  * capture is freed when that and the stream are gone. */
 #include "agent/snapshot/capture.h"
 
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/snapshot/folders.h"
+#include "agent/snapshot/memory.h"
 #include "agent/snapshot/still.h"
 #include "proto/microvm.h"
 #include "runtime/base/clock.h"
@@ -27,10 +29,24 @@ enum capture_step {
     CAPTURE_WARMS_AGAIN,
     CAPTURE_READY,
     CAPTURE_FREEZES,
+    CAPTURE_SAVES,
     CAPTURE_SETTLES,
     CAPTURE_SETTLED,
     CAPTURE_SEALS,
     CAPTURE_OVER,
+};
+
+struct capture_sources {
+    struct snapstore_source *v; /* of the places that have a folder, in their order */
+    struct snapstore_tree *trees;
+    size_t n;
+    struct snapstore_capture *taking;
+};
+
+struct capture_place {
+    const struct snapstore_tree *tree; /* NULL: it has no folder */
+    const char *memory;                /* the path of its folder, if that is ours */
+    int folder;
 };
 
 struct capture {
@@ -46,47 +62,57 @@ struct capture {
     int64_t frozen_ns;
     uv_timer_t timer;
     Orlop__CaptureNews sealed;
+    struct capture_place *places; /* one for each of the request */
+    uint64_t memory_bytes;        /* a guess */
 
     /* The job's, while there is one. */
     uv_work_t work;
     enum capture_step job;
     atomic_bool cancel;
-    struct snapstore_source *sources; /* of the places that have a folder, in their order */
-    size_t n_sources;
-    bool *has_source;
-    struct snapstore_tree *trees;
-    struct snapstore_capture *taking;
+    struct capture_sources files, memories;
+    uint64_t room_bytes; /* that both need in the store */
     struct err err;
 };
 
 /* ---- in the pool ---- */
 
-static int begin_taking(struct capture *c) {
+static int begin_taking(struct capture *c, struct capture_sources *s) {
     char path[FOLDERS_PATH_MAX];
     const struct snapstore store =
         folders_store(&c->part->core->paths, c->request->app, &c->cancel, path);
-    int r = snapstore_begin(&store, c->sources, c->n_sources, &c->taking, &c->err);
-    if (r < 0 || !c->request->limited || snapstore_room(c->taking) <= c->request->room_bytes)
-        return r;
+    int r = snapstore_begin(&store, s->v, s->n, &s->taking, &c->err);
+    if (r == 0) c->room_bytes += snapstore_room(s->taking);
+    if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
     return err_say(&c->err, -EDQUOT,
                    "the tenant's snapshots may hold %llu MiB more, and this one has %llu MiB: "
                    "`orlop snapshot rm` makes room",
                    (unsigned long long) (c->request->room_bytes >> 20),
-                   (unsigned long long) (snapstore_room(c->taking) >> 20));
+                   (unsigned long long) (c->room_bytes >> 20));
+}
+
+static int take_memories(struct capture *c) {
+    struct capture_sources *s = &c->memories;
+    int r = begin_taking(c, s);
+    if (r == 0) r = snapstore_settle(s->taking, &c->err);
+    if (r == 0) r = snapstore_seal(s->taking, s->trees, &c->err);
+    snapstore_capture_free(steal_ptr(&s->taking));
+    return r;
 }
 
 static void run_capture_job(uv_work_t *w) {
     struct capture *c = container_of(w, struct capture, work);
+    struct capture_sources *s = &c->files;
     int r = 0;
-    if (!c->n_sources) return;
-    if (c->job == CAPTURE_WARMS) r = begin_taking(c);
+    if (!s->n) return;
+    if (c->job == CAPTURE_WARMS) r = begin_taking(c, s);
     if (r == 0 && !c->request->at_rest &&
         (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
-        r = snapstore_warm(c->taking, &c->err);
-    if (c->job == CAPTURE_SETTLES) r = snapstore_settle(c->taking, &c->err);
-    if (c->job == CAPTURE_SEALS) r = snapstore_seal(c->taking, c->trees, &c->err);
+        r = snapstore_warm(s->taking, &c->err);
+    if (c->job == CAPTURE_SETTLES) r = snapstore_settle(s->taking, &c->err);
+    if (c->job == CAPTURE_SEALS) r = snapstore_seal(s->taking, s->trees, &c->err);
+    if (r == 0 && c->job == CAPTURE_SEALS && c->memories.n) r = take_memories(c);
     c->err.code = r;
-    if (c->job >= CAPTURE_SEALS) snapstore_capture_free(steal_ptr(&c->taking));
+    if (c->job >= CAPTURE_SEALS) snapstore_capture_free(steal_ptr(&s->taking));
 }
 
 static void capture_job_done(uv_work_t *w, int status);
@@ -102,15 +128,19 @@ static void queue_capture_job(struct capture *c, enum capture_step step) {
 
 static void on_capture_closed(uv_handle_t *h) {
     struct capture *c = h->data;
-    for (size_t i = 0; i < c->n_sources; i++) fd_close(&c->sources[i].folder);
+    for (size_t i = 0; i < c->files.n; i++) fd_close(&c->files.v[i].folder);
+    for (size_t i = 0; i < c->memories.n; i++) fd_close(&c->memories.v[i].folder);
     arena_fini(&c->arena);
     mem_free(c);
 }
 
 /* It is over: what is left goes, as far as nobody has it. */
 static void clear_up_capture(struct capture *c) {
-    if (!c->working && c->taking) queue_capture_job(c, CAPTURE_OVER);
+    if (!c->working && c->files.taking) queue_capture_job(c, CAPTURE_OVER);
     if (c->working || c->stream) return;
+    for (size_t i = 0; i < c->sealed.n_trees; i++)
+        if (c->places[i].memory)
+            memory_remove_folder(c->part->core, c->request->app, c->places[i].memory);
     list_del(&c->link);
     uv_close((uv_handle_t *) &c->timer, on_capture_closed);
 }
@@ -148,10 +178,13 @@ static void tell_leader(struct capture *c, Orlop__CaptureNews__Step step) {
 
 static void on_capture_late(uv_timer_t *t) {
     struct capture *c = t->data;
-    fail_with(c, -ETIMEDOUT,
-              c->may_go_on
-                  ? "too much was written meanwhile: the containers went on after half a minute"
-                  : "the leader was silent: the containers went on");
+    fail_with(
+        c, -ETIMEDOUT,
+        c->may_go_on
+            ? (c->step == CAPTURE_SAVES
+                   ? "the memory was not written within half a minute: the containers went on"
+                   : "too much was written meanwhile: the containers went on after half a minute")
+            : "the leader was silent: the containers went on");
 }
 
 static void add_capture_note(struct capture *c, const struct err *err) {
@@ -166,9 +199,24 @@ static void on_still_ready(void *ctx, const struct err *err) {
         return;
     }
     add_capture_note(c, err);
-    if (--c->awaited == 0)
-        queue_capture_job(c,
-                          CAPTURE_WARMS_AGAIN); /* hooks write, and other nodes were waited for */
+    if (--c->awaited) return;
+    /* Hooks write, and other nodes were waited for. */
+    queue_capture_job(c, c->step == CAPTURE_SAVES ? CAPTURE_SETTLES : CAPTURE_WARMS_AGAIN);
+}
+
+/* Those run that ran at the beginning, and no others. */
+static int keep_memories(struct capture *c, struct err *err) {
+    const Orlop__CaptureRequest *q = c->request;
+    for (size_t i = 0; i < q->n_places; i++) {
+        size_t k = 0;
+        if (q->places[i]->place->kind != ORLOP__SNAP_PLACE__KIND__MEMORY) continue;
+        while (k < q->n_tasks && !str_eq(q->tasks[k]->task, q->places[i]->task)) k++;
+        bool runs = k < q->n_tasks && still_keep_memory(c->stills[k], c->places[i].folder);
+        if (runs != (c->places[i].memory != NULL))
+            return err_say(err, -EBUSY, "a container of %s starts or ends just now: try again",
+                           q->places[i]->place->service);
+    }
+    return 0;
 }
 
 static void run_before(struct capture *c) {
@@ -182,7 +230,25 @@ static void run_before(struct capture *c) {
         fail_with(c, err.code, err.text);
         return;
     }
-    if (!c->awaited) queue_capture_job(c, CAPTURE_WARMS_AGAIN);
+    if (keep_memories(c, &err) < 0)
+        fail_with(c, err.code, err.text);
+    else if (!c->awaited)
+        queue_capture_job(c, CAPTURE_WARMS_AGAIN);
+}
+
+static void save_all(struct capture *c) {
+    struct err err = {0};
+    c->step = CAPTURE_SAVES;
+    for (size_t i = 0; i < c->request->n_tasks; i++) {
+        int r = still_save(c->stills[i], &err);
+        c->awaited += r == 1;
+        if (r >= 0) continue;
+        fail_with(c, r, err.text);
+        return;
+    }
+    if (!c->awaited) queue_capture_job(c, CAPTURE_SETTLES);
+    uv_timer_start(&c->timer, on_capture_late, CAPTURE_SILENT_MS, 0);
+    tell_leader(c, ORLOP__CAPTURE_NEWS__STEP__FROZEN);
 }
 
 static void freeze_all(uv_timer_t *t) {
@@ -198,9 +264,7 @@ static void freeze_all(uv_timer_t *t) {
     }
     uv_update_time(t->loop);
     if (all) {
-        queue_capture_job(c, CAPTURE_SETTLES);
-        uv_timer_start(t, on_capture_late, CAPTURE_SILENT_MS, 0);
-        tell_leader(c, ORLOP__CAPTURE_NEWS__STEP__FROZEN);
+        save_all(c);
     } else if (clock_mono_ns() - c->frozen_ns < CAPTURE_SILENT_MS * INT64_C(1000000)) {
         uv_timer_start(t, freeze_all, CAPTURE_LOOK_MS, 0);
     } else {
@@ -211,17 +275,17 @@ static void freeze_all(uv_timer_t *t) {
 
 static void answer_sealed(struct capture *c) {
     char hex[SNAPSTORE_HEX_MAX];
-    const struct snapstore_tree *tree = c->trees;
     if (c->working || c->awaited) return;
     for (size_t i = 0; i < c->sealed.n_trees; i++) {
-        if (!c->has_source[i]) continue;
+        const struct snapstore_tree *tree = c->places[i].tree;
+        if (!tree) continue;
         c->sealed.trees[i]->tree =
             core_must(arena_strdup(&c->arena, snapstore_id_hex(&tree->id, hex)));
         c->sealed.trees[i]->bytes = tree->bytes;
-        c->sealed.trees[i]->new_bytes = tree++->new_bytes;
+        c->sealed.trees[i]->new_bytes = tree->new_bytes;
     }
-    log_info("snapshot.sealed", "app=%s trees=%zu still_us=%u", c->request->app, c->n_sources,
-             c->sealed.still_us);
+    log_info("snapshot.sealed", "app=%s trees=%zu still_us=%u", c->request->app,
+             c->files.n + c->memories.n, c->sealed.still_us);
     c->step = CAPTURE_OVER;
     bus_answer_pb(c->stream, &c->sealed.base);
 }
@@ -284,7 +348,7 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
         c->frozen_ns = clock_mono_ns();
         freeze_all(&c->timer);
     } else if (order == ORLOP__CAPTURE_ORDER__STEP__GO_ON && !c->may_go_on &&
-               (c->step == CAPTURE_SETTLES || c->step == CAPTURE_SETTLED)) {
+               c->step >= CAPTURE_SAVES && c->step <= CAPTURE_SETTLED) {
         c->may_go_on = true;
         uv_timer_start(&c->timer, on_capture_late, CAPTURE_STILL_MS, 0);
         if (!c->request->n_tasks) uv_timer_stop(&c->timer); /* nobody stands still for it */
@@ -316,6 +380,25 @@ static const char *find_volume_folder(const struct capture *c, const char *volum
     return ret->elsewhere || access(buf, F_OK) < 0 ? NULL : buf;
 }
 
+static void add_source(struct capture_sources *s, struct capture_place *p, int fd,
+                       const char *only) {
+    p->folder = fd;
+    p->tree = &s->trees[s->n];
+    s->v[s->n++] = (struct snapstore_source){fd, only};
+}
+
+static int open_memory(struct capture *c, size_t i, const struct task *t, struct err *err) {
+    char path[FOLDERS_PATH_MAX];
+    if (t->state != TASK_RUNNING) return 0;
+    if (!c->files.n) return err_say(err, -EPROTO, "memory is asked for without its files");
+    int r = memory_check(c->part, t, &c->memory_bytes, err);
+    if (r == 0) r = memory_make_folder(&c->part->core->paths, path, err);
+    if (r < 0) return r;
+    c->places[i].memory = core_must(arena_strdup(&c->arena, path));
+    add_source(&c->memories, &c->places[i], r, NULL);
+    return 0;
+}
+
 static int open_place(struct capture *c, size_t i, struct err *err) {
     const Orlop__CapturePlace *p = c->request->places[i];
     char buf[FOLDERS_PATH_MAX];
@@ -330,6 +413,7 @@ static int open_place(struct capture *c, size_t i, struct err *err) {
         return err_say(err, -EBUSY, "a container of %s starts just now: try again",
                        p->place->service);
     if (!is_volume) tree->machine = microvm_wanted(t->st->spec->spec);
+    if (p->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return open_memory(c, i, t, err);
     const char *path =
         is_volume
             ? find_volume_folder(c, p->place->volume, tree, buf)
@@ -339,9 +423,7 @@ static int open_place(struct capture *c, size_t i, struct err *err) {
     if (!path) return 0;
     int fd = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "open %s", path);
-    c->has_source[i] = true;
-    c->sources[c->n_sources++] =
-        (struct snapstore_source){fd, is_volume && tree->machine ? "disk" : NULL};
+    add_source(&c->files, &c->places[i], fd, is_volume && tree->machine ? "disk" : NULL);
     return 0;
 }
 
@@ -357,9 +439,11 @@ static int open_places(struct capture *c, struct err *err) {
     c->sealed.trees = capture_array(c, n, sizeof *c->sealed.trees);
     c->sealed.notes = capture_array(c, CAPTURE_NOTES_MAX, sizeof *c->sealed.notes);
     c->stills = capture_array(c, c->request->n_tasks, sizeof *c->stills);
-    c->sources = capture_array(c, n, sizeof *c->sources);
-    c->has_source = capture_array(c, n, sizeof *c->has_source);
-    c->trees = capture_array(c, n, sizeof *c->trees);
+    c->places = capture_array(c, n, sizeof *c->places);
+    c->files.v = capture_array(c, n, sizeof *c->files.v);
+    c->files.trees = capture_array(c, n, sizeof *c->files.trees);
+    c->memories.v = capture_array(c, n, sizeof *c->memories.v);
+    c->memories.trees = capture_array(c, n, sizeof *c->memories.trees);
     int r = 0;
     for (size_t i = 0; r == 0 && i < n; i++) r = open_place(c, i, err);
     return r;

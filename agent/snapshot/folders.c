@@ -27,7 +27,8 @@ int folders_check(const Orlop__SnapPlace *place, const char *app, struct err *er
         ok = volumes_name_ok(place->volume) && tenant_same(place->volume, app);
     else if (ok)
         ok = (place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ||
-              place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS) &&
+              place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS ||
+              place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) &&
              check_is_name(place->service, CHECK_NAME_MAX);
     return ok ? 0 : err_say(err, -EINVAL, "this node knows no such part of a snapshot");
 }
@@ -39,6 +40,7 @@ const char *folders_volume(const struct paths *p, const char *volume,
 }
 
 static const char *part_of_task(const Orlop__SnapPlace *place) {
+    if (place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return PREPARE_MEMORY;
     return place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? PREPARE_ROOT : PREPARE_ANONYMOUS;
 }
 
@@ -70,6 +72,7 @@ const char *folders_of_slot(const struct core *c, const char *app, const Orlop__
                             const char *root, char buf[static FOLDERS_PATH_MAX]) {
     const struct task *last = NULL;
     void *value;
+    if (place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return NULL;
     for (size_t i = 0; map_next(&c->rec.tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (!folders_is_of_slot(t, app, place) || (root && !str_eq(t->st->spec->root, root)))
@@ -107,6 +110,8 @@ int folders_take_swapped(const struct paths *p, const struct task *t, struct err
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
     int r = take_part(p, t, &place);
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    if (r == 0) r = take_part(p, t, &place);
+    place.kind = ORLOP__SNAP_PLACE__KIND__MEMORY;
     if (r == 0) r = take_part(p, t, &place);
     return r < 0 ? err_set(err, r, "take the files of the snapshot") : 0;
 }

@@ -18,6 +18,7 @@ enum {
 #define FOLDERS_STORES "snapshots"
 #define FOLDERS_NO_TENANT "_"
 #define FOLDERS_SWAPS "swaps"
+#define FOLDERS_MEMORY "memory" /* on its way into a store, or spent: no agent needs another's */
 
 /* That of the tenant of OF, "<tenant>@<name>". Its path is in BUF. */
 struct snapstore folders_store(const struct paths *p, const char *of, const atomic_bool *cancel,
@@ -31,7 +32,7 @@ const char *folders_volume(const struct paths *p, const char *volume,
 const char *folders_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
                          char buf[static FOLDERS_PATH_MAX]);
 /* The files of a container are with the last task of its slot that was prepared. ROOT (may be NULL): of those that go on
- * with this one. NULL: none has any. [loop] */
+ * with this one. NULL: none has any, as of memory, which is never put aside. [loop] */
 const char *folders_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
                             const char *root, char buf[static FOLDERS_PATH_MAX]);
 bool folders_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place);

@@ -2,12 +2,18 @@
 #include "agent/snapshot/snapshots.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
 
+#include "agent/prepare/memory.h"
 #include "agent/snapshot/capture.h"
+#include "agent/snapshot/memory.h"
 #include "agent/snapshot/packs.h"
 #include "agent/snapshot/still.h"
 #include "agent/snapshot/swap.h"
 #include "agent/snapshot/sweep.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 
 int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes_going,
@@ -20,6 +26,7 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
     list_init(&p->swaps);
     list_init(&p->packs);
     stills_resume(p);
+    memory_remove_all(&core->paths);
     *ret = p;
     return 0;
 }
@@ -40,6 +47,25 @@ bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, str
     else
         handler(p, s, body, len);
     return true;
+}
+
+bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
+    char dir[PREPARE_PATH_MAX], own[FOLDERS_PATH_MAX], spent[FOLDERS_PATH_MAX],
+        why_not[ERR_TEXT_MAX];
+    const struct paths *paths = &p->core->paths;
+    enum prepare_memory known = prepare_memory_read(paths, t, why_not);
+    snprintf(own, sizeof own, "%s/" PREPARE_MEMORY, prepare_task_dir(paths, t->id, dir));
+    if (access(own, F_OK) < 0) return known == PREPARE_MEMORY_RESUMED;
+    if (known == PREPARE_MEMORY_ANEW)
+        log_warn("task.memory", "task=%s err=\"%s\" next=\"it has started anew\"", t->id, why_not);
+    else
+        still_after_resume(p, t);
+    auto_fd int folder = memory_make_folder(paths, spent, NULL);
+    if (folder >= 0) {
+        (void) rename(own, spent); /* else it goes with the task */
+        memory_remove_folder(p->core, t->st->spec->app, spent);
+    }
+    return known == PREPARE_MEMORY_RESUMED;
 }
 
 void asnapshots_cancel(struct asnapshots *p) {

@@ -20,6 +20,9 @@ must_use int asnapshots_new(struct core *core, struct klink *k, const struct map
 bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, struct bus_stream *s,
                         uint32_t method, const uint8_t *body, size_t len);
 /* In this order: when the agent is told to end; before the keeper's link is closed; behind the loop. NULL allowed. */
+/* T, which a swap has started, runs now. True: it goes on from the memory of a snapshot. What is left of that is removed. */
+bool asnapshots_has_resumed(struct asnapshots *p, struct task *t);
+
 void asnapshots_cancel(struct asnapshots *p);
 void asnapshots_close(struct asnapshots *p);
 void asnapshots_free(struct asnapshots *p);

@@ -13,7 +13,9 @@
 #include "agent/hooks.h"
 #include "agent/keeper_link.h"
 #include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/memory.h"
 #include "agent/prepare/spec.h"
+#include "agent/snapshot/memory.h"
 #include "proto/microvm.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
@@ -39,6 +41,10 @@ struct still {
     char name[SPEC_NAME_MAX];
     uint32_t attempt;
     bool had_ended, frozen, executing;
+    bool if_resumed;                 /* `after` is for a task that goes on from its memory */
+    const struct memory_ops *memory; /* NULL: none is kept */
+    void *saving;
+    int folder;
     enum still_step step;
     int64_t until_ms;
     struct hooks_exec exec;
@@ -158,6 +164,11 @@ static int start_command(struct still *s, struct err *err) {
         return 0;
     if (t->state == TASK_NEW) return -EAGAIN;
     if (!has_processes(t) || t->attempt != s->attempt) return 0;
+    if (s->if_resumed) {
+        char why_not[ERR_TEXT_MAX];
+        enum prepare_memory known = prepare_memory_read(&s->part->core->paths, t, why_not);
+        if (known != PREPARE_MEMORY_RESUMED) return known == PREPARE_MEMORY_ANEW ? 0 : -EAGAIN;
+    }
     if (t->run.freezing && s->step == STILL_AFTER) return -EAGAIN;
     if (t->run.freezing) {
         err_say(&s->result, 0,
@@ -252,14 +263,43 @@ int still_check(const struct still *s, struct err *err) {
     return same ? 0 : err_say(err, -EBUSY, "%s starts just now: try again", s->name);
 }
 
+bool still_keep_memory(struct still *s, int folder) {
+    s->memory = *s->cgroup ? memory_ops_of(still_task(s)) : NULL;
+    s->folder = folder;
+    return s->memory != NULL;
+}
+
+static int check_has_memory(const struct still *s, struct err *err) {
+    const struct task *t = still_task(s);
+    int r = still_check(s, err);
+    if (r < 0 || !s->memory || (t && t->state == TASK_RUNNING && !t->run.freezing)) return r;
+    return err_say(err, -EBUSY, "%s was stopped or paused meanwhile: try again", s->name);
+}
+
 int still_freeze(struct still *s, struct err *err) {
     struct task *t = still_task(s);
-    int r = still_check(s, err);
+    int r = check_has_memory(s, err);
     if (r < 0 || !has_processes(t)) return r < 0 ? r : 1;
     s->frozen = t->parts.stilled = true;
     health_excuse(t);
-    r = cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
+    r = s->memory && s->memory->stand
+            ? s->memory->stand(s->part, t, &s->saving, err)
+            : cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
     return r < 0 ? err_wrap(err, r, "%s", s->name) : r;
+}
+
+static void on_memory_saved(void *ctx, const struct err *err) {
+    struct still *s = ctx;
+    s->result = *err;
+    if (*err->text) err_say(&s->result, err->code, "%s: %s", s->name, err->text);
+    s->done(s->ctx, &s->result);
+}
+
+int still_save(struct still *s, struct err *err) {
+    int r = check_has_memory(s, err);
+    if (r < 0 || !s->memory) return r;
+    r = s->memory->save(s->part, still_task(s), s->folder, on_memory_saved, s, &s->saving, err);
+    return r < 0 ? err_wrap(err, r, "%s", s->name) : 1;
 }
 
 static void thaw_cgroup(const struct still *s) {
@@ -271,6 +311,7 @@ static void thaw_cgroup(const struct still *s) {
 
 void still_end(struct still *s, still_done done, void *ctx) {
     struct task *t = rec_task(&s->part->core->rec, s->what->task);
+    if (s->saving) s->memory->end(steal_ptr(&s->saving));
     if (t && s->frozen) t->parts.stilled = false;
     if (s->frozen && !(t && t->attempt == s->attempt && t->run.freezing)) thaw_cgroup(s);
     s->done = done;
@@ -284,6 +325,22 @@ void still_forget(struct asnapshots *p, const void *ctx) {
         struct still *s = list_entry(it, struct still, link);
         if (s->ctx == ctx) s->done = NULL;
     }
+}
+
+void still_after_resume(struct asnapshots *p, struct task *t) {
+    const Orlop__SnapshotPolicy *hooks = t->st->spec->spec->snapshot;
+    Orlop__CaptureTask what = ORLOP__CAPTURE_TASK__INIT;
+    struct still *s = NULL;
+    struct err err = {0};
+    if (!hooks || !hooks->after) return;
+    what.task = t->id;
+    what.after = hooks->after;
+    if (still_begin(p, &what, NULL, NULL, &s, &err) < 0) {
+        log_warn("snapshot.hook", "task=%s err=\"%s\"", t->id, err.text);
+        return;
+    }
+    s->if_resumed = true;
+    begin_step(s, STILL_AFTER);
 }
 
 /* ---- between agents ---- */

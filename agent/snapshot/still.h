@@ -23,14 +23,21 @@ typedef void (*still_done)(void *ctx, const struct err *err);
  * earlier snapshot is not through with it. */
 must_use int still_begin(struct asnapshots *p, const Orlop__CaptureTask *what, still_done done,
                          void *ctx, struct still **ret, struct err *err);
+/* Its memory shall be written into FOLDER, which is borrowed until still_end. False: it does not run. */
+bool still_keep_memory(struct still *s, int folder);
 /* 1: nothing of it runs; 0: ask again. */
 must_use int still_freeze(struct still *s, struct err *err);
+/* All stand still. 1: DONE of still_begin comes once more, when its memory is written; 0: it keeps none. */
+must_use int still_save(struct still *s, struct err *err);
 /* -EBUSY: another attempt has begun since still_begin. */
 must_use int still_check(const struct still *s, struct err *err);
 /* At any step: thaws at once, runs `after`, calls DONE (may be NULL) and no earlier one, and frees S. */
 void still_end(struct still *s, still_done done, void *ctx);
 /* Those that have been ended with CTX call nobody. */
 void still_forget(struct asnapshots *p, const void *ctx);
+
+/* T runs, and may have gone on from a memory that has seen `before`: then `after` runs. */
+void still_after_resume(struct asnapshots *p, struct task *t);
 
 /* What an earlier agent has left. */
 void stills_resume(struct asnapshots *p);

@@ -96,6 +96,22 @@ static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
     return r;
 }
 
+static void tell_memories(const struct swap_watch *w, struct arena *a) {
+    Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
+    struct err err = {0};
+    void *answer;
+    q.app = w->app;
+    if (client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
+                   &orlop__swap_status_answer__descriptor, a, &answer, &err) < 0) {
+        fprintf(stderr, "%s: it is not known whether anything goes on from its memory: %s\n",
+                w->app, err.text);
+        return;
+    }
+    const Orlop__SwapStatusAnswer *now = answer;
+    for (size_t i = 0; now->swap && now->swap->id == w->id && i < now->n_memories; i++)
+        say_of_swap(w, now->memories[i]);
+}
+
 int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     struct swap_watch w = {.client = c,
                            .app = app,
@@ -115,6 +131,8 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
                      m->text);
     if (failed && undoes) fprintf(stderr, "%s: has its files as before: %s\n", app, m->text);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
+    if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))
+        tell_memories(&w, &a);
     arena_fini(&a);
     return r;
 }

@@ -38,9 +38,9 @@ static void tell_of_snapshot(const Orlop__SnapInfo *m) {
     char all[RENDER_BYTES_MAX], added[RENDER_BYTES_MAX];
     str_make_printable(m->name, "");
     str_make_printable(m->app, "");
-    fprintf(stderr, "%s: %s kept, %s of it new; it stood still for %u ms\n", m->app,
-            render_bytes(m->bytes, all), render_bytes(m->new_bytes, added),
-            (m->still_us + 999) / 1000);
+    fprintf(stderr, "%s: %s kept%s, %s of it new; it stood still for %u ms\n", m->app,
+            render_bytes(m->bytes, all), m->memory ? " with memory" : "",
+            render_bytes(m->new_bytes, added), (m->still_us + 999) / 1000);
     for (size_t i = 0; i < m->n_left_out; i++) {
         str_make_printable(m->left_out[i], "");
         fprintf(stderr, "not in it: %s\n", m->left_out[i]);
@@ -56,7 +56,8 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {0, "name", "NAME", OPT_TEXT, &name, "else it is made of the app and the time"},
-        {0, "memory", NULL, OPT_FLAG, &memory, NULL},
+        {0, "memory", NULL, OPT_FLAG, &memory,
+         "the memory too: after a rollback programs go on where they stood"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
@@ -89,6 +90,11 @@ static json_t *show_services(json_t *list, const struct field_of *of) {
     return json_array_size(list) ? rows_first(list, of) : json_string("all");
 }
 
+static json_t *show_memory(json_t *has, const struct field_of *of) {
+    (void) of;
+    return json_string(json_is_true(has) ? "yes" : "no");
+}
+
 static const struct field snapshot_fields[] = {
     {"Name", "name", NULL, COLUMN, NULL},
     {"App", "app", NULL, COLUMN, NULL},
@@ -98,6 +104,7 @@ static const struct field snapshot_fields[] = {
     {"CreatedSince", "moment_unix_ms", rows_age, COLUMN, "CREATED"},
     {"Size", "bytes", rows_bytes, COLUMN, NULL},
     {"New", "new_bytes", rows_bytes, COLUMN, NULL},
+    {"Memory", "memory", show_memory, COLUMN, NULL},
     {"Schedule", "schedule", NULL, COLUMN_NONE, NULL},
     {"State", "state", NULL, COLUMN, NULL},
     {0}};

@@ -23,7 +23,7 @@ static const struct usage export_usage = {
     .line = "snapshot export SNAPSHOT FILE",
     .summary =
         "Write a snapshot's files into FILE; - is the standard output. It is not encrypted,\n"
-        "and has nothing of the Compose file, no image and no secret.",
+        "and has nothing of the Compose file, no image, no secret and no memory.",
     .min = 2,
     .max = 2};
 static const struct usage import_usage = {
@@ -69,8 +69,11 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
         return err_say(err, -EBADMSG, "the answer is malformed");
     r = fd_write_all(fd, first, len);
     if (r < 0) return err_set(err, r, "write the snapshot");
-    for (size_t i = 0; r == 0 && i < head->content->snap->n_parts; i++) {
-        part.tree = head->content->snap->parts[i]->tree;
+    const Orlop__Snap *m = head->content->snap;
+    if (m->n_left_out && str_eq(m->left_out[0], SNAP_FILE_NO_MEMORY))
+        fputs("not in it: " SNAP_FILE_NO_MEMORY "\n", stderr);
+    for (size_t i = 0; r == 0 && i < m->n_parts; i++) {
+        part.tree = m->parts[i]->tree;
         r = client_stream(c, ORLOP__PACK_METHOD__SNAPSHOT_READ, &part.base, write_pack, &fd, err);
     }
     return r;

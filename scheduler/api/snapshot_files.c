@@ -59,7 +59,7 @@ void api__snapshot_read(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__SnapReadRequest *r = (const void *) req;
     const Orlop__Snap *m = snapshot_named(s, stream, r->tenant, r->name);
     for (size_t i = 0; m && i < m->n_parts; i++) {
-        if (!str_eq(m->parts[i]->tree, r->tree)) continue;
+        if (!str_eq(m->parts[i]->tree, r->tree) || snap_is_memory(m->parts[i]->place)) continue;
         relay_part(s, stream, m, m->parts[i]);
         return;
     }

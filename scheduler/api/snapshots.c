@@ -50,15 +50,12 @@ void api__snapshot_create(struct sched *s, struct bus_stream *stream, const Prot
         .services = &service, .name = r->name, .id = id_of_request(r->request), .stream = stream};
     int e = o.id ? choice_subject(&s->state, r->app, r->subject, &o.app, &service, &o.slot, &why)
                  : err_say(&why, -EINVAL, "the request has no id of its client");
-    if (!e && r->memory)
-        e = err_say(&why, -ENOTSUP,
-                    "this release keeps files alone, no memory: without --memory, programs start "
-                    "on them as after a power cut");
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
         return;
     }
     o.n_services = service != NULL;
+    o.memory = r->memory;
     create_snapshot(s->snapshots, &o);
 }
 
@@ -185,6 +182,8 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
     const Orlop__Swap *w = snaps_swap(&s->state, r->app);
     Orlop__SwapStatusAnswer answer = ORLOP__SWAP_STATUS_ANSWER__INIT;
     Orlop__Swap shown;
+    struct arena a;
+    arena_init(&a, LISTS_BUDGET_BYTES);
     if (w) {
         shown = *w;
         shown.n_fills = 0;
@@ -193,6 +192,8 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
             (char *) (uintptr_t) protobuf_c_empty_string; /* digests of secrets, too */
         answer.swap = &shown;
         answer.waiting = (char *) (uintptr_t) swapper_waiting(s->snapshots, r->app);
+        rollback_tell_memories(&a, &s->state, w, &answer);
     }
     bus_answer_pb(stream, &answer.base);
+    arena_fini(&a);
 }

@@ -7,6 +7,7 @@
 
 #include "lists.h"
 #include "proto/docker_socket.h"
+#include "proto/microvm.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
@@ -87,7 +88,7 @@ static int add_mounts(struct choice *c, const struct service *svc, const struct 
             m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(c->spec, m->source) : NULL;
         if (v)
             r = add_volume(c, svc, def, v, slot, why);
-        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS)
+        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !(c->memory && microvm_wanted(def->def)))
             choice_note(c, "%s: the tmpfs at %s", svc->name, m->target);
         else if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket &&
                  !docker_socket_is(def->def, m))
@@ -104,21 +105,25 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
                      struct err *why) {
     char name[STATE_NAME_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    const char *what = c->memory ? "the memory and the own files" : "the own files";
     state_task_name(t, name);
     if (!t->node->up && swaps_has_anonymous(t))
         return refuse_down(t->node, "anonymous volumes of", name, why);
-    if (!t->node->up)
-        choice_note(c, "the own files of %s, whose node %s is down", name, t->node->name);
+    if (!t->node->up) choice_note(c, "%s of %s, whose node %s is down", what, name, t->node->name);
     if (!t->node->up) return 0;
     place.service = t->service->name;
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
     int r = add_place(c, t->node, place, t->id);
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
-    if (str_eq(t->def->hash, def->hash)) return r < 0 ? r : add_place(c, t->node, place, t->id);
-    choice_note(c, "the own files of %s, which is still as revision %llu has it", name,
-                (unsigned long long) t->spec->revision);
-    return r;
+    if (!str_eq(t->def->hash, def->hash)) {
+        choice_note(c, "%s of %s, which is still as revision %llu has it", what, name,
+                    (unsigned long long) t->spec->revision);
+        return r;
+    }
+    if (r == 0) r = add_place(c, t->node, place, t->id);
+    place.kind = ORLOP__SNAP_PLACE__KIND__MEMORY;
+    return r < 0 || !c->memory ? r : add_place(c, t->node, place, t->id);
 }
 
 /* A job has no replicas, and the volumes of a first one. */
@@ -181,15 +186,15 @@ static int check_size(const struct choice *c, struct err *why) {
         places += ((const Orlop__CaptureRequest *) q)->n_places;
     if (places <= SNAPS_PARTS_MAX) return 0;
     return err_say(why, -E2BIG,
-                   "a snapshot has at most %d parts, two for each container and one for each "
+                   "a snapshot has at most %d parts, %s for each container and one for each "
                    "volume: take services one by one",
-                   SNAPS_PARTS_MAX);
+                   SNAPS_PARTS_MAX, c->memory ? "three" : "two");
 }
 
-int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,
-                uint32_t slot, struct err *why) {
+static int choose(struct choice *c, const struct app *a, char *const *services, size_t n,
+                  uint32_t slot, struct err *why) {
     void *svc;
-    *c = (struct choice){.spec = spec_ref(a->spec), .snap = ORLOP__SNAP__INIT};
+    c->spec = spec_ref(a->spec);
     arena_init(&c->arena, LISTS_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, a->name);
     c->snap.revision = a->spec->revision;
@@ -203,6 +208,18 @@ int choice_make(struct choice *c, const struct app *a, char *const *services, si
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_stills(c, svc);
     if (r == -ENOMEM || c->arena.exhausted) return err_set(why, -ENOMEM, "snapshot");
     return r < 0 ? r : check_size(c, why);
+}
+
+int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,
+                uint32_t slot, struct err *why) {
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT};
+    return choose(c, a, services, n, slot, why);
+}
+
+int choice_make_with_memory(struct choice *c, const struct app *a, char *const *services, size_t n,
+                            uint32_t slot, struct err *why) {
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .memory = true};
+    return choose(c, a, services, n, slot, why);
 }
 
 void choice_fini(struct choice *c) {

@@ -20,11 +20,14 @@ struct choice {
     struct map volumes; /* full names */
     struct map tasks;   /* ids of those that stand still */
     bool unfrozen;      /* nobody has to */
+    bool memory;        /* beside the own files of each container */
 };
 
 /* Of A; of N SERVICES (0: all); with SLOT, of that container of the one. choice_fini, whatever it returns. */
 must_use int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,
                          uint32_t slot, struct err *why);
+must_use int choice_make_with_memory(struct choice *c, const struct app *a, char *const *services,
+                                     size_t n, uint32_t slot, struct err *why);
 void choice_fini(struct choice *c);
 /* What is not in it: a sentence. */
 void choice_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);

@@ -110,7 +110,12 @@ static int check_clone_lands(struct cloning *c, const struct spec_service *def,
 
 static int clone_files(struct cloning *c, const struct spec_service *def, const Orlop__SnapPart *p,
                        struct err *why) {
+    static const char anew[] = "a clone starts from the files: it gets no memory of the snapshot";
     Orlop__SwapFill *f = NULL;
+    if (snap_is_memory(p->place)) { /* two would have the same keys and random numbers */
+        LISTS_ADD_WORD(c->arena, c->swap, notes, anew);
+        return 0;
+    }
     if (p->place->machine != microvm_wanted(def->def))
         return err_say(why, -EINVAL, "%s has another isolation now than its files are for",
                        def->def->name);

@@ -159,7 +159,8 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
     o.key = (ProtobufCBinaryData){sizeof key, key};
     o.bucket = &bucket;
     o.head.data = snap_file_begin(a, &head, &o.head.len);
-    for (size_t i = 0; i < m->n_parts; i++) LISTS_ADD(a, &o, trees, m->parts[i]->tree);
+    for (size_t i = 0; i < m->n_parts; i++)
+        if (!snap_is_memory(m->parts[i]->place)) LISTS_ADD(a, &o, trees, m->parts[i]->tree);
     struct bus_conn *conn = agents_conn(s->agents, c->node);
     if (conn && o.head.data && !a->exhausted &&
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, c, &c->ship) == 0)

@@ -189,7 +189,8 @@ static int begin_creation(struct creation *c, const struct create_order *o, stru
     struct sched *s = c->x->sched;
     uint64_t room_bytes = 0;
     const char *node;
-    int r = choice_make(&c->choice, o->app, o->services, o->n_services, o->slot, why);
+    int r = (o->memory ? choice_make_with_memory : choice_make)(&c->choice, o->app, o->services,
+                                                                o->n_services, o->slot, why);
     if (!r) r = check_turn(c->x, o, why);
     if (!r) r = fill_entry(c, o, why);
     if (!r) r = check_entry(&s->state, &c->entry, &room_bytes, why);

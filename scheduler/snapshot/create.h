@@ -16,6 +16,7 @@ struct create_order {
     char *const *services; /* as for choice_make */
     size_t n_services;
     uint32_t slot;
+    bool memory;
     const char *name; /* "": made of the app and the time */
     uint64_t id;
     const Orlop__SnapshotPolicy *policy; /* whose schedule asks for it; NULL: somebody does */

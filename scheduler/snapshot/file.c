@@ -16,7 +16,8 @@ enum { FILE_NOTES_MAX = 32 };
 
 static char file_kind[] = SNAP_FILE_MAGIC;
 
-/* Without what is of this cluster alone; the digest of the manifest is one of secrets, too. */
+/* Without what is of this cluster alone; the digest of the manifest is one of secrets, too, and memory has
+ * the secrets themselves. */
 static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s,
                                           const Orlop__Snap *m) {
     Orlop__SnapFileContent *c = lists_new(a, &orlop__snap_file_content__descriptor);
@@ -27,7 +28,15 @@ static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s
     c->n_images = info->n_images;
     c->snap->manifest = c->snap->schedule = arena_strdup(a, "");
     c->snap->n_copies = 0;
-    for (size_t i = 0; i < m->n_parts; i++) c->snap->parts[i]->n_nodes = 0;
+    c->snap->n_parts = 0;
+    for (size_t i = 0; i < m->n_parts; i++) {
+        Orlop__SnapPart *p = c->snap->parts[i];
+        p->n_nodes = 0;
+        if (!snap_is_memory(p->place)) c->snap->parts[c->snap->n_parts++] = p;
+    }
+    if (info->memory) c->snap->n_left_out = 0;
+    for (size_t i = 0; info->memory && i <= m->n_left_out; i++)
+        LISTS_ADD_WORD(a, c->snap, left_out, i ? m->left_out[i - 1] : SNAP_FILE_NO_MEMORY);
     return a->exhausted ? NULL : c;
 }
 
@@ -111,6 +120,10 @@ static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why
         if (volname_in(w->app->spec, name)) return 1;
         return err_say(why, -ENOENT, "the file has volume %s, and app %s has none of that name",
                        tenant_bare(name), tenant_bare(w->app->name));
+    }
+    if (snap_is_memory(p)) { /* it would say how a container is run */
+        note_left_out(w, SNAP_FILE_NO_MEMORY, "");
+        return 0;
     }
     if (!def)
         return err_say(why, -ENOENT, "the file has service %s, and app %s has none of that name",

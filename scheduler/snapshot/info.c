@@ -90,6 +90,7 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
         const Orlop__SnapPart *p = m->parts[i];
         bool anywhere = false;
         out->bytes += p->bytes;
+        out->memory |= snap_is_memory(p->place);
         for (size_t k = 0; k < p->n_nodes; k++) {
             if (!state_node(s, p->nodes[k])) continue;
             LISTS_ADD_WORD(a, out, nodes, p->nodes[k]);

@@ -19,4 +19,8 @@ const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
 const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
                             char buf[static TENANT_FULL_MAX]);
 
+static inline bool snap_is_memory(const Orlop__SnapPlace *p) {
+    return p->kind == ORLOP__SNAP_PLACE__KIND__MEMORY;
+}
+
 #endif

@@ -139,6 +139,26 @@ static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct e
     return 0;
 }
 
+/* It fits the container's own files, and no others. What loads that of a container is root there, and believes it. */
+static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
+    char name[TENANT_FULL_MAX], note[2 * TENANT_FULL_MAX];
+    const struct node *n = NULL;
+    for (size_t i = 0; i < b->swap->n_fills; i++) {
+        const Orlop__SwapFill *f = b->swap->fills[i];
+        if (f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT && is_of_container(f->place, p->place))
+            n = state_node(b->s, f->node);
+    }
+    bool is_there = n && snap_holder(b->s, p, NULL);
+    if (is_there && (p->place->machine || str_eq(n->name, p->node)))
+        return add_fill(b, p->place, n, p) ? 0 : -ENOMEM;
+    snprintf(note, sizeof note, "%s does not come back: %s%s",
+             snap_place_name(b->snap->app, p->place, name),
+             is_there ? "it is good only on node " : "no node that is up has it, or its files",
+             is_there ? p->node : "");
+    if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
+    return 0;
+}
+
 static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace__Kind kind) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     Orlop__SwapFill *f = NULL;
@@ -208,8 +228,11 @@ static int plan_fills(struct rollback *b, struct err *why) {
         if (m->parts[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
             r = fill_volume(b, m->parts[i], why);
     for (size_t i = 0; !r && i < m->n_parts; i++)
-        if (m->parts[i]->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME)
+        if (m->parts[i]->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME &&
+            !snap_is_memory(m->parts[i]->place))
             r = fill_container(b, m->parts[i], why);
+    for (size_t i = 0; !r && i < m->n_parts; i++)
+        if (snap_is_memory(m->parts[i]->place)) r = fill_memory(b, m->parts[i]);
     for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
         r = hold_service(b, svc);
     for (size_t i = 0; i < b->spec->app->n_services; i++)
@@ -237,4 +260,42 @@ int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
     spec_unref(b.spec);
     map_fini(&b.volumes);
     return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "rollback") : r;
+}
+
+/* --- what has become of memories ------------------------------------------------------------- */
+
+/* Fills are known until the swap is over. */
+static bool is_brought_memory(const Orlop__Swap *w, const struct task *t) {
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (snap_is_memory(p) && p->slot == t->slot && str_eq(p->service, t->service->name))
+            return true;
+    }
+    return false;
+}
+
+static void tell_memory(struct arena *a, const Orlop__Swap *w, const struct task *t,
+                        Orlop__SwapStatusAnswer *ret) {
+    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 2 * ERR_TEXT_MAX];
+    if (!t || t->more->orders.swap != w->id || t->more->orders.swap_back) return;
+    state_task_name(t, name);
+    if (t->more->resumed)
+        snprintf(text, sizeof text, "%s goes on from its memory", name);
+    else if (*t->more->not_resumed)
+        snprintf(text, sizeof text, "%s has started anew, from its files: %s", name,
+                 t->more->not_resumed);
+    else if (rule_started(t) && is_brought_memory(w, t))
+        snprintf(text, sizeof text, "it is not known whether %s goes on from its memory", name);
+    else
+        return;
+    LISTS_ADD_WORD(a, ret, memories, text);
+}
+
+void rollback_tell_memories(struct arena *a, const struct state *s, const Orlop__Swap *w,
+                            Orlop__SwapStatusAnswer *ret) {
+    const struct app *app = w->kind == ORLOP__SWAP__KIND__ROLLBACK ? state_app(s, w->app) : NULL;
+    void *svc;
+    for (size_t i = 0; app && map_next(&app->services, &i, NULL, &svc);)
+        for (uint32_t slot = 1, n = rule_replicas(svc); slot <= n; slot++)
+            tell_memory(a, w, swaps_placed(svc, slot), ret);
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "info.h"
 #include "lists.h"
 #include "runtime/base/mem.h"
 #include "scheduler/session/agents.h"
@@ -61,9 +62,12 @@ static int order_all(struct taking *t, struct err *why) {
 static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
                      const Orlop__CapturedTree *tree) {
     struct choice *c = leg->taking->choice;
+    char name[TENANT_FULL_MAX];
     if (tree->elsewhere)
         choice_note(c, "volume %s, whose files lie where its options say",
                     tenant_bare(place->volume));
+    if (!*tree->tree && snap_is_memory(place))
+        choice_note(c, "%s, which did not run", snap_place_name(c->snap.app, place, name));
     if (!*tree->tree) return 0;
     if (!snaps_is_tree(tree->tree) || tree->bytes >> 50 || tree->new_bytes >> 50) return -EBADMSG;
     Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);

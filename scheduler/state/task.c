@@ -9,8 +9,10 @@
 #include "runtime/base/str.h"
 
 static char empty_text[] = "";
-static const struct task_more no_more = {
-    .orders = ORLOP__TASK_ORDERS__INIT, .health_output = empty_text, .last_end = empty_text};
+static const struct task_more no_more = {.orders = ORLOP__TASK_ORDERS__INIT,
+                                         .health_output = empty_text,
+                                         .last_end = empty_text,
+                                         .not_resumed = empty_text};
 
 /* --- the container's id ---------------------------------------------------------------------- */
 
@@ -60,6 +62,8 @@ void task_tell_status(const struct task *t, Orlop__TaskStatus *ret) {
     ret->signal = more->signal;
     ret->health_output = more->health_output;
     ret->last_end = more->last_end;
+    ret->resumed = more->resumed;
+    ret->not_resumed = more->not_resumed;
     ret->last_exit_known = more->last_exit_known;
     ret->last_exit_code = more->last_exit_code;
     ret->last_ended_unix_ms = more->last_ended_unix_ms;
@@ -116,6 +120,7 @@ void task__fini(struct task *t) {
     free_text(t->status.command);
     free_text(t->more->health_output);
     free_text(t->more->last_end);
+    free_text(t->more->not_resumed);
     if (t->more != &no_more) mem_free(task__more(t));
     if (t->addresses != &t->only_address) mem_free(t->addresses);
 }
@@ -153,7 +158,7 @@ static uint8_t copy_ports(uint32_t to[static LIMIT_STATUS_PORTS], const uint32_t
 static bool says_more(const Orlop__TaskStatus *m) {
     return m->signal || m->n_silent_ports || m->n_heard_ports || !str_empty(m->health_output) ||
            !str_empty(m->last_end) || m->last_exit_known || m->last_exit_code ||
-           m->last_ended_unix_ms;
+           m->last_ended_unix_ms || m->resumed || !str_empty(m->not_resumed);
 }
 
 static int set_more(struct task *t, const Orlop__TaskStatus *from) {
@@ -167,7 +172,9 @@ static int set_more(struct task *t, const Orlop__TaskStatus *from) {
     t->status.n_silent_ports =
         copy_ports(to->silent_ports, from->silent_ports, from->n_silent_ports);
     to->n_heard_ports = copy_ports(to->heard_ports, from->heard_ports, from->n_heard_ports);
+    to->resumed = from->resumed;
     int r = set_text(&to->health_output, from->health_output);
+    if (r == 0) r = set_text(&to->not_resumed, from->not_resumed);
     return r < 0 ? r : set_text(&to->last_end, from->last_end);
 }
 

@@ -46,10 +46,10 @@ struct task_more {
     Orlop__TaskOrders orders;
     struct preemption *preemption; /* preemption.h; NULL: it has no part in one */
     /* The rest of TaskStatus. */
-    char *health_output, *last_end;
+    char *health_output, *last_end, *not_resumed;
     int64_t last_ended_unix_ms;
     int32_t signal, last_exit_code;
-    bool last_exit_known;
+    bool last_exit_known, resumed;
     uint8_t n_heard_ports;
     uint32_t silent_ports[LIMIT_STATUS_PORTS], heard_ports[LIMIT_STATUS_PORTS];
 };

@@ -20,10 +20,12 @@
 #include "agent/places.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/cleanup.h"
+#include "agent/prepare/memory.h"
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/folders.h"
+#include "agent/snapshot/snapshots.h"
 #include "check.h"
 #include "runtime/base/mem.h"
 #include "runtime/container/cgroup.h"
@@ -70,6 +72,20 @@ int folders_take_swapped(const struct paths *p, const struct task *t, struct err
     (void) err;
     ensure(!t->st->orders.swap); /* nobody rolls back here */
     return 0;
+}
+
+bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
+    (void) p;
+    (void) t;
+    return false;
+}
+
+enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
+                                        char why_not[static ERR_TEXT_MAX]) {
+    (void) p;
+    (void) t;
+    *why_not = 0;
+    return PREPARE_MEMORY_UNKNOWN;
 }
 
 bool prepare_has_anonymous(const struct paths *p, const char *task) {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Snapshots and swaps, as the leader writes them; nodes have done at once what they are asked. */
+#include "proto/microvm.h"
 #include "runtime/base/str.h"
 #include "scenario_int.h"
 #include "scheduler/snapshot/choice.h"
@@ -22,6 +23,8 @@ static void capture(struct scenario *sc, struct choice *c, char *node,
         if (q->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS) continue;
         Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
         p->place = q->places[i]->place;
+        const struct spec_service *def = spec_find(c->spec, p->place->service);
+        p->place->machine = def && microvm_wanted(def->def);
         p->tree = tree;
         p->node = node;
         LISTS_ADD(&c->arena, p, nodes, node);
@@ -40,7 +43,9 @@ static void take(struct scenario *sc, char **w, size_t n) {
     struct choice c;
     void *q;
     ensure(choice_subject(&sc->s, w[2], n > 3 ? w[3] : "", &a, &service, &slot, NULL) == 0);
-    if (choice_make(&c, a, &service, service != NULL, slot, &why) < 0)
+    bool memory = str_eq(w[0], "snapshot-memory");
+    if ((memory ? choice_make_with_memory : choice_make)(&c, a, &service, service != NULL, slot,
+                                                         &why) < 0)
         buf_printf(sc->out, "  refused: %s\n", why.text);
     for (size_t i = 0; !why.code && map_next(&c.nodes, &i, &node, &q);)
         capture(sc, &c, arena_strdup(&c.arena, node), q);
@@ -131,7 +136,7 @@ static void list_snapshots(struct scenario *sc) {
 }
 
 bool scenario__snapshot(struct scenario *sc, char **w, size_t n) {
-    if (str_eq(w[0], "snapshot"))
+    if (str_eq(w[0], "snapshot") || str_eq(w[0], "snapshot-memory"))
         take(sc, w, n);
     else if (str_eq(w[0], "rollback") || str_eq(w[0], "clone") || str_eq(w[0], "move"))
         swap_files(sc, w, n);

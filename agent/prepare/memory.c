@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Beside the folder:
+ *
+ *   memory.given   "BOOT ATTEMPT" of who gets it; on the disk before that one starts
+ *   memory.told    "+", or "-" and why not
+ */
+#include "agent/prepare/memory.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/prepare/dirs.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+#define GIVEN PREPARE_MEMORY ".given"
+#define TOLD PREPARE_MEMORY ".told"
+
+enum { ATTEMPT_MAX = 40 };
+
+static int open_task(const struct paths *p, const char *task) {
+    char path[PREPARE_PATH_MAX];
+    int fd = open(prepare_task_dir(p, task, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+static const char *name_attempt(uint64_t boot, uint32_t attempt, char buf[static ATTEMPT_MAX]) {
+    snprintf(buf, ATTEMPT_MAX, "%llu %u", (unsigned long long) boot, attempt);
+    return buf;
+}
+
+/* 1: to this one; 0: to another; -ENOENT: to none yet. */
+static int is_given(int dir, uint64_t boot, uint32_t attempt) {
+    char own[ATTEMPT_MAX];
+    auto_free char *text = NULL;
+    int r = fd_read_file(dir, GIVEN, ATTEMPT_MAX, &text, NULL);
+    return r < 0 ? r : str_eq(text, name_attempt(boot, attempt, own));
+}
+
+/* Without room for the word it is not known. */
+void prepare_memory_tell(const struct paths *p, const char *task, const char *why_not) {
+    char word[ERR_TEXT_MAX];
+    auto_fd int dir = open_task(p, task);
+    auto_fd int fd =
+        dir < 0 ? -1 : openat(dir, TOLD, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    snprintf(word, sizeof word, "%s%s", str_empty(why_not) ? "+" : "-", why_not ? why_not : "");
+    if (fd >= 0) (void) !fd_write_all(fd, word, strlen(word));
+}
+
+static int give(int dir, const struct prepare_input *in, struct err *why) {
+    char own[ATTEMPT_MAX];
+    int r = faccessat(dir, TOLD, F_OK, 0) == 0 ? 0 : is_given(dir, in->boot, in->attempt);
+    if (r == 0) return err_say(why, -ESTALE, "the start that had its memory did not last");
+    name_attempt(in->boot, in->attempt, own);
+    if (r == -ENOENT) r = fd_replace_file(dir, GIVEN, own, strlen(own), 0600);
+    if (r < 0) return err_set(why, r, "note who has its memory");
+    r = openat(dir, PREPARE_MEMORY, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return r < 0 ? err_set(why, -errno, "open its memory") : r;
+}
+
+int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *err) {
+    struct err why = {0};
+    auto_fd int dir = open_task(in->paths, in->task->task);
+    *ret = -1;
+    if (dir < 0) return dir == -ENOENT ? 0 : err_set(err, dir, "open its files");
+    if (faccessat(dir, PREPARE_MEMORY, F_OK, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT) return 0;
+    int r = give(dir, in, &why);
+    if (r >= 0) {
+        *ret = r;
+        return 0;
+    }
+    prepare_memory_tell(in->paths, in->task->task, why.text);
+    r = fd_remove_tree(dir, PREPARE_MEMORY);
+    return r < 0 ? err_set(err, r, "remove the memory of a snapshot") : 0;
+}
+
+enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
+                                        char why_not[static ERR_TEXT_MAX]) {
+    auto_free char *word = NULL;
+    auto_fd int dir = t->st && t->st->orders.swap ? open_task(p, t->id) : -1;
+    *why_not = 0;
+    if (dir < 0) return PREPARE_MEMORY_UNKNOWN;
+    bool is_its = is_given(dir, t->boot, t->attempt) == 1;
+    if (fd_read_file(dir, TOLD, ERR_TEXT_MAX, &word, NULL) < 0 || !*word)
+        return PREPARE_MEMORY_UNKNOWN;
+    if (*word == '+' && is_its) return PREPARE_MEMORY_RESUMED;
+    snprintf(why_not, ERR_TEXT_MAX, "%s",
+             *word == '+' ? "it had gone on from its memory, and has ended since" : word + 1);
+    str_make_printable(why_not, "");
+    return PREPARE_MEMORY_ANEW;
+}

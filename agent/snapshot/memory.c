@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/snapshot/memory.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+
+#include "agent/prepare/cgroup_name.h"
+#include "proto/microvm.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+#include "runtime/container/cgroup.h"
+
+static int refuse_machine(struct asnapshots *p, const struct task *t, struct err *err) {
+    (void) p;
+    (void) t;
+    return err_say(err, -ENOTSUP, "this node cannot keep the memory of a micro-VM");
+}
+
+const struct memory_ops *memory_ops_of(const struct task *t) {
+    static const struct memory_ops of_machines = {.check = refuse_machine};
+    return microvm_wanted(t->st->spec->spec) ? &of_machines : &memory_of_containers;
+}
+
+/* It lies in its folder and in the store at once. */
+static int check_room(const struct paths *p, const struct task *t, uint64_t *bytes,
+                      struct err *err) {
+    char cgroup[CGROUP_NAME_MAX];
+    struct cgroup_usage usage;
+    struct statvfs disk;
+    cgroup_name_of_task(p, t, cgroup);
+    int r = cgroup_read_usage(p->cgroup, cgroup, &usage);
+    if (r < 0) return err_set(err, r, "see how much memory it has");
+    if (statvfs(p->state, &disk) < 0) return err_set(err, -errno, "look at %s", p->state);
+    *bytes += usage.memory_bytes;
+    uint64_t has = (uint64_t) disk.f_bavail * disk.f_frsize,
+             needs = 2 * *bytes + FOLDERS_KEEP_FREE_BYTES;
+    if (needs <= has) return 0;
+    return err_say(err, -ENOSPC, "memory needs %llu MiB of the node's disk, and %llu are free",
+                   (unsigned long long) (needs >> 20), (unsigned long long) (has >> 20));
+}
+
+int memory_check(struct asnapshots *p, const struct task *t, uint64_t *bytes, struct err *err) {
+    char name[SPEC_NAME_MAX];
+    int r = t->run.freezing
+                ? err_say(err, -EBUSY, "it is paused, and its memory is kept only while it runs")
+                : memory_ops_of(t)->check(p, t, err);
+    if (r == 0) r = check_room(&p->core->paths, t, bytes, err);
+    return r < 0 ? err_wrap(err, r, "%s", spec_task_name(t->st->spec, name)) : 0;
+}
+
+/* ---- folders ---- */
+
+int memory_make_folder(const struct paths *p, char ret[static FOLDERS_PATH_MAX], struct err *err) {
+    int n = snprintf(ret, FOLDERS_PATH_MAX, "%s/" FOLDERS_MEMORY, p->state);
+    int r = fd_mkdirs(AT_FDCWD, ret, 0700);
+    snprintf(ret + n, FOLDERS_PATH_MAX - (size_t) n, "/XXXXXX");
+    if (r == 0 && (!mkdtemp(ret) || (r = open(ret, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0))
+        r = -errno;
+    return r < 0 ? err_set(err, r, "make a folder in %s/" FOLDERS_MEMORY, p->state) : r;
+}
+
+static void remove_memory(const char *path) {
+    int r = fd_remove_tree(AT_FDCWD, path);
+    if (r < 0) log_warn("snapshot.memory", "path=%s err=\"%s\"", path, err_text(r));
+}
+
+struct removal {
+    uv_work_t work;
+    struct core *core;
+    char path[FOLDERS_PATH_MAX];
+};
+
+static void run_removal(uv_work_t *w) {
+    remove_memory(container_of(w, struct removal, work)->path);
+}
+
+static void removal_done(uv_work_t *w, int status) {
+    struct removal *j = container_of(w, struct removal, work);
+    (void) status;
+    j->core->jobs--;
+    mem_free(j);
+}
+
+void memory_remove_folder(struct core *c, const char *app, const char *path) {
+    struct removal *j = core_must(mem_zalloc(sizeof *j));
+    j->core = c;
+    snprintf(j->path, sizeof j->path, "%s", path);
+    core_queue(c, CORE_SNAPSHOTS, app, &j->work, run_removal, removal_done);
+}
+
+void memory_remove_all(const struct paths *p) {
+    char path[FOLDERS_PATH_MAX];
+    snprintf(path, sizeof path, "%s/" FOLDERS_MEMORY, p->state);
+    remove_memory(path);
+}
