@@ -14,6 +14,7 @@
 #include "cli/link/client.h"
 #include "cli/link/context.h"
 #include "http.pb-c.h"
+#include "images.pb-c.h"
 #include "metrics.pb-c.h"
 #include "rpc.pb-c.h"
 #include "runtime/base/mem.h"
@@ -241,6 +242,10 @@ static const struct row {
     ROW(TOKEN_END, own_token_request),
     ROW(HTTP_OPEN, empty),
     ROW(OVERVIEW, overview_request),
+    ROW_OF(IMAGES_METHOD, IMAGE_KEEP, image_ref),
+    ROW_OF(IMAGES_METHOD, IMAGE_SOURCE, image_wanted),
+    ROW_OF(IMAGES_METHOD, IMAGE_OFFER, image_offer),
+    ROW_OF(IMAGES_METHOD, IMAGE_TAKE, image_take),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_CREATE, snap_create_request),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_LIST, snap_list_request),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_REMOVE, snap_remove_request),
@@ -321,6 +326,7 @@ int main(int argc, char **argv) {
     canary = argv[2];
     (void) setvbuf(stdout, NULL, _IOLBF, 0);
     return try_all(&orlop__method__descriptor, argc, argv) ||
+           try_all(&orlop__images_method__descriptor, argc, argv) ||
            try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
            try_all(&orlop__pack_method__descriptor, argc, argv);
 }
