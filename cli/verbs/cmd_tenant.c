@@ -98,6 +98,19 @@ static int find(struct client *c, char *name, struct arena *a, Orlop__TenantInfo
     return r;
 }
 
+/* Asked after the change: no app comes in between. */
+static int say_shared_kernel(struct client *c, char *name, struct arena *a) {
+    Orlop__TenantInfo *m = NULL;
+    int r = find(c, name, a, &m);
+    for (size_t i = 0; m && i < m->n_apps_on_shared_kernel; i++)
+        fprintf(
+            stderr,
+            "orlop: containers of app %s go on sharing the kernel of their node, also when they "
+            "are restarted, until the app's next `orlop up`\n",
+            m->apps_on_shared_kernel[i]);
+    return r;
+}
+
 static int set(struct cli *cli, const struct usage *u, const struct wish *w, char *name,
                bool create) {
     Orlop__Tenant fresh = ORLOP__TENANT__INIT;
@@ -129,6 +142,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     if (!r) puts(name);
     if (!r && create) tenant_offers_say(&offers, &fresh, w->isolation != NULL);
     if (!r && !create && w->disk) tenant_offers_say_disk(&offers, q.wanted);
+    if (!r && !create && w->isolation) r = say_shared_kernel(c, name, &a);
     arena_fini(&a);
     client_close(c);
     return r;

@@ -6,11 +6,13 @@
 
 #include "handlers.h"
 #include "proto/defaults.h"
+#include "proto/microvm.h"
 #include "requests.h"
 #include "runtime/base/str.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/quota.h"
+#include "scheduler/state/rules.h"
 #include "write.h"
 
 void api__tenant_set(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -49,15 +51,34 @@ static Orlop__Tenant *wanted(struct arena *a, const Orlop__Tenant *t) {
     return m;
 }
 
+/* It has such containers, or would get them at a restart. */
+static bool shares_a_kernel(const struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        const struct spec_service *wanted = rule_wanted(svc);
+        if (wanted && !microvm_wanted(wanted->def)) return true;
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (t->holds && !microvm_wanted(t->def->def)) return true;
+        }
+    }
+    return false;
+}
+
 static int add_names(const struct state *s, struct arena *a, Orlop__TenantInfo *m) {
     const Orlop__StoredPrincipal *p;
     void *value;
     m->apps = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
     m->people = arena_alloc(a, (map_len(&s->identities.principals) + 1) * sizeof *m->people);
-    if (!m->apps || !m->people) return -ENOMEM;
+    m->apps_on_shared_kernel = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
+    if (!m->apps || !m->people || !m->apps_on_shared_kernel) return -ENOMEM;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const Orlop__App *app = ((const struct app *) value)->spec->app;
-        if (str_eq(app->tenant, m->wanted->name)) m->apps[m->n_apps++] = app->name;
+        if (!str_eq(app->tenant, m->wanted->name)) continue;
+        m->apps[m->n_apps++] = app->name;
+        if (str_eq(m->wanted->isolation, "microvm") && shares_a_kernel(value))
+            m->apps_on_shared_kernel[m->n_apps_on_shared_kernel++] = app->name;
     }
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
         if (!p->removed_unix_ms && str_eq(p->tenant, m->wanted->name))

@@ -65,6 +65,11 @@ done
 expect "as the administrator for acme" "acme" "$(on 1 orlop --tenant acme exec -T web cat /data/name)"
 grep -q 'node\.\|globex' events && fail "a tenant sees what is not its own: $(cat events)"
 
+expect_code 0 on 1 orlop tenant update globex --isolation microvm
+expect_match "what runs already" "containers of app shop go on sharing the kernel" "$out"
+expect_code 0 on 1 orlop tenant update globex --isolation any
+expect "nothing to say" globex "$out"
+
 # The kernel counts message queues by user, and root of all containers is one.
 as_tenant acme exec -T web sh -c 'i=0; while touch /dev/mqueue/$i; do i=$((i + 1)); done 2>/dev/null; [ $i -gt 0 ]' || fail "acme has no queue"
 on 1 orlop exec -T web touch /dev/mqueue/own || fail "a tenant has taken all message queues"
