@@ -64,6 +64,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.name }} has nearly all the memory that it may have"}
+      - alert: OrlopCertificateEnds
+        expr: orlop_route_certificate_end_time_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The certificate of {{ $labels.host }} has less than 14 days left: orlop route ls"}
       - alert: OrlopWebhookStuck
         expr: orlop_webhook_waiting > 0 and increase(orlop_webhook_delivered_total[10m]) == 0
         for: 10m

@@ -74,6 +74,10 @@ static const struct exposed of_services[] = {
     {"orlop_service_tasks", NULL, NULL, .at = M_ENDED, .label = "state=\"ended\""},
     {0}};
 
+static const struct exposed of_routes[] = {{"orlop_route_certificate_end_time_seconds", "gauge",
+                                            "When its certificate ends, since 1970.", .at = 0},
+                                           {0}};
+
 static const struct exposed of_tasks[] = {
     {"orlop_container_restarts_total", "counter", "How often its node has started it again.",
      .at = M_RESTARTS},
@@ -160,6 +164,7 @@ const struct exposition_table metric_tables[METRICS__TABLES] = {
     [METRICS_OF_WEBHOOKS] = {.columns = of_webhooks, .n_values = M__WEBHOOK},
     [METRICS_OF_NODES] = {.columns = of_nodes, .n_values = M__NODE},
     [METRICS_OF_SERVICES] = {.columns = of_services, .n_values = M__SERVICE},
+    [METRICS_OF_ROUTES] = {.columns = of_routes, .n_values = 1},
     [METRICS_OF_TASKS] = {.columns = of_tasks, .n_values = M__TASK},
     [METRICS_OF_AGENTS] = {.columns = of_agents, .n_values = M__AGENT},
     [METRICS_OF_CONTAINERS] = {.columns = of_containers, .n_values = M__CONTAINER},

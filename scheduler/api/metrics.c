@@ -7,11 +7,13 @@
 #include "handlers.h"
 #include "metric_names.h"
 #include "metrics.pb-c.h"
+#include "routing.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/own_use.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/jobs.h"
+#include "scheduler/state/routes.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/webhook/couriers.h"
 
@@ -103,6 +105,20 @@ static size_t place_of_state(const struct task *t) {
     return t->node ? M_STARTING : M_PENDING;
 }
 
+static void add_routes(struct gather *g, struct describe *d, const struct service *svc) {
+    const Orlop__App *app = svc->app->spec->app;
+    const struct spec_service *now = routes_def(svc);
+    for (size_t i = 0; now && i < now->def->n_routes; i++) {
+        const Orlop__Route *r = now->def->routes[i];
+        int64_t end_s = describe_certificate_end(d, svc, r);
+        int64_t *v = end_s <= 0
+                         ? NULL
+                         : ADD_ROW(g, METRICS_OF_ROUTES, "tenant", app->tenant, "app", app->name,
+                                   "service", svc->name, "host", r->host, "path", r->path);
+        if (v) *v = end_s;
+    }
+}
+
 /* A replica that has ended with 0, as its policy allows, is not missing. */
 static void add_service(struct gather *g, struct describe *d, const struct service *svc) {
     const Orlop__App *app = svc->app->spec->app;
@@ -117,6 +133,7 @@ static void add_service(struct gather *g, struct describe *d, const struct servi
     v[M_UPDATE_FAILED] = st->update >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     for (size_t i = M_PENDING; i <= M_ENDED; i++) v[i] = 0;
     list_each (it, &svc->tasks) v[place_of_state(list_entry(it, struct task, service_link))]++;
+    add_routes(g, d, svc);
 }
 
 static void add_services(struct gather *g) {

@@ -16,6 +16,7 @@
 #include "scheduler/state/routes.h"
 #include "scheduler/state/routing.h"
 #include "scheduler/state/rules.h"
+#include "told.h"
 #include "write.h"
 
 enum { ROUTE_MOMENT_MAX = 32, GIVEN_WARN_S = 14 * 86400 };
@@ -99,15 +100,28 @@ static char *acme_trouble(struct describe *d, Orlop__RouteInfo *m) {
     return valid ? NULL : describe_printf(d, "%s: the ACME server is being asked for one", how);
 }
 
+static bool gets_requests(const struct serving *v, const struct task *t) {
+    Orlop__Endpoint e;
+    return t->n_addresses && serving_endpoint(v, t, t->addresses[0].network, &e) && e.serving;
+}
+
 static uint32_t count_serving(const struct service *svc) {
     const struct serving v = serving_of(svc, NULL);
     uint32_t n = 0;
+    list_each (it, &svc->tasks) n += gets_requests(&v, list_entry(it, struct task, service_link));
+    return n;
+}
+
+/* NULL: all that get requests listen on PORT, or may still come to. */
+static char *port_trouble(struct describe *d, const struct service *svc, uint32_t port) {
+    const struct serving v = serving_of(svc, NULL);
+    char text[TOLD_TEXT_MAX];
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        Orlop__Endpoint e;
-        n += t->n_addresses && serving_endpoint(&v, t, t->addresses[0].network, &e) && e.serving;
+        if (told_silent_on(t, port, d->now_ms, text) && gets_requests(&v, t))
+            return describe_printf(d, "%s", text);
     }
-    return n;
+    return NULL;
 }
 
 /* A network of another app may be internal without this one's file saying so. */
@@ -198,6 +212,14 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
     return !d->arena.exhausted;
 }
 
+int64_t describe_certificate_end(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r) {
+    Orlop__RouteInfo m = ORLOP__ROUTE_INFO__INIT;
+    m.route = (Orlop__Route *) (uintptr_t) r;
+    if (!r->plain) (void) (*r->certificate ? given_trouble(d, svc, &m) : acme_trouble(d, &m));
+    return m.expires_unix_s;
+}
+
 bool describe_routes_lag(const struct describe *d, const struct service *svc) {
     const struct app *a = svc->app;
     bool any = a->spec->has_routes || (a->n_history && a->history[0]->has_routes);
@@ -231,8 +253,10 @@ static bool list_route(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct route_listing *l = ctx;
     if (!names_app(l->app, svc->app->name) || l->m.n_routes == ROUTES_MAX) return false;
     Orlop__RouteInfo *m = describe_route(&l->d, svc, r, count_serving(svc));
+    char *deaf = m && !*m->trouble ? port_trouble(&l->d, svc, r->port) : NULL;
+    if (deaf) m->trouble = deaf; /* `why` has it among the notes of the service */
     l->m.routes[l->m.n_routes++] = m;
-    return !m;
+    return l->d.arena.exhausted || !m;
 }
 
 static bool list_proxies(struct describe *d, Orlop__RouteListAnswer *m) {

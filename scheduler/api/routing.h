@@ -13,6 +13,9 @@ struct route_lines {
 
 /* A sentence for each route of SVC, and for each proxy that does not serve. False: no memory. */
 bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret);
+/* In seconds since 1970; 0: the route R of SVC has no certificate. */
+int64_t describe_certificate_end(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r);
 /* Not all proxies know yet how SVC is now: a change of its routes replaces no container. */
 bool describe_routes_lag(const struct describe *d, const struct service *svc);
 /* As describe_routes, behind the notes of OUT. */

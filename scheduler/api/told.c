@@ -72,13 +72,14 @@ static size_t list_heard(const struct task *t, char *ret, size_t size) {
     return found;
 }
 
-bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+bool told_silent_on(const struct task *t, uint32_t port, int64_t now_ms,
+                    char ret[static TOLD_TEXT_MAX]) {
     const struct task_status *st = &t->status;
     char name[STATE_NAME_MAX], heard[LIMIT_STATUS_PORTS * 8];
     *ret = 0;
-    if (!st->n_silent_ports || !t->ready_ms || !rule_serving(t)) return false;
+    if (!has(t->more->silent_ports, st->n_silent_ports, port) || !t->ready_ms || !rule_serving(t))
+        return false;
     size_t n = list_heard(t, heard, sizeof heard);
-    uint32_t port = t->more->silent_ports[0];
     bool loopback = has(t->more->heard_ports, t->more->n_heard_ports, port);
     if (now_ms - t->ready_ms < (n || loopback ? TOLD_ELSEWHERE_MS : TOLD_NOWHERE_MS)) return false;
     state_task_name(t, name);
@@ -92,6 +93,10 @@ bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT
         snprintf(ret, TOLD_TEXT_MAX, "nothing listens on %u in %s%s%s", port, name,
                  n ? "; it listens on " : "", heard);
     return true;
+}
+
+bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]) {
+    return told_silent_on(t, t->status.n_silent_ports ? t->more->silent_ports[0] : 0, now_ms, ret);
 }
 
 const char *told_deaf(const struct task *t, char ret[static TOLD_TEXT_MAX]) {

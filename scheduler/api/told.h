@@ -31,6 +31,8 @@ bool told_ended(const struct task *t);
 /* A published port on which nothing listens, once that is no matter of patience:
  * "nothing listens on 8080 in shop-web-1; it listens on 80". */
 bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT_MAX]);
+bool told_silent_on(const struct task *t, uint32_t port, int64_t now_ms,
+                    char ret[static TOLD_TEXT_MAX]);
 
 /* T, with such a port, is new in an update: what that waits for, and for how long. */
 const char *told_deaf(const struct task *t, char ret[static TOLD_TEXT_MAX]);

@@ -102,7 +102,7 @@ board() { on "$at" "$test_root/tests/integration/metrics.py" "$monitoring/grafan
 wait_until 60 board || fail "queries without data: $(board 2>&1)"
 expect "Prometheus' complaints" "" "$(grep 'level=\(warn\|error\).*scrape' prometheus.log)"
 for name in $(grep -o 'expr: .*' "$monitoring/alerts.yaml" | grep -Eo '\b(orlop|container|machine)_[a-z_]+' | sort -u); do
-    [[ $name == orlop_webhook_* ]] || grep -q "^$name\b" whole || fail "an alert asks for $name"
+    [[ $name == orlop_webhook_* || $name == orlop_route_* ]] || grep -q "^$name\b" whole || fail "an alert asks for $name"
 done
 test_cleanup
 prometheus=

@@ -35,6 +35,8 @@ tests:
       - {series: 'orlop_service_replicas_ready{app="shop",service="down"}', values: 0x20}
       - {series: 'orlop_service_update_failed{app="shop",service="good"}', values: 0x20}
       - {series: 'orlop_service_update_failed{app="shop",service="bad"}', values: 1x20}
+      - {series: 'orlop_route_certificate_end_time_seconds{host="good"}', values: 1296000x20}
+      - {series: 'orlop_route_certificate_end_time_seconds{host="bad"}', values: 1123200x20}
       - {series: 'orlop_container_restarts_total{name="good"}', values: 9x20}
       - {series: 'orlop_container_restarts_total{name="bad"}', values: 0+1x20}
       - {series: 'container_memory_working_set_bytes{id="/orlop/good",name="good"}', values: 80x20}
@@ -115,6 +117,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, id: /orlop/bad, name: bad}
             exp_annotations: {summary: "bad has nearly all the memory that it may have"}
+      - alertname: OrlopCertificateEnds
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, host: bad}
+            exp_annotations: {summary: "The certificate of bad has less than 14 days left: orlop route ls"}
       - alertname: OrlopWebhookStuck
         eval_time: 20m
         exp_alerts:

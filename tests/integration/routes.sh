@@ -5,6 +5,7 @@
 . "$test_root/tests/lib/routes.sh"
 names 127.0.0.1 shop.test plain.test grpc.test socket.test new.test label.test guarded.test a.acme.test slow.test
 names ::1 six.test
+export ORLOP_HTTP=7380
 certificate shop shop.test
 certificate grpc grpc.test
 site_conf web >web.conf
@@ -70,6 +71,10 @@ wait_until 10 why_says "port 443 is taken by nc" web || fail "$(orlop why web)"
 kill "${helpers[-1]}"
 wait_until 10 is_well || fail "$(orlop why)"
 expect_match "ls" "https://shop.test/api +shop +api +8080 +1 +given +20[-0-9]+ +served" "$(orlop route ls)"
+metrics=$(curl -sS -H "Authorization: Bearer $(orlop token create --api --role viewer 2>/dev/null)" http://127.0.0.1:$ORLOP_HTTP/metrics)
+ends=$(date -d "$(openssl x509 -in shop.crt -noout -enddate | cut -d = -f 2)" +%s)
+expect_match "metrics" "^orlop_route_certificate_end_time_seconds.app=.shop.,service=.api.,host=.shop.test.,path=./api.. $ends$" "$metrics"
+expect "routes with a certificate" 3 "$(grep -c '^orlop_route_certificate' <<<"$metrics")"
 proxy=$(proxy_pid)
 expect "its rights" "65534 0000000000000000 1" "$(awk '/^(Uid|CapPrm|NoNewPrivs):/ {print $2}' "/proc/$proxy/status" | xargs)"
 expect "its files" "" "$(ls -A "/proc/$proxy/root")"
@@ -166,6 +171,10 @@ app deaf 'x-orlop: {route: "http://slow.test"}' '    expose: ["81"]'
 expect_code 0 orlop -f deaf.yaml up -d
 wait_until 30 why_says "nothing listens on .*81.*it listens on 80" -p deaf || fail "an update to a wrong port: $(orlop -p deaf why)"
 answers 200 || fail "an update to a wrong port has taken the site down"
+expect_code 0 orlop -p deaf down
+expect_code 0 orlop -f deaf.yaml up -d
+is_called_deaf() { orlop route ls | grep -q "^http://slow.test .*nothing listens on 81 in deaf-one-1"; }
+wait_until 30 is_called_deaf || fail "a wrong port from the start: $(orlop route ls)"
 expect_code 0 orlop -p deaf down
 app other 'x-orlop: {route: "plain.test/api/"}'
 expect_code 1 orlop -f other.yaml up
