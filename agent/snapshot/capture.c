@@ -283,6 +283,7 @@ static void answer_sealed(struct capture *c) {
             core_must(arena_strdup(&c->arena, snapstore_id_hex(&tree->id, hex)));
         c->sealed.trees[i]->bytes = tree->bytes;
         c->sealed.trees[i]->new_bytes = tree->new_bytes;
+        c->sealed.trees[i]->listing_bytes = tree->listing_bytes;
     }
     log_info("snapshot.sealed", "app=%s trees=%zu still_us=%u", c->request->app,
              c->files.n + c->memories.n, c->sealed.still_us);

@@ -95,10 +95,22 @@ static bool has_quota(const struct fill *f) {
 }
 
 /* A guest can fill its disk. The one that is there may be of before the quota. */
-static bool disk_fits(const struct fill *f, int tree) {
-    uint64_t bytes = has_quota(f) && f->what->place->machine ? size_of_disk(tree, ".") : 0;
-    return bytes <= f->what->limit_bytes ||
-           (f->present && bytes <= size_of_disk(AT_FDCWD, f->present));
+static bool disk_fits(const struct fill *f, int tree, const char *folder) {
+    uint64_t bytes = size_of_disk(tree, folder);
+    if (bytes <= f->what->limit_bytes) return true;
+    auto_fd int present = f->present ? open(f->present, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    return present >= 0 && bytes <= size_of_disk(present, folder);
+}
+
+static bool disks_fit(const struct fill *f, int tree) {
+    if (!has_quota(f) || !f->what->place->machine) return true;
+    if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS) return disk_fits(f, tree, ".");
+    DIR *d = fd_entries(tree);
+    bool ok = d != NULL;
+    for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
+        ok = str_eq(e->d_name, "..") || disk_fits(f, tree, e->d_name);
+    if (d) closedir(d);
+    return ok;
 }
 
 /* Before anything is in it, so that all counts. */
@@ -132,7 +144,7 @@ static int restore_part(const struct fill *f, int dir, const struct snapstore *s
     if (!has_shape(f, part))
         return err_say(err, -EBADMSG,
                        "the snapshot has links or devices where volumes and disks should be");
-    if (!disk_fits(f, part))
+    if (!disks_fit(f, part))
         return err_say(err, -EDQUOT, "a disk of the snapshot is larger than its `size` of %llu MiB",
                        (unsigned long long) (f->what->limit_bytes >> 20));
     r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);

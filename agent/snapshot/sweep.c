@@ -21,7 +21,8 @@ struct trees_sweep {
     struct bus_stream *stream; /* NULL: closed */
     struct arena arena;
     const Orlop__NodeSweepRequest *request;
-    struct strv swaps; /* that go */
+    struct strv swaps;   /* that go */
+    struct strv unswept; /* tenants */
     int64_t since_unix_ms;
     uint64_t freed_bytes;
     bool working;
@@ -32,14 +33,14 @@ struct trees_sweep {
 static void free_sweep(struct trees_sweep *j) {
     if (j->stream || j->working) return;
     strv_fini(&j->swaps);
+    strv_fini(&j->unswept);
     arena_fini(&j->arena);
     mem_free(j);
 }
 
-static int sweep_store(struct trees_sweep *j, const char *name) {
+static int sweep_store(struct trees_sweep *j, const char *tenant) {
     static const Orlop__NodeSweepRequest__Of none = ORLOP__NODE_SWEEP_REQUEST__OF__INIT;
     const Orlop__NodeSweepRequest__Of *of = &none;
-    const char *tenant = str_eq(name, FOLDERS_NO_TENANT) ? "" : name;
     char path[FOLDERS_PATH_MAX], full[TENANT_FULL_MAX];
     for (size_t i = 0; i < j->request->n_stores; i++)
         if (str_eq(j->request->stores[i]->tenant, tenant)) of = j->request->stores[i];
@@ -66,13 +67,17 @@ static void run_trees_sweep(uv_work_t *w) {
     }
     DIR *d = opendir(paths_state(&j->part->core->paths, FOLDERS_STORES, path));
     if (!d) return;
-    for (struct dirent *e; (e = readdir(d)) != NULL;)
-        if (*e->d_name != '.') (void) sweep_store(j, e->d_name);
+    const struct strv busy = {.v = j->request->busy, .n = j->request->n_busy};
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        const char *tenant = str_eq(e->d_name, FOLDERS_NO_TENANT) ? "" : e->d_name;
+        if (*e->d_name == '.' || strv_has(&busy, tenant) || sweep_store(j, tenant) == 0) continue;
+        if (strv_add(&j->unswept, tenant) < 0) core_fatal("no memory for a job", -ENOMEM);
+    }
     closedir(d);
 }
 
 static void trees_sweep_done(uv_work_t *w, int status) {
-    static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
+    Orlop__NodeSweepAnswer m = ORLOP__NODE_SWEEP_ANSWER__INIT;
     struct trees_sweep *j = container_of(w, struct trees_sweep, work);
     (void) status;
     j->part->core->jobs--;
@@ -80,10 +85,14 @@ static void trees_sweep_done(uv_work_t *w, int status) {
     if (j->freed_bytes || j->swaps.n || j->err.code)
         log_info("snapshot.sweep", "freed_bytes=%llu swaps=%zu err=\"%s\"",
                  (unsigned long long) j->freed_bytes, j->swaps.n, j->err.text);
-    if (j->stream && j->err.code)
+    m.unswept = j->unswept.v;
+    m.n_unswept = j->unswept.n;
+    if (j->stream && j->err.code) {
+        (void) !bus_send_pb(j->stream, &m.base); /* without it no store counts as swept */
         bus_fail(j->stream, j->err.code, "%s", j->err.text);
-    else if (j->stream)
-        bus_answer_pb(j->stream, &empty.base);
+    } else if (j->stream) {
+        bus_answer_pb(j->stream, &m.base);
+    }
     free_sweep(j);
 }
 

@@ -213,15 +213,16 @@ static int list_source(const struct chunks *chunks, const struct source *s, stru
     return r;
 }
 
-static int write_tree(struct snapstore_capture *c, const struct source *s, struct snapstore_id *ret,
-                      struct err *err) {
+static int write_tree(struct snapstore_capture *c, const struct source *s,
+                      struct snapstore_tree *ret, struct err *err) {
     auto_listing struct listing l = {0};
     int r = list_source(c->chunks, s, &l, err);
     if (r < 0) return r;
-    r = snapstore__digest(l.data, l.len, ret);
+    ret->listing_bytes = l.len;
+    r = snapstore__digest(l.data, l.len, &ret->id);
     if (r < 0) return err_set(err, r, "list the files");
-    r = shelf_put_tree(&c->shelf, ret, l.data, l.len, err);
-    if (r == 0) known_save(&c->shelf, s->folder, s->only, ret, s->found, s->n_found);
+    r = shelf_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
+    if (r == 0) known_save(&c->shelf, s->folder, s->only, &ret->id, s->found, s->n_found);
     return r;
 }
 
@@ -234,6 +235,6 @@ int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *ret, stru
     if (r == 0) r = give_ids(c, err);
     if (r == 0) r = chunks_commit(c->chunks, err);
     for (size_t i = 0; r == 0 && i < c->n_sources; i++)
-        r = write_tree(c, &c->sources[i], &ret[i].id, err);
+        r = write_tree(c, &c->sources[i], &ret[i], err);
     return r;
 }

@@ -39,8 +39,9 @@ struct snapstore {
 
 struct snapstore_tree {
     struct snapstore_id id;
-    uint64_t files;     /* and folders, links, devices */
-    uint64_t bytes;     /* what is in them, without holes */
+    uint64_t files; /* and folders, links, devices */
+    uint64_t bytes; /* what is in them, without holes */
+    uint64_t listing_bytes;
     uint64_t new_bytes; /* of a capture: what the store has grown by for it */
 };
 

@@ -198,6 +198,8 @@ int snapstore_look(const struct snapstore *s, const struct snapstore_id *id,
     auto_listing struct listing l = {0};
     int r = shelf_open(&shelf, s, SHELF_READ, err);
     if (r == 0) r = shelf_read_tree(&shelf, id, &l, err);
-    if (r == 0) *ret = (struct snapstore_tree){.id = *id, .files = l.n, .bytes = l.bytes};
+    if (r == 0)
+        *ret = (struct snapstore_tree){
+            .id = *id, .files = l.n, .bytes = l.bytes, .listing_bytes = l.len};
     return r;
 }

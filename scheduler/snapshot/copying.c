@@ -80,7 +80,7 @@ static void end_copy(struct snap_copy *c, const struct err *why) {
     struct sched *s = c->x->sched;
     const Orlop__Snap *m = row_of_copy(c);
     bool made = m && has_copy(m, c->to);
-    if (*c->node) sweeps_release(c->x, c->node, !made || is_to_store(c->to));
+    if (*c->node) sweeps_release(c->x, c->node, c->key, !made || is_to_store(c->to));
     *c->node = 0;
     if (c->client) {
         bus_stream_accept(c->client, &nobody_listens, NULL);
@@ -206,7 +206,7 @@ static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err 
     for (size_t i = 0; i < m->n_parts; i++)
         trees[i] = (struct bring_tree){m->parts[i]->tree, m->parts[i]->nodes, m->parts[i]->n_nodes};
     snprintf(c->node, sizeof c->node, "%s", n->name);
-    sweeps_hold(c->x, c->node);
+    sweeps_hold(c->x, c->node, c->key);
     const struct bring_order o = {m->app, c->node, trees, m->n_parts, on_brought, c};
     return bring_begin(s, &o, &c->bringing, why);
 }

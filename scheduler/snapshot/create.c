@@ -71,7 +71,7 @@ static void end_creation(struct creation *c, const struct err *why) {
     bool there = answer_with_row(c->x->sched, c->stream, m->app, m->id);
     if (!there) tell_failure(c->x->sched, c->stream, m->app, *m->schedule != 0, why);
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
-        sweeps_release(c->x, node, !there);
+        sweeps_release(c->x, node, m->app, !there);
     map_del(&c->x->creations, m->app);
     c->over = true;
     if (!c->stream) free_creation(c);
@@ -222,6 +222,7 @@ void create_snapshot(struct snapshots *x, const struct create_order *o) {
         if (c) free_creation(c);
         return;
     }
-    for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);) sweeps_hold(x, node);
+    for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
+        sweeps_hold(x, node, o->app->name);
     if (o->stream) bus_stream_accept(o->stream, &ops, c);
 }

@@ -60,7 +60,7 @@ static int check_import(const struct snap_import *m, struct err *why) {
 
 /* WHY counts unless the row is there. Parts may have been left out: there can be litter in any case. */
 static void end_import(struct snap_import *m, const struct err *why) {
-    sweeps_release(m->x, m->node, true);
+    sweeps_release(m->x, m->node, m->key, true);
     if (m->client && !import_answer(m->x->sched, m->client, m->key, m->entry.snap->id))
         bus_fail(m->client, why->code, "%s", why->text);
     free_import(m);
@@ -185,6 +185,6 @@ void import_snapshot(struct snapshots *x, struct bus_stream *stream,
         return;
     }
     m->client = stream;
-    sweeps_hold(x, m->node);
+    sweeps_hold(x, m->node, m->key);
     bus_stream_accept(stream, &ops, m);
 }

@@ -190,7 +190,7 @@ struct mover *mover_begin(struct snapshots *x, const Orlop__Swap *w) {
     for (size_t i = 0; i < w->n_fills; i++) {
         if (map_get(&m->held, w->fills[i]->node)) continue;
         if (map_set(&m->held, w->fills[i]->node, m) < 0) sched_die("no memory");
-        sweeps_hold(x, w->fills[i]->node);
+        sweeps_hold(x, w->fills[i]->node, w->app);
     }
     if (!m->is_last) send_next_image(m);
     return m;
@@ -237,7 +237,8 @@ void mover_end(struct mover *m) {
     const char *node;
     if (!m) return;
     if (m->taking) taking_cancel(steal_ptr(&m->taking));
-    for (size_t i = 0; map_next(&m->held, &i, &node, NULL);) sweeps_release(m->x, node, false);
+    for (size_t i = 0; map_next(&m->held, &i, &node, NULL);)
+        sweeps_release(m->x, node, m->swap->app, false);
     if (m->image) bus_cancel(m->image);
     m->x = NULL;
     free_mover(m);

@@ -15,11 +15,20 @@
 
 enum { SWEEP_BUSY_MS = 2000, SWEEP_FAILED_MS = 600000 };
 
-struct node_sweep {
+enum { SWEEP_ANSWER_BYTES = 1 << 20 };
+
+/* Each tenant has a store of its own on a node: what one does there keeps nobody else's from being swept. */
+struct store_sweep {
     size_t holds;
+    bool left_out;  /* of the last sweep, as it was held */
+    unsigned begun; /* since a sweep is due */
+};
+
+struct node_sweep {
+    size_t holds; /* of all stores */
     bool due, asked;
     int64_t not_before_ms;
-    struct map begun; /* tenant -> unsigned: what it has begun here since a sweep is due */
+    struct map stores; /* tenant -> struct store_sweep */
     char node[];
 };
 
@@ -33,44 +42,53 @@ static struct node_sweep *sweep_of(struct snapshots *x, const char *node) {
     return w;
 }
 
-static void forget_begun(struct node_sweep *w) {
-    void *n;
-    for (size_t i = 0; map_next(&w->begun, &i, NULL, &n);) mem_free(n);
-    map_fini(&w->begun);
-    w->begun = (struct map){0};
+static const char *tenant_of_app(const char *app, char buf[static TENANT_FULL_MAX]) {
+    snprintf(buf, TENANT_FULL_MAX, "%.*s", tenant_len(app) ? (int) tenant_len(app) - 1 : 0, app);
+    return buf;
+}
+
+static struct store_sweep *store_sweep_of(struct node_sweep *w, const char *app) {
+    char tenant[TENANT_FULL_MAX];
+    struct store_sweep *t = map_get(&w->stores, tenant_of_app(app, tenant));
+    if (!t && (!(t = mem_zalloc(sizeof *t)) || map_set(&w->stores, tenant, t) < 0))
+        sched_die("no memory");
+    return t;
 }
 
 static void free_node_sweep(struct node_sweep *w) {
-    forget_begun(w);
+    void *t;
+    for (size_t i = 0; map_next(&w->stores, &i, NULL, &t);) mem_free(t);
+    map_fini(&w->stores);
     mem_free(w);
 }
 
 int sweeps_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
     char tenant[TENANT_FULL_MAX];
     struct node_sweep *w = map_get(&x->sweeps, node);
-    if (!tenant_len(app) || !w || !(w->due || w->asked)) return 0;
-    snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(app) - 1, app);
-    const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant);
-    if (!owner || !owner->disk_bytes) return 0;
-    unsigned *n = map_get(&w->begun, tenant);
-    if (!n && (!(n = mem_zalloc(sizeof *n)) || map_set(&w->begun, tenant, n) < 0))
-        sched_die("no memory");
-    if (*n == SWEEPS_BEGUN_MAX)
+    const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant_of_app(app, tenant));
+    if (!w || !owner || !owner->disk_bytes) return 0;
+    struct store_sweep *t = store_sweep_of(w, app);
+    if (!w->due && !w->asked && !t->left_out) return 0;
+    if (t->begun == SWEEPS_BEGUN_MAX)
         return err_say(
             why, -EBUSY,
             "a node has still to clear away what earlier snapshots have left: try again");
-    ++*n;
+    t->begun++;
     return 0;
 }
 
-void sweeps_hold(struct snapshots *x, const char *node) {
-    sweep_of(x, node)->holds++;
+void sweeps_hold(struct snapshots *x, const char *node, const char *app) {
+    struct node_sweep *w = sweep_of(x, node);
+    w->holds++;
+    store_sweep_of(w, app)->holds++;
 }
 
-void sweeps_release(struct snapshots *x, const char *node, bool litter) {
+void sweeps_release(struct snapshots *x, const char *node, const char *app, bool litter) {
     struct node_sweep *w = sweep_of(x, node);
+    struct store_sweep *t = store_sweep_of(w, app);
     w->holds--;
-    w->due |= litter;
+    t->holds--;
+    w->due |= litter || (t->left_out && !t->holds);
 }
 
 /* --- what the state names -------------------------------------------------------------------- */
@@ -140,21 +158,45 @@ static void sweep_again(struct node_sweep *w, int code) {
     w->not_before_ms = clock_mono_ms() + (passes ? SWEEP_BUSY_MS : SWEEP_FAILED_MS);
 }
 
+static void on_sweep_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+    struct node_sweep *w = ctx;
+    struct arena a;
+    const char *tenant;
+    void *value;
+    (void) stream;
+    arena_init(&a, SWEEP_ANSWER_BYTES);
+    const Orlop__NodeSweepAnswer *m =
+        arena_unpack(&a, &orlop__node_sweep_answer__descriptor, body, len);
+    for (size_t i = 0; m && map_next(&w->stores, &i, &tenant, &value);) {
+        struct store_sweep *t = value;
+        if (!t->left_out && !lists_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
+    }
+    arena_fini(&a);
+}
+
 static void on_swept(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct node_sweep *w = ctx;
     (void) stream;
     w->asked = false;
-    if (err->code && err->code != -ENOSYS)
-        sweep_again(w, err->code);
-    else
-        forget_begun(w);
+    if (err->code && err->code != -ENOSYS) sweep_again(w, err->code);
+}
+
+static void leave_out_held(struct roots *o, struct node_sweep *w) {
+    const char *tenant;
+    void *value;
+    for (size_t i = 0; map_next(&w->stores, &i, &tenant, &value);) {
+        struct store_sweep *t = value;
+        t->left_out = t->holds > 0;
+        if (t->left_out) LISTS_ADD_WORD(&o->arena, &o->request, busy, tenant);
+    }
 }
 
 static void ask_to_sweep(struct snapshots *x, struct node_sweep *w, struct bus_conn *conn) {
-    static const struct bus_stream_ops ops = {.closed = on_swept};
+    static const struct bus_stream_ops ops = {.data = on_sweep_answer, .closed = on_swept};
     struct roots o = {.request = ORLOP__NODE_SWEEP_REQUEST__INIT};
     struct bus_stream *stream;
     arena_init(&o.arena, LISTS_BUDGET_BYTES);
+    leave_out_held(&o, w);
     int r = find_roots(&o, &x->sched->state, w->node);
     if (!r)
         r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base, &ops, w,
@@ -185,8 +227,9 @@ void sweeps_tick(struct snapshots *x) {
     for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &value);) {
         struct node_sweep *w = value;
         struct bus_conn *conn = agents_conn(x->sched->agents, w->node);
-        if (w->holds || w->asked) continue;
-        if (!w->due || !state_node(&x->sched->state, w->node))
+        bool is_due = w->due && state_node(&x->sched->state, w->node);
+        if (w->asked || (w->holds && !is_due)) continue;
+        if (!is_due)
             free_node_sweep(map_del(&x->sweeps, w->node));
         else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SWEEPS_A_SECOND)
             ask_to_sweep(x, w, conn);

@@ -14,12 +14,12 @@
 enum { SWEEPS_A_SECOND = 16, SWEEPS_BEGUN_MAX = 8 };
 
 /* May APP begin something that takes room on NODE? What waits for a sweep counts for no quota, and a tenant can keep the sweep
- * away by being busy there: so one with a quota of disk begins SWEEPS_BEGUN_MAX while one is due. -EBUSY. */
+ * of its store away by being busy there: so one with a quota of disk begins SWEEPS_BEGUN_MAX while one is due. -EBUSY. */
 must_use int sweeps_admit(struct snapshots *x, const char *node, const char *app, struct err *why);
 
-/* NODE gets trees that no row names yet. LITTER: none will. */
-void sweeps_hold(struct snapshots *x, const char *node);
-void sweeps_release(struct snapshots *x, const char *node, bool litter);
+/* NODE gets trees of APP that no row names yet: its tenant's store is left out. LITTER: none will. */
+void sweeps_hold(struct snapshots *x, const char *node, const char *app);
+void sweeps_release(struct snapshots *x, const char *node, const char *app, bool litter);
 
 void sweeps_tick(struct snapshots *x); /* while we lead */
 void sweeps_fini(struct snapshots *x); /* after the bus has closed */

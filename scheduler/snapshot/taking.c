@@ -69,13 +69,15 @@ static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
     if (!*tree->tree && snap_is_memory(place))
         choice_note(c, "%s, which did not run", snap_place_name(c->snap.app, place, name));
     if (!*tree->tree) return 0;
-    if (!snaps_is_tree(tree->tree) || tree->bytes >> 50 || tree->new_bytes >> 50) return -EBADMSG;
+    if (!snaps_is_tree(tree->tree) || (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
+        return -EBADMSG;
     Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
     if (!p) return -ENOMEM;
     p->place = place;
     place->machine = tree->machine;
     p->tree = arena_strdup(&c->arena, tree->tree);
     p->bytes = tree->bytes;
+    p->listing_bytes = tree->listing_bytes;
     p->node = arena_strdup(&c->arena, leg->node);
     LISTS_ADD(&c->arena, p, nodes, p->node);
     LISTS_ADD(&c->arena, &c->snap, parts, p);

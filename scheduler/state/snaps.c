@@ -76,6 +76,13 @@ static void count_use(struct snaps_uses *u, const char *of, const char *app,
     }
 }
 
+uint64_t snaps_file_bytes(const Orlop__Snap *m) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < m->n_parts; i++)
+        bytes += m->parts[i]->bytes + m->parts[i]->listing_bytes;
+    return bytes;
+}
+
 struct snaps_uses snaps_count(const struct state *s, const char *of) {
     const struct snaps *t = tables_of(s);
     struct snaps_uses u = {0};
@@ -84,8 +91,8 @@ struct snaps_uses snaps_count(const struct state *s, const char *of) {
     for (size_t i = 0; map_next(&t->snaps, &i, NULL, &value);) {
         const struct snaps_row *row = value;
         const Orlop__Snap *m = row->m;
-        struct snaps_use use = {.snaps = 1, .state_bytes = row->bytes};
-        for (size_t k = 0; k < m->n_parts; k++) use.file_bytes += m->parts[k]->bytes;
+        struct snaps_use use = {
+            .snaps = 1, .state_bytes = row->bytes, .file_bytes = snaps_file_bytes(m)};
         count_use(&u, of, m->app, use);
     }
     for (size_t i = 0; map_next(&t->swaps, &i, NULL, &value);) {

@@ -41,6 +41,7 @@ struct snaps_uses {
     struct snaps_use own, tenants, all;
 };
 struct snaps_uses snaps_count(const struct state *s, const char *of);
+uint64_t snaps_file_bytes(const Orlop__Snap *m); /* with the listings: empty files take room, too */
 
 bool snaps_is_tree(const char *hex);
 must_use int snaps_check(const Orlop__Snap *m, struct err *why);

@@ -28,12 +28,6 @@ bool snaps_room_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
     return e->keep_count && newer >= e->keep_count;
 }
 
-static uint64_t bytes_of_parts(const Orlop__Snap *m) {
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < m->n_parts; i++) bytes += m->parts[i]->bytes;
-    return bytes;
-}
-
 static bool fits_share(const char *app, size_t more, size_t own, size_t tenants, size_t all,
                        size_t max) {
     return all + more <= max && (!tenant_len(app) || (own + more <= shares_one(max) &&
@@ -72,7 +66,7 @@ int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64
     for (size_t i = 0; (old = snaps_next(s, &i));) {
         if (!snaps_room_outdated(s, e, old)) continue;
         going++;
-        u.own.file_bytes -= bytes_of_parts(old);
+        u.own.file_bytes -= snaps_file_bytes(old);
     }
     if (tenant && u.own.snaps - going >= SNAPS_TENANT_MAX)
         return err_say(
@@ -84,7 +78,7 @@ int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64
             why, -ENOSPC,
             "the cluster has as many snapshots as it can keep: `orlop snapshot rm` makes room");
     uint64_t most = tenant ? tenant->disk_bytes : 0,
-             wanted = u.own.file_bytes + bytes_of_parts(e->snap);
+             wanted = u.own.file_bytes + snaps_file_bytes(e->snap);
     if (most && wanted > most)
         return err_say(why, -EDQUOT,
                        "the snapshots of tenant %s would hold %llu MiB, and may hold %llu MiB: "

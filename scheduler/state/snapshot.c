@@ -334,6 +334,7 @@ static int put_homes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
         m->volume = (char *) (uintptr_t) volume;
         m->node = h->node;
         m->size_bytes = h->size_bytes;
+        m->lost = h->lost;
         out->homes[out->n_homes++] = m;
     }
     return 0;

@@ -135,12 +135,9 @@ expect_match "no room" 'MiB' "$out"
 rm "$ORLOP_STATE_DIR/filler"
 has_room() { [ "$(free_mib)" -gt 200 ]; }
 wait_until 30 has_room && expect_code 0 orlop snapshot create --name large
-stored_mib() { du -sm "$ORLOP_STATE_DIR/snapshots" | cut -f 1; }
+stored_mib() { du -sm --exclude acme "$ORLOP_STATE_DIR/snapshots" | cut -f 1; }
 [ "$(stored_mib)" -ge 28 ] || fail "the store has $(stored_mib) MiB"
 orlop exec -T b rm /named/large
-expect_code 0 orlop snapshot rm large
-is_freed() { [ "$(stored_mib)" -lt 5 ]; }
-wait_until 30 is_freed || fail "what no snapshot has stays: $(stored_mib) MiB"
 
 echo "a tenant"
 acme() { orlop --tenant acme -f acme.yaml "$@"; }
@@ -163,6 +160,17 @@ expect_code 0 acme snapshot create --name one
 acme exec -T a rm /named/large
 expect_code 0 acme snapshot export one "$test_dir/file"
 expect_code 0 acme snapshot rm one
+# An import that does not end keeps nobody else's store from being swept.
+mkfifo "$test_dir/slow"
+acme snapshot import - <"$test_dir/slow" >/dev/null 2>&1 &
+importer=$!
+exec {slow}>"$test_dir/slow"
+head -c -1 "$test_dir/file" >&"$slow" || fail "the import takes nothing"
+expect_code 0 orlop snapshot rm large
+is_freed() { [ "$(stored_mib)" -lt 5 ]; }
+wait_until 30 is_freed || fail "what no snapshot has stays: $(stored_mib) MiB"
+exec {slow}>&-
+! wait $importer || fail "a file without its end was taken"
 expect_code 0 acme snapshot import "$test_dir/file"
 expect_code 0 acme app rollback --snapshot one
 expect "its own is back" 25000000 "$(acme exec -T a stat -c %s /named/large)"
@@ -178,6 +186,18 @@ fi
 expect_code 0 acme down -v
 expect_code 1 orlop tenant rm acme
 expect_match "a tenant goes when its snapshots have" 'snapshot rm' "$out"
+
+echo "empty files count"
+names() { orlop --tenant names -f names.yaml "$@"; }
+echo 'services: {a: {image: busybox, command: [sleep, infinity], stop_signal: SIGKILL}}' >names.yaml
+expect_code 0 orlop tenant create names --isolation container
+expect_code 0 names up
+expect_code 0 names exec -T a sh -c 'seq 2500 | sed "s/^/$(printf %0240d 0)/" | xargs touch'
+expect_code 0 orlop tenant update names --disk 1m
+expect_code 0 names snapshot create --name one
+expect_code 1 names snapshot create --name two
+expect_match "names take room" 'snapshots .*may hold' "$out"
+expect_code 0 names down
 
 echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.

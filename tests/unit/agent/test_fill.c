@@ -199,6 +199,18 @@ static void test_a_tenants_tree_is_held_to_its_size(void **state) {
     assert_true(has_obeyed);
     put("volumes/v", "disk", "of before");
     assert_int_equal(fill_stage(&fill, &store, NULL), 0);
+
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "source"), 0);
+    put("source/0123", "disk", "1234567");
+    put("source/4567", "disk", "12345678");
+    capture_source();
+    begin(ORLOP__SNAP_PLACE__KIND__ANONYMOUS, true);
+    fill.app = "acme@shop";
+    what.limit_bytes = 7;
+    put("volumes/v/0123", "disk", "of before");
+    assert_int_equal(fill_stage(&fill, &store, NULL), -EDQUOT);
+    put("volumes/v/4567", "disk", "of before");
+    assert_int_equal(fill_stage(&fill, &store, NULL), 0);
 }
 
 static const char *staged_id(Orlop__SnapPlace__Kind kind, bool of_clone) {

@@ -26,6 +26,7 @@ struct order {
     uint64_t bytes, keep_ms;
     uint32_t keep_count;
     Orlop__App *manifest;
+    uint64_t listing_bytes;
 };
 
 /* Called "s<hour>". */
@@ -48,6 +49,7 @@ static struct err add(struct fixture *f, struct order o) {
     part.nodes = (char *[]){part.node = "node"};
     part.n_nodes = 1;
     part.bytes = o.bytes;
+    part.listing_bytes = o.listing_bytes;
     m.name = name;
     m.app = app;
     m.moment_unix_ms = o.hour * HOUR_MS;
@@ -112,6 +114,9 @@ static void test_a_tenant_has_its_share(void **state) {
         err.text, "the snapshots of tenant acme would hold 120 MiB, and may hold 100 MiB"));
     assert_int_equal(add(f, (struct order){"acme", "@daily", 2, 60 << 20, .keep_count = 1}).code,
                      0);
+    assert_int_equal(add(f, (struct order){"acme", .hour = 3, .listing_bytes = 30 << 20}).code, 0);
+    assert_int_equal(add(f, (struct order){"acme", .hour = 4, .listing_bytes = 30 << 20}).code,
+                     -EDQUOT);
     for (int i = 0; i < SNAPS_TENANT_MAX; i++)
         assert_int_equal(add(f, (struct order){"other", .hour = i, .bytes = 1 << 30}).code, 0);
     assert_int_equal(add(f, (struct order){"other", .hour = 99}).code, -EDQUOT);
@@ -154,10 +159,10 @@ static void test_a_tenant_begins_few_while_a_sweep_is_due(void **state) {
     assert_int_equal(tenancy_set(f, acme, true).code, 0);
     assert_int_equal(tenancy_set(f, other, true).code, 0);
     s.state.tenants = f->state.tenants;
-    sweeps_hold(&x, "n");
+    sweeps_hold(&x, "n", "acme@shop");
     for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++)
         assert_int_equal(sweeps_admit(&x, "n", "acme@shop", NULL), 0);
-    sweeps_release(&x, "n", true);
+    sweeps_release(&x, "n", "acme@shop", true);
     for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++) {
         assert_int_equal(sweeps_admit(&x, "n", i % 2 ? "acme@shop" : "acme@blog", NULL),
                          i < SWEEPS_BEGUN_MAX ? 0 : -EBUSY);
