@@ -40,6 +40,7 @@
  *          no update goes back to an app that was being removed
  *          services have routes; nodes are named for their proxy; the log has certificates
  *          apps have snapshots, and their files are swapped
+ *          what needs a volume of a node's former disk waits; a node with an app's volume is removed by force alone
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -93,6 +94,7 @@ enum {
     RULES_SNAPSHOTS = 7,
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_ROUTES = 7,
+    RULES_LOST_VOLUMES = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

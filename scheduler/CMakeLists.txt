@@ -28,7 +28,7 @@ add_library(orlop_scheduler STATIC
   sim/outcome.c sim/simulation.c sim/simulator.c sim/steps.c
   periodic.c api/job_words.c api/jobs.c session/measure.c
   core/events.c core/group.c core/roles.c core/sched.c core/times.c core/turns.c
-  session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/rounds.c session/serving.c session/session.c session/status.c session/up.c session/view.c session/view_shared.c
+  session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/rounds.c session/serving.c session/session.c session/status.c session/up.c session/view.c session/view_shared.c session/volumes.c
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c
   api/dry_run.c api/exec.c api/image_given.c api/image_names.c api/requests.c api/scope.c api/stores.c api/status.c api/tenants.c api/told.c api/watch.c api/why.c
   api/docker_face.c api/listing.c api/docker_port.c api/socket.c api/socket_app.c

@@ -163,42 +163,18 @@ static int try_remove(struct client *c, const Orlop__VolumeRef *q, struct arena 
 }
 
 struct volume_removal {
-    bool force, listed;
+    bool force;
     const char *node;
-    struct strv partly_used; /* names of which one node's is in use, and another's is not */
 };
 
-/* Each node decides about its own: the others would be gone when the command says that it is refused. */
-static int find_partly_used(struct volume_removal *how, struct client *c, struct arena *a) {
-    struct strv used = {0};
-    Orlop__VolumeListAnswer *m;
-    int r = list(c, a, &m);
-    if (r) return r;
-    for (size_t i = 0; i < m->n_volumes; i++)
-        if (m->volumes[i]->in_use) ensure(strv_add(&used, m->volumes[i]->name) == 0);
-    for (size_t i = 0; i < m->n_volumes; i++)
-        if (!m->volumes[i]->in_use && strv_has(&used, m->volumes[i]->name))
-            ensure(strv_add(&how->partly_used, m->volumes[i]->name) == 0);
-    strv_fini(&used);
-    how->listed = true;
-    return 0;
-}
-
 static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    struct volume_removal *how = ctx;
+    const struct volume_removal *how = ctx;
     struct err err = {0};
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     if (how->node && !*how->node) return args_wrong(&rm_usage, "--node needs a node's name");
-    int r = how->node || how->listed ? 0 : find_partly_used(how, c, a);
-    if (r) return r;
-    if (strv_has(&how->partly_used, name))
-        return cli_fail(EXIT_FAILED,
-                        "volume %s is on several nodes, and in use: 'orlop volume ls' shows "
-                        "where; --node removes it from one",
-                        name);
     q.name = name;
     if (how->node) q.node = need(arena_strdup(a, how->node));
-    r = try_remove(c, &q, a, &err);
+    int r = try_remove(c, &q, a, &err);
     if (r == 0) puts(name);
     if (r == 0 || (r == -ENOENT && how->force)) return 0;
     return cli_fail(cli_exit_of(r), "%s", err.text);
@@ -211,9 +187,7 @@ static int volume_rm(struct cli *cli, int argc, char **argv) {
         {0, "node", "NODE", OPT_TEXT, &how.node,
          "from this node alone; else from all that have it"},
         {0}};
-    int r = each_run(cli, &rm_usage, opts, remove_one, &how, argc, argv);
-    strv_fini(&how.partly_used);
-    return r;
+    return each_run(cli, &rm_usage, opts, remove_one, &how, argc, argv);
 }
 
 /* What a node says of a volume decides about its own copy alone. */

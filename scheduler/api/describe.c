@@ -73,7 +73,7 @@ static void waiting_of(struct describe *d, const struct task *t, struct err *ret
         d->waiting = (struct err){0};
         int r = plan_waiting(d->s, t, d->acked_idx, &d->waiting);
         if (r == -ENOMEM) err_set(&d->waiting, r, "look");
-        d->waiting_def = r == -EBUSY ? NULL : t->def; /* -EBUSY: of this slot alone */
+        d->waiting_def = r == -EBUSY || r == -ENODATA ? NULL : t->def; /* of this slot alone */
     }
     *ret = d->waiting;
 }

@@ -8,11 +8,13 @@
 #include "image_given.h"
 #include "image_names.h"
 #include "proto/tenant.h"
+#include "proto/unsure.h"
 #include "route.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
 #include "scheduler/state/images.h"
+#include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/volname.h"
 
@@ -317,8 +319,12 @@ void api__volume_create(struct sched *s, struct bus_stream *stream, const Protob
         .answer = &orlop__volume_info__descriptor, .first = true, .done = created};
     const Orlop__VolumeCreateRequest *r = (const void *) req;
     const char *home = stay_node(&s->state, r->name);
-    route_some(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,
-               &kind);
+    struct err why = {0};
+    if (stay_check_volume(&s->state, r->name, &why) < 0) /* Docker's Compose makes what it misses */
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        route_some(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,
+                   &kind);
 }
 
 static void keep_volumes_of(const char *app, Orlop__VolumeListAnswer *m) {
@@ -362,6 +368,59 @@ void api__volume_list(struct sched *s, struct bus_stream *stream, const Protobuf
     route_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);
 }
 
+static bool names_lost(const struct state *s, const Orlop__VolumeRef *r) {
+    return stay_is_lost(s, r->name) && (!*r->node || str_eq(r->node, stay_node(s, r->name)));
+}
+
+struct giving_up {
+    struct sched *sched;
+    struct bus_stream *stream; /* NULL: closed */
+    bool proposed;
+    char volume[];
+};
+
+static void on_giver_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct giving_up *g = ctx;
+    (void) stream;
+    (void) err;
+    g->stream = NULL;
+    if (!g->proposed) mem_free(g);
+}
+
+static void on_given_up(void *ctx, int status, uint64_t idx) {
+    static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
+    struct giving_up *g = ctx;
+    (void) idx;
+    g->proposed = false;
+    if (status == 0) tell_volume(g->sched, "volume.removed", g->volume);
+    if (!g->stream)
+        mem_free(g);
+    else if (status < 0)
+        bus_fail(g->stream, -EAGAIN, UNSURE_TEXT);
+    else
+        bus_answer_pb(g->stream, &empty.base);
+}
+
+/* Of a volume that is lost, the log has all that is left. */
+static bool give_up(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
+                    const struct err *why) {
+    static const struct bus_stream_ops ops = {.closed = on_giver_gone};
+    const Orlop__VolumeRef *r = (const void *) req;
+    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
+    if (why->code != -ENOENT || !names_lost(&s->state, r)) return false;
+    struct giving_up *g = mem_alloc(sizeof *g + strlen(r->name) + 1);
+    e.volume = r->name;
+    if (!g || sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, on_given_up, g) < 0) {
+        mem_free(g);
+        bus_fail(stream, -EAGAIN, "the scheduler cannot take this now: nothing was done");
+        return true;
+    }
+    *g = (struct giving_up){.sched = s, .stream = stream, .proposed = true};
+    memcpy(g->volume, r->name, strlen(r->name) + 1);
+    bus_stream_accept(stream, &ops, g);
+    return true;
+}
+
 static void removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                     const char *node) {
     (void) one;
@@ -369,19 +428,35 @@ static void removed(struct sched *s, const ProtobufCMessage *req, const Protobuf
     const char *home = stay_node(&s->state, r->name);
     char copy[STAY_COPY_MAX];
     tell_volume(s, "volume.removed", r->name);
-    if (home && str_eq(home, node)) note_home(s, r->name, "");
+    if (home && (str_eq(home, node) || names_lost(&s->state, r))) note_home(s, r->name, "");
     if (stay_node(&s->state, stay_copy(r->name, node, copy))) note_home(s, copy, "");
 }
 
+/* Each node decides about its own: the others would have removed theirs when this one refuses. NULL: there is none. */
+static const struct node *node_using(const struct state *s, const char *volume) {
+    void *value;
+    for (size_t i = 0; map_len(&s->nodes) > 1 && map_next(&s->tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (t->node && t->holds && !rule_final(t) && volname_of_task(t, volume)) return t->node;
+    }
+    return NULL;
+}
+
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {.answer = &orlop__empty__descriptor, .done = removed};
+    static const struct route_kind kind = {
+        .answer = &orlop__empty__descriptor, .done = removed, .nobody = give_up};
     Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
     char full[TENANT_FULL_MAX];
     if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
     const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
+    const struct node *busy = user || *r.node ? NULL : node_using(&s->state, r.name);
     if (user)
         bus_fail(stream, -EBUSY, "volume %s is kept: app %s uses it", tenant_bare(r.name),
                  tenant_bare(user->name));
+    else if (busy)
+        bus_fail(stream, -EBUSY,
+                 "volume %s is used by a task of node %s; --node removes another node's",
+                 tenant_bare(r.name), busy->name);
     else if (*r.node)
         route_some(s, stream, r.node, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);
     else

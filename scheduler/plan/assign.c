@@ -17,6 +17,7 @@
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
+#include "scheduler/state/stay.h"
 #include "scheduler/state/update.h"
 
 /* What still holds the slot of T besides T; NULL = nothing. */
@@ -79,6 +80,7 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
                        struct err *why) {
     struct place x;
     int r = place_for(p, t, &x, why);
+    if (!r) r = stay_check_volumes(t, why);
     if (r < 0) return r;
     struct place back = x;
     back.only = preemption_claim(t) ? preemption_claim(t)->node : home(t);
@@ -203,9 +205,9 @@ bool plan__assign(struct plan *p, const struct task *t) {
         r = loads_add(&p->loads, n, t->service, t->def);
     }
     if (r == -ENOMEM) p->error = r;
-    /* Nothing tells when an address has rested long enough. */
-    if (r == -ENOSPC || r == -EADDRINUSE) plan__wake(p, p->now_ms + 1000);
-    if (r < 0) return has_a_place_of_its_own(t);
+    /* Nothing tells when an address has rested long enough, or a lost volume is given up. */
+    if (r == -ENOSPC || r == -EADDRINUSE || r == -ENODATA) plan__wake(p, p->now_ms + 1000);
+    if (r < 0) return r == -ENODATA || has_a_place_of_its_own(t);
     Orlop__EntryTaskAssign *e =
         plan__add(p, ORLOP__ENTRY__WHAT_TASK_ASSIGN, &orlop__entry_task_assign__descriptor);
     if (!e) return false;

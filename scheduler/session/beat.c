@@ -12,6 +12,7 @@
 #include "scheduler/state/tenants.h"
 #include "status.h"
 #include "up.h"
+#include "volumes.h"
 
 enum { CROWDED_MAX = 64, CROWDED_AGAIN_MS = 30000 }; /* an agent names so many, once a minute */
 
@@ -19,6 +20,7 @@ void session_applied(struct session *s, const Orlop__Applied *a) {
     if (s->stage != SESSION_SYNCED) return;
     if (a->idx > s->acked_idx && a->idx <= s->sent_idx) s->acked_idx = a->idx;
     if (s->acked_idx >= s->sent_idx) s->n_ahead = 0;
+    session_find_volumes(s);
     session_propose_up(s);
     sched_acks_changed(s->agents->sched);
 }
@@ -135,6 +137,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
         s->n_ahead = 0;
         sched__soon(s->agents->sched);
     }
+    session_find_volumes(s);
     session_propose_up(s);
     if (h->leased) propose_leased(s);
     session_flush(s); /* what a full disk has refused */

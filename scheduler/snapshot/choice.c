@@ -73,6 +73,7 @@ static int add_volume(struct choice *c, const struct service *svc, const struct 
                     tenant_bare(other->name));
     if (other) return 0;
     if (!n->up) return refuse_down(n, "volume", tenant_bare(name), why);
+    if (home && stay_is_lost(s, name)) return stay_check_volume(s, name, why);
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
     place.volume = (char *) (uintptr_t) name;

@@ -49,6 +49,7 @@ static int move_volume(struct moving *m, const Orlop__Volume *v, const char *nam
                        struct err *why) {
     const struct home *home = map_get(&m->s->homes, name);
     const struct node *from = home ? state_node(m->s, home->node) : NULL;
+    if (home && home->lost) return stay_check_volume(m->s, name, why);
     if (!from || from == m->to || stay_is_remote(v) || map_get(&m->volumes, name)) return 0;
     const struct app *other = volname_user(m->s, name, m->app);
     if (v->n_options)

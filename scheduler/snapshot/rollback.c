@@ -77,6 +77,8 @@ static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err 
     Orlop__SwapFill *f = add_fill(b, p->place, home && home->up ? home : holder, p);
     if (!f) return -ENOMEM;
     f->was_here = home && home->up;
+    f->was_lost = !is_on_each_node(b, p) && stay_is_lost(b->s, name);
+    if (home && (!home->up || f->was_lost)) f->awaited = home->name;
     for (size_t i = 0; i < b->spec->app->n_volumes; i++)
         if (volname_is(b->spec, b->spec->app->volumes[i], name))
             f->limit_bytes = b->spec->app->volumes[i]->size_bytes;

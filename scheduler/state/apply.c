@@ -21,7 +21,6 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "shares.h"
-#include "stay.h"
 #include "tenants.h"
 #include "webhooks.h"
 
@@ -364,9 +363,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct err *why) {
     case ORLOP__ENTRY__WHAT_NODE_UP:
         return apply__node_up(s, e->node_up, why);
     case ORLOP__ENTRY__WHAT_VOLUME:
-        if (*e->volume->node) return stay_remember(s, e->volume->volume, e->volume->node, 0);
-        stay_forget(s, e->volume->volume);
-        return 0;
+        return apply__volume(s, e->volume);
     case ORLOP__ENTRY__WHAT_IMAGE_NAME:
         return images_take(s, e->image_name, why);
     case ORLOP__ENTRY__WHAT_TASK_CREATE:

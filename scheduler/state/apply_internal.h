@@ -93,6 +93,7 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
 int apply__node_rebalance(struct state *s, const Orlop__NodeRebalanceRequest *r,
                           struct buf *answer);
 int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, struct err *why);
+int apply__volume(struct state *s, const Orlop__EntryVolume *e);
 int apply__node_sync(struct state *s, const Orlop__EntryNodeSync *e, struct err *why);
 int apply__node_up(struct state *s, const Orlop__EntryNodeUp *e, struct err *why);
 int apply__node_down(struct state *s, const Orlop__EntryNodeDown *e, struct err *why);

@@ -6,6 +6,7 @@
 #include "identities.h"
 #include "members.h"
 #include "proto/check.h"
+#include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "stay.h"
@@ -65,6 +66,12 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
                        "node %s is up: drain it and stop it first, or remove it with --force",
                        n->name);
     const struct task *t = tied_to(n, what);
+    const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? stay_named_on(s, n) : NULL;
+    if (volume) /* of what is stopped, or waits */
+        return err_say(why, -EBUSY,
+                       "an app needs volume %s of node %s; --force gives that up, and it begins "
+                       "empty elsewhere",
+                       volume, n->name);
     if (!t) return 0;
     return err_say(why, -EBUSY,
                    "%s waits for node %s: %s is there; --force gives that up, and it begins anew "

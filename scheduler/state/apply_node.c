@@ -10,6 +10,7 @@
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "stay.h"
 
 static int by_id(const void *a, const void *b) {
     return strcmp((*(struct task *const *) a)->id, (*(struct task *const *) b)->id);
@@ -50,6 +51,7 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
         return err_say(why, -EEXIST, "node %s is up with another store", e->node);
     if (!n && map_len(&s->nodes) >= state_nodes_max(s))
         return err_say(why, -ENOSPC, "there are %u nodes, which is the limit", state_nodes_max(s));
+    if (n && fresh) stay_lose_disk(s, n);
     int r = !n ? state__add_node(s, e->node, &n) : fresh ? apply__snaps_lose_disk(s, n) : 0;
     if (!r && fresh) r = lose_all(s, n);
     if (!r) r = state__take_inventory(n, e->inventory);
@@ -63,6 +65,17 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     state__touch_node(s, n);
     state__emit_node(s, CHANGE_NODE_REGISTERED, n, NULL);
     return 0;
+}
+
+/* A node has the volume; or, without one, nobody waits for it any more. */
+int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
+    if (!*e->node) {
+        stay_forget(s, e->volume);
+        return 0;
+    }
+    int r = stay_remember(s, e->volume, e->node, 0);
+    if (!r && str_eq(stay_node(s, e->volume), e->node)) stay_set_lost(s, e->volume, false);
+    return r;
 }
 
 /* Absence says something only if the node had heard of the task, or speaks for the first time in

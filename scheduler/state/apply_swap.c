@@ -78,6 +78,15 @@ static int turn_back(struct state *s, Orlop__Swap next, const char *why) {
 
 /* --- the files are in place ------------------------------------------------------------------ */
 
+/* An undo has left the volume of F as it was: nobody starts on an empty one in its place. */
+static int await_again(struct state *s, const Orlop__SwapFill *f) {
+    stay_forget(s, f->place->volume);
+    if (!state_node(s, f->awaited)) return 0;
+    int r = stay_remember(s, f->place->volume, f->awaited, f->limit_bytes);
+    if (!r) stay_set_lost(s, f->place->volume, f->was_lost);
+    return r;
+}
+
 /* The home of a volume is the one node that has it now; each node has its own of a global service's. */
 static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) {
     const Orlop__SwapFill *at = NULL;
@@ -89,6 +98,7 @@ static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) 
         n++;
     }
     const char *home = stay_node(s, volume);
+    if (!w->back && n) stay_set_lost(s, volume, false);
     if (n > 1 || (at && home && str_eq(home, at->node))) return 0;
     stay_forget(s, volume);
     return at ? stay_remember(s, volume, at->node, at->limit_bytes) : 0;
@@ -156,9 +166,12 @@ static int swapped(struct state *s, Orlop__Swap next) {
         err_wrap(&why, r, "the files are back, but not the revision");
         next.text = why.text;
     }
-    for (size_t i = 0; i < next.n_fills; i++)
-        if (*next.fills[i]->place->volume && move_home(s, &next, next.fills[i]->place->volume) < 0)
-            return -ENOMEM;
+    for (size_t i = 0; i < next.n_fills; i++) {
+        const Orlop__SwapFill *f = next.fills[i];
+        if (!*f->place->volume) continue;
+        r = next.back && *f->awaited ? await_again(s, f) : move_home(s, &next, f->place->volume);
+        if (r < 0) return r;
+    }
     start_services(s, &next);
     return enter(s, next, ORLOP__SWAP__PHASE__STARTING);
 }

@@ -153,6 +153,7 @@ struct node {
     Orlop__NodeMode mode;
     bool up;
     bool has_moves;         /* false: none of its tasks has `move` */
+    bool has_lost;          /* false: no volume is lost with a former disk of it (stay.h) */
     bool leased;            /* what must not run twice ends there when nothing is heard of it */
     uint64_t returning_idx; /* down, but heard again since; 0: it is not */
     int64_t down_ms; /* since when it is down; 0: it is not, or it was before this was kept */

@@ -153,6 +153,15 @@ void stay_forget_node(struct state *s, const char *node) {
         if (str_eq(((const struct home *) home)->node, node)) stay_forget(s, volume);
 }
 
+const char *stay_named_on(const struct state *s, const struct node *n) {
+    const char *volume;
+    void *home;
+    for (size_t i = 0; map_next(&s->homes, &i, &volume, &home);)
+        if (str_eq(((const struct home *) home)->node, n->name) && volname_user(s, volume, NULL))
+            return volume;
+    return NULL;
+}
+
 /* What is forgotten for VOLUME, a new one; NULL: nothing. A tenant has a part of the places, and then loses its own
  * oldest: a database that began on another node would begin empty. */
 static const char *to_forget(const struct state *s, const char *volume) {
@@ -223,6 +232,53 @@ int stay_settle(struct state *s, const struct task *t) {
             r = settle_counted(s, t, volume, spec_volume(t->spec, key));
         else if (volume && !spec_is_global(t->def))
             r = stay_remember(s, volume, t->node->name, size_of(s, t->spec, key));
+    }
+    return r;
+}
+
+/* --- volumes of a former disk ---------------------------------------------------------------- */
+
+void stay_set_lost(struct state *s, const char *volume, bool lost) {
+    struct home *h = map_get(&s->homes, volume);
+    struct node *n = h ? state_node(s, h->node) : NULL;
+    if (!n) return;
+    h->lost = lost;
+    n->has_lost |= lost;
+}
+
+/* Nobody waits for a copy, and no quota is to count what is not there. */
+void stay_lose_disk(struct state *s, const struct node *n) {
+    const char *key;
+    void *home;
+    for (size_t i = 0; s->rules >= RULES_LOST_VOLUMES && map_next(&s->homes, &i, &key, &home);) {
+        if (!str_eq(((const struct home *) home)->node, n->name)) continue;
+        if (strchr(key, '/'))
+            stay_forget(s, key);
+        else
+            stay_set_lost(s, key, true);
+    }
+}
+
+bool stay_is_lost(const struct state *s, const char *volume) {
+    const struct home *h = map_get(&s->homes, volume);
+    return h && h->lost;
+}
+
+int stay_check_volume(const struct state *s, const char *volume, struct err *why) {
+    if (!stay_is_lost(s, volume)) return 0;
+    const char *node = stay_node(s, volume);
+    return err_say(why, -ENODATA,
+                   "volume %s was on the former disk of node %s: `orlop app rollback --snapshot "
+                   "NAME` brings back a copy; after `orlop volume rm --node %s %s` it begins empty",
+                   tenant_bare(volume), node, node, tenant_bare(volume));
+}
+
+int stay_check_volumes(const struct task *t, struct err *why) {
+    char buf[TEMPLATE_VOLUME_MAX];
+    int r = 0;
+    for (size_t i = 0; !r && i < t->def->def->n_mounts && !spec_is_global(t->def); i++) {
+        const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
+        if (volume) r = stay_check_volume(t->service->app->state, volume, why);
     }
     return r;
 }

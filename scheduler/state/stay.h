@@ -6,7 +6,9 @@
  *          empty database somewhere else. Volumes on a file server, and paths that every machine has,
  *          tie nobody. Of a tenant's volume the copies on other nodes are known, too, for its quota: a global
  *          service has one on each. They are homes under the key of stay_copy, and tie nobody either.
- * Thread   [loop]. Pure but for stay_settle and stay_forget*.
+ *          When a node comes with another store, its volumes are lost, and nothing starts on them: until the node
+ *          shows that it has them (session/volumes.h), a rollback fills them, or `volume rm` gives them up.
+ * Thread   [loop]. Pure but for the last block.
  * Limits   STATE_HOMES_MAX volumes are remembered, an eighth of them of one tenant; the oldest are forgotten.
  */
 #ifndef ORLOP_SCHEDULER_STATE_STAY_H
@@ -18,6 +20,7 @@ enum { STAY_TEXT_MAX = 200, STAY_COPY_MAX = 600 };
 
 struct home {            /* of a volume, in state.homes */
     uint64_t size_bytes; /* that it may have; 0: no limit is known */
+    bool lost;           /* it was on a former disk of the node */
     char node[];
 };
 
@@ -39,6 +42,13 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
                              const struct spec *spec, const struct spec_service *def, uint32_t slot,
                              char what[static STAY_TEXT_MAX]);
 
+bool stay_is_lost(const struct state *s, const char *volume);
+/* -ENODATA, and what people can do: VOLUME is lost; or one that T mounts. */
+must_use int stay_check_volume(const struct state *s, const char *volume, struct err *why);
+must_use int stay_check_volumes(const struct task *t, struct err *why);
+/* A volume of N that an app names; NULL: there is none. */
+const char *stay_named_on(const struct state *s, const struct node *n);
+
 /* T is placed: from now on its volumes are at home there. */
 must_use int stay_settle(struct state *s, const struct task *t);
 must_use int stay_remember(struct state *s, const char *volume, const char *node,
@@ -47,5 +57,7 @@ const char *stay_copy(const char *volume, const char *node, char buf[static STAY
 void stay_forget(struct state *s, const char *volume); /* or one copy, by its key */
 void stay_forget_everywhere(struct state *s, const char *volume);
 void stay_forget_node(struct state *s, const char *node);
+void stay_lose_disk(struct state *s, const struct node *n);
+void stay_set_lost(struct state *s, const char *volume, bool lost);
 
 #endif

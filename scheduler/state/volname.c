@@ -34,6 +34,18 @@ bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name) 
     return false;
 }
 
+bool volname_of_task(const struct task *t, const char *name) {
+    char buf[TEMPLATE_VOLUME_MAX];
+    const Orlop__Service *def = t->def->def;
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const Orlop__Mount *m = def->mounts[i];
+        const Orlop__Volume *v =
+            m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(t->spec, m->source) : NULL;
+        if (v && str_eq(volname_of(v, def, t->slot, buf), name)) return true;
+    }
+    return false;
+}
+
 /* As volname_is, of a sealed P, for names with placeholders. V NULL: any. */
 static bool is_of_template(const struct spec *p, const Orlop__Volume *v, const char *name) {
     for (size_t i = 0; i < p->n_templates; i++) {

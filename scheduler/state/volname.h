@@ -25,5 +25,7 @@ must_use int volname_list(const struct state *s, const struct app *a, const Orlo
 bool volname_in(const struct spec *p, const char *name);
 /* An app, not BUT (may be NULL), that names the volume of this full name; NULL = none. */
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but);
+/* T mounts the volume NAME. */
+bool volname_of_task(const struct task *t, const char *name);
 
 #endif

@@ -132,3 +132,21 @@ volumes_are "m2 no m3 yes" || fail "a refusal has removed something: $(o volume 
 expect_code 1 o volume rm --node m3 t_data
 expect_code 0 o volume rm --node m2 t_data
 volumes_are "m3 yes" || fail "volumes: $(o volume ls)"
+
+echo "the agent's store is new, and the volume is there; then the volume is not"
+come_back_without() {
+    machine_kill 3
+    (cd "$test_dir/3/state" && rm -r "$@") || fail "no $*"
+    machine_boot 3
+}
+has_word() { [ "$(db 'cat /data/word || echo none' 2>/dev/null)" = "$1" ]; }
+come_back_without agent
+wait_until 60 has_word confidential-four || fail "it waits for what is there: $(o why)"
+come_back_without agent volumes/t_data
+waits() { o why | grep -q 'former disk of node m3: .*orlop volume rm --node m3 t_data'; }
+wait_until 60 waits && wait_until 60 cluster_is 3 1 || fail "it does not wait: $(o why; o node ls)"
+expect_code 1 o volume create t_data
+expect_code 5 o volume rm --node m2 t_data
+waits || fail "it waits no more: $(o why)"
+expect_code 0 o volume rm --node m3 t_data
+wait_until 60 has_word none || fail "it does not begin empty: $(o why)"

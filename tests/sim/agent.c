@@ -10,6 +10,8 @@
 #include "agent/network/view.h"
 #include "agent/parts.h"
 #include "agent/session/session.h"
+#include "api.pb-c.h"
+#include "bus.pb-c.h"
 #include "check.h"
 #include "proto/bus/bus.h"
 #include "runtime/base/mem.h"
@@ -31,7 +33,29 @@ static void conn_down(void *ctx, struct bus_conn *c, const struct err *why) {
     asession_conn_down(a->session, c);
 }
 
-static const struct bus_conn_ops conn_ops = {.up = conn_up, .down = conn_down};
+/* A store that is lost takes no volume along here: the node has all that the log knows. */
+static void conn_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+                         const uint8_t *body, size_t len) {
+    enum { VOLUMES_TOLD_MAX = 64 };
+    Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    const char *name;
+    (void) ctx, (void) c, (void) body, (void) len;
+    if (method != ORLOP__METHOD__VOLUME_LIST) {
+        bus_fail(s, -ENOSYS, "no requests here");
+        return;
+    }
+    Orlop__VolumeInfo all[VOLUMES_TOLD_MAX], *list[VOLUMES_TOLD_MAX];
+    m.volumes = list;
+    for (size_t i = 0; (name = check_next_volume(&i)) != NULL; m.n_volumes++) {
+        ensure(m.n_volumes < VOLUMES_TOLD_MAX);
+        orlop__volume_info__init(list[m.n_volumes] = &all[m.n_volumes]);
+        all[m.n_volumes].name = (char *) (uintptr_t) name;
+    }
+    bus_answer_pb(s, &m.base);
+}
+
+static const struct bus_conn_ops conn_ops = {
+    .up = conn_up, .down = conn_down, .request = conn_request};
 
 static void writer_failed(void *ctx, const struct err *err) {
     (void) ctx;

@@ -94,6 +94,9 @@ struct check_endpoint {
     bool leaving;
 };
 
+/* Of those that the log has a home for, as map_next. NULL: no more. */
+const char *check_next_volume(size_t *pos);
+
 /* In files that know the scheduler's tables; the agent's have the same names. */
 #ifdef ORLOP_SCHEDULER_STATE_STATE_H
 extern struct state check_truth;

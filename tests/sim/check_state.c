@@ -513,3 +513,8 @@ void check_reset(void) {
     state_observe(&check_truth, observe_changes, NULL);
     check.leader_us = -10000000;
 }
+
+const char *check_next_volume(size_t *pos) {
+    const char *name;
+    return map_next(&check_truth.homes, pos, &name, NULL) ? name : NULL;
+}

@@ -505,6 +505,8 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
         scenario__node(sc, w, n, 1);
     else if (str_eq(c, "wipe"))
         scenario__node(sc, w, n, 2);
+    else if (str_eq(c, "found") || str_eq(c, "give-up"))
+        scenario__volume(sc, w, n);
     else if (str_eq(c, "sync"))
         scenario__sync(sc, w, n);
     else if (str_eq(c, "label"))

@@ -11,6 +11,7 @@
  *                                   leave: its networks that others are joined to stay
  *   create    delete NETWORK        by hand: the networks collected above it; one
  *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free] [arch=NAME]    down NODE    up NODE    wipe NODE (an agent with a new store)
+ *   found VOLUME NODE    give-up VOLUME     the node has shown that it has it; `volume rm` of one that is lost
  *   admit NODE scheduler|node       it gets a certificate of that role, before `node`
  *   tenant NAME [tasks=N] [cpu=MILLIS] [memory=MIB] [volumes=N] [ports=N]
  *   mode NODE active|cordoned|draining

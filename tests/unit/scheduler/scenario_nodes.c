@@ -83,6 +83,14 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     node_up(sc, w[1]);
 }
 
+/* found VOLUME NODE; give-up VOLUME */
+void scenario__volume(struct scenario *sc, char **w, size_t n) {
+    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
+    e.volume = w[1];
+    if (n > 2) e.node = w[2];
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_VOLUME, &e);
+}
+
 void scenario__mode(struct scenario *sc, char **w) {
     static const char *const words[] = {"active", "cordoned", "draining"};
     Orlop__NodeModeRequest r = ORLOP__NODE_MODE_REQUEST__INIT;
