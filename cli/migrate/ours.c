@@ -286,15 +286,22 @@ int ours_provide(struct cli *cli, const struct engine *e, const json_t *found,
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-/* *RET: where its files are on this machine; NULL: not here. */
+/* Each node says the paths of its own rows, and what is found here is emptied, as root: so the path is ours. */
+const char *ours_folder_of(const struct paths *p, const Orlop__VolumeListAnswer *all,
+                           const char *volume) {
+    auto_free char *own = need(mem_printf("%s/volumes/%s/_data", p->state, volume));
+    for (size_t i = 0; i < all->n_volumes; i++) {
+        const Orlop__VolumeInfo *v = all->volumes[i];
+        if (str_eq(v->name, volume) && str_eq(v->path, own) && access(own, F_OK) == 0)
+            return v->path;
+    }
+    return NULL;
+}
+
 static int find_folder(struct asker *k, const char *volume, const char **ret) {
     void *answer;
     int r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &answer);
-    const Orlop__VolumeListAnswer *all = answer;
-    *ret = NULL;
-    for (size_t i = 0; !r && i < all->n_volumes; i++)
-        if (str_eq(all->volumes[i]->name, volume) && access(all->volumes[i]->path, F_OK) == 0)
-            *ret = all->volumes[i]->path;
+    *ret = r ? NULL : ours_folder_of(&k->cli->paths, answer, volume);
     return r;
 }
 

@@ -4,6 +4,7 @@
 #ifndef ORLOP_CLI_MIGRATE_OURS_H
 #define ORLOP_CLI_MIGRATE_OURS_H
 
+#include "api.pb-c.h"
 #include "engine.h"
 #include "plan.h"
 
@@ -18,6 +19,9 @@ must_use int ours_provide(struct cli *cli, const struct engine *e, const json_t 
                           const json_t *steps);
 /* *RET: a container of the app runs here, or has. */
 must_use int ours_has_run(struct cli *cli, const json_t *steps, bool *ret);
+/* Where the files of VOLUME, one of ALL, are on this machine; NULL: not here. */
+const char *ours_folder_of(const struct paths *p, const Orlop__VolumeListAnswer *all,
+                           const char *volume);
 /* The app with its containers, none of which has run, and the files of its volumes. */
 must_use int ours_copy(struct cli *cli, const json_t *steps);
 must_use int ours_start(struct cli *cli, const json_t *steps, uint32_t wait_s);

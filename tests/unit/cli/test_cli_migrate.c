@@ -6,9 +6,13 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <fcntl.h>
+#include <stdlib.h>
 
 #include "cli/migrate/describe.h"
+#include "cli/migrate/ours.h"
 #include "cli/migrate/plan.h"
+#include "runtime/base/fd.h"
 
 static struct {
     json_t *found, *file, *ours;
@@ -246,8 +250,32 @@ static void test_stack_volume_on_another_node(void **state) {
     expect_at(t.plan.steps, "Volumes", "[]");
 }
 
+static void test_no_node_chooses_the_folder_that_is_emptied(void **state) {
+    struct paths p = {.state = "/tmp/orlop-migrate-XXXXXX"};
+    Orlop__VolumeInfo own = ORLOP__VOLUME_INFO__INIT, foreign = own, *rows[] = {&foreign, &own};
+    Orlop__VolumeListAnswer all = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    char name[] = "shop_db";
+    (void) state;
+    assert_non_null(mkdtemp(p.state));
+    auto_free char *folder = mem_printf("%s/volumes/shop_db/_data", p.state);
+    assert_int_equal(fd_mkdirs(AT_FDCWD, folder, 0700), 0);
+    own.name = foreign.name = name;
+    own.path = folder;
+    foreign.path = p.state;
+    all.volumes = rows;
+    all.n_volumes = 1;
+    const char *of_foreign = ours_folder_of(&p, &all, name);
+    all.n_volumes = 2;
+    const char *of_both = ours_folder_of(&p, &all, name);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, p.state), 0);
+    assert_null(of_foreign);
+    assert_ptr_equal(of_both, folder);
+    assert_null(ours_folder_of(&p, &all, name)); /* it is on another machine */
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_node_chooses_the_folder_that_is_emptied),
         cmocka_unit_test_setup_teardown(test_project_has_what_was_wished_alone, with_project, end),
         cmocka_unit_test_setup_teardown(test_differences_are_named, with_project, end),
         cmocka_unit_test_setup_teardown(test_project_steps, with_project, end),
