@@ -9,8 +9,8 @@
 /* A new reference. A service that no file can say is left out, with a sentence in OBSTACLES. */
 json_t *describe_app(const json_t *found, struct strv *obstacles);
 
-/* A sentence for each way in which containers are not as APP says: image, command, user, environment, mounts, ports and
- * networks. Values of variables are never in them. */
+/* A sentence for each way in which containers are not as APP says: image, command, user, environment, mounts, ports,
+ * networks, and rights that they lack. Values of variables are never in them. */
 void describe_differences(const json_t *found, const Orlop__App *app, struct strv *ret);
 
 #endif

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 /* A file may have been changed since `docker compose up`, and its variables may have other values now: under sudo, mostly
  * none. */
+#include <strings.h>
+
 #include "cli/docker/inspect.h"
 #include "describe.h"
+#include "proto/check_service.h"
 #include "proto/template.h"
 #include "runtime/base/image_name.h"
 
 struct compared {
     const Orlop__App *app;
     const Orlop__Service *s;
-    const json_t *container, *config, *image;
+    const json_t *container, *config, *image, *volumes;
     struct strv *ret;
 };
 
@@ -62,19 +65,31 @@ static bool is_content(const Orlop__Service *s, const char *target) {
     return false;
 }
 
+/* With them a volume is any folder of the machine. */
+static bool has_options_of(const json_t *runs, const Orlop__Volume *v) {
+    for (size_t i = 0; i < v->n_options; i++)
+        if (!str_eq(shape_text(json_object_get(runs, "Options"), v->options[i]->key),
+                    v->options[i]->value))
+            return false;
+    return true;
+}
+
 static bool is_same_mount(const struct compared *x, const json_t *runs, const Orlop__Mount *m) {
     char name[TEMPLATE_VOLUME_MAX];
     const char *target = shape_text(runs, "Destination"), *volume = shape_text(runs, "Name");
+    if (m && !m->read_only && json_is_false(json_object_get(runs, "RW"))) return false;
     if (str_eq(shape_text(runs, "Type"), "bind"))
         return m ? m->kind == ORLOP__MOUNT__KIND__BIND &&
                        str_eq(m->source, shape_text(runs, "Source"))
                  : is_content(x->s, target);
-    if (!str_eq(shape_text(runs, "Type"), "volume")) return true;
+    if (!str_eq(shape_text(runs, "Type"), "volume"))
+        return !m || m->kind != ORLOP__MOUNT__KIND__BIND;
     if (m && m->kind != ORLOP__MOUNT__KIND__VOLUME) return false;
     if (!m && !json_object_get(json_object_get(x->image, "Volumes"), target)) return false;
     const Orlop__Volume *v = m ? found_volume_in(x->app, m->source) : NULL;
     uint32_t slot = (uint32_t) shape_integer(x->container, "Slot");
-    return v ? str_eq(template_volume(v->name, x->s->name, slot, name), volume)
+    return v ? str_eq(template_volume(v->name, x->s->name, slot, name), volume) &&
+                   has_options_of(json_object_get(x->volumes, volume), v)
              : found_is_anonymous(volume);
 }
 
@@ -147,6 +162,95 @@ static void compare_networks(const struct compared *x) {
     compare_lists(x, "the network", runs, said);
 }
 
+/* --- rights: a container may be able to write its own Compose file ------------------------------ */
+
+/* A text of LIST, or the MEMBER of an object of it, is TEXT. */
+static bool has_word(const json_t *list, const char *member, const char *text) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        const char *word = member ? shape_text(each, member) : json_string_value(each);
+        if (word && strcasecmp(word + (str_starts(word, "CAP_") ? 4 : 0), text) == 0) return true;
+    }
+    return false;
+}
+
+/* What follows "KEY=" or "KEY:" in SecurityOpt; "": it is not there. */
+static const char *security_option(const json_t *host, const char *key) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(host, "SecurityOpt"), i, each) {
+        const char *text = json_string_value(each);
+        if (text && str_starts(text, key) && text[strlen(key)]) return text + strlen(key) + 1;
+    }
+    return "";
+}
+
+static bool has_rule(const json_t *host, const Orlop__DeviceRule *r) {
+    char major[24] = "*", minor[24] = "*";
+    if (r->major >= 0) snprintf(major, sizeof major, "%lld", (long long) r->major);
+    if (r->minor >= 0) snprintf(minor, sizeof minor, "%lld", (long long) r->minor);
+    auto_free char *text = need(mem_printf("%s %s:%s %s", r->type, major, minor, r->access));
+    return has_word(json_object_get(host, "DeviceCgroupRules"), NULL, text);
+}
+
+static void drop_lists_of(const json_t *host, Orlop__Service *s) {
+    while (s->n_cap_add &&
+           has_word(json_object_get(host, "CapAdd"), NULL, s->cap_add[s->n_cap_add - 1]))
+        s->n_cap_add--;
+    while (s->n_devices && has_word(json_object_get(host, "Devices"), "PathOnHost",
+                                    s->devices[s->n_devices - 1]->source))
+        s->n_devices--;
+    while (s->n_device_rules && has_rule(host, s->device_rules[s->n_device_rules - 1]))
+        s->n_device_rules--;
+    if (json_array_size(json_object_get(host, "DeviceRequests"))) s->n_device_requests = 0;
+    if (has_word(json_object_get(host, "Ulimits"), "Name", "rtprio")) s->n_ulimits = 0;
+}
+
+/* What Docker's container has too is taken away. Whatever then still leads to the node is a difference, also one that is
+ * not known here. */
+static void compare_rights(const struct compared *x) {
+    static char none[] = "";
+    const json_t *host = json_object_get(x->container, "HostConfig");
+    const char *seccomp = security_option(host, "seccomp");
+    Orlop__Service rest = *x->s;
+    if (shape_flag(host, "Privileged")) return;
+    rest.n_mounts = 0;     /* compare_mounts */
+    rest.resources = NULL; /* they only limit */
+    drop_lists_of(host, &rest);
+    if (str_eq(rest.pid_mode, shape_text(host, "PidMode"))) rest.pid_mode = none;
+    if (str_eq(rest.ipc_mode, shape_text(host, "IpcMode"))) rest.ipc_mode = none;
+    if (str_eq(rest.network_mode, shape_text(host, "NetworkMode"))) rest.network_mode = none;
+    if (str_eq(rest.apparmor, security_option(host, "apparmor"))) rest.apparmor = none;
+    if (str_eq(shape_text(host, "UTSMode"), "host")) rest.host_uts = false;
+    if (str_eq(shape_text(host, "CgroupnsMode"), "host")) rest.host_cgroup = false;
+    if (str_eq(seccomp, "unconfined")) rest.seccomp_unconfined = false;
+    if (*seccomp) rest.seccomp_profile = NULL;
+    if (rest.oom_score_adj >= shape_integer(host, "OomScoreAdj")) rest.oom_score_adj = 0;
+    if (rest.logging && str_eq(rest.logging->driver, found_text(host, "LogConfig.Type")))
+        rest.logging = NULL;
+    if (check_opens_node(&rest)) differs(x, "only the file has", check_opens_node(&rest));
+}
+
+static bool is_depended_on(const Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_depends_on; k++)
+            if (str_eq(app->services[i]->depends_on[k]->service, name)) return true;
+    return false;
+}
+
+/* It has no container, and is started for those that depend on it. */
+static void compare_idle(const struct compared *x) {
+    const char *what = check_opens_node(x->s);
+    for (size_t i = 0; !what && i < x->s->n_mounts; i++) {
+        const Orlop__Volume *v = found_volume_in(x->app, x->s->mounts[i]->source);
+        if (v && v->n_options) what = "driver_opts of a volume";
+    }
+    if (what) differs(x, "only the file has", what);
+}
+
+/* --- all of it --------------------------------------------------------------------------------- */
+
 static void compare_container(const struct compared *x, bool of_stack) {
     const Orlop__Service *s = x->s;
     const char *user = shape_text(x->config, "User");
@@ -161,6 +265,7 @@ static void compare_container(const struct compared *x, bool of_stack) {
     if (of_stack) return; /* the rest is its service's there */
     compare_ports(x);
     compare_networks(x);
+    compare_rights(x);
 }
 
 void describe_differences(const json_t *found, const Orlop__App *app, struct strv *ret) {
@@ -172,8 +277,13 @@ void describe_differences(const json_t *found, const Orlop__App *app, struct str
                                    .container = each,
                                    .config = json_object_get(each, "Config"),
                                    .image = found_image(found, each),
+                                   .volumes = json_object_get(found, "Volumes"),
                                    .ret = ret};
         if (x.s) compare_container(&x, shape_flag(found, "Stack"));
         if (!x.s) found_say(ret, "%s: the whole service", shape_text(each, "Service"));
     }
+    for (i = 0; !shape_flag(found, "Stack") && i < app->n_services; i++)
+        if (!found_first(found, app->services[i]->name) &&
+            is_depended_on(app, app->services[i]->name))
+            compare_idle(&(struct compared){.app = app, .s = app->services[i], .ret = ret});
 }

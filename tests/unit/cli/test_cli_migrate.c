@@ -156,10 +156,21 @@ static void test_differences_are_named(void **state) {
         {"ports", "['6402:7000']", "db: the port 127.0.0.1:6402:7000/tcp"},
         {"volumes", "['shared:/data']", "db: what is mounted at /data"},
         {"networks", "['app_default']", "db: the network proxy"},
+        {"privileged", "true", "db: only the file has privileged"},
+        {"cap_add", "['SYS_ADMIN']", "db: only the file has cap_add"},
+        {"cap_add", "['net_admin']", NULL},
+        {"devices", "['/dev/fuse']", "db: only the file has devices"},
+        {"pid", "'host'", "db: only the file has the host's PID namespace"},
+        {"security_opt", "['seccomp:unconfined']", "db: only the file has another seccomp"},
+        {"security_opt", "['apparmor:mine']", NULL},
+        {"post_start", "[{'command':'id','privileged':true}]", "db: only the file has a privil"},
     };
     (void) state;
     describe();
     json_t *db = swarm_get(t.file, "services.db"), *before = json_deep_copy(db);
+    json_t *host = json_object_get(found_first(t.found, "db"), "HostConfig");
+    create_set(host, "CapAdd", parsed("['CAP_NET_ADMIN']"));
+    create_set(host, "SecurityOpt", parsed("['apparmor=mine']"));
     for (size_t i = 0; i < array_len(cases); i++) {
         struct strv said = {0};
         json_object_clear(db);
@@ -172,6 +183,28 @@ static void test_differences_are_named(void **state) {
         strv_fini(&said);
     }
     json_decref(before);
+}
+
+static void test_other_ways_to_the_node_are_differences(void **state) {
+    struct strv said = {0};
+    (void) state;
+    describe();
+    json_t *mounts = json_object_get(found_first(t.found, "db"), "Mounts"), *each;
+    size_t i;
+    json_array_foreach(mounts, i, each) {
+        if (str_eq(shape_text(each, "Destination"), "/site")) create_set(each, "RW", json_false());
+    }
+    create_set(swarm_get(t.file, "volumes.app_data"), "driver_opts",
+               parsed("{'type':'none','o':'bind','device':'/srv'}"));
+    create_set(json_object_get(t.file, "services"), "new",
+               parsed("{'image':'redis','privileged':true,'network_mode':'none'}"));
+    create_set(swarm_get(t.file, "services.web"), "depends_on", parsed("['new']"));
+    load();
+    describe_differences(t.found, t.app, &said);
+    expect_said(&said, "db: what is mounted at /site");
+    expect_said(&said, "db: what is mounted at /data");
+    expect_said(&said, "new: only the file has privileged");
+    strv_fini(&said);
 }
 
 static void test_project_steps(void **state) {
@@ -278,6 +311,8 @@ int main(void) {
         cmocka_unit_test(test_no_node_chooses_the_folder_that_is_emptied),
         cmocka_unit_test_setup_teardown(test_project_has_what_was_wished_alone, with_project, end),
         cmocka_unit_test_setup_teardown(test_differences_are_named, with_project, end),
+        cmocka_unit_test_setup_teardown(test_other_ways_to_the_node_are_differences, with_project,
+                                        end),
         cmocka_unit_test_setup_teardown(test_project_steps, with_project, end),
         cmocka_unit_test_setup_teardown(test_project_obstacles, with_project, end),
         cmocka_unit_test_setup_teardown(test_stack, with_stack, end),
