@@ -89,6 +89,12 @@ static int clone_volume(struct cloning *c, const struct spec_service *def, const
 
 /* --- containers ------------------------------------------------------------------------------ */
 
+static int check_node_takes(const struct node *n, const struct spec_service *def, struct err *why) {
+    if (n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return rule_allows(n, def, why);
+    return err_say(why, -ENOSPC, "node %s takes nothing new: `orlop node activate %s`", n->name,
+                   n->name);
+}
+
 /* MORE: replicas of DEF that N gets before this one. WAS: where the original is. */
 static int check_clone_lands(struct cloning *c, const struct spec_service *def,
                              const struct node *n, const char *was, uint32_t more,
@@ -98,14 +104,12 @@ static int check_clone_lands(struct cloning *c, const struct spec_service *def,
     uint32_t most = def->def->placement ? def->def->placement->max_replicas_per_node : 0;
     if (was && !str_eq(was, n->name) && stay_is_bound(def->def, what))
         return err_say(why, -EINVAL, "%s needs %s, which is on node %s", name, what, was);
-    if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
-        return err_say(why, -ENOSPC, "node %s takes nothing new: `orlop node activate %s`", n->name,
-                       n->name);
+    int r = check_node_takes(n, def, why);
+    if (r < 0) return r;
     if (rule_has_host_port(def)) most = 1;
     if (most && more >= most)
         return err_say(why, -ENOSPC, "a node takes at most %u of the replicas of %s", most, name);
-    int r = rule_allows(n, def, why);
-    return r < 0 ? r : landing_take(c->arena, &c->taken, n, def, why);
+    return landing_take(c->arena, &c->taken, n, def, why);
 }
 
 static int clone_files(struct cloning *c, const struct spec_service *def, const Orlop__SnapPart *p,
@@ -172,12 +176,15 @@ static uint32_t first_replicas(const struct cloning *c, const struct spec_servic
 
 static int clone_service(struct cloning *c, const struct spec_service *def, struct err *why) {
     uint32_t replicas = first_replicas(c, def);
+    size_t had = c->swap->n_fills;
     int r = 0;
     LISTS_ADD_WORD(c->arena, c->swap, services, def->def->name);
     for (uint32_t slot = 1; !r && slot <= replicas; slot++) r = clone_container(c, def, slot, why);
     for (size_t i = 0; !r && !replicas && i < def->def->n_mounts; i++)
         if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
             r = clone_volume(c, def, def->def->mounts[i]->source, 1, why);
+    for (size_t i = had; !r && !replicas && i < c->swap->n_fills; i++)
+        r = check_node_takes(state_node(c->s, c->swap->fills[i]->node), def, why);
     return r;
 }
 

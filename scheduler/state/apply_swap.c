@@ -12,6 +12,7 @@
 
 #include "apply_internal.h"
 #include "changes.h"
+#include "quota.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "snaps_room.h"
@@ -104,6 +105,22 @@ static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) 
     return at ? stay_remember(s, volume, at->node, at->limit_bytes) : 0;
 }
 
+/* A tenant's quota counts each node's copy, also where no container ever comes. */
+static int remember_copies(struct state *s, const Orlop__Swap *w) {
+    char key[STAY_COPY_MAX];
+    int r = 0;
+    for (size_t i = 0; !r && tenant_len(w->app) && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        const char *volume = f->place->volume;
+        if (w->kind != ORLOP__SWAP__KIND__CLONE || !*volume) continue;
+        if (w->back)
+            stay_forget(s, stay_copy(volume, f->node, key));
+        else if (!stay_node(s, volume))
+            r = stay_remember(s, stay_copy(volume, f->node, key), f->node, f->limit_bytes);
+    }
+    return r;
+}
+
 static int write_revision(struct state *s, const Orlop__Swap *w, const Orlop__App *manifest,
                           struct err *why) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -172,6 +189,7 @@ static int swapped(struct state *s, Orlop__Swap next) {
         r = next.back && *f->awaited ? await_again(s, f) : move_home(s, &next, f->place->volume);
         if (r < 0) return r;
     }
+    if (remember_copies(s, &next) < 0) return -ENOMEM;
     start_services(s, &next);
     return enter(s, next, ORLOP__SWAP__PHASE__STARTING);
 }
@@ -233,6 +251,7 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
         e = err_say(why, -EEXIST, "there is an app %s already", tenant_bare(a->name));
     if (!e && w) e = may_follow(s, w, why);
+    if (!e) e = quota_check_swap(s, r->swap, why);
     return e < 0 ? e : snaps_room_check_swap(s, r, why);
 }
 

@@ -11,6 +11,7 @@
 #include "rules.h"
 #include "runtime/base/str.h"
 #include "shares.h"
+#include "snaps.h"
 #include "tenants.h"
 
 static void add(uint64_t *to, uint64_t each, uint64_t times) {
@@ -333,7 +334,31 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     if (r < 0) return r;
     quota_sum(s, t->name, NULL, &b.wants);
     add_oneoff(&b.wants, a, p, service);
-    return weigh(s, &b, (struct quota_change){p->app, d}, true, why);
+    return weigh(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
+}
+
+/* Until its app is there, nothing else counts the files of a clone's containers. */
+static void add_staged(struct quota_use *u, const char *of, const Orlop__Swap *w) {
+    if (w->kind != ORLOP__SWAP__KIND__CLONE || w->phase > ORLOP__SWAP__PHASE__SWAPPING ||
+        !tenant_same(of, w->app))
+        return;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (w->fills[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT)
+            add(&u->disk_bytes, w->fills[i]->limit_bytes, 1);
+}
+
+int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err *why) {
+    char name[TENANT_NAME_MAX];
+    const Orlop__Swap *w;
+    snprintf(name, sizeof name, "%.*s", (int) strcspn(next->app, "@"), next->app);
+    struct balance b = {.t = tenant_len(next->app) ? tenants_find(s, name) : NULL,
+                        .adds_nothing = true};
+    if (!b.t) return 0;
+    quota_sum(s, name, NULL, &b.wants);
+    add_staged(&b.wants, next->app, next);
+    for (size_t i = 0; next->kind == ORLOP__SWAP__KIND__CLONE && (w = snaps_next_swap(s, &i));)
+        add_staged(&b.wants, next->app, w);
+    return weigh(s, &b, (struct quota_change){.swap = next}, true, why);
 }
 
 int quota_check_back(struct service *svc, struct err *why) {

@@ -32,6 +32,9 @@ must_use int quota_check(const struct state *s, const struct app *old, const Orl
 must_use int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,
                              const char *service, struct err *why);
 
+/* May NEXT begin, beside the tenant's other swaps? One that makes nothing new may, also above a quota. */
+must_use int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err *why);
+
 /* May the update of SVC, which is rolling and can return, go back? Its replicas would be as they were, and as many as they are.
  * SVC is as before afterwards. */
 must_use int quota_check_back(struct service *svc, struct err *why);

@@ -5,6 +5,7 @@
 
 #include "rules.h"
 #include "runtime/base/str.h"
+#include "snaps.h"
 #include "stay.h"
 #include "volname.h"
 
@@ -12,6 +13,7 @@
 struct row {
     uint64_t size_bytes; /* the largest that is wanted */
     size_t copies;       /* that are on nodes */
+    size_t fills;        /* that a swap makes */
     bool wanted, everywhere;
     bool lacks_home; /* a replica wants it, and may come to a node that has no copy */
 };
@@ -134,6 +136,25 @@ static int want_back(struct count *c, const struct app *a, const Orlop__App *app
     return r;
 }
 
+/* A rollback or a clone also makes volumes that no replica mounts. A move leaves as many as there are. */
+static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w) {
+    char own[TENANT_FULL_MAX];
+    if (!c->by_name || w->kind == ORLOP__SWAP__KIND__MOVE || w->back ||
+        w->phase > ORLOP__SWAP__PHASE__SWAPPING ||
+        !tenant_same(tenant_full(tenant, "", own), w->app))
+        return 0;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (!*f->place->volume || !*f->tree) continue;
+        struct row *r = row_of(c, f->place->volume);
+        if (!r) return -ENOMEM;
+        r->wanted = true;
+        r->fills++;
+        if (f->limit_bytes > r->size_bytes) r->size_bytes = f->limit_bytes;
+    }
+    return 0;
+}
+
 static int want_all(struct count *c, const char *tenant, struct quota_change next) {
     void *value;
     int r = next.app ? want_app(c, next.app, next.oneoff) : 0;
@@ -146,7 +167,9 @@ static int want_all(struct count *c, const char *tenant, struct quota_change nex
         if (!r) r = want_oneoffs(c, a);
         if (!r) r = want_back(c, a, replaced ? next.app : app);
     }
-    return r;
+    const Orlop__Swap *w;
+    for (size_t i = 0; !r && (w = snaps_next_swap(c->s, &i));) r = want_filled(c, tenant, w);
+    return !r && next.swap ? want_filled(c, tenant, next.swap) : r;
 }
 
 /* --- what nodes have ------------------------------------------------------------------------- */
@@ -194,6 +217,8 @@ static void add_missing(struct count *c) {
         c->sum.n++;
         if (r->copies < nodes && r->everywhere)
             add(c, nodes - r->copies, r->size_bytes);
+        else if (r->copies < r->fills)
+            add(c, r->fills - r->copies, r->size_bytes);
         else if (!r->copies || (r->copies < nodes && r->lacks_home))
             add(c, 1, r->size_bytes);
     }

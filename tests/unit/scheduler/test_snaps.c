@@ -14,6 +14,7 @@
 #include "scheduler/snapshot/rollback.h"
 #include "scheduler/snapshot/sweeps.h"
 #include "scheduler/state/images.h"
+#include "scheduler/state/quota.h"
 #include "scheduler/state/snaps.h"
 #include "scheduler/state/stay.h"
 #include "tenancy.h"
@@ -192,6 +193,28 @@ static void test_a_tenant_has_only_its_own_files_decrypted(void **state) {
     arena_fini(&a);
 }
 
+static void test_clones_under_way_count_together(void **state) {
+    struct fixture *f = *state;
+    Orlop__Tenant acme = tenancy_tenant("acme");
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SwapFill fill = ORLOP__SWAP_FILL__INIT;
+    Orlop__Swap w = ORLOP__SWAP__INIT;
+    acme.disk_bytes = 1 << 30;
+    assert_int_equal(tenancy_set(f, acme, true).code, 0);
+    place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    fill.place = &place;
+    fill.limit_bytes = 600 << 20;
+    w.kind = ORLOP__SWAP__KIND__CLONE;
+    w.phase = ORLOP__SWAP__PHASE__STAGING;
+    w.fills = (Orlop__SwapFill *[]){&fill};
+    w.n_fills = 1;
+    w.app = "acme@one";
+    assert_int_equal(quota_check_swap(&f->state, &w, NULL), 0);
+    assert_int_equal(snaps__set_swap(&f->state, &w), 0);
+    w.app = "acme@two";
+    assert_int_equal(quota_check_swap(&f->state, &w, NULL), -EDQUOT);
+}
+
 static void test_no_tenant_gets_the_port_of_the_api(void **state) {
     struct fixture *f = *state;
     struct shop s;
@@ -238,6 +261,7 @@ int main(void) {
         TEST(test_a_tenant_has_its_share),
         TEST(test_a_tenant_begins_few_while_a_sweep_is_due),
         TEST(test_a_tenant_has_only_its_own_files_decrypted),
+        TEST(test_clones_under_way_count_together),
         TEST(test_no_tenant_gets_the_port_of_the_api),
         TEST(test_a_volume_comes_back_with_the_largest_size_it_had),
         TEST(test_a_manifest_is_kept_once_and_without_external_secrets)};
