@@ -34,6 +34,7 @@ static void add_service(const struct state *s, struct quota_use *u, const Orlop_
     add(&u->memory_bytes, r->memory_limit_bytes, replicas);
     add(&u->disk_bytes, quota_disk_of_task(s, d), replicas);
     add(&u->ports, d->n_ports, 1);
+    if (s->rules >= RULES_ROUTES) add(&u->routed, d->n_routes, replicas);
     for (size_t i = 0; i < d->n_mounts; i++)
         if (d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source)
             add(&u->volumes, 1, replicas);
@@ -228,6 +229,8 @@ static int compare(const struct balance *b, struct err *why) {
         {"ports", u->ports, t->ports, has->ports, 1, "", false},
         {"apps", u->apps, QUOTA_APPS_MAX, has->apps, 1, "", false},
         {"networks", u->networks, QUOTA_NETWORKS_MAX, has->networks, 1, "", false},
+        {"routes times replicas", unless_fewer(true, u->routed, has->routed), QUOTA_ROUTED_MAX,
+         has->routed, 1, "", false},
     };
     for (const struct line *l = lines; l < lines + array_len(lines); l++)
         if (l->may && unless_fewer(b->adds_nothing, l->wants, l->has) > l->may)

@@ -13,9 +13,11 @@
 #include "state.h"
 
 enum { QUOTA_APPS_MAX = 100, QUOTA_NETWORKS_MAX = 64 }; /* whatever else its row allows */
+/* Each replica of each route costs a proxy two commands, while the routes of all others wait. */
+enum { QUOTA_ROUTED_MAX = 2048 };
 
 struct quota_use {
-    uint64_t cpu_millis, memory_bytes, disk_bytes, tasks, volumes, ports, networks, apps;
+    uint64_t cpu_millis, memory_bytes, disk_bytes, tasks, volumes, ports, networks, apps, routed;
 };
 
 /* What the apps of TENANT want, without BUT (NULL allowed); named volumes are quota_volumes.h's. */

@@ -588,8 +588,36 @@ static void test_what_runs_is_not_changed_in_place(void **state) {
     }
 }
 
+static void test_routes_times_replicas_are_limited(void **state) {
+    struct fixture *f = *state;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    Orlop__Route routes[32], *all[array_len(routes)];
+    char paths[array_len(routes)][8], *host = "shop.example.org";
+    const uint32_t most = QUOTA_ROUTED_MAX / array_len(routes);
+    struct shop s;
+    t.hosts = &host;
+    t.n_hosts = 1;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    for (size_t i = 0; i < array_len(routes); i++) {
+        orlop__route__init(all[i] = &routes[i]);
+        snprintf(routes[i].path = paths[i], sizeof paths[i], "/%zu", i);
+        routes[i].host = host;
+        routes[i].port = 80;
+    }
+    s.web.routes = all;
+    s.web.n_routes = array_len(all);
+    s.web.replicas = most + 1;
+    assert_non_null(strstr(tenancy_up(f, &s).text, "routes times replicas"));
+    s.web.replicas = most;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    assert_int_equal(tenancy_scale(f, "acme@shop", most + 1).code, -EDQUOT);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_routes_times_replicas_are_limited, tenancy_setup,
+                                        tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_quotas_are_told_by_what_is_exceeded, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_who_is_above_a_lowered_quota_may_ask_for_less,
