@@ -15,12 +15,14 @@
 #include "agent/snapshot/memory.h"
 #include "agent/snapshot/still.h"
 #include "proto/microvm.h"
+#include "proto/tenant.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 
 enum { CAPTURE_LOOK_MS = 1, CAPTURE_NOTES_MAX = 16 };
+enum { CAPTURE_TENANT_MEMORY = 256 << 20 }; /* ours, outside its cgroup: about 800,000 files */
 
 enum capture_step {
     CAPTURE_WARMS,
@@ -78,8 +80,11 @@ struct capture {
 
 static int begin_taking(struct capture *c, struct capture_sources *s) {
     char path[FOLDERS_PATH_MAX];
-    const struct snapstore store =
+    struct snapstore store =
         folders_store(&c->part->core->paths, c->request->app, &c->cancel, path);
+    /* Twice: what is written meanwhile is stored again. */
+    if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
+    if (tenant_len(c->request->app)) store.most_memory_bytes = CAPTURE_TENANT_MEMORY;
     int r = snapstore_begin(&store, s->v, s->n, &s->taking, &c->err);
     if (r == 0) c->room_bytes += snapstore_room(s->taking);
     if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;

@@ -77,6 +77,7 @@ static int estimate(struct snapstore_capture *c, struct err *err) {
         struct source *s = &c->sources[i];
         uint64_t before = known_load(c, s);
         c->room_bytes += s->listed_bytes + (s->bytes > before ? s->bytes - before : 0);
+        r = scan_weigh(c, s, err);
     }
     return r < 0 ? r : shelf_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
 }

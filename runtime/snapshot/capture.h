@@ -54,7 +54,9 @@ struct source {
     struct map inodes;
     struct found *found;
     uint32_t n_found, room;
-    uint64_t bytes, listed_bytes; /* of this pass: in the files, and in their listing */
+    uint64_t bytes, listed_bytes;      /* of this pass: in the files, and in their listing */
+    uint64_t names_bytes, extra_bytes; /* memory: for `found`; for the inodes' `extra` */
+    uint64_t memory_bytes;             /* as the capture has counted it */
 };
 
 struct snapstore_capture {
@@ -66,6 +68,7 @@ struct snapstore_capture {
     enum capture_step step;
     unsigned pass;
     uint64_t room_bytes;
+    uint64_t memory_bytes;              /* of all sources */
     char reflinks_name[SHELF_NAME_MAX]; /* a folder in work/ */
     int reflinks;
     uint64_t n_reflinks;
@@ -75,6 +78,8 @@ struct snapstore_capture {
 /* scan.c: one pass. The crew may still be at work after it. */
 must_use int scan_source(struct snapstore_capture *c, struct source *s, struct err *err);
 must_use struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino); /* or a new one */
+/* -EDQUOT: with what S has now, all sources take more memory than they may. */
+must_use int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err);
 void scan_forget(struct source *s);
 
 /* content.c: sees to the bytes of the file FD, as the step wants it. */

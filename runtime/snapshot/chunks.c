@@ -193,6 +193,11 @@ static int begin_segment(struct chunks *c) {
 
 /* Sets IS->at. Whole chunks begin at a block, so that each gives all its room back when it goes. */
 static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struct err *err) {
+    uint64_t most = c->shelf->options.most_written_bytes;
+    if (most && c->new_bytes + is->len > most)
+        return err_say(err, -EDQUOT,
+                       "the snapshot grows beyond what the tenant's snapshots may hold: `orlop "
+                       "snapshot rm` makes room");
     int r = c->new_fd < 0 ? begin_segment(c) : 0;
     is->at = c->new_bytes + (is->len == CHUNK_BYTES ? -c->new_bytes % BLOCK_BYTES : 0);
     if (r == 0) r = append(c, is, has_id);

@@ -71,6 +71,7 @@ static void recall(const struct chunks *chunks, struct source *s, const struct s
     if (S_ISREG(h->mode)) i->head.data_len = 0;
     size_t extra = (size_t) i->head.xattrs_len + i->head.data_len;
     if (extra && !(i->extra = mem_dup(listing_xattrs(h), extra))) return;
+    s->extra_bytes += extra;
     if (recall_pieces(chunks, i, h)) i->stamp = *stamp;
 }
 

@@ -16,6 +16,10 @@
 #include "runtime/snapshot/capture.h"
 
 enum { KEY_MAX = 40, QUIET_MS = 1000 };
+enum {
+    NAME_COST = 48,
+    INODE_COST = sizeof(struct inode) + 2 * KEY_MAX
+}; /* with malloc's and the tables' */
 
 struct scan {
     struct snapstore_capture *capture;
@@ -44,7 +48,7 @@ struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino) {
 
 static void forget_names(struct source *s) {
     while (s->n_found) mem_free(s->found[--s->n_found].name);
-    s->bytes = s->listed_bytes = 0;
+    s->bytes = s->listed_bytes = s->names_bytes = 0;
 }
 
 void scan_forget(struct source *s) {
@@ -71,6 +75,18 @@ static int fail_at(const struct scan *w, int code, const char *name) {
 static int too_much(const struct scan *w) {
     return err_say(w->err, -EFBIG, "a folder has more than a snapshot takes: %d files, or 800 GiB",
                    LISTING_ENTRIES_MAX);
+}
+
+static int too_many(struct err *err) {
+    return err_say(err, -EDQUOT, "a node has more files of it than a tenant's snapshot takes");
+}
+
+int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err) {
+    uint64_t most = c->shelf.options.most_memory_bytes;
+    c->memory_bytes -= s->memory_bytes;
+    s->memory_bytes = s->names_bytes + s->extra_bytes + map_len(&s->inodes) * INODE_COST;
+    c->memory_bytes += s->memory_bytes;
+    return most && c->memory_bytes > most ? too_many(err) : 0;
 }
 
 static uint64_t bytes_in(const struct stat *st) {
@@ -101,7 +117,8 @@ static int add_name(struct scan *w, const char *name, unsigned depth, struct ino
     char *own = mem_strdup(name);
     if (!own) return fail_at(w, -ENOMEM, name);
     s->found[s->n_found++] = (struct found){.name = own, .inode = i, .depth = depth};
-    return 0;
+    s->names_bytes += strlen(name) + NAME_COST;
+    return scan_weigh(w->capture, s, w->err);
 }
 
 static int read_xattrs(const struct scan *w, int fd, struct buf *b) {
@@ -178,6 +195,7 @@ static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st,
     struct snapstore_capture *c = w->capture;
     if (c->step == CAPTURE_BEGIN) return 0;
     content_forget(i);
+    if (i->extra) w->source->extra_bytes -= i->head.xattrs_len + i->head.data_len;
     i->head = head_of(st);
     i->stamp.ctime_s = st->st_ctim.tv_sec;
     i->stamp.ctime_ns = st->st_ctim.tv_nsec;
@@ -185,6 +203,7 @@ static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st,
                        !S_ISDIR(st->st_mode) && is_quiet(w, st);
     int r = read_extra(w, i, fd);
     if (r < 0) return fail_at(w, r, name);
+    w->source->extra_bytes += i->head.xattrs_len + i->head.data_len;
     if (!S_ISREG(st->st_mode) || !st->st_size) return 0;
     auto_fd int file = reopen_to_read(fd);
     if (file >= 0) return content_take(c, w->source, i, file, w->err);
@@ -198,13 +217,17 @@ static int scan_name(struct scan *w, int dir, const char *name, unsigned depth);
 static int scan_folder(struct scan *w, int dir, const char *name, unsigned depth) {
     struct strv names = {0};
     if (!depth && w->source->only) return scan_name(w, dir, w->source->only, 1);
-    int r = shelf_names(dir, LISTING_ENTRIES_MAX, &names);
+    uint64_t most = w->capture->shelf.options.most_memory_bytes / (NAME_MAX + 1);
+    bool is_capped = most && most < LISTING_ENTRIES_MAX;
+    int r = shelf_names(dir, is_capped ? most : LISTING_ENTRIES_MAX, &names);
     if (r == -ENOENT) r = 0; /* it was removed meanwhile */
-    if (r < 0) r = r == -EFBIG ? too_much(w) : fail_at(w, r, name);
+    if (r < 0) r = r != -EFBIG ? fail_at(w, r, name) : is_capped ? too_many(w->err) : too_much(w);
     /* Counted while we are below them, which bounds the names of all levels together. */
     w->source->listed_bytes += names.n * sizeof(struct listing_head);
+    for (size_t k = 0; k < names.n; k++) w->source->names_bytes += strlen(names.v[k]) + NAME_COST;
     for (size_t k = 0; r == 0 && k < names.n; k++) {
         w->source->listed_bytes -= sizeof(struct listing_head);
+        w->source->names_bytes -= strlen(names.v[k]) + NAME_COST;
         r = scan_name(w, dir, names.v[k], depth + 1);
     }
     strv_fini(&names);

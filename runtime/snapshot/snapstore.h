@@ -35,6 +35,9 @@ struct snapstore {
     uint64_t keep_free_bytes;  /* -ENOSPC rather than leave less on a file system that is written */
     const atomic_bool *cancel; /* may be NULL */
     int64_t quiet_ms; /* 0: a second. A file that changed less long ago may be changing still */
+    /* Of a capture, for all its sources and passes; 0: no limit. -EDQUOT. */
+    uint64_t most_written_bytes; /* chunks, also those that are outdated by its end */
+    uint64_t most_memory_bytes;  /* for names, inodes and attributes */
 };
 
 struct snapstore_tree {

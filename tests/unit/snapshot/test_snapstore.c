@@ -509,6 +509,30 @@ static void a_pack_is_believed_in_nothing(void **state) {
     assert_int_equal(snapstore_receive(&other, &pack, &bytes, &err), -ENODATA);
 }
 
+static void a_capture_keeps_to_its_budgets(void **state) {
+    struct snapstore_source sources[4];
+    struct snapstore_capture *c = NULL;
+    struct snapstore_tree t;
+    char name[256];
+    (void) state;
+    for (uint64_t i = 0; i < 32; i++) folders_write("data/sparse", i * CHUNK_BYTES, 16);
+    store.most_written_bytes = MIB; /* more than the file has on its disk */
+    assert_int_equal(try_capture(&t), -EDQUOT);
+    store.most_written_bytes = 2 * MIB;
+    ok(try_capture(&t));
+
+    for (int i = 0; i < 200; i++) {
+        snprintf(name, sizeof name, "data/%0200d", i);
+        ok(link("data/sparse", name));
+    }
+    auto_fd int fd = open("data", O_PATH | O_CLOEXEC);
+    for (size_t i = 0; i < array_len(sources); i++)
+        sources[i] = (struct snapstore_source){.folder = fd};
+    store.most_memory_bytes = 100000;
+    ok(try_capture(&t));
+    assert_int_equal(snapstore_begin(&store, sources, array_len(sources), &c, &err), -EDQUOT);
+}
+
 struct line {
     unsigned depth;
     const char *name;
@@ -645,6 +669,7 @@ static void what_has_returned_survives_a_power_cut(void **state) {
 int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         TEST(changes_between_all_steps),
+        TEST(a_capture_keeps_to_its_budgets),
         TEST(large_files_that_are_being_written),
         TEST(changes_during_warm),
         TEST(a_write_through_a_dirty_mapping_is_seen),
