@@ -61,7 +61,7 @@ static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *ca
     const Orlop__PackOrder *o = j->order;
     char path[FOLDERS_PATH_MAX];
     const struct snapstore store = folders_store(&j->part->core->paths, o->app, cancel, path);
-    struct snapstore_pack pack = {j->trees, o->n_trees, pipe, o->dialogue};
+    struct snapstore_pack pack = {j->trees, o->n_trees, pipe, o->dialogue, o->most_bytes};
     struct snapstore_cipher cipher = {0};
     if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP) return ship_run(&store, j->trees, o, err);
     int r = o->key.len ? snapstore_cipher_init(&cipher, o->key.data, &pack.pipe, err) : 0;
@@ -196,6 +196,7 @@ static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struc
     const Orlop__PackOrder *o = arena_unpack(&j->arena, &orlop__pack_order__descriptor, body, len);
     bool ok = o && o->kind >= ORLOP__PACK_ORDER__KIND__SEND &&
               o->kind <= ORLOP__PACK_ORDER__KIND__SHIP && volumes_name_ok(o->app) &&
+              (!o->n_most_bytes || o->n_most_bytes == o->n_trees) &&
               (!o->key.len || (o->key.len == SNAPSTORE_KEY_BYTES && !o->dialogue)) &&
               (o->kind != ORLOP__PACK_ORDER__KIND__SHIP || (o->key.len && o->bucket));
     if (ok) ok = (j->trees = arena_alloc(&j->arena, (o->n_trees + 1) * sizeof *j->trees)) != NULL;

@@ -169,10 +169,13 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
 }
 
 /* Tree by tree, so that only one listing is in memory, and what has come need not come again. */
-static int receive_tree(struct packer *p, const struct snapstore_id *id) {
+static int receive_tree(struct packer *p, size_t i) {
+    const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
     forget_marks(p);
     int r = receive_listing(p, id, &l);
+    if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
+        r = err_say(p->err, -EBADMSG, "the snapshot has more than was said when it was taken");
     if (r == 0) r = receive_chunks(p, &l);
     if (r == 0) r = chunks_commit(p->chunks, p->err);
     return r < 0 ? r : shelf_put_tree(&p->shelf, id, l.data, l.len, p->err);
@@ -182,7 +185,7 @@ int snapstore_receive(const struct snapstore *s, const struct snapstore_pack *p,
                       uint64_t *ret_bytes, struct err *err) {
     struct packer packer;
     int r = packer_init(&packer, s, p, SHELF_WRITE, err);
-    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = receive_tree(&packer, &p->trees[i]);
+    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = receive_tree(&packer, i);
     if (r == 0) *ret_bytes = packer.lacking_bytes;
     packer_fini(&packer);
     return r;

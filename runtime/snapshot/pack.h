@@ -25,7 +25,8 @@ struct snapstore_pack {
     const struct snapstore_id *trees;
     size_t n_trees;
     struct snapstore_pipe pipe;
-    bool dialogue; /* else the sender only writes, and the receiver only reads */
+    bool dialogue;              /* else the sender only writes, and the receiver only reads */
+    const uint64_t *most_bytes; /* for the receiver: of the files of each tree. NULL: any */
 };
 
 must_use int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p,

@@ -121,10 +121,18 @@ static int begin_turn(struct bringing *b) {
     static const struct bus_stream_ops ops = {.data = on_offered, .closed = on_bring_closed};
     b->relayed = false;
     b->order.n_trees = 0;
-    for (size_t i = 0; i < b->o.n_trees; i++)
-        if (is_of_turn(b, &b->trees[i]) &&
-            !lists_has(b->order.trees, b->order.n_trees, b->trees[i].tree))
-            b->order.trees[b->order.n_trees++] = (char *) (uintptr_t) b->trees[i].tree;
+    for (size_t i = 0; i < b->o.n_trees; i++) {
+        const struct bring_tree *t = &b->trees[i];
+        size_t k = 0;
+        if (!is_of_turn(b, t)) continue;
+        while (k < b->order.n_trees && !str_eq(b->order.trees[k], t->tree)) k++;
+        if (k == b->order.n_trees ||
+            t->bytes > b->order.most_bytes[k]) /* no node spoils another's */
+            b->order.most_bytes[k] = t->bytes;
+        if (k == b->order.n_trees)
+            b->order.trees[b->order.n_trees++] = (char *) (uintptr_t) t->tree;
+    }
+    b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
         return err_set(&b->failure, -errno, "a ticket");
     return order_node(b, b->source, &b->order, &ops, &b->giving);
@@ -191,12 +199,13 @@ static int copy_order(struct bringing *b, const struct bring_order *o) {
     b->o.app = b->order.app = arena_strdup(a, o->app);
     b->o.node = b->order.node = arena_strdup(a, o->node);
     b->order.trees = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.trees);
+    b->order.most_bytes = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.most_bytes);
     b->o.trees = b->trees = arena_alloc(a, (o->n_trees + 1) * sizeof *b->trees);
     for (size_t i = 0; b->trees && i < o->n_trees; i++) {
         const struct bring_tree *t = &o->trees[i];
         b->trees[i] = (struct bring_tree){
             lists_has(t->from, t->n_from, o->node) ? "" : arena_strdup(a, t->tree),
-            arena_copy_words(a, t->from, t->n_from), t->n_from};
+            arena_copy_words(a, t->from, t->n_from), t->n_from, t->bytes};
     }
     return a->exhausted ? err_set(&b->failure, -ENOMEM, "snapshot") : 0;
 }

@@ -17,6 +17,7 @@ struct bring_tree {
     const char *tree;  /* "": nothing */
     char *const *from; /* nodes that have it */
     size_t n_from;
+    uint64_t bytes; /* as its row says: one that has more is refused */
 };
 
 struct bring_order {

@@ -204,7 +204,8 @@ static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err 
     auto_free struct bring_tree *trees = mem_array(m->n_parts + 1, sizeof *trees);
     if (!trees) return err_set(why, -ENOMEM, "snapshot");
     for (size_t i = 0; i < m->n_parts; i++)
-        trees[i] = (struct bring_tree){m->parts[i]->tree, m->parts[i]->nodes, m->parts[i]->n_nodes};
+        trees[i] = (struct bring_tree){m->parts[i]->tree, m->parts[i]->nodes, m->parts[i]->n_nodes,
+                                       m->parts[i]->bytes};
     snprintf(c->node, sizeof c->node, "%s", n->name);
     sweeps_hold(c->x, c->node, c->key);
     const struct bring_order o = {m->app, c->node, trees, m->n_parts, on_brought, c};

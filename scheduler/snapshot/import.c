@@ -140,8 +140,11 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
     o.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
     o.app = m->entry.snap->app;
     o.key = c->key;
-    for (size_t i = 0; i < c->snap->n_parts; i++)
+    o.most_bytes = arena_alloc(&m->arena, (c->snap->n_parts + 1) * sizeof *o.most_bytes);
+    for (size_t i = 0; i < c->snap->n_parts; i++) {
         LISTS_ADD(&m->arena, &o, trees, c->snap->parts[i]->tree);
+        if (o.most_bytes) o.most_bytes[o.n_most_bytes++] = c->snap->parts[i]->bytes;
+    }
     if (conn && !m->arena.exhausted &&
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, m, &m->pack) == 0)
         return 0;

@@ -132,7 +132,7 @@ static bool bring_fills(struct swap_node *n, const Orlop__Swap *w, const char *n
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (str_eq(f->node, node))
-            trees[o.n_trees++] = (struct bring_tree){f->tree, f->from, f->n_from};
+            trees[o.n_trees++] = (struct bring_tree){f->tree, f->from, f->n_from, f->bytes};
     }
     n->has_trees = bring_begin(n->phase->x->sched, &o, &n->bringing, &n->said) == 1;
     return n->has_trees;
