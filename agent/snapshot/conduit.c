@@ -10,9 +10,10 @@
 #include <string.h>
 
 #include "runtime/base/buf.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
-enum { CONDUIT_PIECE = 256 << 10 };
+enum { CONDUIT_PIECE = 256 << 10, CONDUIT_TREE_MS = 2000 };
 
 struct conduit {
     const struct conduit_ops *ops;
@@ -24,6 +25,7 @@ struct conduit {
 
     struct buf reading, writing; /* the thread's */
     size_t read_at;
+    int64_t patience_ms;
     struct err result;
 
     pthread_mutex_t lock;
@@ -50,15 +52,28 @@ static bool has_gone(const struct conduit *c) {
     return !c->going.len;
 }
 
+int64_t conduit_patience_ms(int64_t patience_ms, int64_t waited_ms, size_t bytes) {
+    int64_t most_ms = patience_ms > CONDUIT_STALL_S * 1000 ? patience_ms : CONDUIT_STALL_S * 1000;
+    patience_ms += (int64_t) bytes * 1000 / CONDUIT_LEAST_BYTES_A_SECOND - waited_ms;
+    return patience_ms < most_ms ? patience_ms : most_ms;
+}
+
 /* With the lock. */
 static int await(struct conduit *c, bool (*is_so)(const struct conduit *), struct err *err) {
-    struct timespec until;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += CONDUIT_STALL_S;
+    bool is_slow = c->patience_ms < CONDUIT_STALL_S * 1000 / 2;
+    int64_t began_ms = clock_mono_ms(),
+            until_ms =
+                began_ms +
+                (c->patience_ms < CONDUIT_STALL_S * 1000 ? c->patience_ms : CONDUIT_STALL_S * 1000);
+    const struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
     while (!c->broken.code && !is_so(c))
         if (pthread_cond_clockwait(&c->changed, &c->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT)
-            return err_say(err, -ETIMEDOUT, "nothing of the snapshot has moved for %d s",
-                           CONDUIT_STALL_S);
+            return is_slow ? err_say(err, -ETIMEDOUT, "the snapshot moves at less than %d KiB/s",
+                                     CONDUIT_LEAST_BYTES_A_SECOND >> 10)
+                           : err_say(err, -ETIMEDOUT, "nothing of the snapshot has moved for %d s",
+                                     (int) ((until_ms - began_ms) / 1000));
+    c->patience_ms = conduit_patience_ms(c->patience_ms, clock_mono_ms() - began_ms,
+                                         is_so == has_come ? c->come.len : c->writing.len);
     return c->broken.code ? err_say(err, c->broken.code, "%s", c->broken.text) : 0;
 }
 
@@ -212,8 +227,8 @@ static void on_conduit_closed(void *ctx, struct bus_stream *s, const struct err 
     conduit_cancel(c, err->code ? err->code : -EPIPE, err->text);
 }
 
-int conduit_start(uv_loop_t *loop, struct bus_stream *s, const struct conduit_ops *ops, void *ctx,
-                  struct conduit **ret) {
+int conduit_start(uv_loop_t *loop, struct bus_stream *s, size_t n_trees,
+                  const struct conduit_ops *ops, void *ctx, struct conduit **ret) {
     static const struct bus_stream_ops stream_ops = {on_conduit_data, on_conduit_end,
                                                      on_conduit_writable, on_conduit_closed};
     struct conduit *c = mem_alloc(sizeof *c);
@@ -221,6 +236,8 @@ int conduit_start(uv_loop_t *loop, struct bus_stream *s, const struct conduit_op
     *c = (struct conduit){.ops = ops,
                           .ctx = ctx,
                           .stream = s,
+                          .patience_ms =
+                              CONDUIT_STALL_S * 1000 + (int64_t) n_trees * CONDUIT_TREE_MS,
                           .lock = PTHREAD_MUTEX_INITIALIZER,
                           .changed = PTHREAD_COND_INITIALIZER};
     buf_init(&c->reading, BUS_WINDOW + BUS_FRAME_MAX);

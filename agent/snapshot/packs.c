@@ -92,7 +92,7 @@ static void on_pack_over(void *ctx, const struct err *err) {
 static void begin_conduit(struct pack_job *j, struct bus_stream *s) {
     static const struct conduit_ops ops = {run_pack, on_pack_over};
     int r = j->part->core->stop == CORE_RUNS
-                ? conduit_start(j->part->core->loop, s, &ops, j, &j->conduit)
+                ? conduit_start(j->part->core->loop, s, j->order->n_trees, &ops, j, &j->conduit)
                 : -ESHUTDOWN;
     if (r < 0) {
         bus_fail(s, r, "no thread for the snapshot: %s", err_text(r));

@@ -19,6 +19,7 @@ orlop_unit_test(test_agent_usage SOURCES test_usage.c streams.c LIBS orlop_agent
 orlop_unit_test(test_agent_hour SOURCES test_hour.c LIBS orlop_agent_core)
 orlop_unit_test(test_agent_costs SOURCES test_costs.c streams.c world.c LIBS orlop_agent)
 target_link_options(test_agent_costs PRIVATE -Wl,--wrap=strcmp -Wl,--wrap=astore_volumes_gone)
+orlop_unit_test(test_agent_conduit SOURCES test_conduit.c LIBS orlop_agent)
 orlop_unit_test(test_agent_fill SOURCES test_fill.c LIBS orlop_agent)
 target_link_options(test_agent_fill PRIVATE -Wl,--wrap=renameat -Wl,--wrap=fsync -Wl,--wrap=sys_obey_quotas)
 orlop_unit_test(test_agent_volumes SOURCES test_volumes.c LIBS orlop_agent)
