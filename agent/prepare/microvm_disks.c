@@ -90,7 +90,11 @@ static int make_file_system(char *path, uint64_t bytes, struct err *err) {
 
 static int make(const char *path, uint64_t bytes, struct err *err) {
     char fresh[DISK_PATH_MAX + 8];
+    struct stat st;
     snprintf(fresh, sizeof fresh, "%s.new", path);
+    /* Its folder may come from a snapshot, and to open a device can do harm. */
+    if (lstat(fresh, &st) == 0 && !S_ISREG(st.st_mode) && unlink(fresh) < 0)
+        return err_set(err, -errno, "make the disk %s", fresh);
     auto_fd int fd = open(fresh, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, (off_t) bytes) < 0)
         return err_set(err, -errno, "make the disk %s", fresh);

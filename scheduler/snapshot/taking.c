@@ -5,6 +5,7 @@
 
 #include "info.h"
 #include "lists.h"
+#include "proto/microvm.h"
 #include "runtime/base/mem.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/snaps.h"
@@ -71,6 +72,7 @@ static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
     if (!*tree->tree) return 0;
     if (!snaps_is_tree(tree->tree) || (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
         return -EBADMSG;
+    if (!*place->volume && tree->machine != place->machine) return -EBADMSG;
     Orlop__SnapPart *p = lists_new(&c->arena, &orlop__snap_part__descriptor);
     if (!p) return -ENOMEM;
     p->place = place;
@@ -133,6 +135,15 @@ static void on_leg_closed(void *ctx, struct bus_stream *stream, const struct err
     if (--t->n_open == 0 && !t->choice) mem_free(t);
 }
 
+/* Another node checks and limits a container's files by their kind: so that is ours to say. A volume has the kind that it
+ * was made with, and a wrong one only keeps its container from starting. */
+static void mark_machines(const struct state *s, const Orlop__CaptureRequest *q) {
+    for (size_t i = 0; i < q->n_places; i++) {
+        const struct task *t = state_task(s, q->places[i]->task);
+        if (t) q->places[i]->place->machine = microvm_wanted(t->def->def);
+    }
+}
+
 static int open_leg(struct taking *t, const char *node, Orlop__CaptureRequest *q, struct err *why) {
     static const struct bus_stream_ops ops = {.data = on_leg_news, .closed = on_leg_closed};
     struct bus_conn *conn = agents_conn(t->sched->agents, node);
@@ -163,6 +174,7 @@ int taking_begin(struct sched *s, struct choice *c, uint64_t room_bytes, taking_
         Orlop__CaptureRequest *q = value;
         q->limited = room_bytes != UINT64_MAX;
         q->room_bytes = room_bytes;
+        mark_machines(&s->state, q);
         r = open_leg(t, node, q, why);
     }
     if (r < 0)

@@ -158,6 +158,15 @@ static void test_a_disk_waits_for_no_other(void **state) {
     assert_true(passed && made);
 }
 
+static void test_a_new_disk_is_a_plain_file(void **state) {
+    char name[] = "odd", path[VOLUMES_DISK_MAX];
+    struct err err = {0};
+    (void) state;
+    assert_int_equal(volumes_make_disk(in_dir(name), "", path, &err), 0);
+    assert_int_equal(mkfifo(in_dir("odd/disk.new"), 0600), 0);
+    assert_non_null(give_to_machine(name));
+}
+
 static void test_a_volume_is_a_folder_or_a_disk(void **state) {
     (void) state;
     char volume[128], path[VOLUMES_DISK_MAX];
@@ -358,6 +367,7 @@ int main(void) {
         T(test_a_filled_volume_is_left_alone), T(test_list_and_remove),
         T(test_half_removed_is_no_volume),     T(test_made_by_hand_and_again_only_as_before),
         T(test_a_disk_waits_for_no_other),     T(test_holder_of_a_port_is_named),
+        T(test_a_new_disk_is_a_plain_file),    T(test_holder_of_a_port_is_named),
         T(test_holder_is_who_has_the_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What the leader asks nodes for snapshots, and what it believes of their answers. The bus is played by the test. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scheduler/core/events.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/snapshot/sweeps.h"
+#include "scheduler/snapshot/taking.h"
+#include "scheduler/state/snaps.h"
+#include "scheduler/state/tables.h"
+#include "snapshot_api.pb-c.h"
+#include "tenancy.h"
+
+static struct sched sched;
+static struct snapshots x;
+
+/* The last request, and the last event. */
+static struct {
+    struct arena arena;
+    unsigned n;
+    char node[64], event[ERR_TEXT_MAX];
+    void *request, *ctx;
+    const struct bus_stream_ops *ops;
+} seen;
+
+__typeof__(agents_conn) __wrap_agents_conn;
+__typeof__(bus_request_pb) __wrap_bus_request_pb;
+__typeof__(bus_send_pb) __wrap_bus_send_pb;
+__typeof__(bus_cancel) __wrap_bus_cancel, __wrap_bus_stream_urgent;
+__typeof__(events_note) __wrap_events_note;
+
+struct bus_conn *__wrap_agents_conn(const struct agents *a, const char *node) {
+    (void) a;
+    return (struct bus_conn *) (uintptr_t) node;
+}
+
+int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+                          const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
+    (void) method;
+    snprintf(seen.node, sizeof seen.node, "%s", (const char *) c);
+    seen.n++;
+    seen.request = arena_copy(&seen.arena, m);
+    seen.ops = ops;
+    seen.ctx = ctx;
+    *ret = (struct bus_stream *) &seen;
+    return 0;
+}
+
+int __wrap_bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
+    (void) s, (void) m;
+    return 0;
+}
+
+void __wrap_bus_cancel(struct bus_stream *s) {
+    (void) s;
+}
+
+void __wrap_bus_stream_urgent(struct bus_stream *s) {
+    (void) s;
+}
+
+void __wrap_events_note(struct events *e, const struct change *c) {
+    (void) e;
+    snprintf(seen.event, sizeof seen.event, "%s", c->text);
+}
+
+static void node_says(const ProtobufCMessage *m) {
+    size_t len;
+    auto_free uint8_t *body = pb_pack(m, &len);
+    seen.ops->data(seen.ctx, (struct bus_stream *) &seen, body, len);
+}
+
+static void node_ends(void) {
+    seen.ops->closed(seen.ctx, (struct bus_stream *) &seen, &(struct err){0});
+}
+
+/* The leader looks at the state as it is now. */
+static void lead(const struct fixture *f) {
+    sched = (struct sched){.state = f->state, .ready = true};
+    x = (struct snapshots){.sched = &sched};
+    arena_fini(&seen.arena);
+    memset(&seen, 0, sizeof seen);
+    arena_init(&seen.arena, 1 << 20);
+}
+
+/* "shop" runs on "node". */
+static void open_shop(struct fixture *f, struct shop *s) {
+    tenancy_shop_init(s, "");
+    s->web.replicas = 1;
+    assert_int_equal(tenancy_up(f, s).code, 0);
+    (void) tenancy_run_task(f, "shop", 1);
+}
+
+static void on_taken(void *ctx, const struct err *err) {
+    *(int *) ctx = err->code;
+}
+
+/* How a capture of "shop" ends whose node says MACHINE of the container's files. */
+static int capture_as(bool machine) {
+    Orlop__CapturedTree tree = ORLOP__CAPTURED_TREE__INIT;
+    Orlop__CaptureNews m = ORLOP__CAPTURE_NEWS__INIT;
+    struct choice c;
+    struct taking *t;
+    int result = 1;
+    assert_int_equal(choice_make(&c, state_app(&sched.state, "shop"), NULL, 0, 0, NULL), 0);
+    assert_int_equal(taking_begin(&sched, &c, UINT64_MAX, on_taken, &result, &t, NULL), 0);
+    tree.tree = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+    tree.machine = machine;
+    m.trees = (Orlop__CapturedTree *[]){&tree, &tree, &tree};
+    m.n_trees = 3;
+    for (m.step = ORLOP__CAPTURE_NEWS__STEP__WARM; result == 1; m.step++) node_says(&m.base);
+    node_ends();
+    choice_fini(&c);
+    return result;
+}
+
+static void test_no_node_says_what_kind_a_container_is(void **state) {
+    struct shop s;
+    open_shop(*state, &s);
+    lead(*state);
+    assert_int_equal(capture_as(false), 0);
+    assert_int_equal(capture_as(true), -EBADMSG);
+}
+
+int main(void) {
+#define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(test_no_node_says_what_kind_a_container_is),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    arena_fini(&seen.arena);
+    return failed;
+}
