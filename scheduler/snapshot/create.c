@@ -8,6 +8,7 @@
 #include "info.h"
 #include "lists.h"
 #include "proto/unsure.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "scheduler/core/events.h"
@@ -24,6 +25,7 @@ struct creation {
     struct bus_stream *stream; /* NULL: nobody waits */
     struct taking *taking;     /* NULL: it is in the log, or over */
     uint64_t lead;             /* another leader may have swept its trees */
+    int64_t began_ms;
     bool over;
 };
 
@@ -130,6 +132,21 @@ static void on_client_gone(void *ctx, struct bus_stream *stream, const struct er
         call_off(c, -ECANCELED, "it was called off");
 }
 
+/* Who has asked for one sees that it does not end; of a schedule's nobody would hear. */
+void creations_tick(struct snapshots *x, int64_t mono_ms) {
+    char text[ERR_TEXT_MAX];
+    void *value;
+    for (size_t i = 0; map_next(&x->creations, &i, NULL, &value);) {
+        struct creation *c = value;
+        if (!c->taking || c->stream ||
+            mono_ms - c->began_ms < CREATE_SCHEDULED_HOURS * INT64_C(3600000))
+            continue;
+        snprintf(text, sizeof text, "node %s has not done its part in %d hours: nothing was kept",
+                 taking_awaits(c->taking), CREATE_SCHEDULED_HOURS);
+        call_off(c, -ETIMEDOUT, text);
+    }
+}
+
 void creations_end(struct snapshots *x) {
     void *c;
     for (size_t i = 0; map_next(&x->creations, &i, NULL, &c);)
@@ -216,6 +233,7 @@ void create_snapshot(struct snapshots *x, const struct create_order *o) {
         *c = (struct creation){.x = x,
                                .entry = ORLOP__ENTRY_SNAP_ADD__INIT,
                                .stream = o->stream,
+                               .began_ms = clock_mono_ms(),
                                .lead = s->started_idx + s->restores};
     if ((c ? begin_creation(c, o, &why) : err_set(&why, -ENOMEM, "snapshot")) < 0) {
         tell_failure(s, o->stream, o->app->name, o->policy != NULL, &why);

@@ -2,14 +2,15 @@
 /* scheduler/snapshot/create.h - a snapshot from its choice to its row.
  *
  * Thread   [loop].
- * Limits   one of an app at a time; CREATE_AT_ONCE of all, of which tenants have their shares.
+ * Limits   one of an app at a time; CREATE_AT_ONCE of all, of which tenants have their shares. A schedule's fails after
+ *          CREATE_SCHEDULED_HOURS.
  */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_CREATE_H
 #define ORLOP_SCHEDULER_SNAPSHOT_CREATE_H
 
 #include "leader.h"
 
-enum { CREATE_AT_ONCE = 64 };
+enum { CREATE_AT_ONCE = 64, CREATE_SCHEDULED_HOURS = 3 };
 
 struct create_order {
     const struct app *app;
@@ -25,6 +26,7 @@ struct create_order {
 
 /* One with that id is answered as it is. The failure of a schedule's is an event. O is borrowed until return. */
 void create_snapshot(struct snapshots *x, const struct create_order *o);
+void creations_tick(struct snapshots *x, int64_t mono_ms);
 void creations_end(struct snapshots *x); /* we lead no more */
 
 #endif

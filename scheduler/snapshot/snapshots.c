@@ -3,6 +3,7 @@
 
 #include "copying.h"
 #include "create.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "swapper.h"
 #include "sweeps.h"
@@ -23,6 +24,7 @@ void snapshots_start(struct snapshots *x, struct sched *s) {
 
 void snapshots_tick(struct snapshots *x, bool knows_nodes) {
     on_snapshots_turn(&x->waiter);
+    creations_tick(x, clock_mono_ms());
     if (x->sched->ready) sweeps_tick(x);
     if (knows_nodes) timetable_tick(x);
     if (knows_nodes) copying_tick(x);

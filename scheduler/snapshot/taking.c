@@ -38,6 +38,12 @@ void taking_cancel(struct taking *t) {
     if (!t->n_open) mem_free(t);
 }
 
+const char *taking_awaits(const struct taking *t) {
+    for (size_t i = 0; i < t->n_legs; i++)
+        if (t->legs[i].step != t->awaited) return t->legs[i].node;
+    return "";
+}
+
 /* From a callback of one of its streams, so T outlives this. */
 static void end_taking(struct taking *t, const struct err *err) {
     taking_cancel(t);

@@ -19,6 +19,7 @@ typedef void (*taking_done)(void *ctx, const struct err *err);
 /* C has nodes, and is borrowed until DONE or taking_cancel. ROOM_BYTES: UINT64_MAX, or what is left of a tenant's share. */
 must_use int taking_begin(struct sched *s, struct choice *c, uint64_t room_bytes, taking_done done,
                           void *ctx, struct taking **ret, struct err *why);
-void taking_cancel(struct taking *t); /* before DONE, which does not come then */
+const char *taking_awaits(const struct taking *t); /* a node that has not done the present step */
+void taking_cancel(struct taking *t);              /* before DONE, which does not come then */
 
 #endif

@@ -8,10 +8,12 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/snapshot/create.h"
 #include "scheduler/snapshot/sweeps.h"
 #include "scheduler/snapshot/taking.h"
 #include "scheduler/state/snaps.h"
@@ -130,10 +132,30 @@ static void test_no_node_says_what_kind_a_container_is(void **state) {
     assert_int_equal(capture_as(true), -EBADMSG);
 }
 
+static void test_a_silent_node_fails_the_snapshot_of_a_schedule(void **state) {
+    const int64_t most_ms = CREATE_SCHEDULED_HOURS * INT64_C(3600000), before_ms = clock_mono_ms();
+    Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
+    struct shop s;
+    open_shop(*state, &s);
+    lead(*state);
+    policy.schedule = "@daily";
+    create_snapshot(&x, &(struct create_order){
+                            .app = state_app(&sched.state, "shop"), .name = "", .policy = &policy});
+    creations_tick(&x, before_ms + most_ms - 1);
+    assert_int_equal(map_len(&x.creations), 1);
+    creations_tick(&x, clock_mono_ms() + most_ms);
+    assert_int_equal(map_len(&x.creations), 0);
+    assert_non_null(strstr(seen.event, "node node has not done its part"));
+    node_ends();
+    map_fini(&x.creations);
+    sweeps_fini(&x);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_no_node_says_what_kind_a_container_is),
+        TEST(test_a_silent_node_fails_the_snapshot_of_a_schedule),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     arena_fini(&seen.arena);
