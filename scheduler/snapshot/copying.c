@@ -187,18 +187,20 @@ static void on_brought(void *ctx, const struct err *err) {
     if (r < 0) end_copy(c, &why);
 }
 
-static const struct node *holder_of_most(const struct state *s, const Orlop__Snap *m) {
-    const Orlop__SnapPart *most = NULL;
-    for (size_t i = 0; i < m->n_parts; i++)
-        if (!most || m->parts[i]->bytes > most->bytes) most = m->parts[i];
-    return most ? snap_holder(s, most, NULL) : NULL;
+/* It sees all files, and the store's login: so nothing that a plain node says makes it that one. */
+static const struct node *uploader_of(const struct state *s, const Orlop__Snap *m) {
+    const struct node *n = snap_holder_of_all(s, m);
+    return n ? n : snap_trusted_node(s);
 }
 
 static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err *why) {
     struct sched *s = c->x->sched;
     bool store = is_to_store(c->to);
-    const struct node *n = store ? holder_of_most(&s->state, m) : state_node(&s->state, c->to);
-    if (!n && store) return err_say(why, -EHOSTDOWN, "no node that is up has the files");
+    const struct node *n = store ? uploader_of(&s->state, m) : state_node(&s->state, c->to);
+    if (!n && store)
+        return err_say(
+            why, -EHOSTDOWN,
+            "no node that is up has all the files, and no scheduler's node is up to collect them");
     if (!n) return err_say(why, -ENOENT, "there is no node %s", c->to);
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", c->to);
     auto_free struct bring_tree *trees = mem_array(m->n_parts + 1, sizeof *trees);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* scheduler/snapshot/copying.h - a snapshot is copied to another node, or to a store outside.
  *
- * Role     for who asks, and for services that say `copies`. For a store, one node gets all trees first, and the store's
- *          login. Each object has a key of its own; the cluster's key seals that, and stays with the schedulers.
+ * Role     for who asks, and for services that say `copies`. For a store, a node that has all trees, or else
+ *          a scheduler's, gets the store's login. Each object has a key of its own; the cluster's key seals that, and
+ *          stays with the schedulers.
  * Thread   [loop].
  * Limits   COPYING_AT_ONCE that nobody waits for. One that has failed is an event, and is tried again after a minute,
  *          then less and less often, down to once an hour.

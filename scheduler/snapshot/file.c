@@ -9,6 +9,7 @@
 #include "proto/check.h"
 #include "proto/microvm.h"
 #include "runtime/base/mem.h"
+#include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/volname.h"
 
@@ -164,24 +165,34 @@ static int fit_services(struct arrival_row *w, struct err *why) {
     return 0;
 }
 
-/* Where a rollback will want most of it, and where the app may be anyway. */
+/* It gets all parts, also of services that constraints keep off it. */
+static bool may_see_all(const struct arrival_row *w, const struct node *n) {
+    for (size_t i = 0; i < w->app->spec->app->n_services; i++)
+        if (rule_allows(n, &w->app->spec->services[i], NULL) < 0) return false;
+    return true;
+}
+
+/* Where a rollback will want most of it, and where the app may be anyway; else on a scheduler's node. */
 static const struct node *node_of_app(const struct arrival_row *w) {
     const Orlop__Snap *from = w->content->snap;
     const struct state *s = w->app->state;
     char name[TENANT_FULL_MAX];
+    bool is_placed = false;
     void *svc;
     for (size_t i = 0; i < from->n_parts; i++) {
         tenant_beside(w->app->name, tenant_bare(from->parts[i]->place->volume), name);
         const char *home = volname_in(w->app->spec, name) ? stay_node(s, name) : NULL;
         const struct node *n = home ? state_node(s, home) : NULL;
-        if (n && n->up) return n;
+        if (n && n->up && may_see_all(w, n)) return n;
+        is_placed |= n && n->up;
     }
     for (size_t i = 0; map_next(&w->app->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct node *n = list_entry(it, struct task, service_link)->node;
-            if (n && n->up) return n;
+            if (n && n->up && may_see_all(w, n)) return n;
+            is_placed |= n && n->up;
         }
-    return NULL;
+    return is_placed ? snap_trusted_node(s) : NULL;
 }
 
 int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImportRequest *q,

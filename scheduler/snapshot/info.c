@@ -31,6 +31,27 @@ static const char *owner_of_place(const char *app, const Orlop__SnapPlace *p,
     return buf;
 }
 
+const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m) {
+    for (size_t i = 0; m->n_parts && i < m->parts[0]->n_nodes; i++) {
+        const struct node *n = state_node(s, m->parts[0]->nodes[i]);
+        bool all = n && n->up;
+        for (size_t k = 1; all && k < m->n_parts; k++)
+            all = lists_has(m->parts[k]->nodes, m->parts[k]->n_nodes, n->name);
+        if (all) return n;
+    }
+    return NULL;
+}
+
+const struct node *snap_trusted_node(const struct state *s) {
+    const struct node *cordoned = NULL;
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct node *n = state_node(s, s->members[i].node);
+        if (n && n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return n;
+        if (n && n->up && !cordoned) cordoned = n;
+    }
+    return cordoned;
+}
+
 const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
                             char buf[static TENANT_FULL_MAX]) {
     char owner[STATE_NAME_MAX];

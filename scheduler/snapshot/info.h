@@ -15,6 +15,10 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
 /* A node that is up and has the tree of P, if possible PREFERRED (may be NULL); NULL: there is none. */
 const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
                                const struct node *preferred);
+/* A node that is up and has all parts of M; NULL: there is none. */
+const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m);
+/* The node of a scheduler, which is trusted with everything; NULL: none is up. */
+const struct node *snap_trusted_node(const struct state *s);
 /* "volume shop_data", "the files of shop-web-1" */
 const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
                             char buf[static TENANT_FULL_MAX]);

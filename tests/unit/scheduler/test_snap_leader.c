@@ -13,7 +13,9 @@
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/snapshot/copying.h"
 #include "scheduler/snapshot/create.h"
+#include "scheduler/snapshot/file.h"
 #include "scheduler/snapshot/sweeps.h"
 #include "scheduler/snapshot/taking.h"
 #include "scheduler/state/snaps.h"
@@ -151,11 +153,80 @@ static void test_a_silent_node_fails_the_snapshot_of_a_schedule(void **state) {
     sweeps_fini(&x);
 }
 
+static void add_node(struct fixture *f, const char *name, bool of_scheduler) {
+    struct node *n;
+    assert_int_equal(state__add_node(&f->state, name, &n), 0);
+    assert_int_equal(state__take_inventory(n, NULL), 0);
+    n->up = true;
+    if (of_scheduler) strcpy(f->state.members[f->state.n_members++].node, name);
+}
+
+static void test_no_node_draws_the_parts_of_others(void **state) {
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SnapPart db = ORLOP__SNAP_PART__INIT, web;
+    Orlop__Snap m = ORLOP__SNAP__INIT;
+    add_node(*state, "db", false);
+    add_node(*state, "web", false);
+    add_node(*state, "lead", true);
+    lead(*state);
+    db.place = &place;
+    db.tree = "a";
+    db.nodes = (char *[]){"db"};
+    db.n_nodes = 1;
+    db.bytes = 7;
+    web = db;
+    web.tree = "b";
+    web.nodes = (char *[]){"web"};
+    web.bytes = UINT64_C(1) << 49;
+    m.app = m.name = "shop";
+    m.parts = (Orlop__SnapPart *[]){&db, &web};
+    m.n_parts = 2;
+    copying_begin(&x, &m, "s3:offsite", NULL);
+    const Orlop__PackOrder *offer = seen.request;
+    assert_string_equal(seen.node, "db");
+    assert_string_equal(offer->node, "lead");
+    assert_true(offer->n_most_bytes == 1 && offer->most_bytes[0] == db.bytes);
+    copying_end(&x);
+    node_ends();
+    map_fini(&x.copies);
+    sweeps_fini(&x);
+}
+
+static void test_an_import_goes_where_all_its_services_may(void **state) {
+    struct fixture *f = *state;
+    Orlop__SnapImportRequest q = ORLOP__SNAP_IMPORT_REQUEST__INIT;
+    Orlop__SnapFileContent c = ORLOP__SNAP_FILE_CONTENT__INIT;
+    Orlop__Snap snap = ORLOP__SNAP__INIT;
+    Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
+    Orlop__Placement away = ORLOP__PLACEMENT__INIT;
+    struct shop s;
+    char *node;
+    add_node(f, "lead", true);
+    open_shop(f, &s);
+    lead(f);
+    snap.app = "shop";
+    c.snap = &snap;
+    assert_int_equal(snap_file_row(&seen.arena, &f->state, &q, &c, &e, &node, NULL), 0);
+    assert_string_equal(node, "node");
+    Orlop__Service db = s.web;
+    db.name = "db";
+    db.placement = &away;
+    away.constraints = (char *[]){"node.id != node"};
+    away.n_constraints = 1;
+    s.app.services = (Orlop__Service *[]){&db, &s.web};
+    s.app.n_services = 2;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(snap_file_row(&seen.arena, &f->state, &q, &c, &e, &node, NULL), 0);
+    assert_string_equal(node, "lead");
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_no_node_says_what_kind_a_container_is),
         TEST(test_a_silent_node_fails_the_snapshot_of_a_schedule),
+        TEST(test_no_node_draws_the_parts_of_others),
+        TEST(test_an_import_goes_where_all_its_services_may),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     arena_fini(&seen.arena);
