@@ -157,26 +157,45 @@ static void cut_off(struct http_request *r) {
     resume(r);
 }
 
-/* A stranger before all others, else for whom most waits. */
-static bool goes_before(const struct http_request *r, const struct http_request *other) {
-    bool strangers = r->server->ops->strangers;
-    bool first = strangers && r->out.len && !http_is_vouched(r),
-         second = strangers && other->out.len && !http_is_vouched(other);
-    return first != second ? first : r->out.len > other->out.len;
+static struct http_guest *guest_of(const struct http_request *r);
+
+/* What waits for the connections of one group. */
+struct group_load {
+    uint64_t group;
+    size_t bytes;
+    struct http_request *most;
+};
+
+static bool is_strangers(const struct http_request *r) {
+    return r->server->ops->strangers && !http_is_vouched(r);
+}
+
+/* A stranger before all others; else in the group for which most waits, or many small ones would have each large answer cut. */
+static struct http_request *choose_to_cut(struct http_server *s) {
+    static struct group_load loads[2 * HTTP_CONNECTIONS_MAX]; /* by their hashes */
+    struct group_load strangers = {0}, *worst = NULL;
+    unsigned waiting = 0;
+    memset(loads, 0, sizeof loads);
+    list_each (it, &s->requests) {
+        struct http_request *r = list_entry(it, struct http_request, all);
+        if (!r->out.len) continue;
+        uint64_t group = guest_of(r) ? guest_of(r)->group : 0;
+        size_t at = group % array_len(loads);
+        while (loads[at].most && loads[at].group != group) at = (at + 1) % array_len(loads);
+        struct group_load *l = is_strangers(r) ? &strangers : &loads[at];
+        l->group = group;
+        l->bytes += r->out.len;
+        if (!l->most || r->out.len > l->most->out.len) l->most = r;
+        if (!worst || l->bytes > worst->bytes) worst = l;
+        waiting++;
+    }
+    if (waiting < 2) return NULL; /* nobody suffers from it */
+    return strangers.most ? strangers.most : worst->most;
 }
 
 static void keep_to_limit(struct http_server *s) {
-    while (s->queued > HTTP_QUEUE_BYTES) {
-        struct http_request *most = NULL;
-        unsigned waiting = 0;
-        list_each (it, &s->requests) {
-            struct http_request *r = list_entry(it, struct http_request, all);
-            waiting += r->out.len > 0;
-            if (!most || goes_before(r, most)) most = r;
-        }
-        if (waiting < 2) return; /* nobody suffers from it */
-        cut_off(most);
-    }
+    struct http_request *r;
+    while (s->queued > HTTP_QUEUE_BYTES && (r = choose_to_cut(s))) cut_off(r);
 }
 
 static ssize_t on_more(void *cls, uint64_t at, char *to, size_t max) {

@@ -78,6 +78,7 @@ static void on_request(void *ctx, struct http_request *r) {
         return;
     }
     if (str_eq(path, "/stream")) {
+        if (x) assert_true(http_vouch(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
         w.held = r;
         http_stream(r, 200, "text/plain", NULL);
         return;
@@ -307,6 +308,41 @@ static void test_who_never_reads_is_cut_off(void **state) {
     fd_close(&fds[1]);
 }
 
+/* The last test: from here on clients come to a server for strangers. */
+static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
+    enum { VIEWERS = 15, EACH = HTTP_QUEUE_BYTES / (VIEWERS + 1) };
+    static const char *const headers[][2] = {{NULL, NULL}};
+    static const struct http_ops ops = {
+        .request = on_request, .headers = headers, .strangers = true};
+    static struct http_server *server;
+    static char much[2 * EACH];
+    int fds[VIEWERS + 1];
+    char line[64];
+    (void) state;
+    int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    assert_int_equal(unlink(w.at.sun_path), 0);
+    assert_int_equal(bind(listener, (struct sockaddr *) &w.at, sizeof w.at), 0);
+    assert_int_equal(listen(listener, 64), 0);
+    assert_int_equal(http_server_new(&w.loop, listener, &ops, NULL, &server, NULL), 0);
+    struct http_request *r[VIEWERS + 1];
+    for (size_t i = 0; i <= VIEWERS; i++) {
+        int64_t deadline = clock_mono_ms() + DEADLINE_MS;
+        snprintf(line, sizeof line, "GET /stream?x=%s HTTP/1.1\r\nHost: d\r\n\r\n",
+                 i < VIEWERS ? "viewers" : "admin");
+        fds[i] = client();
+        w.held = NULL;
+        say(fds[i], line, strlen(line));
+        while (!w.held) turn(deadline);
+        r[i] = w.held;
+    }
+    size_t all = 0;
+    for (size_t i = 0; i <= VIEWERS; i++) http_write(r[i], much, i < VIEWERS ? EACH : sizeof much);
+    for (size_t i = 0; i <= VIEWERS; i++) all += http_waiting(r[i]);
+    assert_int_equal(http_waiting(r[VIEWERS]), sizeof much);
+    assert_int_equal(all, HTTP_QUEUE_BYTES);
+    for (size_t i = 0; i <= VIEWERS; i++) fd_close(&fds[i]);
+}
+
 static void wait_for_input(const char *text) {
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     while (!str_eq(buf_str(&w.input), text)) turn(deadline);
@@ -350,6 +386,7 @@ int main(void) {
         cmocka_unit_test(test_chunks_wait_for_their_turn),
         cmocka_unit_test(test_who_never_reads_is_cut_off),
         cmocka_unit_test(test_an_upgraded_connection_closes_by_half),
+        cmocka_unit_test(test_many_small_ones_have_no_large_one_cut_off),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
