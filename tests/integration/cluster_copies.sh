@@ -144,7 +144,8 @@ come_back_without agent
 wait_until 60 has_word confidential-four || fail "it waits for what is there: $(o why)"
 come_back_without agent volumes/t_data
 waits() { o why | grep -q 'former disk of node m3: .*orlop volume rm --node m3 t_data'; }
-wait_until 60 waits && wait_until 60 cluster_is 3 1 || fail "it does not wait: $(o why; o node ls)"
+m3_is_up() { o node ls | grep '^m3  *up ' >/dev/null; }
+wait_until 60 waits && wait_until 60 m3_is_up || fail "it does not wait: $(o why; o node ls)"
 expect_code 1 o volume create t_data
 expect_code 5 o volume rm --node m2 t_data
 waits || fail "it waits no more: $(o why)"
