@@ -13,7 +13,7 @@ target_link_libraries(orlop_user PUBLIC orlop_base)
 
 # Clone and exec: what the keeper links. libc and the structs of keeper.proto.
 add_library(orlop_container STATIC child.c confine.c container.c devices.c exec.c filter.c handover.c hooks.c identity.c
-  init.c join.c launcher.c limits.c masks.c mounts.c process.c program.c rootfs.c spawn.c stdio.c terminal.c)
+  init.c join.c launcher.c limits.c masks.c mounts.c process.c program.c resume.c rootfs.c spawn.c stdio.c terminal.c)
 target_link_libraries(orlop_container PUBLIC orlop_base orlop_pb_keeper orlop_user PRIVATE orlop_cgroup
   orlop_attach)
 

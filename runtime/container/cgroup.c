@@ -103,6 +103,12 @@ int cgroup_freeze(const char *parent, const char *name, bool frozen, struct err 
     return r < 0 ? err_wrap(err, r, "freeze cgroup %s", name) : r;
 }
 
+int cgroup_open_freezer(const char *parent, const char *name) {
+    const struct cgroup_forest *f = cgroup__forest();
+    const struct cgroup_tree *v1 = cgroup__v1_with(f, "freezer");
+    return v1 ? cgroup__open(f, v1, parent, name) : cgroup_open_v2(parent, name);
+}
+
 void cgroup_thaw(const char *parent, const char *name) {
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     if (check(&id, NULL) == 0 && has_v1(id.forest)) cgroup__v1_thaw(&id);

@@ -96,6 +96,9 @@ must_use int cgroup_list_processes(const char *parent, const char *name,
 /* 1: they are as asked; 0: frozen soon, ask again; a freeze never waits. */
 must_use int cgroup_freeze(const char *parent, const char *name, bool frozen, struct err *err);
 
+/* The directory in which that is done. */
+must_use int cgroup_open_freezer(const char *parent, const char *name);
+
 /* After a SIGKILL: a process that a v1 freezer holds dies only when it is let go. */
 void cgroup_thaw(const char *parent, const char *name);
 

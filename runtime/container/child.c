@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cgroup.h"
+#include "criu.h"
 #include "limits.h"
 #include "proto/defaults.h"
 #include "runtime/base/fd.h"
@@ -154,7 +155,7 @@ static int enter_network(const struct child *c, const struct attach_host *host, 
 }
 
 /* Those of another sandbox are entered, not made. */
-static int make_namespaces(struct child *c, struct err *err) {
+int child__make_namespaces(struct child *c, struct err *err) {
     struct attach_host host = {.netlink = -1}; /* opened before, used after */
     int r = c->spec->n_links ? attach_host_open(&host, err) : 0;
     if (r == 0) r = leave_namespaces(c, err);
@@ -172,7 +173,7 @@ static int make_namespaces(struct child *c, struct err *err) {
 
 /* Only what belongs to the new namespaces: the host's /proc leads there, and a name that is not
  * theirs is the node's. */
-static int set_sysctls(struct child *c, struct err *err) {
+int child__set_sysctls(struct child *c, struct err *err) {
     static const char prefix[] = "/proc/sys/";
     for (size_t i = 0; i < c->spec->n_sysctls; i++) {
         const Orlop__SandboxSysctl *s = c->spec->sysctls[i];
@@ -193,7 +194,7 @@ static int set_sysctls(struct child *c, struct err *err) {
     return 0;
 }
 
-static int set_hostname(struct child *c, struct err *err) {
+int child__set_hostname(struct child *c, struct err *err) {
     const char *name = c->spec->hostname, *domain = c->spec->domainname;
     if (c->spec->host_uts) return 0;
     if (!str_empty(name) && sethostname(name, strlen(name)) < 0)
@@ -277,9 +278,9 @@ const struct child_phase child__start_phases[] = {
     {"apparmor", child__apparmor},
     {"log", stdio__open_fifos},       /* the FIFOs are the host's paths */
     {"cgroup", child__join_tasks},
-    {"network", make_namespaces},     /* needs the host's /proc */
+    {"network", child__make_namespaces},     /* needs the host's /proc */
     {"ipc", join__ipc},               /* another sandbox's /dev/shm: before we have a new root */
-    {"sysctls", set_sysctls},
+    {"sysctls", child__set_sysctls},
     {"mounts", rootfs__private},
     {"root", rootfs__attach},
     {"proc", rootfs__proc},
@@ -294,7 +295,7 @@ const struct child_phase child__start_phases[] = {
     {"masks", masks__apply},          /* the last mounts: nothing covers a mask */
     {"oom", child__set_oom_score},    /* needs /proc */
     {"root", rootfs__pivot},
-    {"hostname", set_hostname},       /* while there are capabilities */
+    {"hostname", child__set_hostname},       /* while there are capabilities */
     {"user", child__look_up_user},
     {"stdio", child__stdio},
     {"stdio", lead_session},
@@ -350,6 +351,16 @@ static int finish(struct child *c, struct err *err) {
     return program__exec(p, err);
 }
 
+/* In the place of the exec. */
+_Noreturn static void resume(struct child *c, struct err *err) {
+    struct container_report rep = {.phase = CRIU_PHASE};
+    int r = resume__run(c, &rep.pid, err);
+    if (r < 0) fail(c, r, CRIU_PHASE, err);
+    (void) !fd_write_all(c->process.status_fd, &rep, sizeof rep);
+    resume__hold(c, rep.pid);
+    end_alone(c);
+}
+
 _Noreturn void child__run(struct child *c) {
     struct err e = {.code = 0};
     for (const struct child_phase *p = c->phases; p->run; p++) {
@@ -358,5 +369,6 @@ _Noreturn void child__run(struct child *c) {
     }
     if (c->report_ready) (void) !report(c, 0, "ready", &e);
     wait_for_go(c);
+    if (c->spec && c->spec->memory) resume(c, &e);
     fail(c, finish(c, &e), "exec", &e);
 }

@@ -80,6 +80,9 @@ int child__alone(struct child *c, struct err *err);
 int child__apparmor(struct child *c, struct err *err);
 int child__close_others(const struct child *c); /* the first half of it */
 int child__join_tasks(struct child *c, struct err *err);
+int child__make_namespaces(struct child *c, struct err *err);
+int child__set_sysctls(struct child *c, struct err *err);
+int child__set_hostname(struct child *c, struct err *err);
 int child__set_oom_score(struct child *c, struct err *err);
 int child__look_up_user(struct child *c, struct err *err);
 int child__stdio(struct child *c, struct err *err);
@@ -89,6 +92,12 @@ int child__find_program(struct child *c, struct err *err);
 
 extern const struct child_phase child__start_phases[];
 
+/* resume.c */
+extern const struct child_phase resume__phases[];
+int resume__run(struct child *c, pid_t *ret, struct err *err);
+/* Until the keeper kills us. Returns when that is gone instead, and FIRST is killed. */
+void resume__hold(const struct child *c, pid_t first);
+
 /* rootfs.c */
 int rootfs__private(struct child *c, struct err *err);
 int rootfs__attach(struct child *c, struct err *err);
@@ -97,6 +106,7 @@ int rootfs__sys(struct child *c, struct err *err);
 int rootfs__cgroup(struct child *c, struct err *err);
 int rootfs__dev(struct child *c, struct err *err);
 int rootfs__console(struct child *c, struct err *err);
+int rootfs__lock(struct child *c, struct err *err); /* read-only, if it is to be */
 int rootfs__pivot(struct child *c, struct err *err);
 
 /* mounts.c */

@@ -56,6 +56,8 @@ static int check_spec(const Orlop__SandboxSpec *s, const int *fds, size_t n_fds,
         return err_say(err, -EINVAL, "links and the host's network exclude each other");
     if (*s->join_network && (s->n_links || s->host_network))
         return err_say(err, -EINVAL, "a shared network has its own links");
+    if (s->memory && !is_fd(s->memory->fd_folder, n_fds, fds))
+        return err_say(err, -EINVAL, "the memory names no descriptor");
     int r = check_hooks(s, err);
     return r < 0 ? r : check_mounts(s, fds, n_fds, err);
 }
@@ -101,7 +103,7 @@ static int make_terminal(struct child *c, struct terminal *t, struct err *err) {
 /* C is not read after the clone: it may be the child's alone. */
 static int spawn(struct child *c, struct container_process *ret, struct err *err) {
     struct terminal t = TERMINAL_NONE;
-    uint64_t flags = c->spec->host_pid ? 0 : CLONE_NEWPID;
+    uint64_t flags = c->spec->host_pid || c->spec->memory ? 0 : CLONE_NEWPID;
     int target = c->join.pid;
     (void) cgroup_mode(); /* looked up here, once: the child has no heap for it */
     int cgroup = *c->cgroup ? cgroup_open_v2(c->cgroup_parent, c->cgroup) : -ENOENT;
@@ -130,7 +132,7 @@ static int fill(struct child *c, const struct request *q, struct launcher *l, st
     static const struct container_joins none = {-1, -1, -1};
     const struct container_host *h = q->host;
     *c = (struct child){
-        .phases = child__start_phases,
+        .phases = q->spec->memory ? resume__phases : child__start_phases,
         .launcher = l,
         .n_fds = q->n_fds,
         .spec = q->spec,
@@ -163,7 +165,7 @@ static int fill(struct child *c, const struct request *q, struct launcher *l, st
  * trace it. */
 static bool may_share_memory(const struct request *q) {
     return !q->spec->init && q->host->within == 0 && q->spec->n_hooks == 0 && !q->spec->host_pid &&
-           (!q->host->joins || q->host->joins->pid < 0);
+           !q->spec->memory && (!q->host->joins || q->host->joins->pid < 0);
 }
 
 static Orlop__SandboxSpec *copy_spec(const Orlop__SandboxSpec *s, struct budget *b) {

@@ -27,6 +27,7 @@ struct container_report {
     int32_t error; /* errno, positive */
     char phase[32];
     char text[ERR_TEXT_MAX];
+    pid_t pid; /* with spec.memory, and error 0: see container_resumed */
 };
 
 /* With container_host.report_ready the child first writes one with error 0 and phase "ready", when
@@ -82,6 +83,11 @@ must_use int container_spawn(const Orlop__SandboxSpec *spec, const int *fds, siz
                              const struct container_host *host, const char *stdout_path,
                              const char *stderr_path, struct container_process *ret,
                              struct err *err);
+
+/* With spec.memory the child is not the sandbox's first process, but names it in a report, as PID, and waits. *RET gets pid, pidfd and
+ * start_ticks of that one. Who has written them down kills the child; the sandbox is an orphan then. If status_fd is closed before
+ * that, the child kills the sandbox. */
+must_use int container_resumed(pid_t pid, struct container_process *ret, struct err *err);
 
 struct container_exec {
     int target_pidfd; /* the sandbox's pid 1 */

@@ -39,7 +39,8 @@ int rootfs__private(struct child *c, struct err *err) {
 
 int rootfs__attach(struct child *c, struct err *err) {
     char place[PATHS_FULL_MAX] = "/";
-    if (c->spec->n_hooks) snprintf(place, sizeof place, "%s/rootfs", c->spec->bundle);
+    if (c->spec->n_hooks || c->spec->memory)
+        snprintf(place, sizeof place, "%s/rootfs", c->spec->bundle);
     c->root = c->fds[c->spec->fd_root];
     int r = sys_move_mount(c->root, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH);
     return r < 0 ? err_set(err, r, "mount the root on %s", place) : 0;
@@ -216,10 +217,15 @@ int rootfs__console(struct child *c, struct err *err) {
 
 /* --- leaving the host's tree --- */
 
-int rootfs__pivot(struct child *c, struct err *err) {
+int rootfs__lock(struct child *c, struct err *err) {
     struct mount_attr a = {.attr_set = MOUNT_ATTR_RDONLY};
     int r = c->spec->read_only ? sys_mount_setattr(c->root, "", AT_EMPTY_PATH, &a) : 0;
-    if (r < 0) return err_set(err, r, "make the root read-only");
+    return r < 0 ? err_set(err, r, "make the root read-only") : 0;
+}
+
+int rootfs__pivot(struct child *c, struct err *err) {
+    int r = rootfs__lock(c, err);
+    if (r < 0) return r;
     if (fchdir(c->root) < 0) return err_set(err, -errno, "enter the root");
     if ((r = sys_pivot_root(".", ".")) < 0) return err_set(err, r, "pivot_root");
     /* The old root now lies on top of the new one. */

@@ -89,6 +89,15 @@ int spawn__pid_of(int pidfd, pid_t *ret) {
     return 0;
 }
 
+int container_resumed(pid_t pid, struct container_process *ret, struct err *err) {
+    auto_fd int pidfd = sys_pidfd_open(pid, 0);
+    int r = pidfd < 0 ? pidfd : read_start_ticks(pid, &ret->start_ticks);
+    if (r < 0) return err_set(err, r, "find process %d", pid);
+    ret->pid = pid;
+    ret->pidfd = steal_fd(&pidfd);
+    return 0;
+}
+
 static void run_child(void *child) {
     child__run(child);
 }

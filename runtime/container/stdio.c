@@ -23,13 +23,13 @@ static int open_endless(int *ret, struct err *err) {
     return r < 0 ? err_set(err, r, "open standard input") : 0;
 }
 
+/* Its folder is root's alone. Not by O_NOFOLLOW: that stays among its flags, with which CRIU opens it again by /proc. */
 static int open_fifo(const char *path, int *ret, struct err *err) {
-    int fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY);
     struct stat st;
-    if (fd < 0) return err_set(err, -errno, "open %s", path);
-    *ret = fd;
-    if (fstat(fd, &st) < 0) return err_set(err, -errno, "stat %s", path);
-    return S_ISFIFO(st.st_mode) ? 0 : err_say(err, -EINVAL, "%s is no FIFO", path);
+    if (lstat(path, &st) < 0) return err_set(err, -errno, "open %s", path);
+    if (!S_ISFIFO(st.st_mode)) return err_say(err, -EINVAL, "%s is no FIFO", path);
+    *ret = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
+    return *ret < 0 ? err_set(err, -errno, "open %s", path) : 0;
 }
 
 static int open_input(struct child *c, struct err *err) {

@@ -137,7 +137,8 @@ static int take_over(struct run *r, struct run_line *l) {
     r->reaped = !container_exec_next(&r->process);
     if (!r->reaped) return 0;
     if (read_report(r, &why) != 1)
-        why = (struct container_report){ESRCH, "exec", "it was killed before it began"};
+        why = (struct container_report){
+            .error = ESRCH, .phase = "exec", .text = "it was killed before it began"};
     return fail(r, l, &why);
 }
 

@@ -77,6 +77,7 @@ void keeper__entry(const struct attempt *a, Orlop__SandboxEntry *ret) {
     e.wait_status = a->wait_status;
     e.exit_known = a->exit_known;
     e.never_ran = a->never_ran;
+    e.resumed = a->start.flags & RECORD_START_RESUMED;
     e.started_unix_ns = a->start.time_unix_ns;
     e.ended_unix_ns = a->ended_unix_ns;
     e.start_ticks = a->start.start_ticks;

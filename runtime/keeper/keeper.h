@@ -90,6 +90,7 @@ struct start_failure {
     int error; /* positive errno */
     char phase[32];
     char text[ERR_TEXT_MAX];
+    pid_t resumed; /* not 0: it is none, but container_report.pid */
 };
 
 struct attempt {
@@ -254,6 +255,7 @@ void keeper__execs_abandon(struct peer *p); /* the peer is gone */
 /* start.c: read the child's report, if it is there, and answer the starter. */
 void keeper__start_resolve(struct keeper *k, struct attempt *a);
 void keeper__answer_starter(struct attempt *a);
+void keeper__lose_starter(struct attempt *a);
 /* What container.h's status_fd says: 1 = a failure in *ret, 0 = the end (exec'ed), -EAGAIN =
  * nothing yet. */
 must_use int keeper__read_report(int status_fd, struct start_failure *ret);

@@ -20,7 +20,7 @@ static void forget_waiters(struct keeper *k, const struct peer *p) {
             if (t->closers[j].peer == p) t->closers[j] = (struct waiter){0};
         list_each (it, &t->attempts) {
             struct attempt *a = list_entry(it, struct attempt, in_task);
-            if (a->starter.peer == p) a->starter = (struct waiter){0};
+            if (a->starter.peer == p) keeper__lose_starter(a);
         }
     }
 }

@@ -44,7 +44,13 @@ struct record_head {
     uint32_t check; /* of all that follows */
 };
 
-enum record_start_flag { RECORD_START_LOG_NONE = 1, RECORD_START_TTY = 2, RECORD_START_LEASE = 4 };
+enum record_start_flag {
+    RECORD_START_LOG_NONE = 1,
+    RECORD_START_TTY = 2,
+    RECORD_START_LEASE = 4,
+    RECORD_START_RESUMES = 8,  /* this process only brings the sandbox, from a snapshot's memory */
+    RECORD_START_RESUMED = 16, /* the same attempt's second record: this is the sandbox */
+};
 
 struct record_start {
     struct record_head head;

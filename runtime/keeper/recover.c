@@ -7,6 +7,7 @@
  * that were recorded for it.
  */
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -41,7 +42,12 @@ static void read_start(void *ctx, const struct record_start *r) {
     struct recovery *v = ctx;
     if (map_get(&v->forgotten, r->task)) return;
     struct task *t = keeper__task_get(v->k, r->task);
-    if (t && keeper__attempt_find(t, r->boot, r->attempt)) return;
+    struct attempt *known = t ? keeper__attempt_find(t, r->boot, r->attempt) : NULL;
+    if (known && r->flags & RECORD_START_RESUMED) {
+        known->start.flags = r->flags;
+        keeper__attempt_set_pid(v->k, known, r->pid, r->start_ticks);
+    }
+    if (known) return;
     struct attempt *a = t ? keeper__attempt_new(t, r) : NULL;
     if (!a) {
         v->error = -ENOMEM;
@@ -85,6 +91,12 @@ static void find_streams(struct recovery *v, struct attempt *a) {
 static void adopt_or_end(struct recovery *v, struct attempt *a) {
     int pidfd = a->pidfd_awaiting;
     a->pidfd_awaiting = -1;
+    if (a->start.flags & RECORD_START_RESUMES) { /* it has the host's root: no sandbox to enter */
+        if (pidfd >= 0) (void) sys_pidfd_send_signal(pidfd, SIGKILL);
+        fd_close(&pidfd);
+        keeper__end_unknown(v->k, a);
+        return;
+    }
     if (pidfd < 0 && a->start.boot_hash == v->k->records.boot_hash) {
         keeper__await_record(v->k, a);
         return;

@@ -119,6 +119,13 @@ static int check_hooks(const struct check *c, const Orlop__SandboxSpec *s) {
     return 0;
 }
 
+static int check_memory(const struct check *c, const Orlop__SandboxSpec *s) {
+    const Orlop__SandboxMemory *m = s->memory;
+    bool ok = !m || (fd_ok(c, m->fd_folder) && absolute(m->helper) && absolute(m->criu) &&
+                     absolute(s->bundle) && !s->lease && !s->tty);
+    return ok ? 0 : bad(c, "memory");
+}
+
 static int check_keep_fds(const struct check *c, const int32_t *fds, size_t n) {
     if (n > LIMIT_KEEP_FDS) return bad(c, "keep_fds");
     for (size_t i = 0; i < n; i++)
@@ -171,6 +178,7 @@ static int check_start(const struct check *c, const Orlop__SandboxSpec *s) {
     if (r == 0) r = check_mounts(c, s);
     if (r == 0) r = check_devices(c, s);
     if (r == 0) r = check_hooks(c, s);
+    if (r == 0) r = check_memory(c, s);
     if (r == 0) r = check_links(c, s);
     if (r == 0) r = check_limits(c, s);
     if (r == 0) r = check_keep_fds(c, s->keep_fds, s->n_keep_fds);

@@ -4,6 +4,8 @@
  * Happy path   FIFOs, clone; while the child builds its sandbox: our ends of the FIFOs, the log,
  *              the start record, held by the anchor, go byte; the child's status pipe ends without
  *              a report: `started`.
+ * From memory  the child names another process in its report: that one's start record, held by the
+ *              anchor, the child is killed: `started`. It is watched as one of an earlier keeper.
  * Refused      the task is closed; an attempt of it lives; a later attempt is known.
  * Repeated     the id is known: its entry (or its failure) is the answer, nothing is cloned.
  * Failure      before the clone: nothing is left. After it (no record could be written, a phase
@@ -14,15 +16,18 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "keeper.h"
 #include "proto/defaults.h"
+#include "reap.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/sys.h"
+#include "runtime/container/criu.h"
 
 static void answer_started(struct peer *p, uint64_t id, const struct attempt *a) {
     if (a->failure) {
@@ -53,6 +58,14 @@ static void set_failure(struct attempt *a, int error, const char *phase, const c
     strncpy(a->failure->text, text, sizeof a->failure->text - 1);
 }
 
+/* The next agent would take the process that brings a sandbox for the sandbox. */
+void keeper__lose_starter(struct attempt *a) {
+    a->starter = (struct waiter){0};
+    if (!(a->start.flags & RECORD_START_RESUMES)) return;
+    set_failure(a, ECANCELED, CRIU_PHASE, "the agent went away while its memory was loaded");
+    keeper__kill(a);
+}
+
 int keeper__read_report(int status_fd, struct start_failure *ret) {
     struct container_report rep;
     ssize_t n = read(status_fd, &rep, sizeof rep);
@@ -61,10 +74,48 @@ int keeper__read_report(int status_fd, struct start_failure *ret) {
     if (n != sizeof rep) return 0; /* killed while it wrote: its exit says more */
     rep.phase[sizeof rep.phase - 1] = 0;
     rep.text[sizeof rep.text - 1] = 0;
-    *ret = (struct start_failure){.error = rep.error > 0 ? rep.error : EIO};
+    *ret = (struct start_failure){.error = rep.error > 0 ? rep.error : EIO, .resumed = rep.pid};
     memcpy(ret->phase, rep.phase, sizeof ret->phase);
     memcpy(ret->text, rep.text, sizeof ret->text);
     return 1;
+}
+
+/* PID takes the place of the child, which lives. */
+static int take_resumed(struct keeper *k, struct attempt *a, pid_t pid, struct err *err) {
+    struct container_process p;
+    int r = container_resumed(pid, &p, err);
+    if (r < 0) return r;
+    struct record_start next = a->start;
+    next.pid = p.pid;
+    next.start_ticks = p.start_ticks;
+    next.flags ^= RECORD_START_RESUMES | RECORD_START_RESUMED;
+    if ((r = records_add_start(&k->records, &next)) < 0) {
+        fd_close(&p.pidfd);
+        return err_set(err, r, "write the start record");
+    }
+    keeper__kill(a);
+    (void) !waitpid(a->start.pid, NULL, 0); /* a moment */
+    loop_remove(&k->loop, &a->pidfd);
+    a->start = next;
+    keeper__attempt_set_pid(k, a, p.pid, p.start_ticks);
+    keeper__hold_process(k, a, p.pidfd);
+    keeper__watch(k, a, p.pidfd);
+    return 0;
+}
+
+/* R and F: of keeper__read_report. Without a report it has not come to anything. */
+static void resolve_resume(struct keeper *k, struct attempt *a, int r,
+                           const struct start_failure *f) {
+    struct err err = {.text = "it was killed while its memory was loaded"};
+    struct reaped dead;
+    if (r == 1 && !f->resumed) {
+        set_failure(a, f->error, f->phase, f->text);
+        return;
+    }
+    bool lives = r == 1 && !a->failure && a->pidfd.ready &&
+                 reap_look(P_PIDFD, (id_t) a->pidfd.fd, &dead) == 0;
+    if (!lives || take_resumed(k, a, f->resumed, &err) < 0)
+        set_failure(a, EIO, CRIU_PHASE, err.text);
 }
 
 void keeper__start_resolve(struct keeper *k, struct attempt *a) {
@@ -72,12 +123,13 @@ void keeper__start_resolve(struct keeper *k, struct attempt *a) {
     struct start_failure f;
     int r = keeper__read_report(a->status.fd, &f);
     if (r == -EAGAIN) return;
+    if (a->start.flags & RECORD_START_RESUMES)
+        resolve_resume(k, a, r, &f);
+    else if (r == 1)
+        set_failure(a, f.error, f.phase, f.text);
     loop_remove(&k->loop, &a->status);
-    if (r == 1) {
-        set_failure(a, f.error, f.phase, f.text); /* answered when it has ended, in a moment */
-        return;
-    }
-    if (a->failure) return;
+    if (a->failure || (r == 1 && !(a->start.flags & RECORD_START_RESUMED)))
+        return; /* answered when it has ended, in a moment */
     keeper__attempt_move(a, ATTEMPT_RUNNING);
     keeper__answer_starter(a);
 }
@@ -155,6 +207,7 @@ static void fill_record(const Orlop__SandboxSpec *s, struct record_start *ret) {
     strncpy(ret->cgroup, s->cgroup, sizeof ret->cgroup - 1);
     if (s->tty) ret->flags |= RECORD_START_TTY;
     if (s->lease) ret->flags |= RECORD_START_LEASE;
+    if (s->memory) ret->flags |= RECORD_START_RESUMES;
     if (!s->log) return;
     ret->log_max_bytes = s->log->max_bytes;
     ret->log_max_files = s->log->max_files;

@@ -52,7 +52,9 @@ void keeper__attempt_ended(struct keeper *k, struct attempt *a, const struct rec
     if (a->status.ready) keeper__start_resolve(k, a); /* exec'ed, and ended at once? */
     keeper__attempt_move(a, ATTEMPT_ENDED);
     a->exit_known = how->known;
-    a->never_ran = !a->let_go && (how->never_ran || records_never_started(&k->records, &a->start));
+    bool no_exec = how->never_ran && !(a->start.flags & RECORD_START_RESUMED); /* that needs none */
+    a->never_ran = a->start.flags & RECORD_START_RESUMES ||
+                   (!a->let_go && (no_exec || records_never_started(&k->records, &a->start)));
     a->wait_status = how->known ? how->wait_status : 0;
     a->ended_unix_ns = how->time_unix_ns;
     loop_remove(&k->loop, &a->pidfd);

@@ -29,6 +29,7 @@ check "$1/runtime/fetch/orlop-fetch" dynamic
 check "$1/cli/http/orlop-http" dynamic
 check "$1/cli/http/orlop-socket" dynamic
 check "$1/runtime/mount/orlop-mount" dynamic
+check "$1/runtime/criu/orlop-criu" dynamic
 check "$1/runtime/keeper/orlop-keeper" static
 check "$1/runtime/guest/orlop-guest" static
 check "$1/runtime/vm/orlop-vm-boot" dynamic

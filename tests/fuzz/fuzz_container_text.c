@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* An image's /etc/passwd (which stands for /etc/group, too), and the user it was started with: the
  * first line of the input. What is found obeys the limits; digits are never looked up as a name.
- * The same bytes as what the kernel shows in /proc: mounts of cgroups, limits. */
+ * The same bytes as what the kernel shows in /proc: mounts, limits; and as CRIU's log. */
 #include <fcntl.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -15,6 +15,7 @@
 #include "runtime/container/cgroup_tree.h"
 #include "runtime/container/limits.h"
 #include "runtime/container/user.h"
+#include "runtime/criu/texts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -44,8 +45,22 @@ static void proc(const uint8_t *data, size_t size) {
     (void) cgroup__v1_with(&f, "memory");
 }
 
+static void criu(const uint8_t *data, size_t size) {
+    auto_free char *mounts = mem_strndup((const char *) data, size),
+                   *log = mem_strndup((const char *) data, size);
+    struct strv outside = {0};
+    char cause[64];
+    if (!mounts || !log) return;
+    (void) !texts_outside(mounts, log, &outside, NULL);
+    for (size_t i = 0; i < outside.n; i++) ensure(!strchr(outside.v[i], ']'));
+    strv_fini(&outside);
+    texts_cause(log, cause, sizeof cause);
+    ensure(!strchr(cause, '\033'));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     proc(data, size);
+    criu(data, size);
     static int root = -1;
     if (root < 0) root = make_root();
     const uint8_t *end = size ? memchr(data, '\n', size) : NULL;

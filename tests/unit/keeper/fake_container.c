@@ -136,3 +136,10 @@ int container_open_devpts(int pidfd, struct err *err) {
     (void) pidfd;
     return err_say(err, -EOPNOTSUPP, "no terminals here");
 }
+
+int container_resumed(pid_t pid, struct container_process *ret, struct err *err) {
+    ret->pid = pid;
+    ret->start_ticks = process_see(pid).start_ticks;
+    ret->pidfd = sys_pidfd_open(pid, 0);
+    return ret->pidfd < 0 ? err_set(err, ret->pidfd, "find process %d", pid) : 0;
+}

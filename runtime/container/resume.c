@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A sandbox whose processes come from a snapshot. The child makes it as any other: cgroup, network, names, mounts. But it stays
+ * root in the host's tree and pid namespace, and has orlop-criu bring the processes, which inherit all that. The first of them
+ * is then its child, so that its pid is nobody else's until the keeper has written it down and kills this one. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "child.h"
+#include "criu.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/sys.h"
+
+enum { RESUME_S = 25 }; /* less than the agent waits for a start */
+
+/* Those that are inherited. CRIU 3.17 brings none of them back. */
+static int set_bounds(struct child *c, struct err *err) {
+    if (c->spec->no_new_privs && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+        return err_set(err, -errno, "no new privileges");
+    int r = rootfs__lock(c, err);
+    return r < 0 ? r : confine__keyring(err);
+}
+
+/* clang-format off */
+const struct child_phase resume__phases[] = {
+    {"prepare", child__alone},
+    {"log", stdio__open_fifos},
+    {"cgroup", child__join_tasks},
+    {"network", child__make_namespaces},
+    {"sysctls", child__set_sysctls},
+    {"mounts", rootfs__private},
+    {"root", rootfs__attach},
+    {"sys", rootfs__sys},
+    {"cgroup", rootfs__cgroup},
+    {"dev", rootfs__dev},
+    {"mounts", mounts__apply},
+    {"oom", child__set_oom_score},
+    {"hostname", child__set_hostname},
+    {"user", child__look_up_user},
+    {"stdio", child__stdio},
+    {"user", set_bounds},
+    {NULL, NULL},
+};
+/* clang-format on */
+
+_Noreturn static void become_helper(const struct child *c, int answer) {
+    static char verb[] = "resume";
+    const Orlop__SandboxMemory *m = c->spec->memory;
+    char *argv[] = {m->helper, verb, m->criu, NULL}, *env[] = {m->path, NULL};
+    int fds[] = {answer, c->fds[m->fd_folder], c->root};
+    sigset_t none;
+    bool ok = prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0;
+    for (size_t i = 0; ok && i < array_len(fds); i++)
+        ok = (fds[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, CRIU_FDS_END)) >= 0;
+    for (size_t i = 0; ok && i < array_len(fds); i++) ok = dup2(fds[i], CRIU_ANSWER + (int) i) >= 0;
+    sigemptyset(&none);
+    if (ok && sys_close_range(CRIU_FREEZER, ~0u, 0) == 0 &&
+        sigprocmask(SIG_SETMASK, &none, NULL) == 0)
+        (void) execve(*argv, argv, env);
+    _exit(127);
+}
+
+static int hear_helper(const struct child *c, int from, pid_t *ret, struct err *err) {
+    struct pollfd p[] = {{.fd = from, .events = POLLIN}, {.fd = c->process.status_fd}};
+    struct criu_answer a;
+    int n = poll(p, array_len(p), RESUME_S * 1000); /* all signals are blocked */
+    if (n < 0) return err_set(err, -errno, "wait for criu");
+    if (n == 0) return err_say(err, -ETIMEDOUT, "criu has not loaded it within %d s", RESUME_S);
+    if (p[1].revents) return err_say(err, -EPIPE, "the keeper is gone");
+    if (read(from, &a, sizeof a) != sizeof a)
+        return err_say(err, -EIO, "orlop-criu has ended without an answer");
+    *ret = a.pid;
+    return a.err.code ? err_say(err, -EIO, "%.*s", ERR_TEXT_MAX - 1, a.err.text) : 0;
+}
+
+/* What a failure leaves in the cgroup goes with that. */
+int resume__run(struct child *c, pid_t *ret, struct err *err) {
+    int ends[2];
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0 || pipe2(ends, O_CLOEXEC) < 0)
+        return err_set(err, -errno, "start orlop-criu");
+    auto_fd int from = ends[0], to = ends[1];
+    pid_t helper = _Fork();
+    if (helper == 0) become_helper(c, to);
+    if (helper < 0) return err_set(err, -errno, "start orlop-criu");
+    fd_close(&to);
+    int r = hear_helper(c, from, ret, err);
+    if (r < 0) (void) kill(helper, SIGKILL);
+    (void) waitpid(helper, NULL, 0);
+    return r;
+}
+
+void resume__hold(const struct child *c, pid_t first) {
+    struct pollfd keeper = {.fd = c->process.status_fd};
+    while (poll(&keeper, 1, -1) < 1) {
+    }
+    (void) kill(first, SIGKILL);
+}

@@ -1,0 +1,5 @@
+add_library(orlop_criu_texts STATIC texts.c)
+target_link_libraries(orlop_criu_texts PUBLIC orlop_base)
+add_executable(orlop-criu main.c resume.c run.c save.c)
+target_link_libraries(orlop-criu PRIVATE orlop_criu_texts orlop_cgroup)
+install(TARGETS orlop-criu RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop-criu: has CRIU save a container's processes, or bring them back (runtime/container/criu.h says how). */
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "runtime/base/str.h"
+#include "runtime/container/criu.h"
+#include "runtime/criu/verbs.h"
+
+int main(int argc, char **argv) {
+    bool saves = argc == 8 && str_eq(argv[1], "save");
+    bool ok = saves || (argc == 3 && str_eq(argv[1], "resume"));
+    for (int fd = CRIU_ANSWER; ok && fd <= (saves ? CRIU_FREEZER : CRIU_SUBJECT); fd++)
+        ok = fcntl(fd, F_SETFD, fd == CRIU_FOLDER ? 0 : FD_CLOEXEC) == 0;
+    if (!ok) {
+        (void) fputs("orlop-criu is started by `orlop agent`\n", stderr);
+        return 2;
+    }
+    struct criu_answer a = {0};
+    (void) umask(022);
+    a.err.code =
+        saves ? criu_save(&(struct criu_save){argv[2], argv[3], argv[4], argv[5], argv[6], argv[7]},
+                          &a.err)
+              : criu_resume(argv[2], &a.pid, &a.err);
+    return write(CRIU_ANSWER, &a, sizeof a) != sizeof a;
+}

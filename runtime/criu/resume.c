@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+/* In the cgroup and the namespaces of a new sandbox, with the host's tree. CRIU takes mounts from outside by their paths. None
+ * of those leads through the container's files, which others may write: each is found once, by descriptor, and put in the room. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/mount.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/sys.h"
+#include "runtime/container/criu.h"
+#include "runtime/criu/run.h"
+#include "runtime/criu/verbs.h"
+
+/* The mount at TARGET of the sandbox, without those on it, is at NAME of the room, too. */
+static int show_mount(const char *target, const char *name, struct err *err) {
+    struct statx sx;
+    auto_fd int at = sys_openat2(CRIU_SUBJECT, target, O_PATH | O_NOFOLLOW, 0,
+                                 RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS);
+    if (at < 0 || statx(at, "", AT_EMPTY_PATH, STATX_TYPE, &sx) < 0 ||
+        !(sx.stx_attributes & STATX_ATTR_MOUNT_ROOT) || S_ISLNK(sx.stx_mode))
+        return err_say(err, -ENOENT, "its mount at %s is not there any more", target);
+    if ((S_ISDIR(sx.stx_mode) ? mkdir(name, 0700) : mknod(name, S_IFREG | 0600, 0)) < 0)
+        return err_set(err, -errno, "make a place for %s", target);
+    auto_fd int m = sys_open_tree(at, "", OPEN_TREE_CLONE | AT_EMPTY_PATH);
+    int r = m < 0 ? m : sys_move_mount(m, "", AT_FDCWD, name, MOVE_MOUNT_F_EMPTY_PATH);
+    return r < 0 ? err_set(err, r, "mount %s for criu", target) : 0;
+}
+
+static int add_outside(struct run *run, struct err *err) {
+    auto_free char *all = NULL;
+    size_t len = 0;
+    int r = fd_read_file(CRIU_FOLDER, CRIU_OUTSIDE, CRIU_OUTSIDE_BYTES, &all, &len);
+    if (r < 0) return err_set(err, r, "read what it had from outside");
+    for (size_t i = 0, at = 0; r == 0 && at < len; i++, at += strlen(all + at) + 1) {
+        char name[24];
+        if (i >= CRIU_STREAMS) {
+            snprintf(name, sizeof name, "m%zu", i);
+            run_add(run, "--external=mnt[%s]:" RUN_ROOM "/%s", name, name);
+            r = show_mount(all + at, name, err);
+        } else if (all[at]) {
+            int fd = fcntl((int) i, F_DUPFD, CRIU_FDS_END); /* for as long as we are */
+            if (fd < 0) return err_set(err, -errno, "its streams");
+            run_add(run, "--inherit-fd=fd[%d]:%s", fd, all + at);
+        }
+    }
+    return r;
+}
+
+static int read_pid(int32_t *ret, struct err *err) {
+    auto_free char *text = NULL;
+    uint32_t pid = 0;
+    int r = fd_read_file(AT_FDCWD, "pid", 16, &text, NULL);
+    if (r == 0) r = str_to_u32(text, INT32_MAX, &pid);
+    *ret = (int32_t) pid;
+    return r < 0 || !pid ? err_say(err, -EBADMSG, "criu does not say which process it is") : 0;
+}
+
+int criu_resume(const char *criu, int32_t *ret_pid, struct err *err) {
+    struct run run = {0};
+    int r = run_begin(&run, criu, "restore", err);
+    run_add(&run, "--restore-detached");
+    run_add(&run, "--pidfile=" RUN_ROOM "/pid");
+    run_add(&run, "--root=" RUN_ROOM "/root");
+    if (r == 0) r = show_mount("/", "root", err);
+    if (r == 0) r = add_outside(&run, err);
+    if (r == 0) r = run_criu(&run, true, err);
+    run_fini(&run);
+    return r < 0 ? r : read_pid(ret_pid, err);
+}

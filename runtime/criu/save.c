@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+/* CRIU runs in the container's network and UTS namespaces, and so leaves them out. It takes the frozen processes by ptrace, thaws
+ * the cgroup to work in them, and freezes it again before it lets them go. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "runtime/base/fd.h"
+#include "runtime/base/map.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/paths.h"
+#include "runtime/container/cgroup.h"
+#include "runtime/container/criu.h"
+#include "runtime/criu/run.h"
+#include "runtime/criu/texts.h"
+#include "runtime/criu/verbs.h"
+
+enum { MOUNTINFO_BYTES = 64 << 20, STATUS_BYTES = 1 << 20 };
+
+struct members {
+    struct map pids;
+    int error;
+};
+
+static void add_member(pid_t pid, void *arg) {
+    struct members *m = arg;
+    char key[16];
+    snprintf(key, sizeof key, "%d", (int) pid);
+    if (map_set(&m->pids, key, m) < 0) m->error = -ENOMEM;
+}
+
+static bool has_parent_outside(const struct members *m, const char *pid) {
+    char path[32];
+    auto_free char *status = NULL;
+    snprintf(path, sizeof path, "/proc/%.16s/status", pid);
+    if (fd_read_file(AT_FDCWD, path, STATUS_BYTES, &status, NULL) < 0) return false;
+    char *parent = strstr(status, "\nPPid:\t");
+    if (!parent) return false;
+    parent += strlen("\nPPid:\t");
+    parent[strcspn(parent, "\n")] = 0;
+    return !map_get(&m->pids, parent);
+}
+
+/* CRIU would leave it out without a word; and if its client goes meanwhile, end in the middle of its work. */
+static int refuse_execs(const struct criu_save *s, struct err *err) {
+    struct members m = {0};
+    const char *pid;
+    size_t n = 0;
+    int r = cgroup_list_processes(s->cgroup_parent, s->cgroup, add_member, &m);
+    for (size_t i = 0; map_next(&m.pids, &i, &pid, NULL);)
+        n += !str_eq(pid, s->pid) && has_parent_outside(&m, pid);
+    map_fini(&m.pids);
+    if (r < 0 || m.error) return err_set(err, r < 0 ? r : m.error, "list its processes");
+    if (n <= str_eq(s->probes, "1")) return 0;
+    return err_say(err, -EBUSY, "a process of `orlop exec` or of a hook runs in it");
+}
+
+static int name_streams(const char *streams, struct strv *ret, struct err *err) {
+    static const char *const endings[CRIU_STREAMS] = {"in", "out", "err"};
+    for (size_t i = 0; i < CRIU_STREAMS; i++) {
+        char path[PATHS_FULL_MAX + 8], name[48] = "";
+        struct statx sx;
+        snprintf(path, sizeof path, "%s.%s", streams, endings[i]);
+        if (statx(AT_FDCWD, path, 0, STATX_INO | STATX_MNT_ID, &sx) == 0)
+            snprintf(name, sizeof name, "file[%llx:%llx]", sx.stx_mnt_id, sx.stx_ino);
+        if (strv_add(ret, name) < 0) return err_set(err, -ENOMEM, "its streams");
+    }
+    return 0;
+}
+
+static int name_mounts(struct strv *ret, struct err *err) {
+    auto_free char *its = NULL, *ours = NULL;
+    int r = fd_read_file(CRIU_SUBJECT, "mountinfo", CRIU_OUTSIDE_BYTES, &its, NULL);
+    if (r == 0) r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_BYTES, &ours, NULL);
+    return r < 0 ? err_set(err, r, "read its mounts") : texts_outside(its, ours, ret, err);
+}
+
+static int write_outside(const struct strv *outside, struct err *err) {
+    auto_fd int fd =
+        openat(CRIU_FOLDER, CRIU_OUTSIDE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int r = fd < 0 ? -errno : 0;
+    for (size_t i = 0; r == 0 && i < outside->n; i++)
+        r = fd_write_all(fd, outside->v[i], strlen(outside->v[i]) + 1);
+    return r < 0 ? err_set(err, r, "write what it has from outside") : 0;
+}
+
+static int enter(const char *namespace, int kind, struct err *err) {
+    auto_fd int fd = openat(CRIU_SUBJECT, namespace, O_RDONLY | O_CLOEXEC);
+    return fd < 0 || setns(fd, kind) < 0 ? err_set(err, -errno, "enter its %s", namespace) : 0;
+}
+
+static int dump(const struct criu_save *s, const struct strv *outside, struct err *err) {
+    struct run run = {0};
+    int r = enter("ns/net", CLONE_NEWNET, err);
+    if (r == 0) r = enter("ns/uts", CLONE_NEWUTS, err);
+    if (r == 0 && unshare(CLONE_NEWNS) < 0) r = err_set(err, -errno, "make a mount namespace");
+    if (r == 0) r = run_begin(&run, s->criu, "dump", err);
+    run_add(&run, "--tree=%s", s->pid);
+    run_add(&run, "--leave-running");
+    run_add(&run, "--freeze-cgroup=/proc/%d/fd/%d", (int) getpid(), CRIU_FREEZER);
+    run_add(&run, "--ghost-limit=1G"); /* files that are open and deleted */
+    for (size_t i = 0; i < outside->n; i++) {
+        if (i >= CRIU_STREAMS)
+            run_add(&run, "--external=mnt[%s]:m%zu", outside->v[i], i);
+        else if (*outside->v[i])
+            run_add(&run, "--external=%s", outside->v[i]);
+    }
+    if (r == 0) r = run_criu(&run, false, err);
+    run_fini(&run);
+    return r;
+}
+
+int criu_save(const struct criu_save *s, struct err *err) {
+    struct strv outside = {0};
+    struct pollfd agent = {.fd = CRIU_ANSWER};
+    pid_t pid = _Fork();
+    if (pid < 0) return err_set(err, -errno, "fork");
+    if (pid > 0) _exit(0);
+    int r = refuse_execs(s, err);
+    if (r == 0) r = name_streams(s->streams, &outside, err);
+    if (r == 0) r = name_mounts(&outside, err);
+    if (r == 0) r = write_outside(&outside, err);
+    if (r == 0) r = dump(s, &outside, err);
+    strv_fini(&outside);
+    /* Who has called it off has thawed, perhaps before CRIU froze again. */
+    if (poll(&agent, 1, 0) == 1) (void) !cgroup_freeze(s->cgroup_parent, s->cgroup, false, NULL);
+    return r;
+}
