@@ -43,7 +43,7 @@ add_library(orlop_agent STATIC
   actions.c actions_remove.c core/core.c core/process.c core/writer.c health.c hooks.c keeper_link.c lease.c machines.c main.c mount_server.c oom.c parts.c places.c requests.c schedulers.c tail.c
   network/connections.c network/faults.c network/firewall.c network/kept_ports.c network/kernel.c network/portholder.c network/ports.c network/relink.c network/silent.c network/view.c network/wanted.c
   session/inventory.c session/links.c session/say.c session/session.c session/sets.c session/survey.c
-  prepare/cdi_apply.c prepare/cgroup_name.c prepare/cleanup.c prepare/confine.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
+  prepare/cdi_apply.c prepare/cgroup_name.c prepare/cleanup.c prepare/confine.c prepare/criu.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
   prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/microvm_task.c
   amend.c usage/process.c usage/usage.c usage/written.c
   prepare/quota.c prepare/resources.c prepare/room.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)

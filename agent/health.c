@@ -132,6 +132,10 @@ static void on_timer(uv_timer_t *t) {
         begin(w);
         return;
     }
+    if (w->task->parts.stilled) { /* CRIU gives up when a process that it holds is killed */
+        uv_timer_start(t, on_timer, LATER_MS, 0);
+        return;
+    }
     char text[HEALTH_OUTPUT_MAX];
     klink_exec_abandon(w->health->klink, w->exec.id);
     snprintf(text, sizeof text, "the check did not end within %llu ms",
@@ -157,8 +161,12 @@ void health_watch(struct health *h, struct task *t) {
     if (known_health != t->run.health) post(w, "");
 }
 
+bool health_is_probing(const struct task *t) {
+    return t->parts.health && t->parts.health->probing;
+}
+
 void health_excuse(struct task *t) {
-    if (t->parts.health && t->parts.health->probing) t->parts.health->excused = true;
+    if (health_is_probing(t)) t->parts.health->excused = true;
 }
 
 void health_unwatch(struct task *t) {

@@ -58,6 +58,7 @@ void health_free(struct health *h); /* nothing is watched any more */
 void health_watch(struct health *h, struct task *t);
 /* T stands still for a moment: a probe under way may succeed, but not fail. None begins while `parts.stilled`. */
 void health_excuse(struct task *t);
+bool health_is_probing(const struct task *t);
 void health_unwatch(
     struct task *t); /* a probe under way is killed; harmless when T is not watched */
 

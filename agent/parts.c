@@ -12,13 +12,16 @@
 #include "agent/network/relink.h"
 #include "agent/network/view.h"
 #include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/memory.h"
 #include "agent/prepare/microvm_task.h"
 #include "agent/routes/routes.h"
 #include "agent/session/session.h"
 #include "proto/microvm.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 #include "runtime/container/cgroup.h"
+#include "runtime/container/criu.h"
 
 /* ---- the keeper's messages ---- */
 
@@ -58,6 +61,7 @@ static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntr
                           .wait_status = e->wait_status,
                           .started_unix_ms = e->started_unix_ns / 1000000,
                           .ended_unix_ms = e->ended_unix_ns / 1000000};
+    if (e->resumed) prepare_memory_tell(&a->core.paths, e->task, NULL);
     /* A clean end is none by OOM, whatever happened to children of it. */
     r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
     if (e->ended && in_machine(a, e->task)) explain_end(a, e->task, &r);
@@ -104,6 +108,7 @@ static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
 static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
                             const Orlop__KeeperFailure *f) {
     struct agent *a = ctx;
+    if (str_eq(f->phase, CRIU_PHASE)) prepare_memory_tell(&a->core.paths, task, f->text);
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_START_FAILED,
                                              .task = task,
                                              .attempt = attempt,

@@ -1,12 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
+/* A container's start from its memory: what the keeper needs for it beside the usual (runtime/container/resume.c). */
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 
+#include "agent/prepare/criu.h"
+#include "agent/prepare/dirs.h"
 #include "agent/prepare/memory.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+static int make_place(const struct prepare_input *in, char ret[static PREPARE_PATH_MAX],
+                      struct err *err) {
+    char sandbox[TASK_SANDBOX_MAX], root[PREPARE_PATH_MAX + sizeof "/rootfs"];
+    task_sandbox_name(in->task->task, in->boot, in->attempt, sandbox);
+    snprintf(root, sizeof root, "%s/rootfs", prepare_private_dir(in->paths, sandbox, ret));
+    int r = fd_mkdirs(AT_FDCWD, root, 0700);
+    return r < 0 ? err_set(err, r, "make %s", root) : 0;
+}
 
 int memory_container_prepare(const struct prepare_input *in, struct prepared *out, int folder,
                              struct err *why) {
-    (void) in;
-    (void) out;
-    (void) folder;
-    return err_say(why, -ENOTSUP, "this node loads the memory of micro-VMs alone");
+    struct criu_programs programs;
+    char place[PREPARE_PATH_MAX];
+    int r = criu_admit(in->task, &programs, why);
+    if (r == 0) r = criu_check_rights(in->task->spec, folder, why);
+    if (r == 0) r = make_place(in, place, why);
+    if (r < 0) return r;
+    struct arena *a = &out->arena;
+    const char *dirs = getenv("PATH");
+    auto_free char *path = dirs ? mem_printf("PATH=%s", dirs) : NULL;
+    Orlop__SandboxMemory *m = arena_alloc(a, sizeof *m);
+    char *bundle = arena_strdup(a, place);
+    if (!m || !bundle) return err_set(why, -ENOMEM, "its memory");
+    orlop__sandbox_memory__init(m);
+    m->helper = arena_strdup(a, programs.helper);
+    m->criu = arena_strdup(a, programs.criu);
+    m->path = arena_strdup(a, path ? path : "");
+    if (!m->helper || !m->criu || !m->path) return err_set(why, -ENOMEM, "its memory");
+    int fd = fcntl(folder, F_DUPFD_CLOEXEC, 0);
+    if (fd < 0) return err_set(why, -errno, "its memory");
+    m->fd_folder = (int32_t) out->n_fds;
+    out->fds[out->n_fds++] = fd;
+    out->spec.bundle = bundle;
+    out->spec.memory = m;
+    return 0;
 }

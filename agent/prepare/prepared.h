@@ -58,7 +58,7 @@ struct prepared {
     /* For the start alone. */
     struct arena arena;
     Orlop__SandboxSpec spec;
-    int *fds; /* LIMIT_MOUNTS + 5 */
+    int *fds; /* LIMIT_MOUNTS + 6 */
     size_t n_fds;
     struct prepared_place *places; /* LIMIT_MOUNTS: their descriptors are missing yet */
     size_t n_places;

@@ -150,7 +150,8 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         return;
     }
     rec__say(t, "%s: %s", ev->phase, ev->text);
-    if (ev->error == -ESRCH) { /* whose namespace it shares has ended meanwhile */
+    /* Whose namespace it shares has ended meanwhile; or a snapshot's memory was not loaded, which no later attempt gets. */
+    if (ev->error == -ESRCH || str_eq(ev->phase, "memory")) {
         rec__next_attempt(r, t, REC_BACKOFF_MIN_MS);
         return;
     }

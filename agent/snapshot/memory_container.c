@@ -1,14 +1,116 @@
 // SPDX-License-Identifier: Apache-2.0
+/* The memory of containers: an orlop-criu for each (runtime/container/criu.h), whose answer is waited for. */
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <unistd.h>
 
+#include "agent/core/process.h"
+#include "agent/health.h"
+#include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/criu.h"
 #include "agent/snapshot/memory.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/container/cgroup.h"
+#include "runtime/container/criu.h"
 
-static int refuse_container(struct asnapshots *p, const struct task *t, struct err *err) {
+struct criu_saving {
+    uv_poll_t poll;
+    int answer;
+    memory_done done;
+    void *ctx;
+};
+
+static int check_container(struct asnapshots *p, const struct task *t, struct err *err) {
+    struct criu_programs programs;
     (void) p;
-    (void) t;
-    return err_say(err, -ENOTSUP,
-                   "this node cannot keep its memory: without --memory, programs start on their "
-                   "files as after a power cut");
+    return criu_admit(t->st->spec, &programs, err);
 }
 
-const struct memory_ops memory_of_containers = {.check = refuse_container};
+/* Its directory, locked. */
+static int take_freezer(const struct paths *paths, const char *cgroup) {
+    auto_fd int dir = cgroup_open_freezer(paths->cgroup, cgroup);
+    if (dir < 0) return dir;
+    auto_fd int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0 ? -errno : steal_fd(&fd);
+}
+
+bool memory_container_is_held(const struct paths *paths, const char *cgroup) {
+    auto_fd int fd = take_freezer(paths, cgroup);
+    return fd == -EWOULDBLOCK;
+}
+
+static int start_helper(struct paths *paths, const struct task *t, int folder, int answer,
+                        struct err *err) {
+    struct criu_programs programs;
+    char verb[] = "save", pid[16], sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX],
+         streams[PATHS_FULL_MAX + TASK_SANDBOX_MAX];
+    int r = criu_admit(t->st->spec, &programs, err);
+    if (r < 0) return r;
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    cgroup_name_of_task(paths, t, cgroup);
+    snprintf(pid, sizeof pid, "%d", (int) t->run.pid);
+    snprintf(streams, sizeof streams, "%s/fifo/%s", paths->run, sandbox);
+    auto_fd int process = process_open(t->run.pid, sandbox);
+    if (process < 0) return err_say(err, -EBUSY, "it has ended just now");
+    auto_fd int freezer = take_freezer(paths, cgroup);
+    if (freezer < 0) return err_set(err, freezer, "take its cgroup");
+    char probes[] = {health_is_probing(t) ? '1' : '0', 0};
+    char *argv[] = {programs.helper, verb,    programs.criu, pid, paths->cgroup,
+                    cgroup,          streams, probes,        NULL};
+    const struct program_fd fds[] = {{answer, CRIU_ANSWER},
+                                     {folder, CRIU_FOLDER},
+                                     {process, CRIU_SUBJECT},
+                                     {freezer, CRIU_FREEZER}};
+    pid_t helper;
+    r = program_spawn(programs.helper, argv, fds, array_len(fds), true, &helper);
+    if (r < 0) return err_set(err, r, "start %s", programs.helper);
+    (void) program_wait(helper); /* a moment: it goes to the background */
+    return 0;
+}
+
+static void on_criu_answer(uv_poll_t *h, int status, int events) {
+    struct criu_saving *s = container_of(h, struct criu_saving, poll);
+    struct criu_answer a;
+    (void) status;
+    (void) events;
+    uv_poll_stop(h);
+    if (read(s->answer, &a, sizeof a) != sizeof a)
+        err_say(&a.err, -EIO, "orlop-criu has ended without an answer");
+    else if (a.err.code)
+        err_wrap(&a.err, -EIO, "its memory cannot be kept");
+    s->done(s->ctx, &a.err);
+}
+
+static int save_container(struct asnapshots *p, struct task *t, int folder, memory_done done,
+                          void *ctx, void **saving, struct err *err) {
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "a pipe");
+    auto_fd int from = ends[0], to = ends[1];
+    int r = criu_note_rights(t->st->spec->spec, folder, err);
+    if (r == 0) r = start_helper(&p->core->paths, t, folder, to, err);
+    if (r < 0) return r;
+    struct criu_saving *s = core_must(mem_zalloc(sizeof *s));
+    *s = (struct criu_saving){.answer = steal_fd(&from), .done = done, .ctx = ctx};
+    r = uv_poll_init(p->core->loop, &s->poll, s->answer);
+    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_criu_answer);
+    if (r < 0) core_fatal("orlop-criu cannot be watched", r);
+    *saving = s;
+    return 0;
+}
+
+static void on_saving_closed(uv_handle_t *h) {
+    mem_free(container_of(h, struct criu_saving, poll));
+}
+
+/* The pipe is closed before the cgroup is thawed: so one of us two thaws last. */
+static void end_saving(void *saving) {
+    struct criu_saving *s = saving;
+    uv_close((uv_handle_t *) &s->poll, on_saving_closed);
+    fd_close(&s->answer);
+}
+
+const struct memory_ops memory_of_containers = {
+    .check = check_container, .save = save_container, .end = end_saving};

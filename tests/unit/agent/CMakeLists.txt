@@ -10,6 +10,8 @@ orlop_unit_test(test_agent_quota SOURCES test_quota.c LIBS orlop_agent)
 orlop_unit_test(test_agent_spec SOURCES test_spec.c LIBS orlop_agent)
 orlop_unit_test(test_agent_routes SOURCES test_routes.c LIBS orlop_agent)
 set_source_files_properties(test_routes.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+orlop_unit_test(test_agent_criu SOURCES test_criu.c LIBS orlop_agent orlop_criu_texts)
+set_source_files_properties(test_criu.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_agent_silent SOURCES test_silent.c LIBS orlop_agent)
 orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/agent/health.c
   ${PROJECT_SOURCE_DIR}/agent/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)

@@ -35,6 +35,8 @@ static struct {
     size_t n_probes, n_begun;
     int verdicts; /* events */
     bool upkeep;
+    bool stills; /* the first task, as soon as a probe has begun */
+    int abandoned;
 } t;
 
 static const struct task *task_of(const char *id) {
@@ -107,12 +109,14 @@ int klink_exec(struct klink *k, Orlop__KeeperExec *e, const int *fds, size_t n_f
     snprintf(t.probes[t.n_probes++].task, TASK_ID_MAX, "%s", e->task);
     *ret_exec = ++t.n_begun;
     t.upkeep = e->upkeep;
+    if (t.stills) t.tasks[0].parts.stilled = true;
     return 0;
 }
 
 void klink_exec_abandon(struct klink *k, uint64_t exec) {
     (void) k;
     (void) exec;
+    t.abandoned++;
 }
 
 /* --- steps --- */
@@ -222,8 +226,25 @@ static void test_probes_that_hang_leave_turns_to_other_apps(void **state) {
     assert_int_equal(probes_of("blog"), 1);
 }
 
+static void test_no_probe_is_killed_while_its_task_stands_still(void **state) {
+    (void) state;
+    add("shop", 1);
+    uint64_t *timeout_ms = &t.tasks[0].parts.prepared->merged.health.timeout_ms,
+             usual = *timeout_ms;
+    *timeout_ms = 1;
+    t.stills = true;
+    until_begun(1);
+    *timeout_ms = usual;
+    all_ask();
+    assert_int_equal(t.abandoned, 0);
+    t.stills = t.tasks[0].parts.stilled = false;
+    while (!t.abandoned) uv_run(&t.loop, UV_RUN_NOWAIT);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_no_probe_is_killed_while_its_task_stands_still, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_a_keeper_without_a_place_says_nothing_of_the_task,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_probes_that_hang_leave_turns_to_other_apps, set_up,

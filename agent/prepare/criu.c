@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/prepare/criu.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "proto/arena.h"
+#include "proto/docker_socket.h"
+#include "proto/tenant.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+#define RIGHTS_FILE "orlop-rights"
+
+/* NULL: nothing. */
+static const char *find_obstacle(const Orlop__Service *s) {
+    if (s->tty) return "`tty`";
+    if (s->init) return "`init`";
+    if (s->privileged) return "`privileged`";
+    if (s->n_devices || s->n_device_requests) return "devices";
+    if (*s->apparmor) return "an AppArmor profile";
+    if (*s->pid_mode || *s->pid_of) return "`pid`";
+    if (*s->ipc_mode || *s->ipc_of) return "`ipc`";
+    if (str_eq(s->network_mode, "host") || *s->network_of) return "a network that is not its own";
+    if (s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP) return "`on_partition: stop`";
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (docker_socket_is(s, s->mounts[i])) return "a docker.sock";
+    return NULL;
+}
+
+int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct err *err) {
+    const char *obstacle = find_obstacle(task->spec);
+    if (tenant_len(task->app))
+        return err_say(err, -EPERM,
+                       "the memory of a tenant's container is not kept; that of a micro-VM is");
+    if (obstacle)
+        return err_say(err, -EOPNOTSUPP, "the memory of a container with %s cannot be kept",
+                       obstacle);
+    if (program_in_path("criu", ret->criu) < 0)
+        return err_say(err, -EOPNOTSUPP,
+                       "a container's memory needs criu, which is not installed on its node");
+    return program_find("orlop-criu", "../runtime/criu", ret->helper, err);
+}
+
+/* All of S that CRIU brings back from its images and that says what a process may do. */
+static uint8_t *pack_rights(const Orlop__Service *s, size_t *ret_len) {
+    Orlop__Service r = ORLOP__SERVICE__INIT;
+#define SAME(field) (r.field = s->field)
+#define SAME_LIST(field) (SAME(field), SAME(n_##field))
+    SAME(image_digest);
+    SAME(user);
+    SAME_LIST(group_add);
+    SAME_LIST(group_names);
+    SAME_LIST(cap_add);
+    SAME_LIST(cap_drop);
+    SAME(new_privileges);
+    SAME(seccomp_unconfined);
+    SAME(seccomp_profile);
+    SAME_LIST(ulimits);
+    SAME(oom_score_adj);
+    SAME_LIST(sysctls);
+    SAME(read_only);
+    SAME(shm_size_bytes);
+    SAME_LIST(mounts);
+    SAME_LIST(secrets);
+    SAME_LIST(configs);
+    return pb_pack(&r.base, ret_len);
+}
+
+int criu_note_rights(const Orlop__Service *s, int folder, struct err *err) {
+    size_t len;
+    auto_free uint8_t *rights = pack_rights(s, &len);
+    auto_fd int fd = openat(folder, RIGHTS_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int r = fd < 0 ? -errno : !rights ? -ENOMEM : fd_write_all(fd, rights, len);
+    return r < 0 ? err_set(err, r, "write its rights") : 0;
+}
+
+int criu_check_rights(const Orlop__Service *s, int folder, struct err *err) {
+    size_t len, len_then = 0;
+    auto_free uint8_t *rights = pack_rights(s, &len);
+    auto_free char *then = NULL;
+    int r = rights ? fd_read_file(folder, RIGHTS_FILE, len + 1, &then, &len_then) : -ENOMEM;
+    if (r < 0 && r != -EFBIG) return err_set(err, r, "read the rights that it had");
+    if (r == 0 && len == len_then && memcmp(rights, then, len) == 0) return 0;
+    return err_say(err, -EPERM, "it had another image, other mounts or other rights than now");
+}
