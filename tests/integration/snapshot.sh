@@ -47,7 +47,7 @@ expect_match ls '^one +t +all +1 .* whole$' "$(orlop snapshot ls)"
 expect "its parts" 6 "$(orlop snapshot inspect one | grep -c '"tree"')"
 expect_code 1 orlop snapshot create --name one
 expect_code 1 orlop snapshot create --name ../one
-expect_code 1 orlop snapshot create --memory
+command -v criu >/dev/null || expect_code 1 orlop snapshot create --memory
 expect_code 5 orlop snapshot create nobody
 expect_code 5 orlop app rollback --snapshot none
 mark 2 a b
