@@ -7,7 +7,6 @@
 
 #include "lists.h"
 #include "proto/docker_socket.h"
-#include "proto/microvm.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
@@ -89,7 +88,7 @@ static int add_mounts(struct choice *c, const struct service *svc, const struct 
             m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(c->spec, m->source) : NULL;
         if (v)
             r = add_volume(c, svc, def, v, slot, why);
-        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !(c->memory && microvm_wanted(def->def)))
+        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !c->memory)
             choice_note(c, "%s: the tmpfs at %s", svc->name, m->target);
         else if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket &&
                  !docker_socket_is(def->def, m))

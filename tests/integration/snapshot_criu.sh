@@ -118,6 +118,7 @@ ask_redis() { [ ! -e "$redis" ] || wait_until 30 redis_says "$@" || fail "redis 
 ask_redis "SET key then" +OK
 before=$(confinement)
 expect_code 0 orlop snapshot create --memory --name three
+[[ $out != *tmpfs* ]] || fail "its tmpfs is said to be left out: $out"
 counts_to 4
 ask_redis "SET key later" +OK
 expect_code 0 orlop app rollback --snapshot three
