@@ -57,6 +57,7 @@ target_link_libraries(orlop_agent PRIVATE orlop_tunnel)
 
 target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/fill.c snapshot/folders.c snapshot/snapshots.c snapshot/still.c snapshot/swap.c
   snapshot/sweep.c)
-target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c snapshot/memory.c snapshot/memory_container.c)
+target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c snapshot/memory.c snapshot/memory_container.c
+  snapshot/memory_machine.c)
 target_sources(orlop_agent PRIVATE snapshot/conduit.c snapshot/packs.c snapshot/ship.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)

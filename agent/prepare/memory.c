@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "agent/prepare/dirs.h"
+#include "agent/prepare/microvm_task.h"
+#include "proto/microvm.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -77,6 +79,13 @@ int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *er
     return r < 0 ? err_set(err, r, "remove the memory of a snapshot") : 0;
 }
 
+/* Its report is the next attempt's, too. */
+static void tell_of_machine(const struct paths *p, const char *task) {
+    struct microvm_state s;
+    microvm_read_state(p, task, &s);
+    if (s.resumed || *s.booted_because) prepare_memory_tell(p, task, s.booted_because);
+}
+
 enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
                                         char why_not[static ERR_TEXT_MAX]) {
     auto_free char *word = NULL;
@@ -84,6 +93,7 @@ enum prepare_memory prepare_memory_read(const struct paths *p, const struct task
     *why_not = 0;
     if (dir < 0) return PREPARE_MEMORY_UNKNOWN;
     bool is_its = is_given(dir, t->boot, t->attempt) == 1;
+    if (is_its && microvm_wanted(t->st->spec->spec)) tell_of_machine(p, t->id);
     if (fd_read_file(dir, TOLD, ERR_TEXT_MAX, &word, NULL) < 0 || !*word)
         return PREPARE_MEMORY_UNKNOWN;
     if (*word == '+' && is_its) return PREPARE_MEMORY_RESUMED;

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/memory.h"
 #include "proto/defaults.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -94,9 +95,36 @@ static int add_template(struct microvm *vm, struct err *err) {
     return 0;
 }
 
+/* Another node may have written them: they are opened if they are plain files, and read in the jail alone. */
+static bool is_saved_machine(int folder, const char *const names[static VM_SAVED__COUNT]) {
+    struct stat st;
+    for (size_t i = 0; i < VM_SAVED__COUNT; i++)
+        if (fstatat(folder, names[i], &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+            return false;
+    return true;
+}
+
+static int add_saved(struct microvm *vm, struct err *err) {
+    static const char *const names[] = VM_SAVED_FILES;
+    if (!is_saved_machine(vm->memory, names)) {
+        prepare_memory_tell(vm->in->paths, vm->in->task->task, "its memory is not a micro-VM's");
+        return 0;
+    }
+    Orlop__VmSaved *s = vm->order.saved = arena_alloc(&vm->out->arena, sizeof *s);
+    if (!s) return no_memory(err);
+    orlop__vm_saved__init(s);
+    int32_t *const at[] = {&s->fd_facts, &s->fd_state, &s->fd_memory};
+    for (size_t i = 0; i < VM_SAVED__COUNT; i++) {
+        int fd = openat(vm->memory, names[i], O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        *at[i] = fd < 0 ? err_set(err, -errno, "open its memory") : microvm__keep(vm, fd, err);
+        if (*at[i] < 0) return *at[i];
+    }
+    return 0;
+}
+
 int microvm_limit(struct microvm *vm, struct cgroup_limits *l, struct err *err) {
     static const struct cgroup_device kvm = {'c', MICROVM_KVM_MAJOR, MICROVM_KVM_MINOR, "rw"};
-    int r = add_template(vm, err);
+    int r = vm->memory < 0 ? add_template(vm, err) : add_saved(vm, err);
     if (r < 0) return r;
     l->memory_bytes =
         vm->order.memory_bytes + vm_overhead_bytes(vm->order.cpus, vm->order.emulated);
@@ -193,6 +221,7 @@ static int add_base(struct microvm *vm, struct strv *files, struct err *err) {
     if (r < 0) return r;
     vm->order.fd_kernel = microvm__keep(vm, boot.kernel, err);
     vm->order.fd_initrd = microvm__keep(vm, boot.initrd, err);
+    if (!(vm->order.boot_key = arena_strdup(&vm->out->arena, boot.key))) return no_memory(err);
     return vm->order.fd_kernel < 0 ? vm->order.fd_kernel : vm->order.fd_initrd;
 }
 

@@ -22,6 +22,7 @@ struct microvm {
     const struct prepare_input *in;
     struct prepared *out;
     const char *sandbox, *task_dir, *private_dir;
+    int memory;    /* as prepare_memory_open has given it; borrowed */
     uint32_t user; /* uid and gid of the jail: no other's */
     Orlop__VmOrder order;
     Orlop__GuestStart start;
@@ -49,7 +50,7 @@ must_use int microvm_add_file(struct microvm *vm, const Orlop__GuestFile *f, str
 bool microvm_has_target(const struct microvm *vm, const char *target);
 
 /* What the jail may have, in place of what the workload may. All disks are there: whether the machine boots, leaves
- * a template or begins as a copy of one is settled here. */
+ * a template, begins as a copy of one or goes on from its memory is settled here. */
 must_use int microvm_limit(struct microvm *vm, struct cgroup_limits *l, struct err *err);
 
 /* All else of the workload is in OUT's spec: it becomes the order, and OUT's spec the jail's. */

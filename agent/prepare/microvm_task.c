@@ -78,6 +78,7 @@ void microvm_read_state(const struct paths *p, const char *task, struct microvm_
     const Orlop__VmReport *r = arena_unpack(&a, &orlop__vm_report__descriptor, bytes, n);
     const Orlop__KeeperFailure *f = r ? r->failed : NULL;
     ret->runs = r && r->running;
+    ret->resumed = r && r->resumed;
     ret->oom = r && r->out_of_memory;
     ret->error = !f ? 0 : f->error > 0 ? f->error : EIO;
     snprintf(ret->phase, sizeof ret->phase, "%s", f ? f->phase : "");

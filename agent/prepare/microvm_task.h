@@ -27,11 +27,12 @@ void microvm_report_path(const struct paths *p, const char *task,
                          char ret[static MICROVM_REPORT_MAX]);
 enum { MICROVM_PHASE_MAX = 32, MICROVM_TEXT_MAX = 200 };
 struct microvm_state {
-    bool runs; /* the workload was exec'ed */
-    bool oom;  /* the guest's kernel killed it */
-    int error; /* of the machine, or of the workload's start: positive errno; 0: none */
+    bool runs;    /* the workload was exec'ed */
+    bool resumed; /* it goes on from its memory */
+    bool oom;     /* the guest's kernel killed it */
+    int error;    /* of the machine, or of the workload's start: positive errno; 0: none */
     char phase[MICROVM_PHASE_MAX], text[MICROVM_TEXT_MAX];
-    char booted_because[MICROVM_TEXT_MAX]; /* a copy that failed; "": none did */
+    char booted_because[MICROVM_TEXT_MAX]; /* a copy, or its memory, that failed; "": none did */
 };
 void microvm_read_state(const struct paths *p, const char *task, struct microvm_state *ret);
 

@@ -152,8 +152,11 @@ static int begin_machine(struct prepare *p, struct err *err) {
     if (!microvm_wanted(p->in->task->spec)) return 0;
     p->vm = arena_alloc(&p->out->arena, sizeof *p->vm);
     if (!p->vm) return err_set(err, -ENOMEM, "micro-VM");
-    *p->vm = (struct microvm){
-        .in = p->in, .out = p->out, .task_dir = p->task_dir, .private_dir = p->private_dir};
+    *p->vm = (struct microvm){.in = p->in,
+                              .out = p->out,
+                              .task_dir = p->task_dir,
+                              .private_dir = p->private_dir,
+                              .memory = p->memory};
     return microvm_begin(p->vm, err);
 }
 

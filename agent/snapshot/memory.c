@@ -14,15 +14,8 @@
 #include "runtime/base/mem.h"
 #include "runtime/container/cgroup.h"
 
-static int refuse_machine(struct asnapshots *p, const struct task *t, struct err *err) {
-    (void) p;
-    (void) t;
-    return err_say(err, -ENOTSUP, "this node cannot keep the memory of a micro-VM");
-}
-
 const struct memory_ops *memory_ops_of(const struct task *t) {
-    static const struct memory_ops of_machines = {.check = refuse_machine};
-    return microvm_wanted(t->st->spec->spec) ? &of_machines : &memory_of_containers;
+    return microvm_wanted(t->st->spec->spec) ? &memory_of_machines : &memory_of_containers;
 }
 
 /* It lies in its folder and in the store at once. */

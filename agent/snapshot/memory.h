@@ -27,7 +27,7 @@ struct memory_ops {
     void (*end)(void *saving);
 };
 
-extern const struct memory_ops memory_of_containers;
+extern const struct memory_ops memory_of_containers, memory_of_machines;
 /* CRIU is at work in it, also for a snapshot that was called off: a freeze would hold that up. */
 bool memory_container_is_held(const struct paths *paths, const char *cgroup);
 const struct memory_ops *memory_ops_of(const struct task *t);

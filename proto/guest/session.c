@@ -92,9 +92,24 @@ static int greet_again(struct guest_session *s, struct err *err) {
     return 0;
 }
 
+/* To a machine that was saved: of what it has had with another host only the workload is left. */
+static int resume(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
+    if (m->process != 0 || !m->resume->spec) return err_say(err, -EPROTO, "nothing to resume");
+    *s = (struct guest_session){.greeted = true, .asked = true};
+    return add(s, 0, err);
+}
+
+static int ask_still(struct guest_session *s, struct err *err) {
+    if (!s->asked) return err_say(err, -EPROTO, "no workload that could stand still");
+    s->stills++;
+    return 0;
+}
+
 int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return greet_again(s, err);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume(s, m, err);
     if (!s->greeted) return err_say(err, -EPROTO, "a frame before the guest's hello");
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return ask_still(s, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start(s, m, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_EXEC) return begin_exec(s, m, err);
     return m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW ? 0 : to_process(s, m, err);
@@ -142,8 +157,15 @@ static int of_started(struct guest_process *p, const Orlop__GuestUp *m, struct e
     return err_say(err, -EPROTO, "a frame that does not belong to a running process");
 }
 
+static int take_still(struct guest_session *s, struct err *err) {
+    if (!s->stills) return err_say(err, -EPROTO, "it stands still, and was not asked to");
+    s->stills--;
+    return 0;
+}
+
 int guest_session_up(struct guest_session *s, const Orlop__GuestUp *m, struct err *err) {
     if (m->what_case == ORLOP__GUEST_UP__WHAT_HELLO) return greet(s, m->hello, err);
+    if (m->what_case == ORLOP__GUEST_UP__WHAT_STILL) return take_still(s, err);
     struct guest_process *p = find(s, m->process);
     if (!p) return err_say(err, -EPROTO, "a frame about a process that is not there");
     if (p->started) return of_started(p, m, err);

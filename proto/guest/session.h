@@ -33,6 +33,7 @@ struct guest_process {
 
 struct guest_session {
     bool greeted, asked; /* hello was said, by a copy once more; the workload's start was sent */
+    uint32_t stills;     /* that the guest has not answered yet */
     uint64_t last_exec;
     struct guest_process processes[GUEST_PROCESSES_MAX];
 };

@@ -8,6 +8,7 @@
 #include "machine.h"
 #include "memory.h"
 #include "renew.h"
+#include "resume.h"
 #include "root.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -19,6 +20,8 @@ static const struct guest_ops ops = {
     .ended = root_release,
     .lost = machine_wait_port,
     .folder = "",
+    .freeze = start_freeze,
+    .resume = resume_workload,
 };
 
 static int live(struct err *err) {

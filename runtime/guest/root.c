@@ -174,6 +174,16 @@ int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     return clone(AT_FDCWD, path, true, err);
 }
 
+/* In place: the workload has this very file. */
+int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
+    char path[PATH_LEN];
+    snprintf(path, sizeof path, "%s/%zu", files, n);
+    auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
+    int r = fd < 0 ? -errno : fd_write_all(fd, f->content.data, f->content.len);
+    if (r == 0 && ftruncate(fd, (off_t) f->content.len) < 0) r = -errno;
+    return r < 0 ? err_set(err, r, "write %s", f->target) : 0;
+}
+
 /* One that is still busy is whole all the same, by sync(2) and its journal. */
 void root_release(void) {
     char path[PATH_LEN];

@@ -18,6 +18,7 @@ must_use int root_volume(const Orlop__GuestDisk *d, int image_root, struct err *
 
 /* File number N, in memory, read only. */
 must_use int root_file(const Orlop__GuestFile *f, size_t n, struct err *err);
+must_use int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err);
 
 /* All that was written is on the disks. */
 void root_release(void);

@@ -152,6 +152,12 @@ static int look_at_start(struct run *r, struct run_line *l) {
     return say_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
 }
 
+int run_resume(struct run *r, struct run_line *l) {
+    buf_reset(&r->unread);
+    r->taken = 0;
+    return say_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
+}
+
 /* --- streams --- */
 
 int run_take_input(struct run *r, const void *data, size_t n) {

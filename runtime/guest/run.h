@@ -46,6 +46,9 @@ must_use int run_say(struct run_line *l, const Orlop__GuestUp *m);
 must_use int run_say_failed(struct run_line *l, uint64_t number, int error, const char *phase,
                             const char *text);
 
+/* To another host, whose session begins now: it runs. */
+must_use int run_resume(struct run *r, struct run_line *l);
+
 must_use int run_take_input(struct run *r, const void *data, size_t n);
 void run_signal(struct run *r, int signal);
 void run_resize(struct run *r, unsigned rows, unsigned cols);

@@ -23,7 +23,8 @@ struct guest {
     /* For the workload's output. Made before hello: copies of this machine have them. */
     char fifo[2][128];
     int output[2];
-    bool over; /* the workload's end was said */
+    bool over;  /* the workload's end was said */
+    bool still; /* the machine may be saved: nothing is said until the next frame */
 };
 
 static struct run *find(struct guest *g, uint64_t number) {
@@ -131,6 +132,30 @@ static int begin_exec(struct guest *g, uint64_t number, const Orlop__KeeperExec 
     return r < 0 ? run_say_failed(&g->line, number, -r, "exec", err.text) : 0;
 }
 
+/* --- snapshots --- */
+
+static int stand_still(struct guest *g) {
+    Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
+    g->still = true;
+    m.what_case = ORLOP__GUEST_UP__WHAT_STILL;
+    m.still = g->ops->freeze(true);
+    return run_say(&g->line, &m);
+}
+
+/* Whoever had execs, or wrote to the workload, is not there any more. */
+static int resume(struct guest *g, const Orlop__GuestStart *s) {
+    struct run *first = find(g, 0);
+    struct err err = {0};
+    for (size_t i = 0; i < array_len(g->runs); i++)
+        if (&g->runs[i] != first) run_drop(&g->runs[i]);
+    int r = first && g->still ? g->ops->resume(s, first->process.pidfd, &err)
+                              : err_say(&err, -ESRCH, "its workload did not stand still");
+    if (r == 0) return run_resume(first, &g->line);
+    if (first) run_drop(first);
+    g->over = true;
+    return run_say_failed(&g->line, 0, -r, "vm", err.text);
+}
+
 /* --- frames --- */
 
 static int greet(struct guest *g) {
@@ -150,6 +175,8 @@ static int take(struct guest *g, const Orlop__GuestDown *m, struct arena *a, str
     struct run *r = find(g, m->process);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return greet(g);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start(g, m->start, a);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return stand_still(g);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume(g, m->resume);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_EXEC) return begin_exec(g, m->process, m->exec);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW) return g->ops->renew(m->renew, err);
     if (!r) return 0;
@@ -170,6 +197,11 @@ static int take_next(struct guest *g, struct err *err) {
     if (r == 1) {
         r = guest_session_down(&g->line.session, m, err);
         if (r == 0) r = take(g, m, &a, err);
+        if (g->still &&
+            m->what_case != ORLOP__GUEST_DOWN__WHAT_STILL) { /* its clock is right again */
+            g->still = false;
+            (void) g->ops->freeze(false);
+        }
         r = r == 0 || r == -ESRCH ? 1 : r; /* ESRCH: it has ended meanwhile */
     }
     arena_fini(&a);
@@ -199,7 +231,7 @@ static int end(struct guest *g, struct run *r) {
 }
 
 static int turn(struct guest *g, struct err *err) {
-    for (size_t i = 0; i < array_len(g->runs); i++) {
+    for (size_t i = 0; !g->still && i < array_len(g->runs); i++) {
         struct run *r = &g->runs[i];
         if (r->state == RUN_NONE) continue;
         bool first = r->number == 0;
@@ -218,7 +250,7 @@ static void wait(struct guest *g) {
     bool rest = guest_channel_rest(&g->line.channel) > 0;
     p[0] = (struct pollfd){.fd = g->line.channel.fd,
                            .events = (short) (POLLIN | (rest ? POLLOUT : 0))};
-    for (size_t i = 0; i < array_len(g->runs); i++)
+    for (size_t i = 0; !g->still && i < array_len(g->runs); i++)
         if (g->runs[i].state != RUN_NONE) n += run_wants(&g->runs[i], &g->line, p + n);
     (void) poll(p, n, -1);
 }

@@ -27,9 +27,12 @@ struct guest_ops {
     int (*start)(const Orlop__GuestStart *s, struct arena *a, const char *const fifo[static 2],
                  struct guest_workload *ret, const char **phase, struct err *err);
     int (*renew)(const Orlop__GuestRenew *r, struct err *err);
-    void (*ended)(void);       /* the workload has, and nobody was told yet */
-    bool (*lost)(int channel); /* the peer has gone: is there another one? */
-    const char *folder;        /* for the FIFOs */
+    void (*ended)(void);         /* the workload has, and nobody was told yet */
+    bool (*lost)(int channel);   /* the peer has gone: is there another one? */
+    const char *folder;          /* for the FIFOs */
+    bool (*freeze)(bool frozen); /* the workload and its execs; false: it cannot be done */
+    /* The workload, which is frozen, is in a machine that was saved, and is now as S says. */
+    int (*resume)(const Orlop__GuestStart *s, int pidfd, struct err *err);
 };
 
 /* Until the workload's end was told (0), or there is nobody to tell (-EPIPE), or the peer does not keep to

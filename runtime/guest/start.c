@@ -217,3 +217,8 @@ int start_workload(const Orlop__GuestStart *s, struct arena *a, const char *cons
     close_fds(&q);
     return r;
 }
+
+/* It need not be waited for: no process returns from the kernel any more. */
+bool start_freeze(bool frozen) {
+    return cgroup_freeze(parent, group, frozen, NULL) >= 0;
+}

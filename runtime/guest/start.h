@@ -17,5 +17,6 @@ must_use int start_make_ahead(struct err *err);
 must_use int start_workload(const Orlop__GuestStart *s, struct arena *a,
                             const char *const fifo[static 2], struct guest_workload *ret,
                             const char **phase, struct err *err);
+bool start_freeze(bool frozen);
 
 #endif

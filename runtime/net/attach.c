@@ -432,3 +432,32 @@ int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
     }
     return 0;
 }
+
+/* Its routes and neighbours go when it is down. */
+static int clear_inside(int netlink, const Orlop__SandboxLink *l, struct err *err) {
+    int index = index_of(netlink, l->name, err);
+    if (index < 0) return index;
+    struct ifinfomsg head = {.ifi_family = AF_UNSPEC, .ifi_index = index, .ifi_change = IFF_UP};
+    struct ifaddrmsg first = {.ifa_family = AF_INET, .ifa_index = (uint32_t) index};
+    struct mac ours = task_mac(l);
+    struct attach_batch b;
+    attach_batch_init(&b);
+    attach_batch_add(&b, "take the link down", RTM_SETLINK, 0, &head, sizeof head);
+    attach_batch_add(&b, "take its address away", RTM_DELADDR, 0, &first, sizeof first);
+    attach_batch_add(&b, "give the device its hardware address", RTM_SETLINK, 0, &head,
+                     sizeof head);
+    attach_attr(&b, IFLA_ADDRESS, &ours, sizeof ours);
+    return attach_batch_run(&b, netlink, err);
+}
+
+int attach_anew(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
+    auto_fd int inside = open_netlink();
+    int r = inside < 0 ? err_set(err, inside, "open rtnetlink") : 0;
+    for (size_t i = 0; r == 0 && i < n; i++) r = clear_inside(inside, links[i], err);
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        Orlop__SandboxLink device = *links[i];
+        device.device = true;
+        r = set_up_inside(inside, &device, err);
+    }
+    return r;
+}

@@ -28,6 +28,9 @@ must_use int attach_links(const struct attach_host *host, Orlop__SandboxLink *co
 /* In a namespace that has LINKS: a route to all of each one's network, which may have grown since. [any] */
 must_use int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err);
 
+/* In a namespace that has devices with the names of LINKS, and the addresses of another task: they get these. [any] */
+must_use int attach_anew(Orlop__SandboxLink *const *links, size_t n, struct err *err);
+
 /* That of the task's end of L. [any] */
 uint64_t attach_mac(const Orlop__SandboxLink *l);
 

@@ -11,7 +11,7 @@ struct launched {
     pid_t pid;
     int control, monitor, console; /* our ends, non-blocking */
     int errors;                    /* what it writes on stdout and stderr */
-    int memory;                    /* the guest's, when a template is made or used; else -1 */
+    int memory;                    /* the guest's, when it lies in a file (template.h); else -1 */
 };
 
 /* On success all in RET is the caller's. */

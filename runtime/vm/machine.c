@@ -3,6 +3,7 @@
  *      |                  |failed               |                  |
  *      +------------------+--- monitor ended, out of time, a lie --+---> GONE
  *
+ * One that was saved begins with STARTING.
  * When the guest says that the workload has ended, all that it wrote is written, and the monitor is killed.
  * What ends a machine before that is a failure, and the first one is what is told. */
 #include "machine.h"
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -24,6 +26,8 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/keeper/outq.h"
+#include "saved.h"
 #include "tail.h"
 #include "template.h"
 #include "vm.h"
@@ -51,6 +55,8 @@ struct machine {
     struct link link;
     struct relay workload;
     struct execs execs;
+    int saves;   /* listens for who wants to save it */
+    bool frozen; /* the guest's last answer to `still` */
     int signals; /* signalfd */
     int code;    /* to end with */
     char why[ERR_TEXT_MAX];
@@ -156,7 +162,6 @@ static int start_workload(struct machine *m, struct err *err) {
         int made = template_make(m->vmm, &m->monitor, t, m->process.memory, err);
         if (made < 0) return made;
     }
-    fd_close(&m->process.memory); /* the monitor has it */
     d.what_case = ORLOP__GUEST_DOWN__WHAT_START;
     d.start = m->order->start;
     enter(m, STARTING);
@@ -212,6 +217,7 @@ static int take_of_workload(struct machine *m, const Orlop__GuestUp *u, struct e
     if (u->what_case != ORLOP__GUEST_UP__WHAT_STARTED) return 0;
     enter(m, RUNNING);
     m->report.running = true;
+    m->report.resumed = m->order->saved != NULL;
     order_report(m->order->fd_report, &m->report);
     return tell_size(m, err);
 }
@@ -223,6 +229,7 @@ static int take_frame(struct machine *m, struct err *err) {
     int r = guest_channel_next(&m->link.channel, &orlop__guest_up__descriptor, &a, &u, err);
     if (r == 1) {
         int e = guest_session_up(&m->link.session, u, err);
+        if (e == 0 && u->what_case == ORLOP__GUEST_UP__WHAT_STILL) m->frozen = u->still;
         if (e == 0) e = u->process ? execs_take(&m->execs, u, err) : take_of_workload(m, u, err);
         if (e < 0) r = e;
     }
@@ -274,12 +281,79 @@ static int hear_signals(struct machine *m, struct err *err) {
     return r;
 }
 
+/* --- a snapshot (vm.h). The loop rests meanwhile, as it does in a jail that is frozen --- */
+
+static struct saved_machine as_saved(struct machine *m) {
+    return (struct saved_machine){m->vmm, &m->monitor, m->order, m->process.memory};
+}
+
+static void answer_asker(int asker, int code, const struct err *why) {
+    struct vm_save_answer a = {.failed = code < 0};
+    if (code < 0) snprintf(a.why, sizeof a.why, "%s", *why->text ? why->text : err_text(code));
+    (void) !packet_send(asker, &a, sizeof a, NULL, 0); /* or it has gone */
+}
+
+/* Until nothing is on its way between us and the guest: a frame that the snapshot had a half of could never be read.
+ * 1: it stands still; 0: it does not, or ASKER has gone; a failure is the guest's. */
+static int bring_to_stand(struct machine *m, int asker, struct err *err) {
+    Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
+    d.what_case = ORLOP__GUEST_DOWN__WHAT_STILL;
+    d.still = true;
+    int r = link_send(&m->link, &d, err);
+    while (r == 0 && m->link.session.stills && m->phase == RUNNING) {
+        struct watches w = {.n = 0};
+        watch(&w, asker, POLLRDHUP);
+        link_watch(&m->link, &w);
+        (void) poll(w.fds, w.n, -1); /* all is tried anyway */
+        if (w.fds[0].revents) return 0;
+        r = flush(m);
+        if (r == 0) r = take_frames(m, err);
+        if (r == -EPIPE) return 0;
+        if (r == -EAGAIN) r = 0;
+    }
+    return r < 0 ? r : m->phase == RUNNING && m->frozen;
+}
+
+static void await_asker(int asker) {
+    while (poll(&(struct pollfd){asker, POLLIN, 0}, 1, -1) < 1) {
+    }
+}
+
+/* A failure is the machine's: it does not go on. */
+static int save_for(struct machine *m, int asker, struct err *err) {
+    const struct saved_machine saved = as_saved(m);
+    struct err why = {0};
+    int files[LIMIT_PACKET_FDS];
+    size_t n;
+    await_asker(asker);
+    bool asked = packet_receive(asker, &(char){0}, 1, files, &n) == 1 && n == VM_SAVED__COUNT;
+    int r = asked ? saved_write(&saved, files, asker, &why) : 0;
+    for (size_t i = 0; i < n; i++) fd_close(&files[i]);
+    if (!asked) return 0;
+    answer_asker(asker, r, &why);
+    if (r == 0) await_asker(asker);
+    r = m->vmm->go_on(&m->monitor, err);
+    /* How the monitor ended is heard soon; one that waits for a disk has the command, and gets to it. */
+    return r == -EPIPE || r == -ETIMEDOUT ? 0 : r;
+}
+
+static int serve_asker(struct machine *m, struct err *err) {
+    static const struct err does_not = {-EBUSY, "its workload has ended, or cannot be frozen"};
+    auto_fd int asker = m->phase == RUNNING ? accept4(m->saves, NULL, NULL, SOCK_CLOEXEC) : -1;
+    if (asker < 0) return 0;
+    int r = bring_to_stand(m, asker, err);
+    answer_asker(asker, r == 1 ? 0 : does_not.code, &does_not);
+    if (r == 1) r = save_for(m, asker, err);
+    return r < 0 || m->phase != RUNNING ? r : tell_time(m, err); /* and so it goes on */
+}
+
 /* --- the loop --- */
 
 static int turn(struct machine *m, struct err *err) {
     int r = take_frames(m, err);
     if (r == -EPIPE) fd_close(&m->link.channel.fd); /* how the monitor ended is heard soon */
     if (r == -EPIPE || r == -EAGAIN) r = 0;
+    if (r == 0) r = serve_asker(m, err);
     if (r == 0) r = link_relay(&m->link, &m->workload, err);
     if (r == 0) r = execs_turn(&m->execs, &m->link, err);
     return r < 0 ? r : flush(m);
@@ -294,6 +368,7 @@ static void wait_for_work(const struct machine *m) {
     struct watches w = {.n = 0};
     int64_t left = m->deadline_ms - clock_mono_ms();
     watch(&w, m->signals, POLLIN);
+    watch(&w, m->phase == RUNNING ? m->saves : -1, POLLIN);
     watch(&w, m->monitor.fd, POLLIN);
     watch(&w, m->process.console, POLLIN);
     watch(&w, m->process.errors, POLLIN);
@@ -376,6 +451,25 @@ static int wake_copy(struct machine *m, struct err *err) {
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
+/* A monitor that cannot load a state says why, and ends. */
+static int wake_saved(struct machine *m, struct err *err) {
+    const struct saved_machine saved = as_saved(m);
+    char said[ERR_TEXT_MAX];
+    Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
+    int r = saved_load(&saved, err);
+    while (r < 0 && read_tail(&m->process.errors, &m->errors)) {
+    }
+    tail_line(&m->errors, said);
+    if (r < 0 && r != -ESTALE && (*said || !*err->text))
+        err_say(err, r, "its memory cannot be loaded: %s", *said ? said : err_text(r));
+    if (r < 0) return r;
+    d.what_case = ORLOP__GUEST_DOWN__WHAT_RESUME;
+    d.resume = m->order->start;
+    enter(m, STARTING);
+    r = renew_fill(d.resume->renew, err);
+    return r < 0 ? r : link_send(&m->link, &d, err);
+}
+
 static int begin(struct machine *m, struct err *err) {
     const Orlop__VmTemplate *t = m->order->template_;
     m->copy = t && !t->make;
@@ -383,17 +477,18 @@ static int begin(struct machine *m, struct err *err) {
     if (r < 0) return r;
     take_ends(m);
     enter(m, BOOTING);
-    return m->copy ? wake_copy(m, err) : 0;
+    return m->order->saved ? wake_saved(m, err) : m->copy ? wake_copy(m, err) : 0;
 }
 
 /* What cannot be copied, say after an upgrade of QEMU, or does not answer as a copy, is booted. It has not heard of
- * its workload. */
+ * its workload. So is what does not go on as it was saved: its disks are as after a power cut. */
 static int boot_instead(struct machine *m, struct err *err) {
     static Orlop__VmOrder cold;
     drop_ends(m);
-    template_condemn(m->order->template_);
+    if (m->copy) template_condemn(m->order->template_);
     cold = *m->order;
     cold.template_ = NULL;
+    cold.saved = NULL;
     m->order = &cold;
     m->code = 0;
     m->console = m->errors = (struct tail){0};
@@ -405,7 +500,8 @@ static int boot_instead(struct machine *m, struct err *err) {
 static int live(struct machine *m, struct err *err) {
     int r = begin(m, err);
     if (r == 0) run(m);
-    if (!m->copy || m->link.session.greeted || (r == 0 && m->code != VM_EXIT_FAILED)) return r;
+    bool awake = m->order->saved ? m->report.running : !m->copy || m->link.session.greeted;
+    if (awake || (r == 0 && m->code != VM_EXIT_FAILED)) return r;
     if (r < 0) snprintf(m->why, sizeof m->why, "%s", err->text);
     *err = (struct err){0};
     r = boot_instead(m, err);
@@ -413,7 +509,8 @@ static int live(struct machine *m, struct err *err) {
     return r;
 }
 
-int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const char *socket) {
+int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const char *socket,
+                const char *save_socket) {
     static struct machine m; /* one a process */
     struct err err = {0};
     m = (struct machine){.vmm = vmm,
@@ -425,6 +522,7 @@ int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const ch
     m.signals = open_signals();
     if (m.signals < 0) err_set(&err, -errno, "receive signals");
     if (!err.code) (void) !execs_init(&m.execs, socket, &err);
+    if (!err.code) m.saves = packet_listen(save_socket, &err);
     make_raw(order);
     relay_init(&m.workload, 0, 0, 1, 2);
     int r = err.code ? err.code : live(&m, &err);

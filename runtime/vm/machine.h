@@ -12,6 +12,7 @@
 
 /* Runs ORDER to its end, and tells the agent of it in the order's report. The code to exit with. The caller
  * is the first process of the jail, alone in it but for execs, which come by SOCKET. Closes descriptors 0 to 2. */
-int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const char *socket);
+int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const char *socket,
+                const char *save_socket);
 
 #endif

@@ -24,7 +24,7 @@ static int run(void) {
     const Orlop__VmReport report = ORLOP__VM_REPORT__INIT;
     arena_init(&a, GUEST_DOWN_BUDGET);
     int r = order_read(ORDER_FD, &a, &order, &err);
-    if (r == 0) return machine_run(&vmm_qemu, order, EXECS_SOCKET);
+    if (r == 0) return machine_run(&vmm_qemu, order, EXECS_SOCKET, VM_SAVE_SOCKET);
     return order_fail(order ? order->fd_report : -1, &report, -r, "vm", err.text);
 }
 

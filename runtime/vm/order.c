@@ -24,6 +24,9 @@ static int check_fds(const Orlop__VmOrder *o, struct err *err) {
     if (r == 0) r = bad_fd("report", o->fd_report, err);
     if (r == 0 && o->template_) r = bad_fd("template", o->template_->fd_memory, err);
     if (r == 0 && o->template_) r = bad_fd("template", o->template_->fd_state, err);
+    if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_facts, err);
+    if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_state, err);
+    if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_memory, err);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = bad_fd("disk", o->disks[i]->fd, err);
     for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = bad_fd("network", o->taps[i]->fd, err);
     return r;

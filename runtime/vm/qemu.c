@@ -78,8 +78,11 @@ static int add_machine(struct strv *to, const Orlop__VmOrder *o, int memory) {
         add(to, "-object",
             mem_printf("memory-backend-file,id=memory,size=%juM,mem-path=/proc/self/fd/%d,share=on",
                        (uintmax_t) (o->memory_bytes >> 20), memory));
-    if (r == 0) r = add(to, "-M", mem_printf("%s,memory-backend=memory", machine));
-    return r == 0 && !o->template_->make ? add(to, "-incoming", mem_strdup("defer")) : r;
+    return r < 0 ? r : add(to, "-M", mem_printf("%s,memory-backend=memory", machine));
+}
+
+static bool is_loaded(const Orlop__VmOrder *o) {
+    return o->saved || (o->template_ && !o->template_->make);
 }
 
 /* An emulated clock is too coarse to calibrate the TSC by, and a guest that tries may hang there: it is
@@ -89,7 +92,7 @@ static int add_kernel(struct strv *to, const Orlop__VmOrder *o) {
     int r = add(to, "-kernel", mem_printf("/proc/self/fd/%d", o->fd_kernel));
     if (r == 0) r = add(to, "-initrd", mem_printf("/proc/self/fd/%d", o->fd_initrd));
     if (r < 0) return r;
-    bool copy = o->template_ && !o->template_->make; /* its kernel has read this long ago */
+    bool copy = is_loaded(o); /* its kernel has read this long ago */
     return add(
         to, "-append",
         o->emulated && !copy
@@ -140,6 +143,7 @@ static int arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends, struc
     for (size_t i = 1; r == 0 && i < array_len(fixed); i++) r = strv_add(ret, fixed[i]);
     if (r == 0) r = add_port(ret, o);
     if (r == 0) r = add_machine(ret, o, ends->memory);
+    if (r == 0 && is_loaded(o)) r = add(ret, "-incoming", mem_strdup("defer"));
     if (r == 0) r = add_processor(ret, o);
     if (r == 0) r = add_kernel(ret, o);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = add_disk(ret, o, i);
@@ -152,6 +156,7 @@ const struct vmm_ops vmm_qemu = {
     .boot_ms = 60000,
     .arguments = arguments,
     .hear = qmp_hear,
+    .await = qmp_await,
     .save = qmp_save,
     .load = qmp_load,
     .go_on = qmp_go_on,

@@ -18,6 +18,8 @@ static int greet(struct vmm_monitor *m, const json_t *qmp, struct err *err) {
     if (major < VM_QEMU_MAJOR_MIN)
         return err_say(err, -EPROTO, "QEMU %d is too old: micro-VMs need %d or newer", (int) major,
                        VM_QEMU_MAJOR_MIN);
+    snprintf(m->version, sizeof m->version, "%d.%d", (int) major,
+             (int) json_integer_value(json_object_get(qemu, "minor")));
     (void) !fd_write_all(m->fd, answer, sizeof answer - 1); /* its end is heard by reading */
     return 0;
 }

@@ -2,7 +2,7 @@
 /* runtime/vm/qmp.h - what QEMU says on its monitor: JSON, a line each.
  *
  * Role     QEMU may have been taken over by its guest: a line is bounded before it is parsed, and what it
- *          says decides nothing but the words for how the machine ended.
+ *          says decides nothing beyond its own machine.
  * See      docs/interop/qmp-spec.rst of QEMU
  */
 #ifndef ORLOP_VM_QMP_H
@@ -12,7 +12,8 @@
 
 /* Of struct vmm_ops. */
 int qmp_hear(struct vmm_monitor *m, struct err *err);
-int qmp_save(struct vmm_monitor *m, int out, struct err *err);
+int qmp_await(struct vmm_monitor *m, struct err *err);
+int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err);
 int qmp_load(struct vmm_monitor *m, int in, struct err *err);
 int qmp_go_on(struct vmm_monitor *m, struct err *err);
 

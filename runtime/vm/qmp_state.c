@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Machines are copied as QEMU migrates them: `x-ignore-shared` leaves out the memory that lies in a file, and the
- * rest, a quarter of a megabyte, goes through a socket: of files by descriptor QEMU 11 knows nothing any more. */
+ * rest, a quarter of a megabyte without other memory, goes through a socket: of files by descriptor QEMU 11 knows nothing any more. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -14,12 +14,15 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/str.h"
 
-enum { ANSWER_MS = 20000, AGAIN_MS = 2, STATE_MAX = 64 << 20 };
+enum { ANSWER_MS = 20000, SLICE_MS = 1000, AGAIN_MS = 2, PIECES_AT_ONCE = 64 };
 
 static const char capabilities[] =
     "{\"execute\":\"migrate-set-capabilities\",\"arguments\":{\"capabilities\":"
     "[{\"capability\":\"x-ignore-shared\",\"state\":true}]}}";
 static const char stop[] = "{\"execute\":\"stop\"}", cont[] = "{\"execute\":\"cont\"}";
+static const char at_full_speed[] =
+    "{\"execute\":\"migrate-set-parameters\",\"arguments\":{\"max-bandwidth\":1099511627776}}";
+static const char cancel[] = "{\"execute\":\"migrate_cancel\"}";
 static const char get_fd[] = "{\"execute\":\"getfd\",\"arguments\":{\"fdname\":\"state\"}}";
 static const char migrate[] = "{\"execute\":\"migrate\",\"arguments\":{\"uri\":\"fd:state\"}}";
 static const char incoming[] =
@@ -54,8 +57,9 @@ static int send_command(int socket, const char *command, int fd) {
 struct flow {
     int socket; /* QEMU has the other end; -1: all of it is there */
     int file;
-    bool out; /* from QEMU into the file */
-    off_t at; /* in the file */
+    bool out;           /* from QEMU into the file */
+    off_t at;           /* in the file */
+    uint64_t max_bytes; /* of what comes out */
 };
 
 static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct err *err) {
@@ -67,13 +71,13 @@ static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct 
     return 0;
 }
 
-/* What goes without waiting. */
+/* Some of what goes without waiting. */
 static int flow_move(struct flow *f, struct err *err) {
     static char bytes[64 << 10];
-    while (f->socket >= 0) {
+    for (int i = 0; f->socket >= 0 && i < PIECES_AT_ONCE; i++) {
         ssize_t n = f->out ? recv(f->socket, bytes, sizeof bytes, MSG_DONTWAIT)
                            : pread(f->file, bytes, sizeof bytes, f->at);
-        if (n > 0 && f->out && f->at + n > STATE_MAX)
+        if (n > 0 && f->out && (uint64_t) (f->at + n) > f->max_bytes)
             return err_say(err, -EFBIG, "the machine's state has no end");
         if (n > 0)
             n = f->out ? pwrite(f->file, bytes, (size_t) n, f->at)
@@ -98,14 +102,17 @@ static int flow_rest(struct flow *f, int ms, struct err *err) {
 
 /* --- questions --- */
 
-/* Until it has greeted us, or answered. It may be able to only when F goes on. */
+/* Until it has greeted us, or answered. It may be able to only when F goes on. Time counts in slices: while the jail is
+ * frozen, nobody is late. */
 static int wait_for(struct vmm_monitor *m, bool greeting, struct flow *f, struct err *err) {
-    int64_t deadline = clock_mono_ms() + ANSWER_MS;
+    int64_t left = ANSWER_MS;
     while (greeting ? !m->greeted : m->answer == 0) {
         struct pollfd p[] = {{m->fd, POLLIN, 0}, flow_poll(f)};
-        int64_t left = deadline - clock_mono_ms();
-        if (left <= 0 || poll(p, 2, (int) left) == 0)
-            return err_say(err, -ETIMEDOUT, "QEMU's monitor does not answer");
+        int64_t before = clock_mono_ms();
+        if (left <= 0) return err_say(err, -ETIMEDOUT, "QEMU's monitor does not answer");
+        (void) poll(p, 2, SLICE_MS); /* else nothing has happened */
+        int64_t took = clock_mono_ms() - before;
+        if (!p[1].revents) left -= took < SLICE_MS ? took : SLICE_MS;
         int r = p[1].revents ? flow_move(f, err) : 0;
         if (r == 0 && p[0].revents) r = qmp_hear(m, err);
         if (r < 0) return r;
@@ -130,12 +137,18 @@ static int ask(struct vmm_monitor *m, const char *command, int fd, struct err *e
 
 /* --- a copy --- */
 
-static int save(struct vmm_monitor *m, struct flow *f, struct err *err) {
+int qmp_await(struct vmm_monitor *m, struct err *err) {
+    return wait_for(m, true, NULL, err);
+}
+
+static int save(struct vmm_monitor *m, struct flow *f, int asker, struct err *err) {
     int r = ask_on(m, migrate, -1, f, err);
     while (r == 0) {
         r = ask_on(m, query_migrate, -1, f, err);
         if (r < 0 || str_eq(m->text, "completed")) break;
         if (str_eq(m->text, "failed")) return err_say(err, -EIO, "QEMU cannot save the machine");
+        if (poll(&(struct pollfd){asker, POLLRDHUP, 0}, 1, 0) > 0)
+            return err_say(err, -ECANCELED, "it was called off");
         r = flow_rest(f, AGAIN_MS, err);
     }
     int64_t deadline = clock_mono_ms() + ANSWER_MS;
@@ -143,16 +156,29 @@ static int save(struct vmm_monitor *m, struct flow *f, struct err *err) {
     return r == 0 && f->socket >= 0 ? err_say(err, -ETIMEDOUT, "QEMU does not end the state") : r;
 }
 
-int qmp_save(struct vmm_monitor *m, int out, struct err *err) {
+/* One that went on would stop the machine again. */
+static void end_migration(struct vmm_monitor *m) {
+    int r = ask(m, cancel, -1, NULL);
+    for (int ms = 0; r == 0 && ms < ANSWER_MS; ms += AGAIN_MS) {
+        r = ask(m, query_migrate, -1, NULL);
+        if (!str_eq(m->text, "cancelling")) return;
+        (void) poll(NULL, 0, AGAIN_MS);
+    }
+}
+
+int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
     struct flow f = {.socket = -1};
     auto_fd int other = -1;
     int r = ask(m, capabilities, -1, err);
+    if (r == 0) r = ask(m, at_full_speed, -1, err);
     if (r == 0) r = ask(m, stop, -1, err);
-    if (r == 0) r = flow_open(&f, out, true, &other, err);
+    if (r == 0) r = flow_open(&f, how->out, true, &other, err);
+    f.max_bytes = how->max_bytes;
     if (r == 0) r = ask(m, get_fd, other, err);
     fd_close(&other); /* or it would never end */
-    if (r == 0) r = save(m, &f, err);
+    if (r == 0) r = save(m, &f, how->asker, err);
     fd_close(&f.socket);
+    if (r < 0) end_migration(m);
     return r;
 }
 
@@ -173,6 +199,12 @@ int qmp_load(struct vmm_monitor *m, int in, struct err *err) {
     return r;
 }
 
+/* It refuses for a moment after a migration has ended. */
 int qmp_go_on(struct vmm_monitor *m, struct err *err) {
-    return ask(m, cont, -1, err);
+    int r = -EPROTO;
+    for (int ms = 0; r == -EPROTO && ms < ANSWER_MS; ms += AGAIN_MS) {
+        if (ms) (void) poll(NULL, 0, AGAIN_MS);
+        r = ask(m, cont, -1, err);
+    }
+    return r;
 }

@@ -14,7 +14,7 @@
 #include "runtime/base/sys.h"
 #include "templates.h"
 
-enum { STATE_MAX = 64 << 20, PAGE = 4096 };
+enum { PAGE = 4096 };
 
 /* How many of the N pages' bytes at P are of pages that hold something (or nothing, if not FULL). */
 static size_t run_of(const char *p, size_t n, bool full) {
@@ -38,11 +38,13 @@ static int write_pages(int to, const char *bytes, size_t n, off_t at) {
 
 /* What was never written stays a hole. By read and write: a mapping costs more, and whoever reads a hole of a
  * memfd by one fills it. */
-static int copy_data(int from, int to, off_t size) {
+int template_copy_data(int from, int to, off_t size) {
     static char bytes[256 << 10];
     if (ftruncate(to, size) < 0) return -errno;
-    for (off_t at = 0; (at = lseek(from, at, SEEK_DATA)) >= 0;) {
+    for (off_t at = 0; (at = lseek(from, at, SEEK_DATA)) >= 0 && at < size;) {
         off_t end = lseek(from, at, SEEK_HOLE);
+        if (end <= at) return -EIO;
+        if (end > size) end = size;
         while (at < end) {
             size_t want = end - at < (off_t) sizeof bytes ? (size_t) (end - at) : sizeof bytes;
             ssize_t n = pread(from, bytes, want, at);
@@ -55,10 +57,9 @@ static int copy_data(int from, int to, off_t size) {
 }
 
 int template_memory(const Orlop__VmOrder *o, int *ret, struct err *err) {
-    const Orlop__VmTemplate *t = o->template_;
     off_t size = (off_t) o->memory_bytes;
     *ret = -1;
-    if (!t) return 0;
+    if (!o->template_ && !(o->saved && lseek(o->saved->fd_memory, 0, SEEK_END) > 0)) return 0;
     auto_fd int fd = memfd_create("guest", MFD_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "memory for the guest");
     if (ftruncate(fd, size) < 0) return err_set(err, -errno, "memory for the guest");
@@ -79,12 +80,12 @@ static int copy(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const Or
     struct stat st, all;
     auto_fd int state = sys_memfd_create("state", MFD_CLOEXEC);
     if (state < 0) return state;
-    int r = vmm->save(monitor, state, err);
+    int r = vmm->save(monitor, &(struct vmm_save){state, VMM_STATE_MAX, -1}, err);
     if (r < 0) return r;
     if (fstat(state, &st) < 0 || fstat(memory, &all) < 0) return -errno;
-    if (st.st_size <= 0 || st.st_size > STATE_MAX) return -EFBIG;
-    r = copy_data(memory, t->fd_memory, all.st_size);
-    if (r == 0) r = copy_data(state, t->fd_state, st.st_size);
+    if (st.st_size <= 0 || st.st_size > VMM_STATE_MAX) return -EFBIG;
+    r = template_copy_data(memory, t->fd_memory, all.st_size);
+    if (r == 0) r = template_copy_data(state, t->fd_state, st.st_size);
     if (r == 0) r = seal(t->fd_memory);
     return r == 0 ? seal(t->fd_state) : r;
 }
@@ -110,7 +111,7 @@ int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const O
                  int memory, struct err *err) {
     char path[32];
     struct stat st;
-    int r = fstat(memory, &st) < 0 ? -errno : copy_data(t->fd_memory, memory, st.st_size);
+    int r = fstat(memory, &st) < 0 ? -errno : template_copy_data(t->fd_memory, memory, st.st_size);
     if (r < 0) return err_set(err, r, "memory for the guest");
     snprintf(path, sizeof path, "/proc/self/fd/%d", t->fd_state);
     auto_fd int state = open(path, O_RDONLY | O_CLOEXEC); /* a place to read from of its own */

@@ -12,6 +12,8 @@
 #ifndef ORLOP_VM_TEMPLATE_H
 #define ORLOP_VM_TEMPLATE_H
 
+#include <sys/types.h>
+
 #include "vmm.h"
 
 /* *RET is the file that ORDER's machine has its memory in, the caller's, and empty. -1: none. */
@@ -26,6 +28,9 @@ must_use int template_make(const struct vmm_ops *vmm, struct vmm_monitor *monito
  * makes itself ready while the memory is copied. */
 must_use int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
                           const Orlop__VmTemplate *t, int memory, struct err *err);
+
+/* TO, which is empty, becomes the first SIZE bytes of FROM, with holes where those have nothing. */
+must_use int template_copy_data(int from, int to, off_t size);
 
 /* A copy of it did not live: the agent hands it to nobody else. */
 void template_condemn(const Orlop__VmTemplate *t);

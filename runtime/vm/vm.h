@@ -17,8 +17,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "runtime/base/err.h"
+
 #define VM_PROGRAM "/orlop-vm"
 #define VM_RUN "/run"
+#define VM_SAVE_SOCKET VM_RUN "/save.sock"
 #define VM_QEMU "/usr/bin/qemu-system-x86_64"
 #define VM_PORT_NAME "orlop.control" /* as the guest finds it */
 
@@ -39,6 +42,21 @@ enum {
     VM_MEMORY_MIN_MIB = 128,
     VM_CPUS_MAX = 64,
     VM_DEVICES_MAX = 22, /* disks and networks; QEMU's microvm has 24 places */
+};
+
+/* A snapshot with memory, at VM_SAVE_SOCKET. Until the agent hangs up, or dies, nothing of the workload runs.
+ *
+ *   agent                                          orlop-vm
+ *   connects                                    ->
+ *                                               <- an answer: the workload stands still
+ *   a byte, with the empty VM_SAVED_FILES       ->
+ *                                               <- an answer: they are written, and the disks are of the same moment */
+#define VM_SAVED_FILES                                                                             \
+    { "facts", "state", "memory" }
+enum { VM_SAVED_FACTS, VM_SAVED_STATE, VM_SAVED_MEMORY, VM_SAVED__COUNT };
+struct vm_save_answer {
+    uint32_t failed;
+    char why[ERR_TEXT_MAX];
 };
 
 /* Of memory, beside the guest's: for the limit of the jail's cgroup, and for placement. */

@@ -34,12 +34,21 @@ enum { VMM_LINE_MAX = 64 << 10 }; /* of what a monitor says */
 struct vmm_monitor {
     int fd;
     struct buf in;
-    bool greeted; /* it takes commands */
+    bool greeted;     /* it takes commands */
+    char version[24]; /* as far as the form of its state depends on it */
     enum vmm_end end;
     /* Of the last command: 0 until there is an answer, 1, or a negative errno with the reason in TEXT.
      * TEXT is also the state that was asked for. */
     int answer;
     char text[ERR_TEXT_MAX];
+};
+
+enum { VMM_STATE_MAX = 64 << 20 }; /* of a machine without its memory */
+
+struct vmm_save {
+    int out;
+    uint64_t max_bytes;
+    int asker; /* when it hangs up, that calls it off; -1: nobody can */
 };
 
 struct vmm_ops {
@@ -50,10 +59,12 @@ struct vmm_ops {
     /* MONITOR's descriptor is readable. Takes in what is there; -EPIPE: it has hung up; -EPROTO: ERR says
      * what is wrong with the monitor. */
     int (*hear)(struct vmm_monitor *monitor, struct err *err);
-    /* Copies of machines. These wait for the monitor, some ten milliseconds.
-     * Stop the machine, and write all but its memory to OUT. It stays stopped. */
-    int (*save)(struct vmm_monitor *monitor, int out, struct err *err);
-    /* The machine was started with order.template: become what IN holds. It stays stopped. */
+    /* Copies of machines, and snapshots. These wait for the monitor.
+     * Until it takes commands. */
+    int (*await)(struct vmm_monitor *monitor, struct err *err);
+    /* Stop the machine, and write all of it but memory that lies in a file. It stays stopped, also after a failure. */
+    int (*save)(struct vmm_monitor *monitor, const struct vmm_save *how, struct err *err);
+    /* The machine was started with order.template or order.saved: become what IN holds. It stays stopped. */
     int (*load)(struct vmm_monitor *monitor, int in, struct err *err);
     int (*go_on)(struct vmm_monitor *monitor, struct err *err);
 };

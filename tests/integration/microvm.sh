@@ -1,7 +1,7 @@
 #!/bin/bash
 # Micro-VMs: what a node says that runs none, or has no kernel for them; then the shop with its API and Redis each
 # behind a kernel of their own, emulated where there is no KVM: names, health, exec, logs, limits, scaling, copies, a killed
-# agent, keeper and anchor, a volume that outlives its machine, a snapshot, and nothing left.
+# agent, keeper and anchor, a volume that outlives its machine, snapshots, and nothing left.
 ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-5}
 . "$(dirname "$0")/../lib/node.sh"
 [ -x /usr/bin/qemu-system-x86_64 ] || { echo "SKIP: there is no qemu-system-x86_64"; exit 77; }
@@ -101,6 +101,19 @@ rises "after a restart" "$n"
 orlop exec -T redis sh -c 'echo kept | tee /own >/data/mark' && expect_code 0 orlop snapshot create redis --name kept
 orlop exec -T redis sh -c 'rm /own /data/mark && sync' && expect_code 0 orlop app rollback --snapshot kept
 expect "after a rollback" "kept kept" "$(orlop exec -T redis cat /own /data/mark | xargs)"
+
+# With its memory it goes on where it stood (more of that: vm_memory.sh).
+is_settled() { [ -z "$(ls "$ORLOP_STATE_DIR/swaps")" ]; }
+wait_until 60 is_settled || fail "the rollback does not end"
+count() { orlop exec -T redis sh -c 'echo >>/dev/shm/count; echo >>/data/count; wc -l </dev/shm/count; wc -l </data/count' | xargs; }
+first=$(boot_id)
+expect "a counter in memory, and on a disk" "1 1" "$(count)"
+expect_code 0 orlop snapshot create redis --memory --name stood
+expect "after a snapshot with memory" "2 2" "$(count)"
+expect_code 0 orlop app rollback --snapshot stood
+expect_match "a rollback with memory" 'shop-redis-1 goes on from its memory' "$out"
+expect "what it goes on with" "2 2 $first" "$(count) $(boot_id)"
+rises "at its new address" 0
 
 orlop down -v >/dev/null || fail "down -v"
 [ -z "$(node_processes)" ] || fail "processes are left: $(node_processes)"

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/memory.h"
 #include "agent/prepare/microvm.h"
 #include "agent/snapshot/fill.h"
 #include "runtime/base/fd.h"
@@ -261,6 +262,44 @@ static void test_a_guest_gets_no_disk_that_is_no_file(void **state) {
     assert_non_null(strstr(err.text, "is no plain file"));
 }
 
+static bool gets_memory(const struct prepare_input *in) {
+    auto_fd int folder = -1;
+    assert_int_equal(prepare_memory_open(in, &folder, NULL), 0);
+    return folder >= 0;
+}
+
+/* Files have moved on by the next attempt, also where nobody knows whether the first has run. */
+static void test_memory_is_for_one_attempt(void **state) {
+    (void) state;
+    static char id[] = "1.1.1";
+    char dir[PREPARE_PATH_MAX], memory[PREPARE_PATH_MAX + 8], why_not[ERR_TEXT_MAX];
+    Orlop__Service service = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec spec = {.task = id, .spec = &service};
+    const struct astore_task st = {.spec = &spec, .orders.swap = 1};
+    const struct paths paths = {.state = "."};
+    snprintf(memory, sizeof memory, "%s/" PREPARE_MEMORY, prepare_task_dir(&paths, id, dir));
+    for (int after = 0; after < 3; after++) { /* a restart, a boot of the node, a word */
+        struct prepare_input in = {.paths = &paths, .task = &spec, .boot = 1, .attempt = 1};
+        struct task t = {.id = "1.1.1", .st = &st, .boot = 1, .attempt = 1};
+        assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+        assert_false(gets_memory(&in));
+        put(memory, "state", "");
+        assert_true(gets_memory(&in));
+        assert_true(gets_memory(&in)); /* it is prepared again */
+        assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_UNKNOWN);
+        if (after != 1) prepare_memory_tell(&paths, id, after ? "it is too old" : NULL);
+        if (after == 0)
+            assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_RESUMED);
+        t.attempt = in.attempt += after == 0;
+        t.boot = in.boot += after == 1;
+        assert_false(gets_memory(&in));
+        assert_int_equal(access(memory, F_OK), -1);
+        assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_ANEW);
+        assert_non_null(
+            strstr(why_not, (const char *[]){"has ended since", "did not last", "too old"}[after]));
+    }
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {TEST(test_a_swap_that_is_cut_short_goes_on_or_back),
@@ -268,6 +307,7 @@ int main(void) {
                                        TEST(test_a_tenants_tree_is_held_to_its_size),
                                        TEST(test_a_clone_has_a_machine_id_of_its_own),
                                        TEST(test_a_guest_gets_no_disk_that_is_no_file),
+                                       TEST(test_memory_is_for_one_attempt),
                                        TEST(test_staged_again_it_is_the_newer_tree),
                                        TEST(test_a_tree_says_nothing_of_how_it_is_mounted)};
     return cmocka_run_group_tests(tests, NULL, NULL);

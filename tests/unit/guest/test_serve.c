@@ -60,6 +60,15 @@ static bool lost(int channel) {
     return false;
 }
 
+static bool freeze(bool frozen) {
+    (void) frozen;
+    return true;
+}
+static int resume(const Orlop__GuestStart *s, int pidfd, struct err *err) {
+    (void) pidfd;
+    return s->spec->tty ? err_say(err, -EADDRNOTAVAIL, "it cannot") : 0;
+}
+
 /* --- the host --- */
 
 struct host {
@@ -204,7 +213,7 @@ static void boot(struct host *h, const char *const *argv, bool tty) {
     rig_spec_init(&rig, &box, argv);
     h->guest = fork();
     if (h->guest == 0) {
-        const struct guest_ops ops = {start, renew, ended, lost, h->folder};
+        const struct guest_ops ops = {start, renew, ended, lost, h->folder, freeze, resume};
         struct err err = {0};
         (void) close(ends[0]);
         (void) signal(SIGPIPE, SIG_IGN);
@@ -326,6 +335,46 @@ static void test_process_waits_for_credit(void **state) {
     listen_to(&h, 0);
     give_credit(&h, 0, GUEST_WINDOW);
     kill_and_halt(&h);
+}
+
+/* As another host, to which the guest has said nothing since it stood still. */
+static void stand_and_resume(struct host *h, bool fails) {
+    Orlop__SandboxSpec spec = ORLOP__SANDBOX_SPEC__INIT;
+    Orlop__GuestStart s = ORLOP__GUEST_START__INIT;
+    Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
+    listen_to(h, 0);
+    h->gives_credit = false;
+    m.what_case = ORLOP__GUEST_DOWN__WHAT_STILL;
+    m.still = true;
+    say(h, 0, &m);
+    AWAIT(h, STILL);
+    h->session = (struct guest_session){0};
+    spec.tty = fails;
+    s.spec = &spec;
+    m.what_case = ORLOP__GUEST_DOWN__WHAT_RESUME;
+    m.resume = &s;
+    say(h, 0, &m);
+    listen_to(h, 0);
+    assert_true(hear(h));
+}
+
+static void test_a_saved_guest_begins_anew_with_another_host(void **state) {
+    (void) state;
+    struct host h;
+    boot(&h, SH("yes"), false);
+    AWAIT(&h, STARTED);
+    send_exec(&h, 1, "exec yes", false);
+    AWAIT(&h, OUTPUT);
+    stand_and_resume(&h, false);
+    assert_int_equal(h.last, ORLOP__GUEST_UP__WHAT_STARTED);
+    while (h.out.len < GUEST_WINDOW) assert_true(hear(&h));
+    send_exec(&h, 1, "echo again", false);
+    AWAIT(&h, ENDED);
+    assert_string_equal(buf_str(&h.out), "again\n");
+    stand_and_resume(&h, true);
+    assert_int_equal(h.last, ORLOP__GUEST_UP__WHAT_FAILED);
+    assert_string_equal(h.text, "it cannot");
+    assert_int_equal(halt(&h), 0);
 }
 
 static void test_exec_has_a_terminal_of_its_size(void **state) {
@@ -494,6 +543,7 @@ int main(void) {
         cmocka_unit_test(test_any_name_can_be_told),
         cmocka_unit_test(test_exec_gets_input_and_its_end),
         cmocka_unit_test(test_process_waits_for_credit),
+        cmocka_unit_test(test_a_saved_guest_begins_anew_with_another_host),
         cmocka_unit_test(test_exec_has_a_terminal_of_its_size),
         cmocka_unit_test(test_workload_with_a_terminal),
         cmocka_unit_test(test_signals_reach_whom_they_are_for),

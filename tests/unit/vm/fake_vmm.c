@@ -131,6 +131,32 @@ static void run_copy(void) {
     say_end(0, 0, false);
 }
 
+/* It answers when it is asked to stand still; or, being slow, only when it is told to go on. */
+static void stand_still(bool late) {
+    start();
+    say_text(0, "ready\n");
+    wait_for(ORLOP__GUEST_DOWN__WHAT_STILL);
+    say_text(0, "asked\n");
+    if (!late) SAY(0, still, STILL, true);
+    wait_for(ORLOP__GUEST_DOWN__WHAT_RENEW);
+    if (late) SAY(0, still, STILL, true);
+    say_end(0, 0, false);
+}
+
+static void run_still(void) {
+    stand_still(false);
+}
+
+static void run_still_late(void) {
+    stand_still(true);
+}
+
+static void run_still_unasked(void) {
+    start();
+    SAY(0, still, STILL, true);
+    stay();
+}
+
 static void run_oom(void) {
     start();
     say_end(0, SIGKILL, true);
@@ -340,6 +366,9 @@ static const struct mode {
     void (*run)(void);
 } modes[] = {{"code", run_code},
              {"copy", run_copy},
+             {"still", run_still},
+             {"still late", run_still_late},
+             {"still unasked", run_still_unasked},
              {"oom", run_oom},
              {"signal", run_signal},
              {"cat", run_cat},

@@ -25,6 +25,7 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/keeper/outq.h"
 #include "runtime/vm/client.h"
 #include "runtime/vm/machine.h"
 #include "runtime/vm/qmp.h"
@@ -32,7 +33,7 @@
 #include "runtime/vm/vm.h"
 
 static const char *mode, *copy_mode; /* of a copy; NULL: it boots */
-static char folder[] = "/tmp/test_vm_machine.XXXXXX", socket_path[64];
+static char folder[] = "/tmp/test_vm_machine.XXXXXX", socket_path[64], save_path[64];
 
 static int fake_arguments(const Orlop__VmOrder *o, const struct vmm_ends *e, struct strv *ret) {
     char *const words[] = {mem_strdup("fake_vmm"), mem_strdup(o->template_ ? copy_mode : mode),
@@ -48,8 +49,14 @@ static int fake_load(struct vmm_monitor *m, int in, struct err *err) {
     return str_eq(copy_mode, "other QEMU") ? err_say(err, -EPROTO, "state of another version")
                                            : fcntl(in, F_GETFD);
 }
+static int fake_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
+    (void) m;
+    dprintf(2, "stopped\n");
+    return write(how->out, "state", 5) == 5 ? 0 : err_set(err, -errno, "the state");
+}
 static int fake_go_on(struct vmm_monitor *m, struct err *err) {
     (void) err;
+    if (str_eq(mode, "still")) dprintf(2, "goes on\n");
     return m->fd < 0 ? -EPIPE : 0;
 }
 
@@ -57,6 +64,7 @@ static struct vmm_ops fake = {.program = FAKE_VMM,
                               .boot_ms = 60000,
                               .arguments = fake_arguments,
                               .hear = qmp_hear,
+                              .save = fake_save,
                               .load = fake_load,
                               .go_on = fake_go_on};
 
@@ -89,7 +97,7 @@ static _Noreturn void run_machine(const int in[2], const int out[2], const int e
     close(in[1]); /* else its input never ends */
     close(out[0]);
     close(errors[0]);
-    _exit(machine_run(&fake, &order, socket_path));
+    _exit(machine_run(&fake, &order, socket_path, save_path));
 }
 
 static struct vm start_vm(const char *what) {
@@ -198,7 +206,7 @@ static void test_a_state_is_saved_through_a_socket(void **state) {
     if (pid == 0) play_qemu_11(ends[1]);
     struct vmm_monitor m = {.fd = ends[0], .greeted = true};
     buf_init(&m.in, VMM_LINE_MAX);
-    int r = qmp_save(&m, file, NULL);
+    int r = qmp_save(&m, &(struct vmm_save){file, VMM_STATE_MAX, -1}, NULL);
     buf_fini(&m.in);
     fd_close(&m.fd);
     assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -250,6 +258,47 @@ static void test_a_copy_that_does_not_wake_is_booted(void **state) {
         orlop__vm_report__free_unpacked(r, NULL);
         fd_close(&template_fd);
     }
+}
+
+static struct vm_save_answer await_answer(int socket) {
+    struct vm_save_answer a;
+    assert_int_equal(poll(&(struct pollfd){socket, POLLIN, 0}, 1, -1), 1);
+    assert_int_equal(recv(socket, &a, sizeof a, 0), sizeof a);
+    return a;
+}
+
+/* The guest ends with 0 when it is told to go on. */
+static void test_it_goes_on_whenever_its_saver_goes(void **state) {
+    (void) state;
+    enum { UNANSWERED, STANDS, ASKED, SAVED, FAILED, STEPS };
+    for (int step = 0; step < STEPS; step++) {
+        char text[64];
+        auto_fd int file = step == FAILED ? open("/dev/null", O_RDONLY | O_CLOEXEC)
+                                          : memfd_create("saved", MFD_CLOEXEC);
+        struct vm v = start_vm(step == UNANSWERED ? "still late" : "still");
+        wait_for_ready(&v);
+        int socket = packet_connect(save_path);
+        assert_true(socket >= 0);
+        if (step >= STANDS) assert_false(await_answer(socket).failed);
+        if (step >= ASKED)
+            assert_int_equal(packet_send(socket, "", 1, (int[]){file, file, file}, 3), 0);
+        if (step >= SAVED) assert_int_equal(await_answer(socket).failed, step == FAILED);
+        fd_close(&socket);
+        assert_string_equal(read_all(v.errors, text, sizeof text),
+                            step >= ASKED ? "stopped\ngoes on\n" : "");
+        assert_string_equal(read_all(v.out, text, sizeof text), "asked\n");
+        assert_int_equal(end_vm(&v), 0);
+        fd_close(&v.report);
+    }
+}
+
+static void test_who_stands_still_unasked_is_ended(void **state) {
+    (void) state;
+    struct vm v = start_vm("still unasked");
+    assert_int_equal(end_vm(&v), VM_EXIT_FAILED);
+    Orlop__VmReport *r = read_report(&v);
+    assert_non_null(strstr(r->failed->text, "was not asked to"));
+    orlop__vm_report__free_unpacked(r, NULL);
 }
 
 static void test_want_of_memory_is_told(void **state) {
@@ -531,6 +580,7 @@ static int make_folder(void **state) {
     (void) state;
     if (!mkdtemp(folder)) return -1;
     snprintf(socket_path, sizeof socket_path, "%s/s", folder);
+    snprintf(save_path, sizeof save_path, "%s/save", folder);
     return 0;
 }
 
@@ -551,6 +601,8 @@ int main(void) {
         cmocka_unit_test(test_a_state_is_saved_through_a_socket),
         cmocka_unit_test(test_a_workload_runs_and_ends),
         cmocka_unit_test(test_a_copy_that_does_not_wake_is_booted),
+        cmocka_unit_test(test_it_goes_on_whenever_its_saver_goes),
+        cmocka_unit_test(test_who_stands_still_unasked_is_ended),
         cmocka_unit_test(test_want_of_memory_is_told),
         cmocka_unit_test(test_signals_reach_the_workload),
         cmocka_unit_test(test_an_end_behind_a_users_sigchld_is_heard),

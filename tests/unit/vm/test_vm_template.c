@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A machine is copied into a template, and a template into a machine. The monitor is a stub. */
+/* A machine is copied into a template, and a template into a machine; the same with the files of a snapshot. The monitor is a stub. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,12 +8,15 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/vm/saved.h"
 #include "runtime/vm/template.h"
 #include "runtime/vm/templates.h"
 
@@ -22,9 +25,9 @@ enum { MIB = 1 << 20, SIZE = 4 * MIB, PAGE = 4096 };
 static int save_result, went_on;
 static char loaded[16];
 
-static int save(struct vmm_monitor *m, int out, struct err *err) {
+static int save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
     (void) m;
-    return save_result < 0 ? err_set(err, save_result, "save") : fd_write_all(out, "state", 5);
+    return save_result < 0 ? err_set(err, save_result, "save") : fd_write_all(how->out, "state", 5);
 }
 
 static int load(struct vmm_monitor *m, int in, struct err *err) {
@@ -40,7 +43,13 @@ static int go_on(struct vmm_monitor *m, struct err *err) {
     return 0;
 }
 
-static const struct vmm_ops stub = {.save = save, .load = load, .go_on = go_on};
+static int await(struct vmm_monitor *m, struct err *err) {
+    (void) m;
+    (void) err;
+    return 0;
+}
+
+static const struct vmm_ops stub = {.await = await, .save = save, .load = load, .go_on = go_on};
 
 struct fixture {
     Orlop__VmOrder order;
@@ -117,10 +126,98 @@ static void test_what_cannot_be_copied_goes_on(void **state) {
     tear_down(&f);
 }
 
+/* --- with its workload --- */
+
+struct saving {
+    struct fixture f;
+    struct vmm_monitor monitor;
+    Orlop__GuestStart start;
+    Orlop__VmDisk image, own, *disks[2];
+    Orlop__VmSaved saved;
+    int files[VM_SAVED__COUNT];
+};
+
+static void save_machine(struct saving *s) {
+    static const struct timespec then[] = {{1000, 1}, {1000, 1}};
+    *s = (struct saving){.monitor.version = "7.2",
+                         .start = ORLOP__GUEST_START__INIT,
+                         .image = {.fd = memfd_create("image", MFD_CLOEXEC), .read_only = true},
+                         .own = {.fd = memfd_create("own", MFD_CLOEXEC)},
+                         .disks = {&s->image, &s->own}};
+    set_up(&s->f);
+    assert_int_equal(ftruncate(s->image.fd, 2 * PAGE), 0);
+    assert_int_equal(ftruncate(s->own.fd, PAGE), 0);
+    assert_int_equal(futimens(s->own.fd, then), 0);
+    s->f.order.start = &s->start;
+    s->f.order.disks = s->disks;
+    s->f.order.n_disks = 2;
+    for (size_t i = 0; i < VM_SAVED__COUNT; i++) s->files[i] = memfd_create("saved", MFD_CLOEXEC);
+    const struct saved_machine m = {&stub, &s->monitor, &s->f.order, s->f.memory};
+    assert_int_equal(saved_write(&m, s->files, -1, NULL), 0);
+    assert_int_equal(lseek(s->files[VM_SAVED_STATE], 0, SEEK_SET), 0);
+    s->saved.fd_facts = s->files[VM_SAVED_FACTS];
+    s->saved.fd_state = s->files[VM_SAVED_STATE];
+    s->saved.fd_memory = s->files[VM_SAVED_MEMORY];
+    s->f.order.template_ = NULL;
+    s->f.order.saved = &s->saved;
+    fd_close(&s->f.memory);
+}
+
+static void change(struct saving *s, size_t what) {
+    static char key[] = "newer";
+    if (what == 1) s->f.order.boot_key = key;
+    if (what == 2) snprintf(s->monitor.version, sizeof s->monitor.version, "7.20");
+    if (what == 3) s->f.order.emulated = true;
+    if (what == 4) s->f.order.memory_bytes *= 2;
+    if (what == 5) s->f.order.n_taps++;
+    if (what == 6) assert_int_equal(pwrite(s->image.fd, "x", 1, PAGE), 1);
+    if (what == 7) assert_int_equal(pwrite(s->own.fd, "x", 1, 0), 1);
+    if (what == 8) assert_int_equal(ftruncate(s->saved.fd_facts, 3), 0);
+}
+
+static void test_it_goes_on_only_where_all_is_the_same(void **state) {
+    (void) state;
+    static const char *const said[] = {"",          "another kernel",   "version of QEMU",
+                                       "processor", "another size",     "networks",
+                                       "its image", "one of its disks", "another kernel"};
+    for (size_t i = 0; i < array_len(said); i++) {
+        struct saving s;
+        struct err err = {0};
+        char byte = 0;
+        save_machine(&s);
+        change(&s, i);
+        memset(loaded, 0, sizeof loaded);
+        assert_int_equal(template_memory(&s.f.order, &s.f.memory, NULL), 0);
+        const struct saved_machine m = {&stub, &s.monitor, &s.f.order, s.f.memory};
+        assert_int_equal(saved_load(&m, &err), i ? -ESTALE : 0);
+        assert_non_null(strstr(err.text, said[i]));
+        assert_int_equal(went_on, !i);
+        assert_string_equal(loaded, i ? "" : "state");
+        assert_int_equal(pread(s.f.memory, &byte, 1, MIB + PAGE), 1);
+        assert_int_equal(byte, i ? 0 : 'x');
+        for (size_t k = 0; k < VM_SAVED__COUNT; k++) fd_close(&s.files[k]);
+        fd_close(&s.image.fd);
+        fd_close(&s.own.fd);
+        tear_down(&s.f);
+    }
+}
+
+/* Whoever has written its file. */
+static void test_no_more_is_copied_than_its_memory(void **state) {
+    (void) state;
+    struct fixture f;
+    set_up(&f);
+    assert_int_equal(template_copy_data(f.memory, f.template.fd_memory, MIB), 0);
+    assert_int_equal(lseek(f.template.fd_memory, 0, SEEK_END), MIB);
+    tear_down(&f);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_copy_has_what_the_machine_had),
         cmocka_unit_test(test_what_cannot_be_copied_goes_on),
+        cmocka_unit_test(test_it_goes_on_only_where_all_is_the_same),
+        cmocka_unit_test(test_no_more_is_copied_than_its_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
