@@ -25,6 +25,7 @@
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/folders.h"
+#include "agent/snapshot/memory.h"
 #include "agent/snapshot/snapshots.h"
 #include "check.h"
 #include "runtime/base/mem.h"
@@ -78,6 +79,18 @@ bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
     (void) p;
     (void) t;
     return false;
+}
+
+bool memory_container_is_held(const struct paths *paths, const char *cgroup) {
+    (void) paths;
+    (void) cgroup;
+    return false;
+}
+
+void prepare_memory_tell(const struct paths *p, const char *task, const char *why_not) {
+    (void) p;
+    (void) task;
+    (void) why_not;
 }
 
 enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
