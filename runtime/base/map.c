@@ -48,20 +48,23 @@ static void index_entry(uint32_t *index, size_t cap, uint64_t hash, uint32_t num
 static int rebuild(struct map *m) {
     size_t cap = 8;
     while (cap < m->live + m->live / 2 + 2) cap *= 2;
-    struct map_entry *entries = mem_array(cap, sizeof *entries);
     uint32_t *index = mem_array(cap * 2, sizeof *index);
-    if (!entries || !index) {
-        mem_free(entries);
+    /* In place, if it grows: the pages of a large one are moved, not copied. */
+    struct map_entry *from = m->entries, *entries = NULL;
+    bool grows = cap >= m->cap;
+    if (index) entries = mem_resize(grows ? from : NULL, cap, sizeof *entries);
+    if (!entries) {
         mem_free(index);
         return -ENOMEM;
     }
+    if (grows) from = entries;
     size_t n = 0;
     for (size_t i = 0; i < m->n; i++) {
-        if (!m->entries[i].key) continue;
-        entries[n++] = m->entries[i];
-        index_entry(index, cap * 2, m->entries[i].hash, (uint32_t) n);
+        if (!from[i].key) continue;
+        entries[n++] = from[i];
+        index_entry(index, cap * 2, from[i].hash, (uint32_t) n);
     }
-    mem_free(m->entries);
+    if (!grows) mem_free(from);
     mem_free(m->index);
     *m = (struct map){entries, n, cap, n, index, cap * 2};
     return 0;

@@ -158,6 +158,14 @@ static void test_map_keeps_order_through_growth_and_deletes(void **state) {
     assert_int_equal(map_len(&m), 333);
     assert_null(map_get(&m, "k0"));
     assert_ptr_equal(map_get(&m, "k499"), &values[499]);
+    for (int i = 0; i < 499; i++) {
+        snprintf(key, sizeof key, "k%d", i);
+        map_del(&m, key);
+    }
+    for (size_t large = m.cap; m.cap == large; map_del(&m, "again")) /* it shrinks, too */
+        assert_int_equal(map_set(&m, "again", values), 0);
+    assert_int_equal(m.cap, 8);
+    assert_ptr_equal(map_get(&m, "k499"), &values[499]);
     map_fini(&m);
 }
 
