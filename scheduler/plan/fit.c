@@ -8,10 +8,7 @@
 #include "fit_ask.h"
 #include "runtime/base/mem.h"
 
-enum {
-    LEAVES_A_MARK = 32, /* that are scanned in the time of one */
-    SCANS_A_SWEEP = 3,  /* after so many for one service there is one */
-};
+enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
 
 /* What a node is to the service at hand. */
 struct local {
@@ -49,15 +46,16 @@ struct fit {
     bool joined, has_ports, may_have_home;
     const struct mates *avoided[2 * LIMIT_LEANINGS]; /* those of them that are looked up */
     size_t n_avoided;
-    bool is_new; /* there is nothing to look up: it is on no node, nor are those */
+    bool is_new;     /* there is nothing to look up: it is on no node, nor are those */
+    bool has_locals; /* of this turn */
     uint16_t turn;
     struct local *locals;              /* by row */
     uint32_t *zone_mates[SPREADS_MAX]; /* by zone */
 
     uint32_t surprises; /* leaves that were not as good as they said */
-    uint32_t scans;
-    uint16_t *scanned; /* by class: the turn in which all of its leaves were looked at */
+    uint16_t *scanned;  /* by class: the turn in which all of its leaves were looked at */
 
+    bool asked;  /* for a node, since it is at hand */
     bool heaped; /* the heaps hold nothing worse than the truth */
     struct head *heads;
     struct group *groups;
@@ -110,13 +108,17 @@ static inline struct local local_of(const struct fit *f, uint32_t row) {
     return f->is_new ? (struct local){.turn = f->turn} : look_up(f, row);
 }
 
+/* KEY with these in the place of its own. */
+static inline uint64_t key_with(uint64_t key, int near, uint16_t mates) {
+    return (uint64_t) (uint8_t) (PLACE_NEUTRAL + near) << FIT_NEAR_SHIFT |
+           (uint64_t) (mates & INT16_MAX) << FIT_MATES_SHIFT |
+           (key & ((UINT64_C(1) << FIT_MATES_SHIFT) - 1));
+}
+
 /* The true one for a leaf that has KEY. */
 static inline uint64_t true_key(const struct fit *f, uint64_t key) {
     const struct local l = local_of(f, fit_row_in(key));
-    uint64_t near = (uint8_t) (PLACE_NEUTRAL + l.near),
-             mates = f->leanings.apart ? (uint16_t) l.mates & INT16_MAX : 0;
-    return near << FIT_NEAR_SHIFT | mates << FIT_MATES_SHIFT |
-           (key & ((UINT64_C(1) << FIT_MATES_SHIFT) - 1));
+    return key_with(key, l.near, f->leanings.apart ? (uint16_t) l.mates : 0);
 }
 
 static uint64_t key_of(const struct fit *f, uint32_t row) {
@@ -143,6 +145,7 @@ static void count_step(struct fit *f, uint32_t row, int32_t by) {
     l.mates = (int16_t) (l.mates + by);
     l.more = (int16_t) (l.more + by);
     f->locals[row] = l;
+    f->has_locals = true;
     count_in_zones(f, f->nodes.rows[row].class, (uint32_t) by);
 }
 
@@ -177,6 +180,7 @@ static int count_mates(struct fit *f, const struct loads *l, struct service *svc
         memset(f->locals, 0, f->nodes.n_rows * sizeof *f->locals);
         f->turn++;
     }
+    f->has_locals = false;
     f->n_avoided = 0;
     for (size_t i = 0; i < f->leanings.n_services; i++) {
         struct service *other = f->leanings.services[i].svc;
@@ -194,6 +198,7 @@ static void count_neighbour(struct fit *f, uint32_t row, bool avoid) {
     struct local here = local_of(f, row);
     here.near = (int16_t) (here.near + (avoid ? 1 : -1));
     f->locals[row] = here;
+    f->has_locals = true;
     if (here.near < 0 || f->nodes.rows[row].marked) fit_nodes_mark(&f->nodes, row, key_of(f, row));
 }
 
@@ -239,8 +244,8 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     f->joined = joined;
     f->has_ports = has_host_port(def);
     f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests;
-    f->surprises = f->scans = 0;
-    f->heaped = false;
+    f->surprises = 0;
+    f->asked = f->heaped = false;
     return 0;
 }
 
@@ -274,9 +279,14 @@ static uint64_t root_of(const struct fit *f, uint32_t class) {
     return fit_root(&f->nodes, class);
 }
 
+static inline uint64_t worth_of(const struct fit *f, uint32_t class) {
+    const struct fit_answers *tiers = f->answers[FIT_TIER];
+    return index_pair(tiers ? tiers->of_class[class] : 0, mates_around(f, 0, class));
+}
+
 /* RET: 1 + the group of each class, 0 for one that has nothing to offer. */
 static void make_groups(struct fit *f, uint32_t *ret) {
-    const struct fit_answers *tiers = f->answers[FIT_TIER], *zones = f->answers[FIT_ZONE];
+    const struct fit_answers *zones = f->answers[FIT_ZONE];
     uint32_t *of_zone = ret + f->nodes.n_rows + 1,
              *next = of_zone + f->nodes.n_rows + 1; /* as RET */
     memset(of_zone, 0, (zones ? zones->n_values : 1) * sizeof *of_zone);
@@ -285,7 +295,7 @@ static void make_groups(struct fit *f, uint32_t *ret) {
         ret[c] = 0;
         if (root_of(f, c) == FIT_OUT) continue;
         uint32_t zone = zone_of(f, 0, c), g = of_zone[zone];
-        uint64_t worth = index_pair(tiers ? tiers->of_class[c] : 0, f->zone_mates[0][zone]);
+        uint64_t worth = worth_of(f, c);
         while (g && f->groups[g - 1].worth != worth) g = next[g];
         if (!g) {
             f->groups[f->n_groups] = (struct group){.worth = worth, .zone = zone};
@@ -296,6 +306,11 @@ static void make_groups(struct fit *f, uint32_t *ret) {
         f->groups[g - 1].n++;
         ret[c] = g;
     }
+}
+
+static void expect_row(const struct fit *f, uint64_t key) {
+    fit_expect(&f->nodes, fit_row_in(key));
+    expect(&f->locals[fit_row_in(key)]);
 }
 
 static void order_heads(struct fit *f, struct group *g) {
@@ -315,33 +330,36 @@ static void make_heaps(struct fit *f) {
         if (!group_of[c]) continue;
         struct group *g = &f->groups[group_of[c] - 1];
         f->heads[g->first + g->n++] = (struct head){mates_around(f, 1, c), c, root_of(f, c)};
+        expect_row(f, root_of(f, c));
     }
     for (uint32_t i = 0; i < f->n_groups; i++) order_heads(f, &f->groups[i]);
     for (uint32_t i = f->n_groups / 2; i--;) sink_group(f->groups, f->n_groups, i);
     f->heaped = true;
 }
 
-/* The lowest true key of the leaves of CLASS that may have room; they stay as they are. */
-static uint64_t scan(const struct fit *f, uint32_t class) {
+/* The lowest true key of the leaves of CLASS that may have room, or BEST if that is lower; they stay as they are. */
+static uint64_t scan(const struct fit *f, uint32_t class, uint64_t best) {
     const struct fit_class *c = &f->nodes.classes[class];
     const struct fit_twig *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
-    uint64_t best = FIT_OUT;
-    for (uint32_t i = 0; i < c->n; i++) {
-        if (leaves[i].key >= best || fit_lacks(&leaves[i], &least)) continue;
-        uint64_t key = true_key(f, leaves[i].key);
+    const struct mates own = f->svc->mates;
+    const bool own_alone = f->leanings.apart && !f->n_avoided && !f->has_locals; /* as a rule */
+    for (const struct fit_twig *t = leaves; t < leaves + c->n; t++) {
+        if (t->key >= best || fit_lacks(t, &least)) continue;
+        uint32_t number = f->nodes.number_of[fit_row_in(t->key)];
+        uint64_t key = own_alone ? key_with(t->key, 0, derived_mate(&own, number)->count)
+                                 : true_key(f, t->key);
         best = key < best ? key : best;
     }
     return best;
 }
 
-/* Where nearly every node has mates, one more replica is not worth a mark for each: a class is scanned once before that. */
+/* Where nearly every node has mates, a few more replicas are not worth a mark for each: a class is scanned once before that. */
 static bool is_worth_a_scan(struct fit *f, const struct head *h) {
     if (h->key != fit_root(&f->nodes, h->class) || true_key(f, h->key) == h->key) return false;
     if (++f->surprises <= f->nodes.classes[h->class].n / LEAVES_A_MARK ||
         f->scanned[h->class] == f->turn)
         return false;
     f->scanned[h->class] = f->turn;
-    f->scans++;
     return true;
 }
 
@@ -349,28 +367,12 @@ static bool is_worth_a_scan(struct fit *f, const struct head *h) {
 static uint64_t look_again(struct fit *f, const struct head *h) {
     struct fit_nodes *x = &f->nodes;
     uint32_t row = fit_row_in(h->key);
-    if (is_worth_a_scan(f, h)) return scan(f, h->class);
+    if (is_worth_a_scan(f, h)) return scan(f, h->class, FIT_OUT);
     if (!fit_has_room(&x->rows[row], &f->one)) return fit_nodes_dig(x, h->class, &f->one);
     uint64_t leaf = fit_leaf(x, row), key = leaf == FIT_OUT ? leaf : true_key(f, leaf);
     if (key == h->key) return key;
     if (leaf == h->key) fit_nodes_mark(x, row, key);
     return fit_root(x, h->class);
-}
-
-/* Class after class has had to be scanned: so are all of the group at the top that may be the best, and sink together. */
-static void sweep(struct fit *f) {
-    struct group *g = &f->groups[0];
-    struct head *heap = &f->heads[g->first], best = {.mates = UINT32_MAX};
-    for (struct head *h = heap; h < heap + g->n; h++) {
-        if (!head_less(h, &best)) continue;
-        uint64_t key = scan(f, h->class);
-        if (key == FIT_OUT) continue; /* it leaves the heap when it is at the top */
-        if (key > h->key) h->key = key;
-        if (head_less(h, &best)) best = *h;
-    }
-    order_heads(f, g);
-    sink_group(f->groups, f->n_groups, 0);
-    f->scans++;
 }
 
 /* One step for the group at the top. True: the head at its top is the best of all. */
@@ -380,7 +382,7 @@ static bool settle(struct fit *f) {
     const struct head now = {mates_around(f, 1, heap->class), heap->class, look_again(f, heap)};
     uint64_t worth = index_pair((uint32_t) (g->worth >> 32), f->zone_mates[0][g->zone]);
     if (now.key == heap->key && now.mates == heap->mates && worth == g->worth) return true;
-    if (now.key != FIT_OUT) fit_expect(&f->nodes, fit_row_in(now.key));
+    if (now.key != FIT_OUT) expect_row(f, now.key);
     *heap = now.key == FIT_OUT ? heap[--g->n] : now;
     if (g->n) {
         sink_head(heap, g->n, 0);
@@ -391,6 +393,47 @@ static bool settle(struct fit *f) {
     }
     if (f->n_groups > 1) sink_group(f->groups, f->n_groups, 0);
     return false;
+}
+
+/* --- without heaps --------------------------------------------------------------------------- */
+
+/* CLASS as a group of its own, which has the key of its root. */
+static inline struct group promise_of(const struct fit *f, uint32_t class) {
+    return (struct group){.worth = worth_of(f, class),
+                          .best = {mates_around(f, 1, class), class, fit_root(&f->nodes, class)}};
+}
+
+/* As group_less, for who seldom hears yes. */
+static inline bool is_ahead(const struct group *a, const struct group *b) {
+    if (a->worth != b->worth) return a->worth < b->worth;
+    return a->best.mates != b->best.mates ? a->best.mates < b->best.mates
+                                          : a->best.key < b->best.key;
+}
+
+/* If a node of G, which is such a one, is better than BEST, BEST is that node. */
+static void look_into(const struct fit *f, struct group g, struct group *best) {
+    bool is_level = g.worth == best->worth && g.best.mates == best->best.mates;
+    uint64_t below = is_level ? best->best.key : FIT_OUT, root = g.best.key;
+    if (true_key(f, root) != root || !fit_has_room(&f->nodes.rows[fit_row_in(root)], &f->one))
+        g.best.key = scan(f, g.best.class, below);
+    if (g.best.key < below) *best = g;
+}
+
+/* One replica is not worth the heaps. The best row that may have room, or NO_ROW: first the class that promises most, then those
+ * that still promise more. */
+static uint32_t best_row(struct fit *f) {
+    struct group best = {.worth = UINT64_MAX, .best.key = FIT_OUT}, most = best;
+    struct group *all = f->groups, *end = all;
+    for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
+        if (root_of(f, c) == FIT_OUT) continue;
+        const struct group g = promise_of(f, c);
+        if (is_ahead(&g, &most)) most = g;
+        *end++ = g;
+    }
+    if (end > all) look_into(f, most, &best);
+    for (const struct group *g = all; g < end && best.best.key != most.best.key; g++)
+        if (is_ahead(g, &best) && g->best.class != most.best.class) look_into(f, *g, &best);
+    return best.best.key == FIT_OUT ? NO_ROW : fit_row_in(best.best.key);
 }
 
 /* --- the plan's steps ------------------------------------------------------------------------ */
@@ -446,12 +489,23 @@ static bool belongs(const struct fit *f, const struct place *p, uint32_t row) {
     return place__belongs(p, f->nodes.rows[row].node, (uint32_t) l.more, f->joined, NULL) == 0;
 }
 
+/* As a rule the best one takes it. NULL: the heaps have to tell. */
+static const struct node *first(struct fit *f, const struct place *p) {
+    f->asked = true;
+    f->picked = best_row(f);
+    if (f->picked == NO_ROW) return NULL;
+    const struct fit_row *r = &f->nodes.rows[f->picked];
+    bool takes = r->node != p->but && fit_has_room(r, &f->one) && belongs(f, p, f->picked);
+    return takes ? r->node : NULL;
+}
+
 static const struct node *best(struct fit *f, const struct place *p) {
     struct fit_nodes *x = &f->nodes;
+    const struct node *n = f->asked ? NULL : first(f, p);
     uint32_t but = NO_ROW;
+    if (n) return n;
     if (!f->heaped) make_heaps(f);
     for (f->picked = NO_ROW; f->n_groups && f->picked == NO_ROW;) {
-        if (f->scans == SCANS_A_SWEEP) sweep(f);
         if (!settle(f)) continue;
         uint32_t row = fit_row_in(f->groups[0].best.key);
         if (x->rows[row].node == p->but) but = row;

@@ -117,18 +117,34 @@ static void read_row(struct fit_nodes *x, uint32_t row) {
     const struct node *n = r->node;
     r->filling.has = place__has(n);
     r->rank = place__rank(&r->filling, x->pack);
-    x->n_up += (uint32_t) n->up - r->up;
-    r->up = n->up;
+    if (n->up != r->up) {
+        x->n_up += (uint32_t) n->up - r->up;
+        r->up = n->up;
+        note_class(x, row);
+    }
     r->takes = n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
-    note_class(x, row);
     note_marked(x, row);
+}
+
+/* Of the loaded rows from FIRST on. Waits for memory overlap when they follow each other at once. */
+static void expect_loaded(const struct fit_nodes *x, uint32_t first) {
+    uint32_t end = first + 2 * AHEAD < x->n_loaded ? first + 2 * AHEAD : x->n_loaded;
+    for (uint32_t i = first; i < end; i++) fit_expect(x, x->loaded[i]);
+    for (uint32_t i = first; i < end; i++) {
+        const struct node *n = x->rows[x->loaded[i]].node;
+        expect(&n->up);
+        expect(&n->n_global);
+        expect(&n->stirred.prev);
+    }
 }
 
 void fit_nodes_follow(struct fit_nodes *x, struct state *s) {
     for (uint32_t i = 0; i < x->n_loaded; i++) {
         struct fit_row *r = &x->rows[x->loaded[i]];
+        if (i % (2 * AHEAD) == 0) expect_loaded(x, i);
         r->loaded = false;
-        if (list_empty(&r->node->stirred)) read_row(x, x->loaded[i]);
+        list_del(&r->node->stirred);
+        read_row(x, x->loaded[i]);
     }
     x->n_loaded = 0;
     list_each_safe (it, &s->derived.stirred) {
@@ -273,7 +289,7 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     x->pack = s->placing.pack;
     x->rows = mem_array(n, sizeof *x->rows);
     for (size_t i = 0; x->rows && map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *node = value;
+        struct node *node = value;
         x->rows[x->n_rows++] = (struct fit_row){.filling = place__filling(node),
                                                 .cpu_millis = placing_cpu_millis(node),
                                                 .memory_bytes = placing_memory_bytes(node),

@@ -11,6 +11,7 @@
 #define ORLOP_SCHEDULER_PLAN_FIT_NODES_H
 
 #include "place_node.h"
+#include "scheduler/state/expect.h"
 #include "scheduler/state/rules_place.h"
 
 /* A key, lower is better: leanings to services (5 bits), replicas on the node (15), place__rank, the row. */
@@ -25,7 +26,7 @@ enum {
 struct fit_row {
     struct filling filling;            /* with the steps of the plan */
     uint64_t cpu_millis, memory_bytes; /* that may be reserved */
-    const struct node *node;
+    struct node *node;
     uint32_t rank;
     uint16_t class, leaf; /* in the tree of that */
     bool up, takes;
@@ -111,8 +112,9 @@ static inline uint64_t fit_root(const struct fit_nodes *x, uint32_t class) {
 
 /* ROW is soon looked at. The rows of a large cluster are more than a processor keeps at hand. */
 static inline void fit_expect(const struct fit_nodes *x, uint32_t row) {
-    __builtin_prefetch(&x->rows[row]);
-    __builtin_prefetch(&x->rows[row].marked);
+    expect(&x->rows[row]);
+    expect(&x->rows[row].filling.cpu_millis);
+    expect(&x->rows[row].marked);
 }
 
 static inline uint32_t fit_narrow(uint64_t n) {
