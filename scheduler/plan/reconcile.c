@@ -19,6 +19,7 @@
 #include "roll.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/expect.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
@@ -111,7 +112,7 @@ static void pending(struct work *w, const struct task *t) {
 
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
-    if (x->idle || x->made) return;
+    if (x->idle || x->made || !rule_wishes(&w->wish, slot)) return;
     const struct task *t = x->newest, *kept = x->beside ? rule_kept_is_abandoned(t) : NULL;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
@@ -152,21 +153,31 @@ static void survey_slot(struct work *w, struct slot *x, const struct task *newes
         if (!x->beside && rule_lives(t)) x->beside = t;
         x->older_drain |= t->want == ORLOP__WANT__WANT_DRAIN;
     }
-    x->idle = !x->beside && rule_serving(newest) && rule_settled(newest);
+    x->idle = !x->beside && rule_lives(newest) && newest->node && newest->node->up &&
+              rule_is_as(newest, w->wish.def) && !rule_displaced(newest);
     w->doubled += x->beside && rule_lives(newest) && newest->slot <= w->replicas;
 }
 
-/* Most of its time is waiting for memory: so tasks are asked for some slots ahead. */
-static void fetch_ahead(const struct service *svc, uint32_t slot) {
-    const struct task *far = state_newest(svc, slot + 16), *near = state_newest(svc, slot + 8);
-    const struct task *both[] = {far, near ? near->older : NULL};
-    for (size_t i = 0; i < array_len(both); i++) {
-        if (!both[i]) continue;
-        __builtin_prefetch(&both[i]->service);
-        __builtin_prefetch(&both[i]->status.state);
-        __builtin_prefetch(&both[i]->generation);
+enum { AHEAD = 32 };
+
+static void expect_task(const struct task *t) {
+    if (!t) return;
+    expect(&t->service);
+    expect(&t->status.state);
+}
+
+/* Most of its time is waiting for memory. Such waits overlap when they follow each other at once: so the tasks of the next slots are
+ * asked for together, then what they lead to. */
+static void expect_slots(const struct service *svc, uint32_t first) {
+    uint32_t end = first + AHEAD < svc->n_slots ? first + AHEAD : svc->n_slots;
+    for (uint32_t slot = first; slot < end; slot++) expect_task(svc->newest[slot]);
+    for (uint32_t slot = first; slot < end; slot++) {
+        const struct task *t = svc->newest[slot];
+        if (!t) continue;
+        if (t->node) expect(&t->node->up);
+        if (update_is_under_way(svc)) expect(&t->more);
+        expect_task(t->older);
     }
-    if (near && near->node) __builtin_prefetch(&near->node->up);
 }
 
 static int survey(struct work *w) {
@@ -177,7 +188,7 @@ static int survey(struct work *w) {
     if (!w->slots) return -ENOMEM;
     for (uint32_t slot = 0; slot <= w->last_slot; slot++) {
         const struct task *t = state_newest(w->svc, slot);
-        fetch_ahead(w->svc, slot);
+        if (slot % AHEAD == 0) expect_slots(w->svc, slot);
         if (t) survey_slot(w, &w->slots[slot], t);
     }
     return 0;
@@ -199,14 +210,13 @@ static void look(struct work *w, bool may_leave) {
     finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
         const struct slot *x = &w->slots[slot];
-        if (rule_wishes(&w->wish, slot)) continue;
-        if (x->newest && may_leave) let_go(w->p, x->newest);
+        if (!x->newest || rule_wishes(&w->wish, slot)) continue;
+        if (may_leave) let_go(w->p, x->newest);
         if (x->beside && may_leave) let_go(w->p, x->beside);
     }
     fill_many(w);
     if (w->p->full) return; /* the next plan follows at once */
-    for (uint32_t slot = 1; slot <= w->replicas; slot++)
-        if (rule_wishes(&w->wish, slot)) one_slot(w, slot);
+    for (uint32_t slot = 1; slot <= w->replicas; slot++) one_slot(w, slot);
     plan__roll(w);
 }
 

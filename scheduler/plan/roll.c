@@ -59,11 +59,13 @@ static const struct task *victim(const struct work *w, const struct slot *x) {
     const struct task *t = x->idle ? NULL : x->newest;
     if (t && x->beside)
         t = (rule_out(t) && !plan__was_wanted(t)) || is_in_the_way(w, x) ? x->beside : NULL;
-    if (!t || !rule_lives(t) || !t->node || rule_settled(t) || rule_is_left(t)) return NULL;
+    if (!t || !rule_lives(t) || !t->node || rule_is_left(t)) return NULL;
+    bool moves = rule_displaced(t);
+    if (!moves && rule_is_as(t, w->wish.def)) return NULL;
     bool waits = rules_are(w->svc, RULES_SERVING_STAYS) && rule_runs_well(t); /* and may serve */
     if ((waits || spec_is_global(t->def)) && !t->node->up)
         return NULL; /* there is nothing to do now */
-    return rule_displaced(t) && !plan__has_room(w->p, t) ? NULL : t;
+    return moves && !plan__has_room(w->p, t) ? NULL : t;
 }
 
 /* Each tenant has its own: a successor that never gets ready keeps its place for ever. */
@@ -105,30 +107,34 @@ static void move(struct work *w, const struct task *t, const struct task *newest
     plan__elsewhere(p, t, newest);
 }
 
-static bool counts(const struct work *w, const struct slot *x) {
-    if (x->idle && !update_is_under_way(w->svc)) return true;
-    return x->newest && (update_counts(x->newest, w->p->now_ms) ||
-                         (x->beside && update_counts(x->beside, w->p->now_ms)));
+/* w->away. Where new ones start first, as a rule nobody asks. */
+static uint64_t *away_of(struct work *w) {
+    for (uint32_t slot = 1; !w->has_away && slot <= w->replicas; slot++) {
+        const struct slot *x = &w->slots[slot];
+        bool counts = (x->newest && update_counts(x->newest, w->p->now_ms)) ||
+                      (x->beside && update_counts(x->beside, w->p->now_ms));
+        w->away += !counts && rule_wishes(&w->wish, slot);
+    }
+    w->has_away = true;
+    return &w->away;
 }
 
-struct tally {
-    uint64_t away, victims;
-};
-
-static struct tally look_at_slots(struct work *w) {
-    struct tally n = {0};
+/* True: some are to be replaced that serve. */
+static bool look_at_slots(struct work *w) {
+    bool victims = false;
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
-        const struct slot *x = &w->slots[slot];
+        struct slot *x = &w->slots[slot];
+        if (x->idle) continue;
         const struct task *t = victim(w, x);
         if (!rule_wishes(&w->wish, slot)) continue;
-        if (!counts(w, x)) n.away++;
         if (x->beside && rule_has_slot(x->newest)) settle_pair(w, x);
         if (t && rule_ready(t))
-            n.victims++;
+            x->victim = t;
         else if (t && (w->gate == GATE_OPEN || rule_displaced(t)))
             plan__drain(w->p, t);
+        victims = victims || x->victim;
     }
-    return n;
+    return victims;
 }
 
 /* Nothing more leaves that makes room, or would: until when an update waits for a place. */
@@ -159,9 +165,9 @@ static void no_place(struct work *w, const char *why) {
 
 /* What is to follow T, which serves, goes where there is room for it. */
 static void replace(struct work *w, const struct task *t, const struct task *newest,
-                    struct tally *n, uint64_t most) {
+                    uint64_t most) {
     bool both = update_can_overlap(t, NULL);
-    if (both ? w->doubled >= most : n->away >= most) return;
+    if (both ? w->doubled >= most : *away_of(w) >= most) return;
     struct err why = {0};
     switch (plan__room(w->p, t, w->nowhere ? NULL : &why)) {
     case ROOM_BESIDE:
@@ -169,7 +175,7 @@ static void replace(struct work *w, const struct task *t, const struct task *new
         plan__create(w->p, w->svc, t->slot, newest);
         return;
     case ROOM_INSTEAD:
-        if (n->away++ >= most) return;
+        if ((*away_of(w))++ >= most) return;
         if (both)
             plan__drain_alone(w->p, t);
         else
@@ -186,8 +192,7 @@ static void replace(struct work *w, const struct task *t, const struct task *new
 }
 
 void plan__roll(struct work *w) {
-    struct tally n = look_at_slots(w);
-    if (!n.victims) return;
+    if (!look_at_slots(w)) return;
     int64_t at = rule_update_at_ms(w->svc);
     if (w->p->now_ms < at) {
         plan__wake(w->p, at);
@@ -195,20 +200,22 @@ void plan__roll(struct work *w) {
     }
     uint64_t most = update_budget(w->p->s, w->svc, NULL);
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
-        const struct task *t = victim(w, &w->slots[slot]), *newest = w->slots[slot].newest;
-        if (!t || !rule_ready(t) || !rule_wishes(&w->wish, slot)) continue;
-        if (w->gate != GATE_OPEN && !rule_displaced(t)) continue;
+        const struct task *t = w->slots[slot].victim, *newest = w->slots[slot].newest;
+        if (!t) continue;
+        bool moves = rule_displaced(t);
+        if (moves ? !plan__has_room(w->p, t) : w->gate != GATE_OPEN)
+            continue; /* others may have got it */
         if (is_in_the_way(w, &w->slots[slot])) {
-            if (n.away++ < most) plan__drain_alone(w->p, t);
-        } else if (rule_displaced(t) && update_starts_first(t)) {
+            if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
+        } else if (moves && update_starts_first(t)) {
             if (w->doubled++ < most) move(w, t, newest);
         } else if (rules_are(w->svc, RULES_SERVING_STAYS)) {
-            replace(w, t, newest, &n, most);
+            replace(w, t, newest, most);
         } else if (update_starts_first(t)) {
             if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);
-        } else if (n.away < most) {
+        } else if (*away_of(w) < most) {
             plan__drain(w->p, t);
-            n.away++;
+            w->away++;
         }
     }
 }

@@ -13,12 +13,12 @@
 
 struct slot {
     const struct task *newest;
-    const struct task
-        *beside;      /* an older one that still lives: it serves until the newest stands */
-    bool idle;        /* the newest one is alone, serves, and is as and where it is wanted */
-    bool made;        /* it is empty, and an entry for many has it */
-    bool older_drain; /* a task drains that is not the newest */
-    bool held;        /* an older task still holds something that the newest needs */
+    const struct task *beside; /* an older one that lives: it serves until the newest stands */
+    const struct task *victim; /* roll.c: it serves, and is to be replaced */
+    bool idle;                 /* the newest is alone, lives on a node that is up, and is settled */
+    bool made;                 /* it is empty, and an entry for many has it */
+    bool older_drain;          /* a task drains that is not the newest */
+    bool held;                 /* an older task still holds something that the newest needs */
 };
 
 /* One service under way through the planner. */
@@ -30,6 +30,8 @@ struct work {
     uint32_t last_slot;
     struct slot *slots; /* 1 .. last_slot */
     uint64_t doubled;   /* slots with two tasks that live, or are about to */
+    uint64_t away;      /* slots that are not ready, or are about not to be; */
+    bool has_away;      /* once somebody has asked */
     bool stuck;         /* one could not be placed: so it is for all of this spec */
     bool nowhere;       /* no node could have one of its successors, and somebody was told why */
     enum gate gate;

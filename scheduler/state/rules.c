@@ -30,9 +30,14 @@ const struct spec_service *rule_gone_back(const struct service *svc) {
                                                                              : NULL;
 }
 
-uint32_t rule_replicas(const struct service *svc) {
-    const struct spec_service *w =
-        rule_wanted(svc) ? state_def_in(state_newest_spec(svc), svc) : NULL;
+/* What the newest revision says of SVC. WANTED: rule_wanted. */
+static const struct spec_service *newest_def(const struct service *svc,
+                                             const struct spec_service *wanted) {
+    if (!wanted || state_spec_of(svc) == state_newest_spec(svc)) return wanted;
+    return state_def_in(state_newest_spec(svc), svc);
+}
+
+static uint32_t replicas_by(const struct service *svc, const struct spec_service *w) {
     if (w && w->def->autoscale) return autoscale_within(w->def, svc->scale.replicas);
     if (!w || !w->def->replicas || !spec_is_global(w)) return w ? w->def->replicas : 0;
     uint32_t last = 0;
@@ -41,6 +46,10 @@ uint32_t rule_replicas(const struct service *svc) {
         if (n->number > last) last = n->number;
     }
     return last;
+}
+
+uint32_t rule_replicas(const struct service *svc) {
+    return replicas_by(svc, newest_def(svc, rule_wanted(svc)));
 }
 
 /* By its row, which a node cannot change. Without one it speaks by api.sock, as a single machine does. */
@@ -93,10 +102,9 @@ static bool wants_on(const struct service *svc, const struct spec_service *def, 
 }
 
 static struct wish wish_of_people(const struct service *svc) {
-    const struct spec_service *w = rule_wanted(svc),
-                              *newest = w ? state_def_in(state_newest_spec(svc), svc) : NULL;
+    const struct spec_service *w = rule_wanted(svc), *newest = newest_def(svc, w);
     bool global = newest && newest->def->replicas && spec_is_global(newest) && spec_is_global(w);
-    return (struct wish){svc, w, global ? UINT32_MAX : rule_replicas(svc)};
+    return (struct wish){svc, w, global ? UINT32_MAX : replicas_by(svc, newest)};
 }
 
 struct wish rule_wish(const struct service *svc) {
@@ -166,10 +174,13 @@ static bool left_behind(const struct task *t) {
     return false;
 }
 
+bool rule_is_as(const struct task *t, const struct spec_service *wanted) {
+    return wanted && !t->renew && t->generation >= t->service->current_from &&
+           spec_is_alike(wanted, t->def) && !left_behind(t);
+}
+
 bool rule_current(const struct task *t) {
-    const struct spec_service *w = rule_wanted(t->service);
-    return w && !t->renew && t->generation >= t->service->current_from &&
-           (w == t->def || str_eq(w->hash, t->def->hash)) && !left_behind(t);
+    return rule_is_as(t, rule_wanted(t->service));
 }
 
 bool rule_is_oneshot(const struct service *svc) {
@@ -202,7 +213,7 @@ bool rule_paused(const struct task *t) {
 bool rule_continues(const struct task *old) {
     const struct spec_service *w = rule_wanted(old->service);
     return w && !old->lost && !old->forget && !rule_displaced(old) &&
-           old->generation >= old->service->fresh_from && str_eq(w->hash, old->def->hash);
+           old->generation >= old->service->fresh_from && spec_is_alike(w, old->def);
 }
 
 bool rule_runs_well(const struct task *t) {

@@ -55,6 +55,8 @@ uint32_t rule_active(const struct service *svc); /* how many such slots there ar
 /* Of the spec that is wanted now, not older than the last restart, and where those are whose
  * namespaces it shares. */
 bool rule_current(const struct task *t);
+/* The same, for who asks it of many. WANTED: rule_wanted. */
+bool rule_is_as(const struct task *t, const struct spec_service *wanted);
 /* It serves where it is, but is to go on elsewhere: its node is drained, or others have more
  * room. */
 bool rule_displaced(const struct task *t);

@@ -9,6 +9,8 @@
 #ifndef ORLOP_SCHEDULER_STATE_SPEC_H
 #define ORLOP_SCHEDULER_STATE_SPEC_H
 
+#include <string.h>
+
 #include "manifest.pb-c.h"
 #include "proto/arena.h"
 #include "runtime/base/err.h"
@@ -67,6 +69,11 @@ const Orlop__Content *spec_config(const struct spec *p, const char *name);
 
 /* A revision that lacks one of these has no container of that NAME. */
 uint64_t spec_name_bits(const char *name);
+
+/* A task of the one is as good as one of the other. */
+static inline bool spec_is_alike(const struct spec_service *a, const struct spec_service *b) {
+    return a == b || memcmp(a->hash, b->hash, SPEC_HASH_MAX - 1) == 0;
+}
 
 /* One task for each node, in the slot of its number. */
 static inline bool spec_is_global(const struct spec_service *def) {

@@ -232,30 +232,49 @@ static bool is_away(const struct task *t) {
     return !t->newer && rule_lives(t) && t->node && !t->node->up;
 }
 
+/* The one of its slot by which the update is judged, from T on; NULL: none. */
+static const struct task *judged(const struct task *t, const struct wish *w) {
+    while (t && !(t->want == ORLOP__WANT__WANT_RUN && rule_is_as(t, w->def))) t = t->older;
+    return t;
+}
+
+static bool has_outdated(const struct task *t, const struct wish *w) {
+    while (t && !(rule_lives(t) && !rule_is_as(t, w->def))) t = t->older;
+    return t;
+}
+
+/* That of the FAILED slots which was made last. */
+static void describe_last(const struct wish *w, const struct slots *failed,
+                          char ret[static UPDATE_REASON_MAX]) {
+    for (struct list *it = w->svc->tasks.prev; it != &w->svc->tasks; it = it->prev) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!slots_has(failed, t->slot) || judged(t, w) != t) continue;
+        describe_failure(t, ret);
+        return;
+    }
+}
+
+/* By slots: along the list each task would be a wait for memory. */
 void update_count(const struct state *s, const struct service *svc, int64_t now_ms, bool waits,
                   struct update_count *ret) {
-    struct slots seen = {0}, outdated = {0}, done = {0}; /* done: with failed ones, or away */
+    struct slots failed = {0};
     *ret = (struct update_count){.wake_ms = INT64_MAX};
     const struct wish wish = rule_wish(svc);
-    for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) { /* newest first */
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (t->want != ORLOP__WANT__WANT_RUN || !rule_wishes(&wish, t->slot)) continue;
-        if (is_away(t)) {
-            slots_add(&done, t->slot);
-            ret->away += !spec_is_global(t->def); /* rule_active has not counted those */
-        }
-        bool current = rule_current(t);
-        if (!current && rule_lives(t)) slots_add(&outdated, t->slot);
-        if (!current || !slots_add(&seen, t->slot)) continue;
-        if (update_stands(t, now_ms, &ret->wake_ms)) {
+    for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
+        const struct task *newest = svc->newest[slot];
+        if (!newest || !rule_wishes(&wish, slot)) continue;
+        const struct task *t = judged(newest, &wish);
+        bool done = is_away(newest);
+        ret->away += done && !spec_is_global(newest->def); /* rule_active has not counted those */
+        if (t && update_stands(t, now_ms, &ret->wake_ms)) {
             ret->standing++;
-        } else if (fails(s, t, now_ms, waits, &ret->wake_ms)) {
-            if (!ret->failed++) describe_failure(t, ret->reason);
-            slots_add(&done, t->slot);
+        } else if (t && fails(s, t, now_ms, waits, &ret->wake_ms)) {
+            ret->failed += slots_add(&failed, slot);
+            done = true;
         }
+        if (!ret->left && !done) ret->left = has_outdated(newest, &wish);
     }
-    for (uint32_t slot = 1; slot < svc->n_slots && slot <= SLOTS_MAX && !ret->left; slot++)
-        ret->left = slots_has(&outdated, slot) && !slots_has(&done, slot);
+    if (ret->failed) describe_last(&wish, &failed, ret->reason);
 }
 
 void update_has_no_place(const struct service *svc, const char *why, struct update_count *c) {
