@@ -11,13 +11,24 @@
 #include "scheduler/state/net_growth.h"
 #include "scheduler/state/net_standing.h"
 
+/* The blocks with room that nodes have of a network. Those of a node are by address, in the part that its number leads to. */
+struct owned {
+    uint32_t mask;
+    uint32_t *ends;   /* of the parts */
+    uint64_t *blocks; /* index_pair(node, address); NULL: not listed yet */
+};
+
+/* In one network. It lasts as long as the plan. */
 struct search {
     struct plan *p;
     const struct network *n;
-    const struct node *node;
-    const struct service *svc;
     const Orlop__Network *def;
-    uint32_t first, hosts; /* ip_range, or all of it */
+    uint32_t first, hosts, prefix_len; /* ip_range, or all of it */
+    uint32_t next_host;                /* behind the last one that was given */
+    uint32_t passed;                   /* hosts in whose blocks in_new() has found nothing */
+    struct owned owned;
+    uint32_t node; /* for whom, this time */
+    const struct service *svc;
 };
 
 /* Set aside by the file. Asked last: it reads texts. */
@@ -69,13 +80,6 @@ static uint32_t in_block(const struct search *x, uint32_t block, bool used) {
     return 0;
 }
 
-/* The blocks with room that nodes have of a network. Those of a node are by address, in the part that its number leads to. */
-struct owned {
-    uint32_t mask;
-    uint32_t *ends;   /* of the parts */
-    uint64_t *blocks; /* index_pair(node, address) */
-};
-
 static int by_value(const void *a, const void *b) {
     uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
     return x < y ? -1 : x > y;
@@ -99,61 +103,53 @@ static void list_owned(const struct network *n, struct owned *o) {
             qsort(&o->blocks[begin], o->ends[i] - begin, sizeof *o->blocks, by_value);
 }
 
-static const struct owned *owned_of(const struct search *x) {
-    struct owned *o = index_get(&x->p->owned, x->n->id);
-    if (o) return o;
+static const struct owned *owned_of(struct search *x) {
+    struct owned *o = &x->owned;
+    if (o->blocks) return o;
     size_t most = blocks_most(x->n), parts = 1;
     while (parts < 4 * most && parts <= STATE_NODES_MAX) parts *= 2;
-    o = arena_alloc(&x->p->arena, sizeof *o + most * sizeof *o->blocks + parts * sizeof *o->ends);
-    if (!o || index_set(&x->p->owned, x->n->id, o) < 0) {
+    o->blocks = arena_alloc(&x->p->arena, most * sizeof *o->blocks + parts * sizeof *o->ends);
+    if (!o->blocks) {
         x->p->error = -ENOMEM;
         return NULL;
     }
     o->mask = (uint32_t) parts - 1;
-    o->blocks = (uint64_t *) (o + 1);
-    o->ends = memset(o->blocks + most, 0, parts * sizeof *o->ends);
+    o->ends = (uint32_t *) (o->blocks + most);
     list_owned(x->n, o);
     return o;
 }
 
-static uint32_t in_own(const struct search *x, bool used) {
+static uint32_t in_own(struct search *x, bool used) {
     const struct owned *o = owned_of(x);
     if (!o) return 0;
-    uint32_t address = 0, number = x->node->number, part = number & o->mask;
+    uint32_t address = 0, number = x->node, part = number & o->mask;
     for (uint32_t i = part ? o->ends[part - 1] : 0; !address && i < o->ends[part]; i++)
         if (o->blocks[i] >> 32 == number) address = in_block(x, (uint32_t) o->blocks[i], used);
     return address;
 }
 
 static uint64_t given_key(const struct search *x) {
-    return index_pair(x->n->id, x->node->number);
+    return index_pair(x->n->id, x->node);
 }
 
 /* The last one that this plan has given to the node, or the next that nobody has. What was passed over has not become
- * free since, so the search goes on from there: its place is kept as that of node 0, which there is not. */
-static uint32_t in_new(const struct search *x) {
-    uint64_t key = index_pair(x->n->id, 0);
-    uintptr_t given = (uintptr_t) index_get(&x->p->given, given_key(x)),
-              at = (uintptr_t) index_get(&x->p->given, key);
-    uint32_t address = given ? in_block(x, (uint32_t) given, true) : 0,
-             i = at ? (uint32_t) at - 1 : 0;
-    if (address) return address;
-    for (; i < x->hosts; i += BLOCK_SIZE) {
-        uint32_t block = blocks_first(x->first + (x->n->next_host + i) % x->hosts);
+ * free since, so the search goes on from there. */
+static uint32_t in_new(struct search *x) {
+    uintptr_t given = (uintptr_t) index_get(&x->p->given, given_key(x));
+    uint32_t address = given ? in_block(x, (uint32_t) given, true) : 0;
+    while (!address && x->passed < x->hosts) {
+        uint32_t block = blocks_first(x->first + (x->n->next_host + x->passed) % x->hosts);
         if (!owner_of(x, block)) address = in_block(x, block, true);
-        if (address) break;
+        if (!address) x->passed += BLOCK_SIZE;
     }
-    if (index_set(&x->p->given, key, (void *) ((uintptr_t) i + 1)) < 0) x->p->error = -ENOMEM;
     return address;
 }
 
 /* --- all of it ------------------------------------------------------------------------------- */
 
 static uint32_t anywhere(const struct search *x) {
-    uintptr_t at = (uintptr_t) index_get(&x->p->cursors, x->n->id);
-    uint32_t cursor = at ? (uint32_t) at : x->n->next_host;
     for (uint32_t i = 0; i < x->hosts; i++) {
-        uint32_t address = x->first + (cursor + i) % x->hosts;
+        uint32_t address = x->first + (x->next_host + i) % x->hosts;
         uint32_t block = blocks_first(address);
         if (!(taken_of(x, block) >> (address - block) & 1) && is_usable(x, address, true))
             return address;
@@ -161,34 +157,44 @@ static uint32_t anywhere(const struct search *x) {
     return 0;
 }
 
-static int note(const struct search *x, uint32_t address) {
+static int note(struct search *x, uint32_t address) {
     struct plan *p = x->p;
-    uintptr_t next = (address & ~net_mask(x->n->prefix_len)) + 1;
     uint32_t block = blocks_first(address);
     struct picked was = picked_of(x, block);
-    bool is_new = !owner_of(x, block);
-    uintptr_t now =
-        (is_new ? x->node->number : was.owner) << 16 | was.bits | 1U << (address - block);
+    bool is_new = !was.owner && !blocks_of(x->n, block);
+    uintptr_t now = (is_new ? x->node : was.owner) << 16 | was.bits | 1U << (address - block);
+    x->next_host = (address & ~net_mask(x->n->prefix_len)) + 1;
     int r = index_set(&p->picked, index_pair(x->n->id, block), (void *) now);
-    if (!r) r = index_set(&p->cursors, x->n->id, (void *) next);
     return r < 0 || !is_new ? r : index_set(&p->given, given_key(x), (void *) (uintptr_t) block);
 }
 
-/* *RET_PREFIX_LEN: of where X searches. */
-static struct search begin(struct plan *p, const struct network *n, const struct node *node,
-                           const struct service *svc, uint32_t *ret_prefix_len) {
-    struct search x = {p, n, node, svc, net_definition(n), n->subnet, 0};
-    *ret_prefix_len = n->prefix_len;
+static struct search begin(struct plan *p, const struct network *n) {
+    struct search x = {.p = p,
+                       .n = n,
+                       .def = net_definition(n),
+                       .first = n->subnet,
+                       .prefix_len = n->prefix_len,
+                       .next_host = n->next_host};
     x.hosts = ~net_mask(n->prefix_len); /* also the broadcast address' number */
-    if (x.def && str_to_cidr4(x.def->ip_range, &x.first, ret_prefix_len) == 0)
-        x.hosts = ~net_mask(*ret_prefix_len) + (*ret_prefix_len > n->prefix_len);
+    if (x.def && str_to_cidr4(x.def->ip_range, &x.first, &x.prefix_len) == 0)
+        x.hosts = ~net_mask(x.prefix_len) + (x.prefix_len > n->prefix_len);
+    return x;
+}
+
+/* NULL: no memory. */
+static struct search *search_in(struct plan *p, const struct network *n) {
+    struct search *x = index_get(&p->networks, n->id);
+    if (x) return x;
+    x = arena_alloc(&p->arena, sizeof *x);
+    if (!x || index_set(&p->networks, n->id, x) < 0) return NULL;
+    *x = begin(p, n);
     return x;
 }
 
 int address_none(struct plan *p, const struct network *n, struct err *why) {
-    uint32_t prefix_len, room = 0;
+    uint32_t room = 0;
     if (!why) return -ENOSPC;
-    struct search x = begin(p, n, NULL, NULL, &prefix_len);
+    const struct search x = begin(p, n);
     for (uint32_t i = 0; i < x.hosts; i++)
         room += blocks_holder(n, x.first + i) || state_holding(p->s, n->id, x.first + i) ||
                 is_usable(&x, x.first + i, true);
@@ -198,25 +204,31 @@ int address_none(struct plan *p, const struct network *n, struct err *why) {
         return err_say(
             why, -ENOSPC,
             "network %s has no free address: %s/%u has room for %u containers, and cannot grow: %s",
-            n->name, str_from_ipv4(x.first, text), prefix_len, room, against.text);
+            n->name, str_from_ipv4(x.first, text), x.prefix_len, room, against.text);
     return err_say(
         why, -ENOSPC,
         "network %s has no free address: %s/%u has room for %u containers, and used addresses "
         "rest for 2 minutes; with a larger `%s` it has more",
-        n->name, str_from_ipv4(x.first, text), prefix_len, room,
-        prefix_len > n->prefix_len ? "ip_range" : "subnet");
+        n->name, str_from_ipv4(x.first, text), x.prefix_len, room,
+        x.prefix_len > n->prefix_len ? "ip_range" : "subnet");
 }
 
-uint32_t address_take(struct plan *p, const struct network *n, const struct node *node,
+uint32_t address_take(struct plan *p, const struct network *n, uint32_t node,
                       const struct service *svc) {
-    uint32_t prefix_len, address = 0;
-    struct search x = begin(p, n, node, svc, &prefix_len);
-    if (map_len(&p->s->nodes) > 1) {
-        address = in_own(&x, false);
-        if (!address) address = in_own(&x, true);
-        if (!address) address = in_new(&x);
+    struct search *x = search_in(p, n);
+    uint32_t address = 0;
+    if (!x) {
+        p->error = -ENOMEM;
+        return 0;
     }
-    if (!address) address = anywhere(&x);
-    if (address && note(&x, address) < 0) p->error = -ENOMEM;
+    x->node = node;
+    x->svc = svc;
+    if (map_len(&p->s->nodes) > 1) {
+        address = in_own(x, false);
+        if (!address) address = in_own(x, true);
+        if (!address) address = in_new(x);
+    }
+    if (!address) address = anywhere(x);
+    if (address && note(x, address) < 0) p->error = -ENOMEM;
     return address;
 }

@@ -11,8 +11,8 @@
 
 #include "plan.h"
 
-/* For a task of SVC on NODE, and nobody else of this plan. 0 = none is free. */
-uint32_t address_take(struct plan *p, const struct network *n, const struct node *node,
+/* For a task of SVC on the node of that number, and nobody else of this plan. 0 = none is free. */
+uint32_t address_take(struct plan *p, const struct network *n, uint32_t node,
                       const struct service *svc);
 
 /* -ENOSPC, and why: how many the network has room for. */

@@ -28,7 +28,7 @@ static const struct task *predecessor(const struct task *t) {
 }
 
 /* N is the I-th network of T. */
-static int address_in(struct plan *p, const struct task *t, const struct node *node, size_t i,
+static int address_in(struct plan *p, const struct task *t, uint32_t node, size_t i,
                       const struct network *n, uint32_t *ret, struct err *why) {
     if (str_to_ipv4(t->def->def->networks[i]->ipv4_address, ret) == 0)
         return net_address_free(p->s, n, *ret, t->service, why);
@@ -43,7 +43,7 @@ static int choose_address(struct plan *p, const struct task *t, const struct nod
     if (!n) return err_say(why, -ENOENT, "network %s does not exist any more", key);
     orlop__task_address__init(out);
     out->network = n->id;
-    return address_in(p, t, node, i, n, &out->address, why);
+    return address_in(p, t, node->number, i, n, &out->address, why);
 }
 
 /* The node that has the files with which T goes on. */
@@ -228,7 +228,6 @@ static int choose_nodes(struct plan *p, struct task *t, const uint32_t *slots, s
         int r = choose_node(p, t, &n, NULL);
         if (!r) r = loads_add(&p->loads, n, t->service, t->def);
         if (r < 0) return r;
-        __builtin_prefetch(&n->number); /* that is why the addresses come afterwards */
         e->slots[e->n_slots++] = t->slot;
     }
     return 0;
@@ -244,12 +243,13 @@ static int choose_addresses(struct plan *p, const struct task *t, Orlop__EntryTa
         e->networks[k] = nets[k] ? nets[k]->id : 0;
         r = nets[k] ? 0 : -ENOENT;
     }
+    /* By themselves: so the waits for the nodes' memory overlap. */
+    for (size_t i = 0; i < e->n_slots; i++) e->nodes[i] = p->loads.steps[first + i].node->number;
     while (!r && e->n_nodes < e->n_slots) {
-        const struct node *n = p->loads.steps[first + e->n_nodes].node;
         for (size_t k = 0; k < e->n_networks && !r; k++)
-            r = address_in(p, t, n, k, nets[k], &e->addresses[e->n_nodes * e->n_networks + k],
-                           NULL);
-        if (!r) e->nodes[e->n_nodes++] = n->number;
+            r = address_in(p, t, e->nodes[e->n_nodes], k, nets[k],
+                           &e->addresses[e->n_nodes * e->n_networks + k], NULL);
+        e->n_nodes += !r;
     }
     while (e->n_slots > e->n_nodes) {
         const struct node *n = p->loads.steps[first + --e->n_slots].node;

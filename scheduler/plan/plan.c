@@ -19,9 +19,8 @@ void plan_fini(struct plan *p) {
     loads_fini(&p->loads);
     index_fini(&p->preempting.victims);
     index_fini(&p->moving);
-    index_fini(&p->cursors);
+    index_fini(&p->networks);
     index_fini(&p->picked);
-    index_fini(&p->owned);
     index_fini(&p->given);
     arena_fini(&p->arena);
 }
