@@ -30,7 +30,7 @@ static inline size_t join_services(const Orlop__Service *s, const char *ret[stat
 /* What MODE names; NULL: no container. */
 static inline const char *join_container(const char *mode) {
     size_t n = strlen(JOIN_CONTAINER);
-    return strncmp(mode, JOIN_CONTAINER, n) == 0 ? mode + n : NULL;
+    return *mode && strncmp(mode, JOIN_CONTAINER, n) == 0 ? mode + n : NULL;
 }
 
 /* The first that S names; NULL: none. */

@@ -14,7 +14,7 @@
 #define SWAP "the guest has no swap"
 
 bool microvm_wanted(const Orlop__Service *s) {
-    return str_eq(s->isolation, MICROVM_CLASS);
+    return *s->isolation && str_eq(s->isolation, MICROVM_CLASS);
 }
 
 /* The monitor's own: runtime/vm/vm.h says what a jail may take at most. */

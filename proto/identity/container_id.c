@@ -7,7 +7,7 @@
 
 #include "runtime/base/err.h"
 
-/* For each new task. By EVP it takes five times as long. */
+/* For each task, when one is looked for. By EVP it takes five times as long. */
 static void digest_of(const char *root, unsigned char ret[static SHA256_DIGEST_LENGTH]) {
     SHA256_CTX c;
     ensure(SHA256_Init(&c) && SHA256_Update(&c, root, strlen(root)) && SHA256_Final(ret, &c));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "expect.h"
 #include "net.h"
 #include "proto/check_bounds.h"
 #include "quota.h"
@@ -171,28 +172,45 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
     if (!t || !n) return err_say(why, -ENOENT, "task %s or node %s is gone", e->task, e->node);
     if (!state__mod_is(n->mod, n->mod_before, e->mod, s->applied_idx))
         return err_say(why, -ESTALE, "node %s has changed meanwhile", n->name);
-    return assign(s, t, n, e->addresses, e->n_addresses, why);
+    int r = rule_has_networks(s, t->spec, t->def->def, e->addresses, e->n_addresses, why);
+    return r < 0 ? r : assign(s, t, n, e->addresses, e->n_addresses, why);
 }
 
-/* The nodes of a large cluster are more than a processor keeps at hand. For the tasks behind the I-th, each link of the way from
- * a number to what assign() reads is asked for a few tasks before it is followed. */
-static void expect_nodes(const struct state *s, const Orlop__EntryTasksMake *e, size_t i) {
-    enum { AHEAD = 2, LINE = 64 };
-    if (i + 3 * AHEAD >= e->n_nodes) return;
-    index_expect(&s->numbers, e->nodes[i + 3 * AHEAD]);
-    const struct node *n = state_node_numbered(s, e->nodes[i + 2 * AHEAD]);
-    for (size_t at = 0; n && at < sizeof *n; at += LINE) __builtin_prefetch((const char *) n + at);
-    n = state_node_numbered(s, e->nodes[i + AHEAD]);
-    if (!n) return;
-    __builtin_prefetch(&n->inventory->cpu_millis);
-    __builtin_prefetch(n->tasks.prev);
+enum { AHEAD = 16 };
+
+/* What assign() reads of the nodes of N tasks, link after link: waits for memory overlap when they follow each other at once. */
+static void expect_nodes(const struct state *s, const uint32_t *numbers, size_t n, bool labels) {
+    const struct node *nodes[AHEAD];
+    size_t known = 0;
+    for (size_t i = 0; i < n; i++)
+        if (numbers[i] < s->n_numbered && (nodes[known] = s->numbered[numbers[i]])) known++;
+    for (size_t i = 0; i < known; i++) {
+        expect(&nodes[i]->up);
+        expect(&nodes[i]->n_light);
+        expect(&nodes[i]->inventory->cpu_millis);
+        expect(nodes[i]->tasks.prev);
+        if (!labels) continue;
+        expect(nodes[i]->labels.index);
+        expect(nodes[i]->labels.entries);
+    }
 }
 
-/* So is the table of many tasks. */
-static void expect_task(const struct state *s) {
+/* The same of the table, for the next N tasks. */
+static void expect_tasks(const struct state *s, size_t n) {
     enum { MANY = 1 << 16 };
-    char id[STATE_TASK_ID_MAX];
-    if (map_len(&s->tasks) > MANY) map_expect(&s->tasks, nth_id(s, s->next_task + 2, id));
+    if (map_len(&s->tasks) <= MANY) return;
+    char bufs[AHEAD][STATE_TASK_ID_MAX];
+    const char *ids[AHEAD];
+    for (size_t i = 0; i < n; i++) ids[i] = nth_id(s, s->next_task + 1 + i, bufs[i]);
+    for (size_t i = 0; i < n; i++) map_expect(&s->tasks, ids[i]);
+}
+
+static void expect_next(const struct state *s, const Orlop__EntryTasksMake *e, size_t first,
+                        const struct spec_service *def) {
+    const Orlop__Placement *how = def ? def->def->placement : NULL;
+    size_t n = e->n_slots - first < AHEAD ? e->n_slots - first : AHEAD;
+    expect_tasks(s, n);
+    expect_nodes(s, &e->nodes[first], n, how && how->n_constraints);
 }
 
 /* What is refused of it is planned again: it counts as done when one task was made. */
@@ -209,13 +227,15 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct er
         orlop__task_address__init(list[k] = &addresses[k]);
         addresses[k].network = e->networks[k];
     }
+    const struct spec_service *def = rule_wanted(svc);
+    bool has_networks =
+        def && rule_has_networks(s, state_spec_of(svc), def->def, list, e->n_networks, NULL) == 0;
     for (size_t i = 0; i < e->n_slots && r != -ENOMEM; i++) {
         struct node *n = state_node_numbered(s, e->nodes[i]);
-        expect_nodes(s, e, i);
-        expect_task(s);
+        if (i % AHEAD == 0) expect_next(s, e, i, def);
         r = create(s, svc, e->slots[i], "", NULL);
         made += r == 0;
-        if (r < 0 || !n || n->mod > e->planned_idx) continue;
+        if (r < 0 || !has_networks || !n || n->mod > e->planned_idx) continue;
         for (size_t k = 0; k < e->n_networks; k++)
             addresses[k].address = e->addresses[i * e->n_networks + k];
         r = assign(s, state_newest(svc, e->slots[i]), n, list, e->n_networks, NULL);

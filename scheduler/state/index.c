@@ -30,10 +30,6 @@ void *index_get(const struct index *x, uint64_t key) {
     return x->cap ? probe(x, key)->value : NULL;
 }
 
-void index_expect(const struct index *x, uint64_t key) {
-    if (x->cap) __builtin_prefetch(&x->slots[home(x, key)]);
-}
-
 static int grow(struct index *x) {
     size_t cap = x->cap ? x->cap * 2 : 16;
     struct index bigger = {mem_array(cap, sizeof *x->slots), cap, x->n};

@@ -25,7 +25,6 @@ struct index {
 
 void index_fini(struct index *x); /* not the values */
 void *index_get(const struct index *x, uint64_t key);
-void index_expect(const struct index *x, uint64_t key);             /* it is soon asked for */
 must_use int index_set(struct index *x, uint64_t key, void *value); /* adds or replaces; -ENOMEM */
 void *index_del(struct index *x, uint64_t key);
 void *index_next(const struct index *x, size_t *pos); /* NULL at the end */

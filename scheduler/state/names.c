@@ -30,7 +30,7 @@ struct task *names_container(const struct state *s, const char *app, const char 
     void *value;
     for (size_t i = 0; is_hex && map_next(&s->tasks, &i, NULL, &value);) {
         struct task *t = value;
-        if ((head >= 0 && t->container_head != head) || !str_starts(task_container(t, whole), id) ||
+        if ((head >= 0 && task_head(t) != head) || !str_starts(task_container(t, whole), id) ||
             !tenant_same(app, t->service->app->name))
             continue;
         if (found && !str_eq(task_root(found), task_root(t))) return NULL;

@@ -30,6 +30,7 @@ static int hold(struct state *s, uint32_t network, uint32_t address) {
             mem_free(h);
             return -ENOMEM;
         }
+        s->n_holdings[(uint8_t) network]++;
     }
     ensure(!h->held);
     list_del(&h->rest);
@@ -59,6 +60,7 @@ static void let_rest(struct state *s, uint32_t network, uint32_t address, uint64
 static void forget(struct state *s, struct holding *h) {
     list_del(&h->rest);
     index_del(&s->addresses, index_pair(h->network, h->address));
+    s->n_holdings[(uint8_t) h->network]--;
     mem_free(h);
 }
 
@@ -71,8 +73,8 @@ void net_expire(struct state *s) {
 }
 
 int net_hold(struct state *s, struct network *n, uint32_t address, const struct node *node) {
-    struct holding *rest = index_get(&s->addresses, index_pair(n->id, address));
-    if (rest) forget(s, rest);
+    if (state_holding(s, n->id, address))
+        forget(s, index_get(&s->addresses, index_pair(n->id, address)));
     int r = blocks_take(s, n, address, node);
     if (r < 0) return r;
     n->n_users++;

@@ -163,9 +163,7 @@ static int take_number(struct state *s, struct node *n, const Orlop__SnapshotNod
     const struct node *other = state_node_numbered(s, m->number);
     if (m->number > STATE_NODES_MAX || (other && other != n))
         return BAD(err, "the number of node %s is damaged", m->name);
-    index_del(&s->numbers, n->number);
-    n->number = m->number;
-    return index_set(&s->numbers, n->number, n);
+    return state__number_node(n, m->number);
 }
 
 static int get_node(struct state *s, const Orlop__SnapshotNode *m, struct err *err) {

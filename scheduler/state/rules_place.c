@@ -191,6 +191,19 @@ static int has_room_for(const struct node *n, const struct task *t, struct err *
     return rule_fits(&seen, t->def, why);
 }
 
+int rule_has_networks(const struct state *s, const struct spec *spec, const Orlop__Service *def,
+                      Orlop__TaskAddress *const *addresses, size_t n_addresses, struct err *why) {
+    if (n_addresses != def->n_networks)
+        return err_say(why, -EINVAL, "a task of %s needs one address for each network", def->name);
+    for (size_t i = 0; i < n_addresses; i++) {
+        const struct network *net = state_network_of(s, spec, def->networks[i]->network);
+        if (!net || net->id != addresses[i]->network)
+            return err_say(why, -ESTALE, "network %s is not what it was",
+                           def->networks[i]->network);
+    }
+    return 0;
+}
+
 int rule_may_assign(const struct state *s, const struct task *t, const struct node *n,
                     Orlop__TaskAddress *const *addresses, size_t n_addresses, struct err *why) {
     if (t->status.state != ORLOP__TASK_STATE__PENDING || t->want != ORLOP__WANT__WANT_RUN)
@@ -203,17 +216,8 @@ int rule_may_assign(const struct state *s, const struct task *t, const struct no
     if (r == 0) r = is_where_it_must(s, t, n, why);
     if (r == 0) r = rule_belongs(n, t->service, t->def, 0, why);
     if (r == 0) r = has_room_for(n, t, why);
-    if (r < 0) return r;
-    const Orlop__Service *def = t->def->def;
-    if (n_addresses != def->n_networks)
-        return err_say(why, -EINVAL, "task %s needs one address for each network", t->id);
-    for (size_t i = 0; i < n_addresses; i++) {
-        const struct network *net = state_network_of(s, t->spec, def->networks[i]->network);
-        if (!net || net->id != addresses[i]->network)
-            return err_say(why, -ESTALE, "network %s is not what it was",
-                           def->networks[i]->network);
-        r = net_address_free(s, net, addresses[i]->address, t->service, why);
-        if (r < 0) return r;
-    }
-    return 0;
+    for (size_t i = 0; i < n_addresses && r == 0; i++)
+        r = net_address_free(s, state_network(s, addresses[i]->network), addresses[i]->address,
+                             t->service, why);
+    return r;
 }

@@ -35,6 +35,10 @@ must_use int rule_fits(const struct node *n, const struct spec_service *def, str
     (2 * (uint64_t) LIMIT_NODE_TASKS_BYTES) /* some are there twice while they are replaced */
 /* Does N take what a task of DEF brings along, beside what it is told already? The planner's alone. */
 must_use int rule_hears(const struct node *n, const struct spec_service *def, struct err *why);
+/* ADDRESSES are of the networks that DEF of SPEC is on, one of each. The next one relies on that. */
+must_use int rule_has_networks(const struct state *s, const struct spec *spec,
+                               const Orlop__Service *def, Orlop__TaskAddress *const *addresses,
+                               size_t n_addresses, struct err *why);
 must_use int rule_may_assign(const struct state *s, const struct task *t, const struct node *n,
                              Orlop__TaskAddress *const *addresses, size_t n_addresses,
                              struct err *why);

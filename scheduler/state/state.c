@@ -91,10 +91,6 @@ struct node *state_node(const struct state *s, const char *name) {
     return map_get(&s->nodes, name);
 }
 
-struct node *state_node_numbered(const struct state *s, uint32_t number) {
-    return index_get(&s->numbers, number);
-}
-
 const struct client *state_client(const struct state *s, const uint8_t id[static 16]) {
     char key[33];
     for (size_t i = 0; i < 16; i++) snprintf(key + 2 * i, 3, "%02x", id[i]);
@@ -117,11 +113,16 @@ const char *state__slot_key(const struct service *svc, uint32_t slot,
     return buf;
 }
 
+struct node *state_node_numbered(const struct state *s, uint32_t number) {
+    return number < s->n_numbered ? s->numbered[number] : NULL;
+}
+
 struct network *state_network(const struct state *s, uint32_t id) {
     return index_get(&s->networks, id);
 }
 
 const struct holding *state_holding(const struct state *s, uint32_t network, uint32_t address) {
+    if (!s->n_holdings[(uint8_t) network]) return NULL;
     return index_get(&s->addresses, index_pair(network, address));
 }
 

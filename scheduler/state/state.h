@@ -141,33 +141,35 @@ struct service {
     uint64_t ver;        /* idx of the last change that nodes must see */
 };
 
+/* What each placement reads and writes stands together, from `number` to `inventory`. */
 struct node {
-    char *name;
-    struct state *state;
-    uint8_t store[16];
-    uint64_t boot;
-    struct arena arena;
-    Orlop__Inventory *inventory;
-    struct map labels; /* name -> value, a string */
-    uint32_t number;   /* from 1; the overlay's addresses are made of it */
+    uint32_t number; /* from 1; the overlay's addresses are made of it */
     Orlop__NodeMode mode;
     bool up;
-    bool has_moves;         /* false: none of its tasks has `move` */
-    bool has_lost;          /* false: no volume is lost with a former disk of it (stay.h) */
-    bool leased;            /* what must not run twice ends there when nothing is heard of it */
-    uint64_t returning_idx; /* down, but heard again since; 0: it is not */
-    int64_t down_ms; /* since when it is down; 0: it is not, or it was before this was kept */
-    uint64_t mod, mod_before;
-    uint64_t synced_inc;
+    bool has_moves; /* false: none of its tasks has `move` */
+    bool has_lost;  /* false: no volume is lost with a former disk of it (stay.h) */
+    bool leased;    /* what must not run twice ends there when nothing is heard of it */
+    uint64_t mod;
     struct list tasks; /* struct task.node_link, oldest change first */
     size_t n_tasks;    /* that hold */
     uint64_t cpu_reserved_millis, memory_reserved_bytes;
-    size_t n_global;    /* of those: every node has one */
-    size_t n_light;     /* of those: rule_is_light */
-    struct list claims; /* struct preemption.link: room that is kept for pending tasks */
+    size_t n_global;     /* of those: every node has one */
+    size_t n_light;      /* of those: rule_is_light */
+    uint64_t told_bytes; /* what those tasks are made of: LIMIT_NODE_TASKS_BYTES */
     uint64_t cpu_claimed_millis, memory_claimed_bytes;
     struct list stirred; /* in state.derived.stirred */
-    uint64_t told_bytes; /* what those tasks are made of: LIMIT_NODE_TASKS_BYTES */
+    struct state *state;
+    Orlop__Inventory *inventory;
+    char *name;
+    struct map labels;  /* name -> value, a string */
+    struct list claims; /* struct preemption.link: room that is kept for pending tasks */
+    uint8_t store[16];
+    uint64_t boot;
+    struct arena arena;
+    uint64_t returning_idx; /* down, but heard again since; 0: it is not */
+    int64_t down_ms; /* since when it is down; 0: it is not, or it was before this was kept */
+    uint64_t mod_before;
+    uint64_t synced_inc;
     struct list changed; /* in state.nodes_changed, ordered by ver */
     uint64_t ver;        /* idx of the last change that other nodes must see */
 };
@@ -314,9 +316,12 @@ struct state {
     struct map apps, nodes, tasks, clients;
     struct map network_names; /* "<tenant>/<name>" -> struct network */
     struct map homes;         /* volume -> name of its node: stay.h */
-    struct index numbers;     /* of nodes -> struct node */
-    struct index networks;    /* id -> struct network */
-    struct index addresses;   /* (network, address) -> struct holding */
+    struct node **numbered;   /* by number, below the next one; NULL: none has it */
+    uint32_t n_numbered;
+    struct index networks;  /* id -> struct network */
+    struct index addresses; /* (network, address) -> struct holding */
+    /* How many of those there are of the networks with each last byte: a new one has none to look for. */
+    uint32_t n_holdings[UINT8_MAX + 1];
     struct list resting, clients_by_age, services_changed, networks_changed, nodes_changed, tombs;
     uint64_t networks_ver; /* of the one that changed last */
     struct list standing;  /* struct network.app_link of those without an app */

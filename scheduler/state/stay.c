@@ -43,7 +43,8 @@ bool stay_is_remote(const Orlop__Volume *v) {
 
 /* --- what a service needs -------------------------------------------------------------------- */
 
-/* The name of the volume that the replica SLOT has at the I-th mount, if only one node has that. */
+/* The name of the volume that the replica SLOT has at the I-th mount, if only one node has that. What is called for each placement
+ * declares BUF within its loop: the compiler zeroes it, and most have no mounts. */
 static const char *local_volume(const struct spec *spec, const Orlop__Service *def, uint32_t slot,
                                 size_t i, char buf[static TEMPLATE_VOLUME_MAX]) {
     const Orlop__Mount *m = def->mounts[i];
@@ -102,10 +103,10 @@ static const struct node *host_of(const struct state *s, const struct service *s
 const struct node *stay_home(const struct state *s, const struct service *svc,
                              const struct spec *spec, const struct spec_service *def, uint32_t slot,
                              char what[static STAY_TEXT_MAX]) {
-    char buf[TEMPLATE_VOLUME_MAX];
     *what = '\0';
     if (spec_is_global(def)) return NULL; /* each node has its own */
     for (size_t i = 0; i < def->def->n_mounts; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(spec, def->def, slot, i, buf);
         const char *node = volume ? stay_node(s, volume) : NULL;
         if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
@@ -116,10 +117,7 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
         snprintf(what, STAY_TEXT_MAX, "its files");
         return swapped;
     }
-    char bound[STAY_TEXT_MAX];
-    if (!stay_is_bound(def->def, bound)) return NULL;
-    memcpy(what, bound, sizeof bound);
-    return host_of(s, svc);
+    return stay_is_bound(def->def, what) ? host_of(s, svc) : NULL;
 }
 
 /* --- homes of volumes ------------------------------------------------------------------------ */
@@ -223,9 +221,9 @@ static int settle_counted(struct state *s, const struct task *t, const char *vol
 }
 
 int stay_settle(struct state *s, const struct task *t) {
-    char buf[TEMPLATE_VOLUME_MAX];
     int r = 0;
     for (size_t i = 0; i < t->def->def->n_mounts && !r; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
         const char *key = t->def->def->mounts[i]->source;
         if (volume && tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES)
@@ -274,9 +272,9 @@ int stay_check_volume(const struct state *s, const char *volume, struct err *why
 }
 
 int stay_check_volumes(const struct task *t, struct err *why) {
-    char buf[TEMPLATE_VOLUME_MAX];
     int r = 0;
     for (size_t i = 0; !r && i < t->def->def->n_mounts && !spec_is_global(t->def); i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
         if (volume) r = stay_check_volume(t->service->app->state, volume, why);
     }

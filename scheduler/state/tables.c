@@ -68,7 +68,7 @@ void state_fini(struct state *s) {
     webhooks_fini(s);
     routing_fini(s);
     tenants_fini(s);
-    index_fini(&s->numbers);
+    mem_free(s->numbered);
     map_fini(&s->contents);
     identities_fini(&s->identities);
     map_fini(&s->apps);
@@ -181,6 +181,22 @@ static uint32_t free_number(struct state *s) {
     return number;
 }
 
+int state__number_node(struct node *n, uint32_t number) {
+    struct state *s = n->state;
+    if (number >= s->n_numbered) {
+        uint32_t more = number + 1 + number / 4;
+        struct node **v = mem_resize(s->numbered, more, sizeof *v);
+        if (!v) return -ENOMEM;
+        memset(v + s->n_numbered, 0, (more - s->n_numbered) * sizeof *v);
+        s->numbered = v;
+        s->n_numbered = more;
+    }
+    if (s->numbered[n->number] == n) s->numbered[n->number] = NULL;
+    n->number = number;
+    s->numbered[number] = n;
+    return 0;
+}
+
 int state__add_node(struct state *s, const char *name, struct node **ret) {
     struct node *n = mem_zalloc(sizeof *n);
     if (!n) return -ENOMEM;
@@ -195,8 +211,7 @@ int state__add_node(struct state *s, const char *name, struct node **ret) {
         free_node(n);
         return -ENOMEM;
     }
-    n->number = free_number(s);
-    if (index_set(&s->numbers, n->number, n) < 0) return -ENOMEM;
+    if (state__number_node(n, free_number(s)) < 0) return -ENOMEM;
     state__touch_node(s, n);
     *ret = n;
     return 0;
@@ -208,7 +223,7 @@ void state__delete_node(struct state *s, struct node *n) {
         preemption__give_up(list_entry(it, struct preemption, link)->task);
     derived_forget(s);
     map_del(&s->nodes, n->name);
-    index_del(&s->numbers, n->number);
+    s->numbered[n->number] = NULL;
     free_node(n);
 }
 

@@ -17,7 +17,8 @@ must_use int state__add_service(struct state *s, struct app *a, const char *name
 must_use int state__add_task(struct state *s, struct service *svc, const char *id, uint32_t slot,
                              struct spec *spec, struct task **ret);
 must_use int state__add_node(struct state *s, const char *name, struct node **ret);
-void state__delete_node(struct state *s, struct node *n); /* nothing is left of it */
+must_use int state__number_node(struct node *n, uint32_t number); /* that no other has */
+void state__delete_node(struct state *s, struct node *n);         /* nothing is left of it */
 must_use int state__add_client(struct state *s, const char *key, struct client **ret);
 
 void state__free_app(struct app *a); /* without its services and networks */

@@ -27,8 +27,10 @@ int32_t task_head_of(const char *prefix) {
     return head;
 }
 
-static void set_head(struct task *t) {
-    t->container_head = container_id_head(task_root(t));
+uint16_t task_head(struct task *t) {
+    if (!t->has_head) t->container_head = container_id_head(task_root(t));
+    t->has_head = true;
+    return t->container_head;
 }
 
 /* --- as messages ----------------------------------------------------------------------------- */
@@ -112,7 +114,6 @@ struct task_more *task__more(struct task *t) {
 void task__init(struct task *t, char *id) {
     *t = (struct task){.id = id, .more = &no_more, .addresses = &t->only_address};
     t->status.reason = t->status.command = empty_text;
-    set_head(t);
 }
 
 void task__fini(struct task *t) {
@@ -144,7 +145,7 @@ int task__set_root(struct task *t, const char *root) {
     struct task_more *more = task__more(t);
     if (!more) return -ENOMEM;
     snprintf(more->root, sizeof more->root, "%s", root);
-    set_head(t);
+    t->has_head = false;
     return 0;
 }
 

@@ -30,11 +30,11 @@ struct task_address {
 
 /* As in TaskStatus. Texts are the task's own, and never NULL. */
 struct task_status {
+    Orlop__TaskState state;
+    Orlop__Health health;
     uint64_t boot;
     int64_t started_unix_ms, ended_unix_ms;
     char *reason, *command;
-    Orlop__TaskState state;
-    Orlop__Health health;
     uint32_t attempt, restarts, failures;
     int32_t exit_code, pid;
     uint8_t n_silent_ports;
@@ -60,10 +60,11 @@ struct task {
     const struct spec_service *def;
     struct node *node;          /* NULL while PENDING */
     struct task *older, *newer; /* of its slot */
+    uint64_t generation;
     uint32_t slot;
     Orlop__Want want;
     uint32_t tries;          /* rejected or lost predecessors in a row */
-    uint16_t container_head; /* the first four digits of task_container() */
+    uint16_t container_head; /* task_head(), if `has_head` */
     uint8_t n_addresses;
     bool forced : 1, lost : 1;
     bool renew : 1;  /* another one is to follow it, whatever became of it */
@@ -71,12 +72,12 @@ struct task {
     bool move : 1;   /* to another node, when one has room */
     bool holds : 1;  /* addresses and resources are accounted to it */
     bool mate : 1;   /* it is in service.mates */
+    bool has_head : 1;
     struct task_status status;
     const struct task_more *more; /* never NULL */
-    uint64_t generation;
-    int64_t ready_ms;  /* it runs well since then; 0: it does not */
-    char *id;          /* the key of state.tasks */
-    struct spec *spec; /* of its revision */
+    int64_t ready_ms;             /* it runs well since then; 0: it does not */
+    char *id;                     /* the key of state.tasks */
+    struct spec *spec;            /* of its revision */
     struct task_address *addresses, only_address;
     uint64_t assigned_idx, drain_idx;
     int64_t created_ms, drain_ms, ended_ms;
@@ -93,7 +94,9 @@ static inline const char *task_container(const struct task *t,
                                          char buf[static STATE_CONTAINER_MAX]) {
     return container_id_of(task_root(t), buf);
 }
-/* `container_head` of the containers that begin with PREFIX; -1: none can. */
+/* The first four digits of that. They are kept once somebody has asked: as a rule nobody does. */
+uint16_t task_head(struct task *t);
+/* That of the containers that begin with PREFIX; -1: none can. */
 int32_t task_head_of(const char *prefix);
 
 /* As messages have them; texts and ports are borrowed from T. NULL: no memory. */

@@ -123,6 +123,26 @@ static void test_each_of_many_is_held_to_its_conditions(void **state) {
     state_fini(&s);
 }
 
+static void test_many_get_no_addresses_of_another_network(void **state) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    struct state s;
+    struct err why;
+    (void) state;
+    make_cluster(&s, RULES_MANY_TASKS);
+    want(&s, "a", PLAN_MANY_MIN, "");
+    want(&s, "b", 1, "");
+    plan_init(p, &s, s.now_ms, UINT64_MAX);
+    assert_int_equal(plan_app(p, state_app(&s, "a")), 0);
+    Orlop__EntryTasksMake *e = p->entries[0]->tasks_make;
+    const struct network *other = state_network_named(&s, "", "b_n");
+    e->networks[0] = other->id;
+    for (uint32_t i = 0; i < e->n_addresses; i++) e->addresses[i] = other->subnet + 2 + i;
+    assert_int_equal(made_apply_all(&s, p->entries, 1, &why), 0);
+    for (uint32_t slot = 1; slot <= PLAN_MANY_MIN; slot++) assert_null(web(&s, slot)->node);
+    plan_fini(p);
+    state_fini(&s);
+}
+
 /* --- nodes ----------------------------------------------------------------------------------- */
 
 static void test_a_global_service_has_a_slot_on_the_last_node(void **state) {
@@ -476,6 +496,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_entry_does_what_many_did),
         cmocka_unit_test(test_each_of_many_is_held_to_its_conditions),
+        cmocka_unit_test(test_many_get_no_addresses_of_another_network),
         cmocka_unit_test(test_a_global_service_has_a_slot_on_the_last_node),
         cmocka_unit_test(test_a_new_network_holds_its_app),
         cmocka_unit_test(test_a_network_grows_around_what_runs),
