@@ -69,7 +69,8 @@ machine_on() {
     exec {from}<&-
     boot_id[$1]=$(cat /proc/sys/kernel/random/uuid)
     machines+=("$1")
-    ip link add "m$1" type veth peer name eth0 netns "${holder_of[$1]}" && ip link set "m$1" master lan up || fail "no cable for machine $1"
+    # Its card stays the same: else the others would send to the old one for half a minute after a boot.
+    ip link add "m$1" type veth peer name eth0 address "$(printf 02:00:00:00:%02x:%02x $(($1 / 256)) $(($1 % 256)))" netns "${holder_of[$1]}" && ip link set "m$1" master lan up || fail "no cable for machine $1"
     on "$1" sh -ec "hostname m$1; ip link set lo up; ip address add $(address "$1")/$(subnet) dev eth0; ip link set eth0 up
         ip -$cluster_family route add default via $(address 254)" || fail "no network for machine $1"
     LEFTOVERS_CGROUPS+=" $(as "$1" node_cgroup)"
