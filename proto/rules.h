@@ -41,6 +41,7 @@
  *          services have routes; nodes are named for their proxy; the log has certificates
  *          apps have snapshots, and their files are swapped
  *          what needs a volume of a node's former disk waits; a node with an app's volume is removed by force alone
+ *          a task that was told to stop is no failed attempt, and ends a row of them
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -95,6 +96,7 @@ enum {
     RULES_ENDPOINT_CHANGES = 7, /* no rule: its agent knows proto/endpoints.h */
     RULES_ROUTES = 7,
     RULES_LOST_VOLUMES = 7,
+    RULES_STOP_IS_NO_TRY = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

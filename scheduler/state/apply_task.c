@@ -115,12 +115,19 @@ static int service_for(const struct state *s, const char *app, const char *name,
     return 0;
 }
 
+/* Else a few moves would have the next reboot wait for the longest pause. */
+static uint32_t tries_after(const struct task *old) {
+    if (!old || !rule_current(old) || !rule_replaceable(old)) return 0;
+    bool was_stopped = old->want == ORLOP__WANT__WANT_STOP && !old->lost;
+    return was_stopped && rules_are(old->service, RULES_STOP_IS_NO_TRY) ? 0 : old->tries + 1;
+}
+
 static int create(struct state *s, struct service *svc, uint32_t slot, const char *replaces,
                   struct err *why) {
     int r = rule_may_create(s, svc, slot, replaces, &s->leeway, why);
     if (r < 0) return r;
     struct task *old = rule_newest(s, svc, slot);
-    uint32_t tries = old && rule_current(old) && rule_replaceable(old) ? old->tries + 1 : 0;
+    uint32_t tries = tries_after(old);
     bool continues = old && rule_continues(old);
     r = orphan(s, old ? rule_kept_is_abandoned(old) : NULL);
     if (!r) r = orphan(s, old);
