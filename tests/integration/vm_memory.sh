@@ -136,16 +136,32 @@ for ((i = 1; i <= ORLOP_MEMORY_KILLS; i++)); do
     files_fit "round $i"
 done
 
+echo "the agent dies while it is loaded"
+old=$(monitors | cut -d " " -f 1) pid=$(holder agent)
+orlop app rollback --snapshot one >said 2>&1 &
+client=$!
+is_loading() { monitors | grep -qv "^$old "; }
+wait_until 60 is_loading || fail "there is no other machine: $(cat said)"
+kill -9 "$pid"
+wait "$client" || fail "the rollback: $(cat said)"
+tail -n 1 said
+expect_match "what is said of it" 'goes on from its memory' "$(cat said)"
+expect "the same kernel" "$first" "$(boot_id)"
+wait_until 60 is_through || fail "its memory, or a note, is left"
+expect "hooks" "post_start before after" "$(vm 'uniq /tmp/hooks' | xargs)"
+
 echo "what cannot be loaded starts from its files, and says so"
 # spoiled COMMAND SENTENCE: it is run in the swap's folder while the machine of before does not end.
 spoiled() {
     wait_until 60 is_swept || fail "swaps are left"
     vm 'touch /tmp/hold'
+    : >said
     orlop app rollback --snapshot one >said 2>&1 &
     client=$!
     wait_until 60 grep -q stopping said || fail "it does not stop: $(cat said)"
-    (cd "$ORLOP_STATE_DIR"/swaps/*/memory-vm-1/new && eval "$1") || fail "$1"
+    (cd "$ORLOP_STATE_DIR"/swaps/*/memory-vm-1/new && eval "$1") && code=0 || code=$?
     kill -9 "$(monitors | cut -d " " -f 1)"
+    expect "$1" 0 "$code"
     wait "$client" || fail "$1: $(cat said)"
     expect_match "$1" "t-vm-1 has started anew, from its files: $2" "$(cat said)"
     tail -n 1 said
