@@ -11,7 +11,8 @@
  *          or half of that and one larger message, in flight per stream and direction,
  *          BUS_RELAY_BYTES kept by all relays together (above, the one that keeps most is ended),
  *          BUS_QUEUE_BYTES that wait for peers which dialed us (above, the connection that has read
- *          nothing for longest is ended),
+ *          nothing for longest is ended; those that many share, which are schedulers', workers' and those with an
+ *          urgent stream, count apart, have three times as much, and refuse large answers before that),
  *          BUS_STREAMS_MAX open streams a connection, a connection that does not answer PING for
  *          BUS_DEAD_MS is closed (ten times that while it has no stream).
  * See      tests/unit/bus
@@ -163,7 +164,8 @@ void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) printf_like(
 void bus_cancel(struct bus_stream *s);
 
 /* Answer with one message and END; for handlers of simple requests, which need not accept the
- * stream first. When the answer cannot be sent (memory, size) the peer gets an ERROR instead. */
+ * stream first. When the answer cannot be sent (memory, size) the peer gets an ERROR instead: -EAGAIN,
+ * while too many others wait to be read. */
 void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m);
 
 /* Called within data(): credit for this message is given later, by bus_consumed(N = its len). */

@@ -187,22 +187,6 @@ void conn__break(struct bus_conn *c, int code, const char *fmt, ...) {
     conn__ready(c);
 }
 
-/* Above BUS_QUEUE_BYTES the peer that has read nothing for longest is ended: one that reads, be its
- * queue the longest of all, stays. */
-void conn__keep_bounded(struct bus *b) {
-    while (b->pool.held > BUS_QUEUE_BYTES) {
-        struct bus_conn *slowest = NULL;
-        list_each (at, &b->conns) {
-            struct bus_conn *c = list_entry(at, struct bus_conn, link);
-            if (!c->listener || c->state != CONN_UP || wire_queued(c->wire) == 0) continue;
-            if (!slowest || c->moved_at < slowest->moved_at) slowest = c;
-        }
-        if (!slowest) return; /* what we dialed ourselves: few, and each has its limit */
-        conn__break(slowest, -EBUSY, "does not read, and %d MiB wait to be read by all",
-                    BUS_QUEUE_BYTES >> 20);
-    }
-}
-
 /* Nobody waits for anything on it: thousands of these must not keep the loop busy. */
 static bool is_idle(const struct bus_conn *c) {
     return c->streams.n == 0 && c->wire->rx.at == c->wire->rx.len;

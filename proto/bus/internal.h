@@ -21,6 +21,10 @@ enum {
     QUEUE_SOFT = 1 << 20,  /* DATA waits above this */
     QUEUE_HARD = 16 << 20, /* OPEN is refused above this */
     CONTROL_MAX = 1 << 20, /* we read no more while this much waits that a peer made us answer */
+    ANSWER_LARGE = 16 << 10,
+    ANSWERS_LARGE_QUEUE = 10 << 20,     /* no large answer makes a queue longer than this, */
+    ANSWERS_QUEUE = 12 << 20,           /* and none that is longer than its refusal, than this */
+    SHARED_BYTES = 3 * BUS_QUEUE_BYTES, /* of all shared connections; large answers: half of it */
     FRAMES_PER_TURN = 64,
     BEAT_MS = BUS_PING_MS / 2,
     ACCEPTED_MAX = 16384, /* connections per listener */
@@ -98,6 +102,7 @@ struct bus_conn {
     uint64_t next_id, peer_id; /* the next of ours; the last one of the peer */
     size_t control;            /* at most this much of the queue is CONTROL_MAX's */
     int64_t moved_at;          /* when the queue became shorter, or began */
+    size_t urgent;             /* streams */
     unsigned silent;           /* beats since bytes came */
     struct bus_group *group;   /* NULL: it is counted in none */
     struct list place;         /* in group->conns */
@@ -149,13 +154,16 @@ void conn__dial(struct bus_conn *c);
 void conn__beat(struct bus_conn *c);
 void conn__tick(struct bus_conn *c);
 void conn__ready(struct bus_conn *c);
-void conn__keep_bounded(struct bus *b);
 void conn__break(struct bus_conn *c, int code, const char *fmt, ...) printf_like(3, 4);
 /* Queue a frame. Room for F->len bytes of body is returned, to be filled at once: F->body is not
  * looked at. NULL: no memory, nothing was queued. CONTROL: see CONTROL_MAX. */
 must_use uint8_t *conn__put(struct bus_conn *c, const struct frame *f, bool control);
 void conn__put_control(struct bus_conn *c,
                        const struct frame *f); /* no body; breaks C without memory */
+
+/* queues.c */
+bool queues__take_answer(const struct bus_conn *c, size_t len);
+void queues__keep_bounded(struct bus *b);
 
 /* places.c */
 bool places__is_stranger(const struct bus_conn *c);

@@ -105,6 +105,7 @@ void bus_stream_on_free(struct bus_stream *s, void (*freed)(void *ctx), void *ct
 void stream__finish(struct bus_stream *s, int code, const char *text) {
     if (s->over) return;
     s->over = true;
+    s->conn->urgent -= s->urgent;
     s->err.code = code;
     snprintf(s->err.text, sizeof s->err.text, "%s", text);
     table_del(&s->conn->streams, s);
@@ -246,14 +247,17 @@ void bus_cancel(struct bus_stream *s) {
     stream__fail(s, -ECANCELED, "cancelled");
 }
 
-/* An answer never waits: there is one per request, and CONTROL_MAX bounds what a peer can make us
- * queue. */
+/* An answer never waits. CONTROL_MAX stops further requests, but not the answers to those that were taken before. */
 void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     if (s->over || s->local_end) return;
     size_t len = protobuf_c_message_get_packed_size(m);
     if (len > BUS_FRAME_MAX) {
         bus_fail(s, -EFBIG, "the answer has %zu bytes, more than the %d of a message", len,
                  BUS_FRAME_MAX);
+        return;
+    }
+    if (!queues__take_answer(s->conn, len)) {
+        bus_fail(s, -EAGAIN, "too many answers wait to be read: ask again");
         return;
     }
     uint8_t *p = put_data(s, len, true);
@@ -328,6 +332,7 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
 }
 
 void bus_stream_urgent(struct bus_stream *s) {
+    s->conn->urgent += !s->urgent && !s->over;
     s->urgent = true;
 }
 

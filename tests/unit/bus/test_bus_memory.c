@@ -95,6 +95,55 @@ static void test_peers_that_do_not_read_share_a_limit(void **state) {
     for (unsigned i = 0; i < SILENT; i++) fd_close(&peers[i]);
 }
 
+static bool has_taken(struct rig *r, void *arg) {
+    return r->n_recs == *(size_t *) arg;
+}
+
+/* As a leader does with reads: all in one turn, long after they were asked. */
+static void answer_taken(struct rig *r, size_t from, size_t to, size_t bytes) {
+    Orlop__Envelope m = ORLOP__ENVELOPE__INIT;
+    auto_free uint8_t *body = mem_zalloc(bytes);
+    m.body = (ProtobufCBinaryData){bytes, body};
+    for (size_t i = from; i < to; i++) bus_answer_pb(r->recs[i].s, &m.base);
+}
+
+static void test_large_answers_are_refused_and_their_connection_stays(void **state) {
+    enum { LARGE = 8 };
+    static struct rec recs[LARGE + 1];
+    struct rig *r = *state;
+    size_t n = array_len(recs);
+    rig_listen(r);
+    rig_dial(r);
+    for (size_t i = 0; i < n; i++) (void) rig_request(r, &recs[i], M_TAKE, "");
+    assert_true(rig_until(r, has_taken, &n));
+    answer_taken(r, 0, LARGE, 7 << 20);
+    answer_taken(r, LARGE, n, 4096);
+    for (size_t i = 0; i < n; i++) {
+        assert_true(rig_until_closed(r, &recs[i]));
+        assert_int_equal(recs[i].err.code, i == 0 || i == LARGE ? 0 : -EAGAIN);
+    }
+    assert_int_equal(r->accepted_downs, 0);
+}
+
+/* A node's has waited longest, and is the older one. */
+static void test_a_shared_connection_is_not_ended_for_others(void **state) {
+    enum { OTHERS = 6 };
+    struct rig *r = *state;
+    size_t n = 0;
+    unsigned too_many = 2;
+    rig_listen(r);
+    while (n <= OTHERS) {
+        peers[n] = connect_one(r, (unsigned) n + 1);
+        ask(peers[n++], M_TAKE);
+        assert_true(rig_until(r, has_taken, &n));
+    }
+    bus_stream_urgent(r->recs[0].s);
+    answer_taken(r, 0, n, 7 << 20);
+    assert_true(rig_until(r, has_gone, &too_many));
+    assert_int_equal(r->recs[0].closed, 0);
+    for (size_t i = 0; i < n; i++) fd_close(&peers[i]);
+}
+
 static int raise_limit(void **state) {
     (void) state;
     struct rlimit files;
@@ -107,6 +156,10 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_idle_connection_costs_little, rig_setup, rig_teardown),
         cmocka_unit_test_setup_teardown(test_peers_that_do_not_read_share_a_limit, rig_setup,
+                                        rig_teardown),
+        cmocka_unit_test_setup_teardown(test_large_answers_are_refused_and_their_connection_stays,
+                                        rig_setup, rig_teardown),
+        cmocka_unit_test_setup_teardown(test_a_shared_connection_is_not_ended_for_others, rig_setup,
                                         rig_teardown),
     };
     return cmocka_run_group_tests(tests, raise_limit, NULL);

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What waits for peers that have dialed us. Those that we have dialed are few, and each has its limit.
+ *
+ * Some connections are shared: a follower's, a node's with its session, a worker's. To end one hits all who use it, and any of
+ * them can ask for much. So they count apart from the others, and answers are refused long before they have too much. */
+#include <errno.h>
+
+#include "internal.h"
+
+static bool is_shared(const struct bus_conn *c) {
+    return c->urgent || c->peer.role == ROLE_SCHEDULER || c->listener->vouched;
+}
+
+static bool waits(const struct bus_conn *c) {
+    return c->listener && c->state == CONN_UP && wire_queued(c->wire) > 0;
+}
+
+static size_t held_by_shared(const struct bus *b) {
+    size_t held = 0;
+    list_each (at, &b->conns) {
+        const struct bus_conn *c = list_entry(at, struct bus_conn, link);
+        if (waits(c) && is_shared(c)) held += c->wire->out.cap + c->wire->pending.cap;
+    }
+    return held;
+}
+
+bool queues__take_answer(const struct bus_conn *c, size_t len) {
+    if (!c->listener || len <= ERR_TEXT_MAX) return true;
+    if (len <= ANSWER_LARGE) return bus_conn_queued(c) + len <= ANSWERS_QUEUE;
+    if (bus_conn_queued(c) + len > ANSWERS_LARGE_QUEUE) return false;
+    return !is_shared(c) || c->bus->pool.held <= SHARED_BYTES / 2 ||
+           held_by_shared(c->bus) <= SHARED_BYTES / 2;
+}
+
+/* To end one that holds next to nothing frees next to nothing; and administrators are the last to go. */
+static int rank_of(const struct bus_conn *c) {
+    if (wire_queued(c->wire) <= ANSWER_LARGE) return 0;
+    return *c->peer.name && c->peer.role != ROLE_ADMIN && c->peer.role != ROLE_SCHEDULER ? 2 : 1;
+}
+
+/* Then who has read nothing for longest: one that reads, be its queue the longest of all, stays. */
+static bool goes_before(const struct bus_conn *c, const struct bus_conn *other) {
+    if (rank_of(c) != rank_of(other)) return rank_of(c) > rank_of(other);
+    if (c->moved_at != other->moved_at) return c->moved_at < other->moved_at;
+    return wire_queued(c->wire) > wire_queued(other->wire);
+}
+
+void queues__keep_bounded(struct bus *b) {
+    while (b->pool.held > BUS_QUEUE_BYTES) {
+        size_t held = held_by_shared(b);
+        bool shared = held > SHARED_BYTES;
+        struct bus_conn *first = NULL;
+        if (!shared && b->pool.held - held <= BUS_QUEUE_BYTES) return;
+        list_each (at, &b->conns) {
+            struct bus_conn *c = list_entry(at, struct bus_conn, link);
+            if (waits(c) && is_shared(c) == shared && (!first || goes_before(c, first))) first = c;
+        }
+        if (!first) return;
+        conn__break(first, -EBUSY, "does not read, and %d MiB wait to be read by all",
+                    (shared ? SHARED_BYTES : BUS_QUEUE_BYTES) >> 20);
+    }
+}
