@@ -388,6 +388,7 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
     list_init(&s->log_readers);
     list_init(&s->event_readers);
     list_init(&s->gatherings);
+    list_init(&s->rounds);
     state_init(&s->state);
     state_observe(&s->state, observe, s);
     s->clock_offset_ms = clock_unix_ms() - clock_mono_ms();

@@ -311,10 +311,22 @@ int client_try(struct client *c, uint32_t method, const ProtobufCMessage *reques
     }
 }
 
+/* Lists of all nodes say when a part is missing. */
+static void tell_left_out(const ProtobufCMessage *m) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(m->descriptor, "left_out");
+    if (!f || f->type != PROTOBUF_C_TYPE_STRING || f->label == PROTOBUF_C_LABEL_REPEATED) return;
+    char *text = *(char **) ((uintptr_t) m + f->offset);
+    if (!*text) return;
+    str_make_printable(text, "");
+    fprintf(stderr, "orlop: this is not all: %s\n", text);
+}
+
 int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,
                 const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret) {
     struct err err = {0};
     int r = client_try(c, method, request, desc, a, ret, &err);
+    if (r == 0 && *ret) tell_left_out(*ret);
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 

@@ -3,13 +3,16 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "method.h"
 #include "proto/check.h"
+#include "proto/share.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/times.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/members.h"
 #include "told.h"
@@ -17,6 +20,8 @@
 enum {
     ANSWERS_BUDGET_BYTES = 128 << 20,
     PLAIN_BUDGET_BYTES = 32 << 20, /* of that, for one plain node */
+    PART_SMALL_BYTES = 1 << 20,    /* of a list: such a one is not left out for its size */
+    LIST_BYTES = BUS_FRAME_MAX - (256 << 10), /* route_kind.finish adds to it */
 };
 
 static const struct bus_stream_ops nobody = {0};
@@ -162,6 +167,13 @@ struct ask {
     bool answered; /* it has one answer */
 };
 
+/* What a plain node adds to a list. */
+struct part {
+    ProtobufCMessage *one;
+    const char *node;
+    size_t bytes; /* at most */
+};
+
 struct round {
     struct sched *sched;
     struct bus_stream *client; /* NULL: gone, or served */
@@ -181,7 +193,18 @@ struct round {
     const char *silent;  /* a node that is not waited for any more */
     uv_timer_t look;     /* for such ones */
     struct err left_out; /* what a plain node has failed with, where that fails nobody else */
+    struct part *parts;  /* they come last, when it is known what fits */
+    size_t n_parts;
+    struct share share; /* of a tenant's list; `app` says of all rounds whose they are */
 };
+
+/* M's text of that name; NULL: it has none. */
+static char **text_of(const ProtobufCMessage *m, const char *name) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(m->descriptor, name);
+    bool is = f && f->type == PROTOBUF_C_TYPE_STRING && f->label != PROTOBUF_C_LABEL_REPEATED;
+    return is ? (char **) ((uintptr_t) m + f->offset) : NULL;
+}
 
 static void go_on(struct round *r);
 
@@ -194,7 +217,9 @@ static void on_look_closed(uv_handle_t *h) {
 
 static void free_if_over(struct round *r) {
     uv_handle_t *look = (uv_handle_t *) &r->look;
-    if (!r->client && !r->open && !uv_is_closing(look)) uv_close(look, on_look_closed);
+    if (r->client || r->open || uv_is_closing(look)) return;
+    share_give(&r->share);
+    uv_close(look, on_look_closed);
 }
 
 /* It has not what is asked for, or is gone itself. */
@@ -259,7 +284,44 @@ static void tell_silent(struct round *r) {
         (void) err_say(&r->err, others.code, "%s; node %s does not answer", others.text, r->silent);
 }
 
+/* Each row may get the name of its node. */
+static size_t bytes_of(const ProtobufCMessage *one, const char *node) {
+    enum { AROUND_NAME = 8 };
+    size_t rows = 0;
+    for (unsigned i = 0; i < one->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &one->descriptor->fields[i];
+        if (f->label == PROTOBUF_C_LABEL_REPEATED)
+            rows += *(const size_t *) ((uintptr_t) one + f->quantifier_offset);
+    }
+    return protobuf_c_message_get_packed_size(one) + rows * (strlen(node) + AROUND_NAME);
+}
+
+static int by_bytes(const void *a, const void *b) {
+    size_t x = ((const struct part *) a)->bytes, y = ((const struct part *) b)->bytes;
+    return (x > y) - (x < y);
+}
+
+/* The smallest first. Where many small ones are too much, the list is refused as a whole. */
+static int merge_parts(struct round *r) {
+    int e = 0;
+    qsort(r->parts, r->n_parts, sizeof *r->parts, by_bytes);
+    for (const struct part *p = r->parts; !e && p < r->parts + r->n_parts; p++) {
+        if (p->bytes <= PART_SMALL_BYTES ||
+            protobuf_c_message_get_packed_size(r->sum) + p->bytes <= LIST_BYTES)
+            e = r->kind->merge(&r->arena, &r->seen, r->sum, p->one, p->node);
+        else
+            note_error_of(
+                &(struct ask){.round = r, .node = p->node, .plain = true},
+                &(struct err){.code = -EFBIG, .text = "its part is too large for one list"});
+    }
+    return e;
+}
+
 static void answer(struct round *r, struct bus_stream *client) {
+    char **left_out = text_of(r->sum, "left_out");
+    if (merge_parts(r) < 0)
+        (void) err_say(&r->err, -ENOMEM, "no memory for the answers of all nodes");
+    if (left_out) *left_out = r->left_out.text;
     tell_silent(r);
     bool failed = r->err.code && (!is_absent(r->err.code) || !r->answers);
     bool absent = failed && is_absent(r->err.code);
@@ -295,12 +357,8 @@ static bool is_readable(const struct round *r, const uint8_t *body, size_t len) 
     return readable;
 }
 
-static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
-    struct ask *a = ctx;
+static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     struct round *r = a->round;
-    (void) stream;
-    if (!r->client || a->answered) return;
-    a->answered = true;
     if (a->plain && !is_readable(r, body, len)) {
         note_error_of(a, &(struct err){.code = -EBADMSG, .text = "its answer cannot be read"});
         return;
@@ -313,10 +371,13 @@ static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body,
         note_error(r, &none);
         return;
     }
-    if (one && a->plain && r->kind->sift) r->kind->sift(r->sched, one, a->node);
+    if (one && a->plain && r->kind->sift) r->kind->sift(r->sched, r->req, one, a->node);
     if (one && r->kind->narrow) r->kind->narrow(r->req, one);
     if (one && r->kind->first)
         r->sum = one;
+    else if (one && r->kind->merge && a->plain &&
+             row_of(r->sched, r->method)->effect != METHOD_WRITES)
+        r->parts[r->n_parts++] = (struct part){one, a->node, bytes_of(one, a->node)};
     else if (one && r->kind->merge)
         e = r->kind->merge(&r->arena, &r->seen, r->sum, one, a->node);
     r->answers++;
@@ -327,6 +388,18 @@ static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body,
         r->err = e ? r->err : (struct err){0};
         serve(r);
     }
+}
+
+static void on_answer(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+    struct ask *a = ctx;
+    struct round *r = a->round;
+    struct times_work work;
+    (void) stream;
+    if (!r->client || a->answered) return;
+    a->answered = true;
+    times_begin(&work, r->share.app);
+    take_answer(a, body, len);
+    times_end(r->sched, &work, TIMES_REQUESTS);
 }
 
 /* A node that is connected may never answer: it hangs, or somebody else has it. Its word is taken for that of one
@@ -350,11 +423,14 @@ static void look_for_silent(uv_timer_t *t) {
 static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct ask *a = ctx;
     struct round *r = a->round;
+    struct times_work work;
     (void) stream;
     a->stream = NULL;
     r->open--;
     if (r->client && err->code != -ECANCELED) note_error_of(a, err); /* that was us */
+    times_begin(&work, r->share.app);
     if (r->client) go_on(r);
+    times_end(r->sched, &work, TIMES_REQUESTS);
     free_if_over(r);
 }
 
@@ -391,7 +467,8 @@ static int list_nodes(struct round *r, const char *only, const char *here) {
     size_t most = only ? 1 : map_len(&r->sched->state.nodes);
     void *value;
     r->nodes = arena_alloc(&r->arena, (most + 1) * sizeof *r->nodes);
-    if (!r->nodes) return -ENOMEM;
+    r->parts = arena_alloc(&r->arena, (most + 1) * sizeof *r->parts);
+    if (!r->nodes || !r->parts) return -ENOMEM;
     if (only) here = only;
     if (here) r->nodes[r->n++] = arena_strdup(&r->arena, here);
     for (size_t i = 0; !only && map_next(&r->sched->state.nodes, &i, NULL, &value);) {
@@ -418,6 +495,13 @@ static int prepare(struct round *r, const ProtobufCMessage *req, const char *onl
 static void begin(const struct round *how, struct bus_stream *stream, const ProtobufCMessage *req,
                   const char *only, const char *here) {
     static const struct bus_stream_ops ops = {.closed = client_gone};
+    char **tenant = text_of(req, "tenant"), of[TENANT_NAME_MAX + 1] = "";
+    if (tenant && **tenant) snprintf(of, sizeof of, "%.*s@", TENANT_NAME_MAX - 1, *tenant);
+    bool counts = *of && how->kind->merge; /* it keeps what all have said until the last one has */
+    if (counts && !share_is_free(&how->sched->rounds, of, ROUTE_LISTS_MAX, ROUTE_LISTS_OF_ONE)) {
+        bus_fail(stream, -EAGAIN, "too many lists of all nodes are asked for at once: ask again");
+        return;
+    }
     if (!here || !agents_conn(how->sched->agents, here)) here = route_here(how->sched, stream);
     if (here && !agents_conn(how->sched->agents, here)) here = NULL;
     struct round *r = mem_zalloc(sizeof *r);
@@ -429,6 +513,8 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
         if (how->then) how->then(how->ctx, NULL, NULL);
         return;
     }
+    share_take(&r->sched->rounds, &r->share, of);
+    if (!counts) share_give(&r->share);
     r->client = stream;
     r->look.data = r;
     (void) uv_timer_init(r->sched->loop, &r->look); /* cannot fail, nor can its start */

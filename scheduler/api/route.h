@@ -6,7 +6,8 @@
  * Thread   [loop].
  * Limits   ROUTE_AT_ONCE nodes are asked at a time; one that does not answer is left out when its
  *          connection ends, and where the answer takes no work after ROUTE_SILENT_MS. A plain node among all
- *          has ROUTE_SLOW_MS for the rest, and its failure is that of nobody who only reads.
+ *          has ROUTE_SLOW_MS for the rest, and its failure is that of nobody who only reads: a list says in its
+ *          `left_out` that a part is missing, as one is that does not fit.
  */
 #ifndef ORLOP_SCHEDULER_API_ROUTE_H
 #define ORLOP_SCHEDULER_API_ROUTE_H
@@ -14,6 +15,7 @@
 #include "scheduler/core/sched.h"
 
 enum { ROUTE_AT_ONCE = 16, ROUTE_SILENT_MS = BUS_DEAD_MS, ROUTE_SLOW_MS = 600000 };
+enum { ROUTE_LISTS_MAX = 128, ROUTE_LISTS_OF_ONE = 16 }; /* of tenants, at a time */
 
 /* The node of the machine where STREAM's client is; NULL: it is not one of ours. */
 const char *route_here(const struct sched *s, struct bus_stream *stream);
@@ -42,8 +44,9 @@ struct route_kind {
     /* False: as if NODE had not what REQ names (NULL allowed). */
     bool (*counts)(const struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                    const char *node);
-    /* Leave in ONE what NODE, a plain one, can know (NULL allowed). */
-    void (*sift)(const struct sched *s, ProtobufCMessage *one, const char *node);
+    /* Leave in ONE what NODE, a plain one, can know and was asked (NULL allowed). */
+    void (*sift)(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
+                 const char *node);
     /* Leave in ONE what is for who sent REQ (NULL allowed). */
     void (*narrow)(const ProtobufCMessage *req, ProtobufCMessage *one);
     /* NODE has done it, and says ONE (NULL allowed). */

@@ -245,13 +245,20 @@ static int merge_usage_of_tasks(struct arena *a, struct map *seen, ProtobufCMess
     return 0;
 }
 
-static void sift_usage(const struct sched *s, ProtobufCMessage *one, const char *node) {
+static void sift_usage(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
+                       const char *node) {
+    const Orlop__TaskUsageRequest *r = (const void *) req;
     Orlop__TaskUsageAnswer *m = (void *) one;
+    struct map asked = {0};
+    for (size_t i = 0; i < r->n_tasks; i++)
+        (void) !map_set(&asked, r->tasks[i], m); /* without memory its row is missing */
     size_t n = 0;
     for (size_t i = 0; i < m->n_tasks; i++) {
         const struct task *t = state_task(&s->state, m->tasks[i]->task);
-        if (t && t->node && str_eq(t->node->name, node)) m->tasks[n++] = m->tasks[i];
+        if (t && t->node && str_eq(t->node->name, node) && (!r->n_tasks || map_get(&asked, t->id)))
+            m->tasks[n++] = m->tasks[i];
     }
+    map_fini(&asked);
     m->n_tasks = n;
 }
 

@@ -85,6 +85,7 @@ struct sched {
     struct map tenants_images; /* tenant -> what registries have given it: api/image_given.h */
     struct list event_readers; /* api/events.c */
     struct list gatherings;    /* struct share: api/gather.h */
+    struct list rounds;        /* struct share: tenants' lists of all nodes, api/route.c */
     struct map boards;         /* tenant -> its overview, while somebody reads it: api/overview.c */
     unsigned listings;         /* api/listing.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */
