@@ -78,7 +78,7 @@ static void run(uv_work_t *w) {
     struct volumes_request *q = container_of(w, struct volumes_request, work);
     q->status = q->remove   ? volumes_remove(q->dir, q->remove->name, &q->err)
                 : q->create ? volumes_create(q->dir, q->create, &q->err)
-                            : volumes_list(q->dir, &q->list, &q->n, &q->err);
+                            : volumes_list(q->dir, q->asker, &q->list, &q->n, &q->err);
     for (size_t i = 0; q->sizes && i < q->n; i++) {
         char path[PATHS_FULL_MAX + VOLUMES_PATH_MAX];
         struct written found = {0};

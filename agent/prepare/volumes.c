@@ -209,39 +209,48 @@ static int read_info(int dirfd, const char *name, struct volumes_info *v) {
     return v->app && v->name ? 0 : r < 0 && r != -ENOENT ? r : -ENOMEM;
 }
 
+static void info_fini(struct volumes_info *v) {
+    mem_free(v->name);
+    mem_free(v->app);
+    arena_fini(&v->arena);
+}
+
 void volumes_infos_free(struct volumes_info *v, size_t n) {
-    for (size_t i = 0; i < n; i++) {
-        mem_free(v[i].name);
-        mem_free(v[i].app);
-        arena_fini(&v[i].arena);
-    }
+    for (size_t i = 0; i < n; i++) info_fini(&v[i]);
     mem_free(v);
 }
 
-static int list_dir(DIR *d, struct volumes_info **v, size_t *n) {
+/* One without a name is of the tenant of its app. */
+static bool is_of(const char *of, const struct volumes_info *v) {
+    return !*of || tenant_same(of, tenant_len(v->name) ? v->name : v->app);
+}
+
+static int list_dir(DIR *d, const char *of, struct volumes_info **v, size_t *n) {
     struct dirent *e;
     int r = 0;
     while (r == 0 && (errno = 0, e = readdir(d)) != NULL) {
         if (!volumes_name_ok(e->d_name)) continue;
+        if (*of && tenant_len(e->d_name) && !tenant_same(of, e->d_name)) continue;
         struct volumes_info *more = mem_resize(*v, *n + 1, sizeof *more);
         if (!more) return -ENOMEM;
         *v = more;
         more[*n] = (struct volumes_info){0};
         r = read_info(dirfd(d), e->d_name, &more[(*n)++]);
-        if (r == -ENOENT) { /* no volume of ours, or removed meanwhile */
-            (*n)--;
+        /* no volume of ours, removed meanwhile, or another's */
+        if (r == -ENOENT || (r == 0 && !is_of(of, &more[*n - 1]))) {
+            info_fini(&more[--*n]);
             r = 0;
         }
     }
     return r < 0 ? r : -errno;
 }
 
-int volumes_list(const char *volumes_dir, struct volumes_info **ret, size_t *ret_n,
+int volumes_list(const char *volumes_dir, const char *of, struct volumes_info **ret, size_t *ret_n,
                  struct err *err) {
     DIR *d = opendir(volumes_dir);
     struct volumes_info *v = NULL;
     size_t n = 0;
-    int r = d ? list_dir(d, &v, &n) : errno == ENOENT ? 0 : -errno;
+    int r = d ? list_dir(d, of, &v, &n) : errno == ENOENT ? 0 : -errno;
     if (d) closedir(d);
     if (r < 0) {
         volumes_infos_free(v, n);

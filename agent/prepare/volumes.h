@@ -60,9 +60,9 @@ struct volumes_info {
     struct arena arena;
     const Orlop__VolumeCreateRequest *made; /* in `arena`; NULL = not by hand */
 };
-/* All of STATE/volumes. *ret is the caller's: volumes_infos_free. */
-must_use int volumes_list(const char *volumes_dir, struct volumes_info **ret, size_t *ret_n,
-                          struct err *err);
+/* All of STATE/volumes, or those of the tenant OF, "<tenant>@". *ret is the caller's: volumes_infos_free. */
+must_use int volumes_list(const char *volumes_dir, const char *of, struct volumes_info **ret,
+                          size_t *ret_n, struct err *err);
 void volumes_infos_free(struct volumes_info *v, size_t n);
 
 /* -ENOENT when it isn't there. The caller knows that no task uses it. */

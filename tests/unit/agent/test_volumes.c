@@ -215,7 +215,7 @@ static void test_list_and_remove(void **state) {
     assert_int_equal(mkdir(in_dir("vs/no-volume"), 0700), 0);
     char vs[128];
     snprintf(vs, sizeof vs, "%s/vs", dir);
-    assert_int_equal(volumes_list(vs, &v, &n, NULL), 0);
+    assert_int_equal(volumes_list(vs, "", &v, &n, NULL), 0);
     assert_int_equal(n, 1);
     assert_string_equal(v[0].name, "shop_data");
     assert_string_equal(v[0].app, "shop");
@@ -226,6 +226,28 @@ static void test_list_and_remove(void **state) {
     assert_string_equal(err.text, "there is no volume nothing");
     assert_int_equal(volumes_remove(vs, "shop_data", &err), 0);
     assert_int_equal(volumes_remove(vs, "shop_data", &err), -ENOENT);
+}
+
+static void test_a_tenants_list_has_its_own_alone(void **state) {
+    static const char *const all[][2] = {{"a@data", "a@shop"},
+                                         {"unnamed-a", "a@shop"},
+                                         {"ab@data", "ab@shop"},
+                                         {"unnamed-b", "b@shop"},
+                                         {"data", "shop"}};
+    char vs[128], path[160];
+    struct volumes_info *v = NULL;
+    size_t n = 0;
+    (void) state;
+    snprintf(vs, sizeof vs, "%s/tenants", dir);
+    assert_int_equal(mkdir(vs, 0711), 0);
+    for (size_t i = 0; i < array_len(all); i++) {
+        snprintf(path, sizeof path, "%s/%s", vs, all[i][0]);
+        assert_int_equal(volumes_make(path, all[i][1], -1, "/", NULL), 0);
+    }
+    assert_int_equal(volumes_list(vs, "a@", &v, &n, NULL), 0);
+    assert_int_equal(n, 2);
+    for (size_t i = 0; i < n; i++) assert_string_equal(v[i].app, "a@shop");
+    volumes_infos_free(v, n);
 }
 
 /* It has no descriptors left in the middle, as if it had been killed there. */
@@ -249,7 +271,7 @@ static void test_half_removed_is_no_volume(void **state) {
     int r = volumes_remove(vs, "data", NULL);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
     assert_int_equal(r, -EMFILE);
-    assert_int_equal(volumes_list(vs, &v, &n, NULL), 0);
+    assert_int_equal(volumes_list(vs, "", &v, &n, NULL), 0);
     assert_int_equal(n, 0);
     volumes_infos_free(v, n);
     assert_int_equal(volumes_remove(vs, "data", NULL), 0); /* the rest */
@@ -280,7 +302,7 @@ static void test_made_by_hand_and_again_only_as_before(void **state) {
     device.value = elsewhere;
     assert_int_equal(volumes_create(vs, &m, &err), -EEXIST);
     assert_non_null(strstr(err.text, "volume data already exists"));
-    assert_int_equal(volumes_list(vs, &v, &n, NULL), 0);
+    assert_int_equal(volumes_list(vs, "", &v, &n, NULL), 0);
     assert_int_equal(n, 1);
     assert_string_equal(v[0].app, "");
     assert_string_equal(v[0].made->options[0]->value, "/srv");
@@ -362,12 +384,19 @@ static void test_holder_is_who_has_the_address(void **state) {
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(test_names_cannot_leave_the_folder), T(test_copy_never_follows_a_symlink_out),
-        T(test_each_volume_has_its_lock),      T(test_a_volume_is_a_folder_or_a_disk),
-        T(test_a_filled_volume_is_left_alone), T(test_list_and_remove),
-        T(test_half_removed_is_no_volume),     T(test_made_by_hand_and_again_only_as_before),
-        T(test_a_disk_waits_for_no_other),     T(test_holder_of_a_port_is_named),
-        T(test_a_new_disk_is_a_plain_file),    T(test_holder_of_a_port_is_named),
+        T(test_names_cannot_leave_the_folder),
+        T(test_copy_never_follows_a_symlink_out),
+        T(test_each_volume_has_its_lock),
+        T(test_a_volume_is_a_folder_or_a_disk),
+        T(test_a_filled_volume_is_left_alone),
+        T(test_list_and_remove),
+        T(test_half_removed_is_no_volume),
+        T(test_a_tenants_list_has_its_own_alone),
+        T(test_made_by_hand_and_again_only_as_before),
+        T(test_a_disk_waits_for_no_other),
+        T(test_holder_of_a_port_is_named),
+        T(test_a_new_disk_is_a_plain_file),
+        T(test_holder_of_a_port_is_named),
         T(test_holder_is_who_has_the_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
