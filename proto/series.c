@@ -2,9 +2,16 @@
 #include "proto/series.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "proto/tenant.h"
 #include "runtime/base/str.h"
+
+uint32_t series_step_ms(void) {
+    const char *test = getenv("ORLOP_TEST_HISTORY_MS");
+    uint32_t ms = 0;
+    return test && str_to_u32(test, SERIES_STEP_MS, &ms) == 0 && ms ? ms : SERIES_STEP_MS;
+}
 
 size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms) {
     uint64_t n = ((uint64_t) q->seconds * 1000 + step_ms - 1) / step_ms;
@@ -13,8 +20,11 @@ size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms) {
 
 void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a,
                  uint32_t step_ms, int64_t last, size_t points) {
-    *s = (struct series){
-        .answer = ORLOP__USAGE_HISTORY_ANSWER__INIT, .request = q, .arena = a, .points = points};
+    *s = (struct series){.answer = ORLOP__USAGE_HISTORY_ANSWER__INIT,
+                         .request = q,
+                         .arena = a,
+                         .points = points,
+                         .most = SERIES_MAX};
     s->answer.step_ms = step_ms;
     s->answer.first_unix_ms = (last - (int64_t) points + 1) * step_ms;
 }
@@ -82,7 +92,7 @@ Orlop__UsageSeries *series_for(struct series *s, struct series_name name) {
     if ((size_t) n >= sizeof key) return NULL; /* nothing is called so */
     Orlop__UsageSeries *one = map_get(&s->named, key);
     if (one) return one;
-    if (s->answer.n_series < SERIES_MAX) one = make_series(s, &name);
+    if (s->answer.n_series < s->most) one = make_series(s, &name);
     if (one && map_set(&s->named, key, one) == 0)
         return s->answer.series[s->answer.n_series++] = one;
     s->answer.cut = true;

@@ -27,6 +27,7 @@ struct series {
     struct arena *arena;
     struct map named;
     size_t points;
+    size_t most; /* series; SERIES_MAX, unless it is lowered */
 };
 
 struct series_name {
@@ -34,6 +35,8 @@ struct series_name {
     uint32_t slot;
 };
 
+/* SERIES_STEP_MS, or ORLOP_TEST_HISTORY_MS. */
+uint32_t series_step_ms(void);
 /* How many steps Q asks for. */
 size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms);
 

@@ -112,14 +112,12 @@ static void on_step(uv_timer_t *timer) {
 }
 
 int history_new(struct core *core, struct history **ret) {
-    const char *test = getenv("ORLOP_TEST_HISTORY_MS");
     struct history *h = mem_zalloc(sizeof *h);
     if (!h) return -ENOMEM;
     h->core = core;
     h->now = &h->both[0];
     h->before = &h->both[1];
-    if (!test || str_to_u32(test, SERIES_STEP_MS, &h->hour.step_ms) < 0 || !h->hour.step_ms)
-        h->hour.step_ms = SERIES_STEP_MS;
+    h->hour.step_ms = series_step_ms();
     h->hour.step = clock_unix_ms() / h->hour.step_ms;
     uv_timer_init(core->loop, &h->timer);
     h->timer.data = h;

@@ -6,6 +6,7 @@
 #include "handlers.h"
 #include "proto/check_bounds.h"
 #include "proto/series.h"
+#include "route.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/str.h"
 
@@ -14,13 +15,14 @@ enum { HISTORY_SETTLE_MS = 2000, HISTORY_SILENT_MAX = 1000 };
 
 struct history_call {
     const Orlop__UsageHistoryRequest *request;
-    struct series sums; /* no points: no node has said how long its steps are */
+    struct series sums;
     char *silent[HISTORY_SILENT_MAX];
     size_t n_silent;
 };
 
-static void begin_sums(struct gather *g, uint32_t step_ms) {
+static void begin_sums(struct gather *g) {
     struct history_call *h = g->ctx;
+    uint32_t step_ms = series_step_ms();
     uint32_t settle_ms = step_ms < HISTORY_SETTLE_MS ? step_ms : HISTORY_SETTLE_MS;
     series_init(&h->sums, h->request, &g->arena, step_ms, (clock_unix_ms() - settle_ms) / step_ms,
                 series_points(h->request, step_ms));
@@ -36,19 +38,28 @@ static bool concerns(const struct state *s, const char *node, const char *app) {
     return false;
 }
 
+/* What has left a node is in its history, too, so no series is known to be invented. But a plain node does not take the
+ * room of all: it adds as many as it has tasks, and some. */
+static size_t most_with(const struct sched *s, const char *node, size_t before) {
+    const struct node *n = state_node(&s->state, node);
+    size_t most = before + SERIES_MAX / 8;
+    if (route_trusts(s, node)) return SERIES_MAX;
+    if (n)
+        list_each (it, &n->tasks) most++;
+    return most < SERIES_MAX ? most : SERIES_MAX;
+}
+
 static void history_heard(struct gather *g, const char *node, const void *message) {
     struct history_call *h = g->ctx;
     const Orlop__UsageHistoryAnswer *m = message;
-    bool readable = m && m->step_ms && m->step_ms <= SERIES_STEP_MS && m->n_series <= SERIES_MAX;
-    if (readable && !h->sums.points) begin_sums(g, m->step_ms);
-    if (readable && series_merge(&h->sums, m, node)) return;
+    h->sums.most = most_with(g->sched, node, h->sums.answer.n_series);
+    if (m && m->n_series <= SERIES_MAX && series_merge(&h->sums, m, node)) return;
     if (h->n_silent < HISTORY_SILENT_MAX && concerns(&g->sched->state, node, h->request->app))
         h->silent[h->n_silent++] = arena_strdup(&g->arena, node);
 }
 
 static void history_answer(struct gather *g) {
     struct history_call *h = g->ctx;
-    if (!h->sums.points) begin_sums(g, SERIES_STEP_MS);
     h->sums.answer.silent_nodes = h->silent;
     h->sums.answer.n_silent_nodes = h->n_silent;
     bus_answer_pb(g->client, &h->sums.answer.base);
@@ -89,7 +100,10 @@ void api__usage_history(struct sched *s, struct bus_stream *stream, const Protob
     struct history_call *h = g->ctx;
     pb_forget_unknown(&q.base);
     h->request = arena_copy(&g->arena, &q.base);
-    if (!h->request) g->arena.exhausted = true;
+    if (h->request)
+        begin_sums(g);
+    else
+        g->arena.exhausted = true;
     if (*q.node) gather_add(g, q.node);
     for (size_t i = 0; !*q.node && map_next(&s->state.nodes, &i, &node, NULL);) gather_add(g, node);
     gather_ask(g, ORLOP__METHOD__USAGE_HISTORY, (const void *) h->request,
