@@ -30,7 +30,7 @@ add_library(orlop_scheduler STATIC
   core/events.c core/group.c core/roles.c core/sched.c core/times.c core/turns.c
   session/address.c session/agents.c session/beat.c session/claims.c session/dispatch.c session/heard.c session/hello.c session/rounds.c session/serving.c session/session.c session/status.c session/up.c session/view.c session/view_shared.c session/volumes.c
   api/api.c api/apps.c api/asker.c api/blank.c api/closed.c api/contents.c api/copy.c api/describe.c api/events.c api/held.c api/logs.c api/networks.c api/nodes.c
-  api/dry_run.c api/exec.c api/image_given.c api/image_names.c api/requests.c api/scope.c api/stores.c api/status.c api/tenants.c api/told.c api/watch.c api/why.c
+  api/dry_run.c api/exec.c api/image_given.c api/image_names.c api/image_proof.c api/image_save.c api/requests.c api/scope.c api/stores.c api/status.c api/tenants.c api/told.c api/watch.c api/why.c
   api/docker_face.c api/listing.c api/docker_port.c api/socket.c api/socket_app.c
   api/snapshot_files.c snapshot/bring.c snapshot/copying.c snapshot/file.c snapshot/import.c
   api/snapshots.c snapshot/create.c snapshot/snapshots.c snapshot/swapper.c snapshot/sweeps.c snapshot/taking.c snapshot/timetable.c
@@ -43,5 +43,5 @@ add_library(orlop_scheduler STATIC
   cluster/backup.c cluster/book.c cluster/load.c cluster/sign.c cluster/recover.c
   cluster/bystander.c cluster/ca.c cluster/join.c cluster/pace.c cluster/rekey.c cluster/renew.c)
 target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core orlop_pb_http orlop_pb_sim
-  PRIVATE orlop_store orlop_bus PkgConfig::libuv)
+  PRIVATE orlop_store orlop_bus PkgConfig::libcrypto PkgConfig::libuv)
 set_property(SOURCE api/methods.c api/metrics.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

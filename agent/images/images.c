@@ -15,6 +15,9 @@ struct job {
     uint32_t method;
     char *name;
     bool force, name_alone, imported, without_values, foreign; /* foreign: a tenant asks */
+    bool with_manifest;
+    char *manifest;
+    size_t manifest_len;
 
     struct image_info info, *list;
     size_t n;
@@ -68,6 +71,7 @@ static void job_free(struct images_call *call) {
     mem_free(j->list);
     image_info_fini(&j->info);
     image_removed_fini(&j->removed);
+    mem_free(j->manifest);
     mem_free(j->name);
     mem_free(j);
 }
@@ -132,6 +136,7 @@ static void answer_list(struct job *j) {
 static void answer_one(struct job *j) {
     Orlop__ImageInfo m;
     agent_images__fill_info(&m, &j->info, &j->call.in_use);
+    m.manifest = (ProtobufCBinaryData){j->manifest_len, (uint8_t *) j->manifest};
     m.origin =
         j->info.pulled ? ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY : ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
     bus_answer_pb(j->call.stream, &m.base);
@@ -157,6 +162,8 @@ static int inspect(struct job *j, bool with_config) {
         image_info_fini(&j->info);
         return err_say(&j->call.err, -ENOENT, "there is no image %s", j->name);
     }
+    if (r == 0 && with_config && j->with_manifest)
+        r = image_read_manifest(s, j->info.digest, &j->manifest, &j->manifest_len, &j->call.err);
     if (r == 0 && !with_config) mem_free(steal_ptr(&j->info.config_json));
     if (r == 0 && j->without_values && j->info.config_json) {
         auto_free char *whole = j->info.config_json;
@@ -197,6 +204,7 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     j->name_alone = ref && ref->name_alone;
     j->imported = ref && ref->imported;
     j->without_values = ref && ref->without_values;
+    j->with_manifest = ref && ref->with_manifest;
     j->foreign = ref && *ref->tenant;
     agent_images__call(&j->call, &ops, a, s);
 }

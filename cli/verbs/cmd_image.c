@@ -161,6 +161,7 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
     json_t *config = json_loads(((const Orlop__ImageInfo *) answer)->config_json, 0, NULL);
     if (config) ensure(json_object_set_new(j, "config", config) == 0);
     (void) json_object_del(j, "config_json"); /* -1: it was not there */
+    (void) json_object_del(j, "manifest");    /* empty: the scheduler keeps it */
     return render_json(j);
 }
 

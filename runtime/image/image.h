@@ -182,6 +182,9 @@ must_use int image_layers(struct image_store *s, const char *digest, struct strv
  * at the first call, by a process that has nothing else; compared with its digest at the first call after the store
  * was opened, and made again when it has changed. */
 must_use int image_disk(struct image_store *s, const char *digest, int root, struct err *err);
+/* The manifest of the image DIGEST, as it was hashed. *RET is the caller's. */
+must_use int image_read_manifest(struct image_store *s, const char *digest, char **ret,
+                                 size_t *ret_n, struct err *err);
 must_use int image_inspect(struct image_store *s, const char *name, struct image_info *ret,
                            struct err *err);
 must_use int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n,

@@ -95,6 +95,13 @@ int image_read_config(struct image_store *s, const char *digest, struct image_co
     return 0;
 }
 
+int image_read_manifest(struct image_store *s, const char *digest, char **ret, size_t *ret_n,
+                        struct err *err) {
+    struct image_entry e = {0};
+    int r = image__store_find(s, digest, &e, NULL, err);
+    return r < 0 ? r : image__store_read(s, e.hex, ret, ret_n, err);
+}
+
 /* Layers that somebody deleted by hand come back from their blobs. */
 static int unpack_missing(struct image_store *s, const char *manifest_hex, struct err *err) {
     struct image_stage g = {.dir = -1};

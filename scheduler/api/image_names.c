@@ -16,6 +16,7 @@
 
 #include "api.h"
 #include "image_given.h"
+#include "image_proof.h"
 #include "proto/tenant.h"
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
@@ -229,12 +230,35 @@ static bool means(const struct sched *s, const char *name, const char *digest) {
     return *digest && str_eq(digest, at ? at + 1 : meaning(s, name));
 }
 
-/* TEXT is DIGEST as `orlop images` shows it, or more of it. An image with fewer given digits is soon made. */
+static const char SHA256[] = "sha256:";
+
+/* The digits of TEXT, a digest as `orlop images` shows it, or more of it; NULL: it is none. An image with fewer given digits is
+ * soon made. */
+static const char *id_digits(const char *text) {
+    const char *hex = str_starts(text, SHA256) ? text + strlen(SHA256) : text;
+    return strlen(hex) >= ID_DIGITS && !hex[strspn(hex, "0123456789abcdef")] ? hex : NULL;
+}
+
 static bool is_id_of(const char *text, const char *digest) {
-    static const char kind[] = "sha256:";
-    const char *hex = str_starts(text, kind) ? text + strlen(kind) : text;
-    return strlen(hex) >= ID_DIGITS && str_starts(digest, kind) &&
-           str_starts(digest + strlen(kind), hex);
+    const char *hex = id_digits(text);
+    return hex && str_starts(digest, SHA256) && str_starts(digest + strlen(SHA256), hex);
+}
+
+bool image_names_is_known(const struct sched *s, const char *name) {
+    return *meaning(s, name) || strchr(name, '@') || id_digits(name);
+}
+
+bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
+                       Orlop__ImageName *ret) {
+    auto_free char *full = full_name(name);
+    const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
+    if (!full || !*meaning(s, name)) return false;
+    orlop__image_name__init(ret);
+    ret->name = arena_strdup(a, full);
+    ret->digest = arena_strdup(a, meaning(s, name));
+    if (m) ret->node = arena_strdup(a, m->node);
+    ret->origin = m ? m->origin : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY;
+    return ret->name && ret->digest && ret->node;
 }
 
 bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
@@ -255,7 +279,19 @@ static bool is_meant(const struct sched *s, const ProtobufCMessage *req,
 bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
                                const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
-    return !*meaning(s, r->name) || is_meant(s, req, one, node);
+    const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
+    return !image_names_is_known(s, r->name) || is_meant(s, req, one, node) ||
+           is_id_of(r->name, got);
+}
+
+/* Containers and images are made from what the config says. Who may only look gets one without its values, which has another
+ * hash. */
+bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage *req,
+                                   const ProtobufCMessage *one, const char *node) {
+    const Orlop__ImageRef *r = (const void *) req;
+    if (!image_names_is_not_denied(s, req, one, node)) return false;
+    return route_trusts(s, node) || r->without_values || !image_names_is_known(s, r->name) ||
+           image_proof_holds((const void *) one);
 }
 
 /* A request that waits for another one. */
@@ -298,14 +334,17 @@ static bool tells_password(const struct waiting *w, const char *node) {
            !route_trusts(w->sched, node);
 }
 
-static void on_found(void *ctx, struct bus_stream *stream, const char *node) {
+static void on_found(void *ctx, struct bus_stream *stream, const struct route_result *found) {
     struct waiting *w = ctx;
+    const char *node = found->node;
     if (stream && tells_password(w, node))
         bus_fail(
             stream, -EPERM,
             "only %s has it, and is no scheduler's machine, so it is not told your login: 'orlop "
             "image save' and 'orlop image import' bring the image here",
             node);
+    else if (stream && node && w->kind && !route_trusts(w->sched, node))
+        w->kind->plain(w->sched, stream, node, w->req);
     else if (stream)
         route_one(w->sched, stream, node ? node : "", w->method, w->req);
     waiting_free(w);
@@ -317,20 +356,24 @@ static const struct route_kind has_it = {
 /* NODE: to be asked first. */
 static void ask(struct sched *s, struct bus_stream *stream, const char *node, const char *name,
                 uint32_t method, const ProtobufCMessage *req, const struct route_kind *kind) {
-    if (kind) {
+    if (kind && !kind->plain) {
         route_all_from(s, stream, node, method, req, kind);
         return;
     }
-    struct waiting *w = waiting_new(s, stream, method, req, NULL, NULL);
+    struct waiting *w = waiting_new(s, stream, method, req, kind, NULL);
     Orlop__ImageRef who = ORLOP__IMAGE_REF__INIT;
     who.name = (char *) (uintptr_t) name;
-    if (w) route_before(s, stream, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &has_it, on_found, w);
+    if (w)
+        route_before(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &has_it, on_found,
+                     w);
 }
 
-static void on_named(void *ctx, struct bus_stream *stream, const char *node) {
+/* Anybody can say that it has the image: a plain node does not become the name's giver by that. */
+static void on_named(void *ctx, struct bus_stream *stream, const struct route_result *named) {
     struct waiting *w = ctx;
+    const char *node = named->node;
     const Orlop__ImageName *m = w->name;
-    if (node) keep(w->sched, m->name, m->digest, node, m->origin);
+    if (node && route_trusts(w->sched, node)) keep(w->sched, m->name, m->digest, node, m->origin);
     if (stream) ask(w->sched, stream, node, m->name, w->method, w->req, w->kind);
     waiting_free(w);
 }
@@ -341,7 +384,8 @@ static void name_before(struct sched *s, struct bus_stream *stream, const Orlop_
                         const struct route_kind *kind) {
     static const struct route_kind all = {.answer = &orlop__empty__descriptor};
     struct waiting *w = waiting_new(s, stream, method, req, kind, name);
-    if (w) route_before(s, stream, ORLOP__METHOD__IMAGE_NAME, &w->name->base, &all, on_named, w);
+    if (w)
+        route_before(s, stream, NULL, ORLOP__METHOD__IMAGE_NAME, &w->name->base, &all, on_named, w);
 }
 
 void image_names_ask(struct sched *s, struct bus_stream *stream, const char *name, uint32_t method,

@@ -39,5 +39,14 @@ bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
 /* For what is only read or sent away: the same, but what nobody else knows may be there alone. */
 bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
                                const ProtobufCMessage *one, const char *node);
+/* For IMAGE_INSPECT: that, and its config is that image's. */
+bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage *req,
+                                   const ProtobufCMessage *one, const char *node);
+
+/* Which image NAME means needs no node's word. */
+bool image_names_is_known(const struct sched *s, const char *name);
+/* For IMAGE_NAME, in A. False: it is no name that the cluster knows, or A is full. */
+bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
+                       Orlop__ImageName *ret);
 
 #endif

@@ -78,6 +78,10 @@ static const char *any_node(const struct sched *s, bool trusted) {
     return best;
 }
 
+const char *route_trusted_node(const struct sched *s) {
+    return any_node(s, true);
+}
+
 /* A node that is connected: NODE, or "": the client's own, else any. NULL: STREAM was told why. */
 static const char *choose(const struct sched *s, struct bus_stream *stream, const char *node,
                           uint32_t method) {
@@ -341,7 +345,7 @@ static void serve(struct round *r) {
     r->client = NULL;
     bus_stream_accept(client, &nobody, NULL);
     if (r->then)
-        r->then(r->ctx, client, r->by);
+        r->then(r->ctx, client, &(struct route_result){r->by, r->sum, r->err});
     else
         answer(r, client);
     for (size_t i = 0; i < ROUTE_AT_ONCE; i++)
@@ -381,7 +385,7 @@ static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     else if (one && r->kind->merge)
         e = r->kind->merge(&r->arena, &r->seen, r->sum, one, a->node);
     r->answers++;
-    if (!r->by) r->by = a->node;
+    if (!r->by || (!a->plain && !route_trusts(r->sched, r->by))) r->by = a->node;
     if (!e && r->kind->done) r->kind->done(r->sched, r->req, one, a->node);
     if (e) (void) err_say(&r->err, e, "no memory for the answers of all nodes");
     if (r->kind->first || e) {
@@ -458,7 +462,7 @@ static void client_gone(void *ctx, struct bus_stream *stream, const struct err *
     (void) stream;
     (void) err;
     r->client = NULL;
-    if (r->then) r->then(r->ctx, NULL, NULL);
+    if (r->then) r->then(r->ctx, NULL, &(struct route_result){0});
     free_if_over(r);
 }
 
@@ -510,7 +514,7 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
         if (r) arena_fini(&r->arena);
         mem_free(r);
         bus_fail(stream, -ENOMEM, "no memory for the answer");
-        if (how->then) how->then(how->ctx, NULL, NULL);
+        if (how->then) how->then(how->ctx, NULL, &(struct route_result){0});
         return;
     }
     share_take(&r->sched->rounds, &r->share, of);
@@ -548,13 +552,13 @@ void route_some(struct sched *s, struct bus_stream *stream, const char *node, ui
     if (node) begin(&how, stream, req, node, NULL);
 }
 
-void route_before(struct sched *s, struct bus_stream *stream, uint32_t method,
+void route_before(struct sched *s, struct bus_stream *stream, const char *only, uint32_t method,
                   const ProtobufCMessage *req, const struct route_kind *kind, route_then then,
                   void *ctx) {
     const struct round how = {
-        .sched = s, .all = true, .method = method, .kind = kind, .then = then, .ctx = ctx};
+        .sched = s, .all = !only, .method = method, .kind = kind, .then = then, .ctx = ctx};
     if (any_node(s, false))
-        begin(&how, stream, req, NULL, NULL);
+        begin(&how, stream, req, only, NULL);
     else
-        then(ctx, stream, NULL);
+        then(ctx, stream, &(struct route_result){0});
 }

@@ -23,6 +23,9 @@ const char *route_here(const struct sched *s, struct bus_stream *stream);
 /* Whoever has taken NODE over has the cluster anyway: it is on a scheduler's machine. */
 bool route_trusts(const struct sched *s, const char *node);
 
+/* Such a one that is connected, the leader's own first; NULL: none is. */
+const char *route_trusted_node(const struct sched *s);
+
 /* NODE answers; "": the client's own, else the leader's own or another one that is trusted; any for what neither
  * decides for others nor has a password. The two streams are joined. */
 void route_one(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
@@ -57,6 +60,9 @@ struct route_kind {
     /* No node has what REQ names, and WHY would be the answer. True: STREAM gets another one (NULL allowed). */
     bool (*nobody)(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                    const struct err *why);
+    /* For image_names_ask, with nothing else set: one node answers, but in the place of a plain NODE this does. */
+    void (*plain)(struct sched *s, struct bus_stream *stream, const char *node,
+                  const ProtobufCMessage *req);
 };
 
 /* As route_one, for who wants to know what becomes of it. */
@@ -71,10 +77,15 @@ void route_all(struct sched *s, struct bus_stream *stream, uint32_t method,
 void route_all_from(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
                     const ProtobufCMessage *req, const struct route_kind *kind);
 
-/* All are asked, and STREAM is not answered but given to THEN, once: NULL when the client has gone. NODE: the first
- * that has done it; NULL: none has. */
-typedef void (*route_then)(void *ctx, struct bus_stream *stream, const char *node);
-void route_before(struct sched *s, struct bus_stream *stream, uint32_t method,
+/* All are asked, and STREAM is not answered but given to THEN, once: NULL when the client has gone. */
+struct route_result {
+    const char *node; /* the first that has done it, a trusted one before others; NULL: none has */
+    const ProtobufCMessage *answer; /* its, with route_kind.first */
+    struct err err;                 /* why none has */
+};
+typedef void (*route_then)(void *ctx, struct bus_stream *stream, const struct route_result *r);
+/* ONLY: that node; NULL: all. */
+void route_before(struct sched *s, struct bus_stream *stream, const char *only, uint32_t method,
                   const ProtobufCMessage *req, const struct route_kind *kind, route_then then,
                   void *ctx);
 

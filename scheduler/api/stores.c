@@ -7,6 +7,7 @@
 #include "handlers.h"
 #include "image_given.h"
 #include "image_names.h"
+#include "image_save.h"
 #include "proto/tenant.h"
 #include "proto/unsure.h"
 #include "route.h"
@@ -113,12 +114,19 @@ void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     route_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, &kind);
 }
 
+static void drop_manifest(const ProtobufCMessage *req, ProtobufCMessage *one) {
+    (void) req;
+    ((Orlop__ImageInfo *) (void *) one)->manifest.len = 0;
+}
+
 void api__image_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct route_kind kind = {.answer = &orlop__image_info__descriptor,
                                            .first = true,
-                                           .counts = image_names_is_not_denied};
-    const Orlop__ImageRef *r = (const void *) req;
-    image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_INSPECT, req, &kind);
+                                           .counts = image_names_inspection_counts,
+                                           .narrow = drop_manifest};
+    Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
+    r.with_manifest = map_len(&s->state.nodes) > 1 && !r.without_values;
+    image_names_ask(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base, &kind);
 }
 
 void api__image_pull(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -154,8 +162,10 @@ void api__image_tag(struct sched *s, struct bus_stream *stream, const ProtobufCM
 }
 
 void api__image_save(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct route_kind kind = {.plain = image_save_checked};
     const Orlop__ImageSaveRequest *r = (const void *) req;
-    image_names_ask(s, stream, r->n_names ? r->names[0] : "", ORLOP__METHOD__IMAGE_SAVE, req, NULL);
+    image_names_ask(s, stream, r->n_names ? r->names[0] : "", ORLOP__METHOD__IMAGE_SAVE, req,
+                    &kind);
 }
 
 void api__image_push(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -3,6 +3,7 @@
 
 #include "internal.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/members.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/snaps.h"
 #include "scheduler/state/spec.h"
@@ -29,6 +30,7 @@ static bool is_moving_there(const struct state *s, const Orlop__Swap *w, const c
 
 bool needs_image(const struct sched *s, const char *node, const char *digest) {
     void *value;
+    if (state_member_on(&s->state, node)) return true; /* it saves what plain nodes have */
     for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (t->node && str_eq(t->node->name, node) && needs_task_has(t, digest)) return true;

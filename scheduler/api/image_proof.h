@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/api/image_proof.h - is this the config of the image with that digest? Pure. */
+#ifndef ORLOP_SCHEDULER_API_IMAGE_PROOF_H
+#define ORLOP_SCHEDULER_API_IMAGE_PROOF_H
+
+#include <stdbool.h>
+
+#include "api.pb-c.h"
+
+/* M's manifest has M's digest, and names M's config_json as its config. */
+bool image_proof_holds(const Orlop__ImageInfo *m);
+
+#endif
