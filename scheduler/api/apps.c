@@ -318,6 +318,6 @@ void api__task_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     if (ok)
         bus_answer_pb(stream, &m.base);
     else
-        no_memory(stream);
+        describe_fail(&d, stream);
     arena_fini(&d.arena);
 }

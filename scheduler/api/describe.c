@@ -166,9 +166,19 @@ static Orlop__TaskStatus *status_of(struct describe *d, const struct task *t) {
     return m->command ? m : NULL;
 }
 
+/* On the wire, at least. */
+static size_t bytes_of_labels(Orlop__KeyValue *const *v, size_t n) {
+    size_t bytes = 2 * n;
+    for (size_t i = 0; i < n; i++) bytes += strlen(v[i]->key) + strlen(v[i]->value);
+    return bytes;
+}
+
 Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
+    const Orlop__Service *def = t->def->def;
+    size_t bytes = bytes_of_labels(def->labels, def->n_labels) +
+                   bytes_of_labels(def->service_labels, def->n_service_labels) + 2 * def->n_ports;
     Orlop__TaskInfo *out = fresh(d, &orlop__task_info__descriptor);
-    if (!out) return NULL;
+    if (!out || !describe_repeats(d, bytes)) return NULL;
     char name[STATE_NAME_MAX], container[STATE_CONTAINER_MAX];
     out->addresses = task_addresses_in(t, &d->arena);
     out->n_addresses = t->holds ? t->n_addresses : 0;

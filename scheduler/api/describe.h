@@ -9,7 +9,10 @@
 #ifndef ORLOP_SCHEDULER_DESCRIBE_H
 #define ORLOP_SCHEDULER_DESCRIBE_H
 
+#include <errno.h>
+
 #include "api.pb-c.h"
+#include "proto/bus/bus.h"
 #include "scheduler/state/state.h"
 
 struct describe {
@@ -23,6 +26,7 @@ struct describe {
     const struct spec_service
         *waiting_def; /* what the last PENDING task was told is for all of its spec */
     struct err waiting;
+    size_t repeated_bytes; /* describe_repeats */
 };
 
 enum { DESCRIBE_BUDGET_BYTES = 64 << 20 };
@@ -31,7 +35,25 @@ struct sched;
 /* End it with arena_fini. */
 void describe_init(struct describe *d, struct sched *s);
 
-/* NULL: no memory. */
+/* A task repeats so much of its definition. False: all together are more than an answer has room for, and just to measure
+ * that one would keep the loop. */
+static inline bool describe_repeats(struct describe *d, size_t bytes) {
+    d->repeated_bytes += bytes;
+    return d->repeated_bytes <= BUS_FRAME_MAX;
+}
+
+/* Why something has returned NULL. */
+static inline void describe_fail(struct describe *d, struct bus_stream *stream) {
+    if (describe_repeats(d, 0))
+        bus_fail(stream, -ENOMEM, "no memory for the answer");
+    else
+        bus_fail(
+            stream, -EFBIG,
+            "the labels and mounts of these containers are more than the %d bytes of a message",
+            BUS_FRAME_MAX);
+}
+
+/* NULL: describe_fail. */
 Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t);
 /* TASKS: with those it has (ended ones too). */
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks);

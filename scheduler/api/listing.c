@@ -92,18 +92,25 @@ static Orlop__TaskPlaces *places_of(struct arena *a, const struct task *t) {
     return out;
 }
 
-/* M has room. False: no memory. */
+static size_t bytes_of_places(const Orlop__TaskPlaces *p) {
+    size_t bytes = 2 * (p->n_mounts + p->n_expose);
+    for (size_t i = 0; i < p->n_mounts; i++)
+        bytes += strlen(p->mounts[i]->source) + strlen(p->mounts[i]->target);
+    return bytes;
+}
+
+/* M has room. False: describe_fail. */
 static bool add(struct describe *d, const struct task *t, Orlop__TaskListAnswer *m) {
     Orlop__TaskInfo *info = describe_task(d, t);
     if (info) info->places = places_of(&d->arena, t);
     m->tasks[m->n_tasks++] = info;
-    return info && info->places;
+    return info && info->places && describe_repeats(d, bytes_of_places(info->places));
 }
 
 /* --- at once ----------------------------------------------------------------------------------- */
 
-static int answer_whole(struct sched *s, struct bus_stream *stream, const struct entry *all,
-                        size_t n, bool without_values) {
+static void answer_whole(struct sched *s, struct bus_stream *stream, const struct entry *all,
+                         size_t n, bool without_values) {
     Orlop__TaskListAnswer m = ORLOP__TASK_LIST_ANSWER__INIT;
     struct describe d;
     describe_init(&d, s);
@@ -111,9 +118,11 @@ static int answer_whole(struct sched *s, struct bus_stream *stream, const struct
     m.tasks = arena_alloc(&d.arena, (n + 1) * sizeof(void *));
     bool ok = m.tasks;
     for (size_t i = 0; ok && i < n; i++) ok = add(&d, all[i].task, &m);
-    if (ok) bus_answer_pb(stream, &m.base);
+    if (ok)
+        bus_answer_pb(stream, &m.base);
+    else
+        describe_fail(&d, stream);
     arena_fini(&d.arena);
-    return ok ? 0 : -ENOMEM;
 }
 
 /* --- in pieces --------------------------------------------------------------------------------- */
@@ -147,7 +156,10 @@ static int send_piece(struct listing *l) {
         const struct task *t = find(l, l->ids.data + at);
         ok = !t || add(&d, t, &m);
     }
-    int r = !ok ? -ENOMEM : m.n_tasks ? bus_send_pb(l->stream, &m.base) : 0;
+    int r = !describe_repeats(&d, 0) ? -EFBIG
+            : !ok                    ? -ENOMEM
+            : m.n_tasks              ? bus_send_pb(l->stream, &m.base)
+                                     : 0;
     if (r == 0) l->at = at;
     arena_fini(&d.arena);
     return r;
@@ -193,6 +205,8 @@ void api__container_list(struct sched *s, struct bus_stream *stream,
     auto_free struct entry *all = mem_array(map_len(&s->state.tasks) + 1, sizeof *all);
     size_t n = all ? choose(&s->state, r, all) : 0;
     bool whole = n <= PIECE || tenant_len(r->app) || s->listings >= LISTINGS_MAX;
-    if (!all || (whole ? answer_whole : begin)(s, stream, all, n, r->without_values) < 0)
+    if (all && whole)
+        answer_whole(s, stream, all, n, r->without_values);
+    else if (!all || begin(s, stream, all, n, r->without_values) < 0)
         bus_fail(stream, -ENOMEM, "no memory for the answer");
 }

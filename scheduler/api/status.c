@@ -131,7 +131,7 @@ static void answer(struct sched *s, struct bus_stream *stream, char *app, struct
     if (look(&l, s, app, true, asker))
         bus_answer_pb(stream, &l.m.base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        describe_fail(&l.d, stream);
     look_fini(&l);
 }
 
