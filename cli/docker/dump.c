@@ -92,8 +92,12 @@ static void put_value(struct dump *d, json_t *j) {
     }
 }
 
+void dump_value(struct dump *d, const json_t *j) {
+    put_value(d, (json_t *) (uintptr_t) j);
+}
+
 void dump_json(const json_t *j, struct buf *to) {
     struct dump d = {.to = to};
-    put_value(&d, (json_t *) (uintptr_t) j);
+    dump_value(&d, j);
     dump_flush(&d);
 }

@@ -27,6 +27,7 @@ static inline void dump_raw(struct dump *d, const char *json) {
 }
 /* What stands between the quotes of a string. TEXT is UTF-8. */
 void dump_escaped(struct dump *d, const char *text);
+void dump_value(struct dump *d, const json_t *j);
 void dump_number(struct dump *d, uint64_t n);
 
 #endif

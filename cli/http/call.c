@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "cli/docker/dump.h"
 #include "http.pb-c.h"
+#include "pace.h"
 #include "proto/unsure.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
@@ -87,7 +88,18 @@ static void go_on(struct call *c) {
         next(c);
 }
 
-static void settle(struct ask *a, const struct err *err) {
+/* Many may have been asked for before the first was paid. Those of changes are small, and so never refused. */
+static int unpack_answer(struct ask *a, struct err *why) {
+    struct call *c = a->call;
+    int r = a->got.len > CALL_AHEAD ? pace_admit(c->group, clock_mono_ns(), why) : 0;
+    if (r < 0) return r;
+    *a->ret = arena_unpack(&c->arena, a->desc, buf_str(&a->got), a->got.len);
+    if (*a->ret) return 0;
+    return c->arena.over ? err_say(why, -EFBIG, "the answer is too large")
+                         : err_say(why, -EBADMSG, "Orlop's answer is malformed");
+}
+
+static void take_answer(struct ask *a, const struct err *err) {
     struct call *c = a->call;
     struct err why = *err;
     if (a->unsure) unsure_say(&why);
@@ -96,12 +108,18 @@ static void settle(struct ask *a, const struct err *err) {
         why.code = 0;
         *a->ret = NULL;
     } else if (!why.code) {
-        *a->ret = arena_unpack(&c->arena, a->desc, buf_str(&a->got), a->got.len);
-        if (!*a->ret) (void) err_say(&why, -EBADMSG, "Orlop's answer is malformed");
+        (void) !unpack_answer(a, &why);
     }
     if (!c->err.code) c->err = why;
     end_ask(a);
     go_on(c);
+}
+
+static void settle(struct ask *a, const struct err *err) {
+    struct pace_work work;
+    pace_begin(&work, a->call->group);
+    take_answer(a, err);
+    pace_end(&work);
 }
 
 static void send_ask(struct ask *a);
@@ -420,8 +438,9 @@ static void on_gone(void *ctx) {
 }
 
 void call_forget(struct call *c) {
+    size_t budget = c->arena.budget;
     arena_fini(&c->arena);
-    arena_init(&c->arena, CALL_ARENA_MAX);
+    arena_init(&c->arena, budget);
 }
 
 void call_begin(struct orlop *o, struct http_request *http, const char *name,

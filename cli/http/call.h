@@ -59,6 +59,7 @@ struct call {
         *kind; /* of thing that NAME is, for who hears that there is none; NULL: Orlop says it */
     struct arena arena; /* of the answers */
     struct list asks;
+    char group[HTTP_GROUP_MAX];       /* who pays for its time: pace.h */
     struct feed *feed;                /* NULL: none */
     void (*writable)(struct call *c); /* call_send would take more; NULL allowed */
     struct {

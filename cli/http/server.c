@@ -44,6 +44,7 @@ struct http_guest {
     int fd;
     uint64_t came_ms;
     uint64_t group; /* a hash; 0: none */
+    char group_name[HTTP_GROUP_MAX];
     bool stranger;
 };
 
@@ -644,8 +645,13 @@ bool http_vouch(struct http_request *r, const char *group, unsigned most) {
         return false;
     unlist_guest(r->server, g);
     g->group = hash;
+    snprintf(g->group_name, sizeof g->group_name, "%s", group);
     list_add_tail(&r->server->vouched, &g->link);
     return true;
+}
+
+const char *http_group(const struct http_request *r) {
+    return http_is_vouched(r) ? guest_of(r)->group_name : "";
 }
 
 void http_disown(struct http_request *r) {

@@ -24,6 +24,7 @@ enum {
     HTTP_HEAD_MAX = 32 << 10,
     HTTP_BODY_MAX = 1 << 20,
     HTTP_CONNECTIONS_MAX = 2048,
+    HTTP_GROUP_MAX = 64, /* the name of one, with its NUL */
     HTTP_IDLE_S = 120,
     HTTP_STRANGERS_MAX = 256,
     HTTP_STRANGER_S = 30,
@@ -66,6 +67,7 @@ size_t http_body_len(const struct http_request *r);
 /* Its connection is no stranger's any more, but one of at most MOST of GROUP; "": of none, for which room is left. False: there
  * are so many. */
 must_use bool http_vouch(struct http_request *r, const char *group, unsigned most);
+const char *http_group(const struct http_request *r); /* of that */
 void http_disown(struct http_request *r);
 bool http_is_vouched(const struct http_request *r);
 

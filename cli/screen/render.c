@@ -109,7 +109,7 @@ bool render_is_address(const char *name) {
            str_eq(name, "subnet") || str_eq(name, "known_addresses");
 }
 
-static json_t *json_of_value(const ProtobufCFieldDescriptor *f, const void *at) {
+json_t *render_json_value(const ProtobufCFieldDescriptor *f, const void *at) {
     char quad[STR_IPV4_MAX];
     switch (f->type) {
     case PROTOBUF_C_TYPE_STRING:
@@ -181,11 +181,12 @@ static json_t *json_of_repeated(const ProtobufCFieldDescriptor *f, const char *b
     const char *v;
     memcpy(&v, base + f->offset, sizeof v);
     for (size_t i = 0; i < n; i++)
-        ensure(json_array_append_new(list, json_of_value(f, v + i * render_size_of(f->type))) == 0);
+        ensure(json_array_append_new(list, render_json_value(f, v + i * render_size_of(f->type))) ==
+               0);
     return list;
 }
 
-static bool is_set(const ProtobufCFieldDescriptor *f, const char *base) {
+bool render_is_set(const ProtobufCFieldDescriptor *f, const char *base) {
     if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         uint32_t which;
         memcpy(&which, base + f->quantifier_offset, sizeof which);
@@ -205,8 +206,8 @@ json_t *render_json_of(const ProtobufCMessage *m) {
         json_t *value = NULL;
         if (f->label == PROTOBUF_C_LABEL_REPEATED)
             value = json_of_repeated(f, base);
-        else if (is_set(f, base))
-            value = json_of_value(f, base + f->offset);
+        else if (render_is_set(f, base))
+            value = render_json_value(f, base + f->offset);
         else
             continue;
         ensure(json_object_set_new(object, f->name, value) == 0);

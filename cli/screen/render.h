@@ -33,6 +33,9 @@ void table_print(struct table_out *t); /* and frees */
  * numbers above 2^63 as text, addresses as dotted quads; unset sub-messages are left out. New
  * reference. */
 json_t *render_json_of(const ProtobufCMessage *m);
+/* Its parts: one value of F, which is AT; whether F, which is no list, is told of the message at BASE. */
+json_t *render_json_value(const ProtobufCFieldDescriptor *f, const void *at);
+bool render_is_set(const ProtobufCFieldDescriptor *f, const char *base);
 /* There a number of this name is dotted, and these bytes are text, with U+FFFD for what is none. */
 bool render_is_address(const char *name);
 bool render_is_text(const ProtobufCFieldDescriptor *f);

@@ -51,17 +51,75 @@ void reply_status(struct call *c, unsigned status, int code, const char *fmt, ..
     call_answer(c, status, reply_error(&err));
 }
 
-void reply_message(struct call *c, const ProtobufCMessage *m) {
-    call_answer(c, 200, render_json_of(m));
+/* --- messages: as render_json_of has them, but no tree is made, which takes some hundred times the bytes of the wire --- */
+
+static void put_message(struct dump *d, const ProtobufCMessage *m);
+
+static void put_one(struct dump *d, const ProtobufCFieldDescriptor *f, const void *at) {
+    if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
+        put_message(d, *(const ProtobufCMessage *const *) at);
+        return;
+    }
+    json_t *j = render_json_value(f, at);
+    dump_value(d, j ? j : json_null());
+    json_decref(j);
 }
 
-json_t *reply_unpack(const ProtobufCMessageDescriptor *desc, const void *body, size_t len) {
+static void put_list(struct dump *d, const ProtobufCFieldDescriptor *f, const char *base) {
+    const char *v;
+    size_t n;
+    memcpy(&n, base + f->quantifier_offset, sizeof n);
+    memcpy(&v, base + f->offset, sizeof v);
+    dump_raw(d, "[");
+    for (size_t i = 0; i < n && !buf_error(d->to); i++) {
+        if (i) dump_raw(d, ",");
+        put_one(d, f, v + i * render_size_of(f->type));
+    }
+    dump_raw(d, "]");
+}
+
+static void put_message(struct dump *d, const ProtobufCMessage *m) {
+    const char *base = (const char *) m, *before = "\"";
+    dump_raw(d, "{");
+    for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
+        bool many = f->label == PROTOBUF_C_LABEL_REPEATED;
+        if (!many && !render_is_set(f, base)) continue;
+        dump_raw(d, before);
+        dump_raw(d, f->name);
+        dump_raw(d, "\":");
+        before = ",\"";
+        if (many)
+            put_list(d, f, base);
+        else
+            put_one(d, f, base + f->offset);
+    }
+    dump_raw(d, "}");
+}
+
+static void add_message(struct buf *to, const ProtobufCMessage *m) {
+    struct dump d = {.to = to};
+    put_message(&d, m);
+    dump_flush(&d);
+}
+
+void reply_message(struct call *c, const ProtobufCMessage *m) {
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    add_message(&b, m);
+    (void) buf_putc(&b, '\n');
+    if (!c->fini) call_forget(c); /* the client may never read */
+    http_answer(c->http, 200, "application/json", &b);
+}
+
+bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc, const void *body,
+                      size_t len) {
     struct arena a;
-    arena_init(&a, CALL_ARENA_MAX);
+    arena_init(&a, REPLY_ARENA_BYTES);
     const ProtobufCMessage *m = arena_unpack(&a, desc, body, len);
-    json_t *j = m ? render_json_of(m) : NULL;
+    if (m) add_message(to, m);
     arena_fini(&a);
-    return j;
+    return m != NULL;
 }
 
 void reply_complain(struct buf *to, const char *sentence) {

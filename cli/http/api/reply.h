@@ -5,6 +5,8 @@
 
 #include "cli/http/call.h"
 
+enum { REPLY_ARENA_BYTES = 128 << 20 }; /* for the scheduler's answers to one request */
+
 /* {"error": {"code": "ENOENT", "message": "..."}} */
 json_t *reply_error(const struct err *err);
 /* With the status that fits the errno: what call_fail does here. */
@@ -12,9 +14,11 @@ void reply_refuse(struct call *c, const struct err *err);
 /* With this one. */
 void reply_status(struct call *c, unsigned status, int code, const char *fmt, ...)
     printf_like(4, 5);
+/* What is in C's arena is gone after this, unless C has a `fini`. */
 void reply_message(struct call *c, const ProtobufCMessage *m);
-/* BODY, a packed DESC, as JSON. NULL: it is malformed. */
-json_t *reply_unpack(const ProtobufCMessageDescriptor *desc, const void *body, size_t len);
+/* BODY, a packed DESC, as JSON. False: it is malformed, or too large. */
+must_use bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc,
+                               const void *body, size_t len);
 void reply_complain(struct buf *to, const char *sentence); /* http_ops.complain */
 
 #endif

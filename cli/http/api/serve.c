@@ -12,12 +12,14 @@
 #include "cli/cli.h"
 #include "cli/compose/zone_file.h"
 #include "cli/docker/dump.h"
+#include "cli/http/pace.h"
 #include "gate.h"
 #include "handlers.h"
 #include "message.h"
 #include "metrics.pb-c.h"
 #include "openapi.h"
 #include "reply.h"
+#include "runtime/base/clock.h"
 #include "www.h"
 
 struct endpoint {
@@ -147,7 +149,14 @@ static void call_handler(struct call *c) {
     bool socket = api_call_is_socket(in->what);
     struct err err = {0};
     struct arena a;
+    struct pace_work work;
     c->data = NULL;
+    snprintf(c->group, sizeof c->group, "%s", http_group(c->http));
+    if (pace_admit(c->group, clock_mono_ns(), &err) < 0) {
+        call_fail(c, &err);
+        return;
+    }
+    pace_begin(&work, c->group);
     arena_init(&a, MESSAGE_BYTES);
     ProtobufCMessage *m = socket ? NULL : read_request(c, in->what, &a, &err);
     if (m || socket)
@@ -155,6 +164,7 @@ static void call_handler(struct call *c) {
     else
         call_fail(c, &err);
     arena_fini(&a);
+    pace_end(&work);
 }
 
 static void give_place(struct call *c) {
@@ -199,6 +209,7 @@ static void begin_request(struct call *c) {
     bool get = str_eq(http_method(r), "GET"), post = str_eq(http_method(r), "POST");
     struct endpoint e;
     const struct api_call *what = find_call(http_path(r), &e);
+    c->arena.budget = REPLY_ARENA_BYTES;
     if (!secure && !gate_is_loopback(h.host)) {
         reply_status(c, 403, -EPERM,
                      "without TLS this is 127.0.0.1 or localhost, and has no other name");

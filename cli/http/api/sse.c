@@ -29,20 +29,31 @@ static void begin_events(struct sse *s) {
         http_stream(s->call->http, 200, "text/event-stream", on_sse_drained);
 }
 
-/* DATA is taken. */
-static void write_event(struct sse *s, const char *name, json_t *data) {
-    struct buf b;
-    buf_init(&b, HTTP_ANSWER_MAX);
-    if (name) buf_printf(&b, "event: %s\n", name);
-    buf_puts(&b, "data: ");
-    if (data) dump_json(data, &b);
-    buf_puts(&b, "\n\n");
-    if (!data || buf_error(&b))
+/* B is taken. */
+static void write_event(struct sse *s, struct buf *b, bool whole) {
+    buf_puts(b, "\n\n");
+    if (!whole || buf_error(b))
         http_break(s->call->http);
     else
-        http_write(s->call->http, b.data, b.len);
-    buf_fini(&b);
+        http_write(s->call->http, b->data, b->len);
+    buf_fini(b);
+}
+
+static void write_message(struct sse *s, const void *body, size_t len) {
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_puts(&b, "data: ");
+    write_event(s, &b, reply_add_packed(&b, s->answer, body, len));
+}
+
+static void write_end(struct sse *s) {
+    json_t *data = s->end.code ? reply_error(&s->end) : need(json_object());
+    struct buf b;
+    buf_init(&b, HTTP_ANSWER_MAX);
+    buf_printf(&b, "event: %s\ndata: ", s->end.code ? "error" : "end");
+    dump_json(data, &b);
     json_decref(data);
+    write_event(s, &b, true);
 }
 
 static void write_waiting(struct sse *s) {
@@ -50,7 +61,7 @@ static void write_waiting(struct sse *s) {
     for (; at < s->waiting.len && http_waiting(s->call->http) <= CALL_AHEAD;
          at += sizeof len + len) {
         memcpy(&len, s->waiting.data + at, sizeof len);
-        write_event(s, NULL, reply_unpack(s->answer, s->waiting.data + at + sizeof len, len));
+        write_message(s, s->waiting.data + at + sizeof len, len);
     }
     if (at) buf_consume(&s->waiting, at);
     if (s->waiting.len) return;
@@ -58,8 +69,7 @@ static void write_waiting(struct sse *s) {
     buf_init(&s->waiting, CALL_BYTES);
     if (!s->over || s->ended) return;
     s->ended = true;
-    write_event(s, s->end.code ? "error" : "end",
-                s->end.code ? reply_error(&s->end) : json_object());
+    write_end(s);
     http_end(s->call->http);
 }
 

@@ -8,10 +8,15 @@
 
 #include <cmocka.h>
 
+#include "cli/docker/dump.h"
 #include "cli/http/api/calls.h"
 #include "cli/http/api/frames.h"
 #include "cli/http/api/gate.h"
 #include "cli/http/api/message.h"
+#include "cli/http/api/reply.h"
+#include "cli/http/pace.h"
+#include "cli/screen/render.h"
+#include "runtime/base/mem.h"
 #include "scheduler/api/methods.h"
 
 static void test_it_has_each_method_for_people(void **state) {
@@ -53,6 +58,58 @@ static void test_json_that_is_refused(void **state) {
     }
 }
 
+static void test_an_answer_is_what_the_command_prints(void **state) {
+    static const char text[] = "{\"tasks\": [{}, {\"name\": \"a\\n\\\"\", \"slot\": 7, "
+                               "\"current\": true, \"status\": {\"state\": \"running\"},"
+                               "\"labels\": [{\"key\": \"k\"}, {}]}]}";
+    struct buf got, wanted;
+    struct arena a;
+    size_t len;
+    (void) state;
+    arena_init(&a, MESSAGE_BYTES);
+    buf_init(&got, 1 << 20);
+    buf_init(&wanted, 1 << 20);
+    const ProtobufCMessage *m =
+        message_of_text(&orlop__task_list_answer__descriptor, text, strlen(text), &a, NULL);
+    assert_non_null(m);
+    auto_free uint8_t *body = pb_pack(m, &len);
+    json_t *tree = render_json_of(m);
+    dump_json(tree, &wanted);
+    assert_true(reply_add_packed(&got, m->descriptor, body, len));
+    assert_string_equal(buf_str(&got), buf_str(&wanted));
+    json_decref(tree);
+    buf_fini(&got);
+    buf_fini(&wanted);
+    arena_fini(&a);
+}
+
+/* Empty rows: two bytes each on the wire, and hundreds in memory. */
+static void test_an_answer_that_swells_is_refused(void **state) {
+    static uint8_t list[1 << 20];
+    struct buf b;
+    (void) state;
+    for (size_t i = 0; i < sizeof list; i += 2) list[i] = 1 << 3 | 2;
+    buf_init(&b, 1 << 20);
+    assert_false(reply_add_packed(&b, &orlop__task_list_answer__descriptor, list, sizeof list));
+    buf_fini(&b);
+}
+
+static void test_a_tenant_has_an_eighth_of_the_time(void **state) {
+    const int64_t ms = 1000000, now = 1000000 * ms, saved = PACE_SAVED_MS / PACE_PARTS * ms;
+    struct err err = {0};
+    (void) state;
+    pace_take("a", saved, now);
+    assert_int_equal(pace_admit("a", now, &err), 0);
+    pace_take("a", 100 * ms, now);
+    pace_take("@viewers", 100 * saved, now);
+    pace_take("", 100 * saved, now);
+    assert_int_equal(pace_admit("a", now + 799 * ms, &err), -EAGAIN);
+    assert_int_equal(pace_admit("a", now + 800 * ms, &err), 0);
+    assert_int_equal(pace_admit("b", now, &err), 0);
+    assert_int_equal(pace_admit("@viewers", now, &err), 0);
+    assert_int_equal(pace_admit("", now, &err), 0);
+}
+
 static void test_hosts(void **state) {
     (void) state;
     assert_true(gate_is_loopback("localhost") && gate_is_loopback("[::1]:80"));
@@ -85,6 +142,9 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_has_each_method_for_people),
         cmocka_unit_test(test_json_that_is_refused),
+        cmocka_unit_test(test_an_answer_is_what_the_command_prints),
+        cmocka_unit_test(test_an_answer_that_swells_is_refused),
+        cmocka_unit_test(test_a_tenant_has_an_eighth_of_the_time),
         cmocka_unit_test(test_hosts),
         cmocka_unit_test(test_frames_byte_by_byte),
     };

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "pace.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/cli.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/map.h"
+#include "runtime/base/mem.h"
+
+enum { MS = 1000000 };
+
+static struct map paid; /* tenant -> int64_t: until when its work has used its room */
+
+static bool is_tenant(const char *group) {
+    return *group && *group != '@';
+}
+
+int pace_admit(const char *group, int64_t now_ns, struct err *why) {
+    const int64_t *until = map_get(&paid, group);
+    if (!until || *until <= now_ns) return 0;
+    return err_say(
+        why, -EAGAIN,
+        "the requests of tenant %s have had their share of this port's time: ask again in %ld s",
+        group, (long) ((*until - now_ns) / MS / 1000 + 1));
+}
+
+void pace_take(const char *group, int64_t spent_ns, int64_t now_ns) {
+    int64_t *until = map_get(&paid, group), idle = now_ns - (int64_t) PACE_SAVED_MS * MS;
+    if (!is_tenant(group)) return;
+    if (!until) {
+        until = need(mem_alloc(sizeof *until));
+        *until = idle;
+        ensure(map_set(&paid, group, until) == 0);
+    }
+    *until = (*until > idle ? *until : idle) + spent_ns * PACE_PARTS;
+}
+
+void pace_begin(struct pace_work *w, const char *group) {
+    snprintf(w->group, sizeof w->group, "%s", is_tenant(group) ? group : "");
+    w->began_ns = *w->group ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+}
+
+void pace_end(const struct pace_work *w) {
+    if (*w->group)
+        pace_take(w->group, clock__ns(CLOCK_THREAD_CPUTIME_ID) - w->began_ns, clock_mono_ns());
+}
