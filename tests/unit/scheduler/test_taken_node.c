@@ -19,7 +19,9 @@
 #include "fake_node.h"
 #include "images.pb-c.h"
 #include "members.h"
+#include "metrics.pb-c.h"
 #include "proto/bus/bus.h"
+#include "proto/series.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -186,6 +188,87 @@ static void test_taken_node_gives_no_image_a_name(void **state) {
     assert_int_equal(names_kept(w)->n_images, 3);
 }
 
+/* Its manifest has the digest of the document {}, too, but not as that of its config. */
+static char true_config[] = "{\"config\":{\"User\":\"app\"}}",
+            true_digest[] =
+                "sha256:a5073cf124be8d235390ffe3020c3b5eebaf91ac9d75a32f49ce68a1773f70d4",
+            true_manifest[] =
+                "{\"annotations\":{\"config\":\"\\\"{\",\"digest\":\"sha256:44136fa355b3678a1146ad"
+                "16f7e8649e94fb4fc21fe77e8310c060f61caaff8a\"}, \"config\": {\"a\":{\"digest\""
+                ":\"sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaf"
+                "f8a\"},\"digest\" : \"sha256:c9d7147422e3247d86906307227a9ed7fdfcee85a6992"
+                "f016a1edb9070bfb92b\"}}";
+static char *_Atomic said_config, *_Atomic said_manifest;
+
+static bool says_config(struct bus_stream *s, uint32_t method) {
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
+    m.digest = two.taken.digest;
+    m.config_json = said_config;
+    m.manifest = (ProtobufCBinaryData){strlen(said_manifest), (uint8_t *) said_manifest};
+    if (method == ORLOP__METHOD__IMAGE_INSPECT) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__IMAGE_INSPECT;
+}
+
+static int inspect_image(struct members *w, char *name, char *config, char *manifest) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    const Orlop__ImageInfo *m;
+    struct err err;
+    said_config = config;
+    said_manifest = manifest;
+    q.name = name;
+    int r = members_ask(w, w->root, ORLOP__METHOD__IMAGE_INSPECT, &q.base,
+                        &orlop__image_info__descriptor, &m, &err);
+    if (r == 0) assert_int_equal(m->manifest.len, 0);
+    return r;
+}
+
+static void test_taken_node_forges_no_config(void **state) {
+    struct members *w = *state;
+    two.taken.says = says_config;
+    two.taken.digest = true_digest;
+    assert_int_equal(inspect_image(w, true_digest, "{\"config\":{}}", true_manifest), -ENOENT);
+    assert_int_equal(inspect_image(w, true_digest, "{}", true_manifest), -ENOENT);
+    assert_int_equal(inspect_image(w, true_digest, true_config, ""), -ENOENT);
+    assert_int_equal(inspect_image(w, good, true_config, true_manifest), -ENOENT);
+    assert_int_equal(inspect_image(w, "900d900d900d", true_config, true_manifest), -ENOENT);
+    assert_int_equal(inspect_image(w, true_digest, true_config, true_manifest), 0);
+    two.taken.digest = good;
+    assert_int_equal(inspect_image(w, good, true_config, true_manifest), -ENOENT);
+}
+
+static atomic_bool has_fetched, has_named;
+
+/* What it saves is an ImageInfo, for the test to know whose it is. */
+static bool says_saved(struct bus_stream *s, uint32_t method) {
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
+    m.digest = good;
+    m.os = has_named ? "fetched and named" : "fetched";
+    if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP) has_fetched = true;
+    if (method == ORLOP__METHOD__IMAGE_NAME) has_named = has_fetched;
+    if (has_fetched) bus_answer_pb(s, &m.base);
+    return has_fetched;
+}
+
+static const char *save(struct members *w, char *name) {
+    Orlop__ImageSaveRequest q = ORLOP__IMAGE_SAVE_REQUEST__INIT;
+    const Orlop__ImageInfo *m;
+    q.names = &name;
+    q.n_names = 1;
+    has_fetched = has_named = false;
+    members_must(w, ORLOP__METHOD__IMAGE_SAVE, &q.base, &orlop__image_info__descriptor, &m);
+    return m->os;
+}
+
+static void test_taken_node_saves_no_image_that_others_know(void **state) {
+    struct members *w = *state;
+    two.taken.digest = good;
+    assert_int_equal(tag(w, "900d900d900d", "shop:1"), 0);
+    assert_int_equal(names_kept(w)->n_images, 1);
+    two.own.says = says_saved;
+    assert_string_equal(save(w, "shop:1"), "fetched and named");
+    assert_string_equal(save(w, "900d900d900d"), "fetched");
+}
+
 static bool says_pulled(struct bus_stream *s, uint32_t method) {
     Orlop__ImagePullAnswer m = ORLOP__IMAGE_PULL_ANSWER__INIT;
     Orlop__ImageInfo info = ORLOP__IMAGE_INFO__INIT;
@@ -322,6 +405,19 @@ static void test_taken_node_fails_nobody_who_reads(void **state) {
     assert_int_equal(usage->n_tasks, 0); /* that one is not there */
 }
 
+/* It fits into a message, but not beside anything else. */
+static bool says_long_name(struct bus_stream *s, uint32_t method) {
+    static char name[BUS_FRAME_MAX - 16];
+    Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *all[] = {&v};
+    Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    (void) method;
+    v.name = memset(name, 'x', sizeof name - 1);
+    m.volumes = all;
+    m.n_volumes = 1;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
 static bool says_unnamed_volume(struct bus_stream *s, uint32_t method) {
     Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *all[] = {&v};
     Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
@@ -331,6 +427,55 @@ static bool says_unnamed_volume(struct bus_stream *s, uint32_t method) {
     m.n_volumes = method == ORLOP__METHOD__VOLUME_LIST;
     bus_answer_pb(s, &m.base);
     return true;
+}
+
+static void test_taken_node_bursts_no_list(void **state) {
+    struct members *w = *state;
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__VolumeListAnswer *m;
+    two.own.says = says_unnamed_volume;
+    two.taken.says = says_long_name;
+    members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &m);
+    assert_int_equal(m->n_volumes, 1);
+    assert_string_equal(m->left_out, "node aaa: its part is too large for one list");
+    two.taken.says = says_unnamed_volume;
+    members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &m);
+    assert_int_equal(m->n_volumes, 2);
+    assert_string_equal(m->left_out, "");
+}
+
+static atomic_uint said_step_ms;
+
+static bool says_history(struct bus_stream *s, uint32_t method) {
+    static Orlop__UsageSeries series[SERIES_MAX], *all[SERIES_MAX];
+    Orlop__UsageHistoryAnswer m = ORLOP__USAGE_HISTORY_ANSWER__INIT;
+    for (uint32_t i = 0; i < SERIES_MAX; i++) {
+        orlop__usage_series__init(all[i] = &series[i]);
+        series[i].slot = i;
+    }
+    m.step_ms = said_step_ms;
+    m.series = all;
+    m.n_series = SERIES_MAX;
+    if (method == ORLOP__METHOD__USAGE_HISTORY) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__USAGE_HISTORY;
+}
+
+/* The other node is silent, so this one is heard first. */
+static void test_taken_node_leaves_room_for_the_figures_of_others(void **state) {
+    struct members *w = *state;
+    Orlop__UsageHistoryRequest q = ORLOP__USAGE_HISTORY_REQUEST__INIT;
+    const Orlop__UsageHistoryAnswer *m;
+    q.by = ORLOP__USAGE_HISTORY_REQUEST__BY__CONTAINERS;
+    two.taken.says = says_history;
+    for (int i = 0; i < 2; i++) {
+        said_step_ms = i ? SERIES_STEP_MS : 1;
+        members_must(w, ORLOP__METHOD__USAGE_HISTORY, &q.base,
+                     &orlop__usage_history_answer__descriptor, &m);
+        assert_int_equal(m->step_ms, SERIES_STEP_MS);
+        assert_true(m->n_series <= SERIES_MAX / 4);
+    }
 }
 
 /* It says that a volume of another machine has no name, and nobody's data. */
@@ -797,6 +942,96 @@ static void test_taken_node_has_one_place_for_an_image(void **state) {
     client_close(c);
 }
 
+static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
+    static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_flood_closed};
+    static int heard;
+    struct members *w = *state;
+    struct who mallory = members_join(w, "tenant", "mallory");
+    struct client *c = members_dial(&mallory);
+    struct bus_stream *s;
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_nothing;
+    flood.refused.code = 0;
+    for (flood.open = 0; flood.open < 32; flood.open++)
+        assert_int_equal(
+            bus_request(client_conn(c), ORLOP__METHOD__VOLUME_LIST, NULL, 0, &ops, &heard, &s), 0);
+    while (flood.open == 32) client_turn(c);
+    assert_int_equal(flood.refused.code, -EAGAIN);
+    assert_non_null(strstr(flood.refused.text, "lists"));
+    client_close(c);
+    members_forget(&mallory, false);
+}
+
+static char *_Atomic said_task;
+
+static bool says_usage_of_its_own(struct bus_stream *s, uint32_t method) {
+    Orlop__TaskUsage usage = ORLOP__TASK_USAGE__INIT, *all[] = {&usage};
+    Orlop__TaskUsageAnswer m = ORLOP__TASK_USAGE_ANSWER__INIT;
+    usage.task = said_task;
+    m.tasks = all;
+    m.n_tasks = 1;
+    if (method == ORLOP__METHOD__TASK_USAGE) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__TASK_USAGE;
+}
+
+static void test_taken_node_adds_no_row_that_nobody_asked_for(void **state) {
+    struct members *w = *state;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    const Orlop__TaskUsageAnswer *m;
+    char *tasks[] = {"1.2.3",
+                     run_on(w, "its", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT)};
+    said_task = tasks[1];
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_usage_of_its_own;
+    q.tasks = tasks;
+    for (q.n_tasks = 0; q.n_tasks <= 2; q.n_tasks++) {
+        members_must(w, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                     &m);
+        assert_int_equal(m->n_tasks, q.n_tasks != 1);
+    }
+}
+
+/* Each replica repeats the labels: to measure all of that would take long. */
+static void test_a_list_of_tasks_ends_where_it_is_too_large(void **state) {
+    enum { LABELS = 64, REPLICAS = 100 };
+    static char value[2048], keys[LABELS][8];
+    struct members *w = *state;
+    Orlop__KeyValue pairs[LABELS], *labels[LABELS];
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__App app = ORLOP__APP__INIT;
+    Orlop__Service service = ORLOP__SERVICE__INIT, *services[] = {&service};
+    Orlop__TaskListRequest list = ORLOP__TASK_LIST_REQUEST__INIT;
+    Orlop__RequestId id;
+    const void *answer;
+    struct err err;
+    int r = 0;
+    for (size_t i = 0; i < LABELS; i++) {
+        snprintf(keys[i], sizeof keys[i], "k%zu", i);
+        orlop__key_value__init(labels[i] = &pairs[i]);
+        pairs[i].key = keys[i];
+        pairs[i].value = memset(value, 'x', sizeof value - 1);
+    }
+    service.name = app.name = "shop";
+    service.image = image;
+    service.image_digest = good;
+    service.replicas = REPLICAS;
+    service.labels = labels;
+    service.n_labels = LABELS;
+    app.services = services;
+    app.n_services = 1;
+    client_request_id(w->root, &id);
+    q.request = &id;
+    q.app = &app;
+    members_must(w, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__empty__descriptor, &answer);
+    for (int64_t left = MEMBERS_PATIENCE_MS; r == 0 && left > 0; left -= 100) {
+        (void) client_wait(w->root, 100);
+        r = members_ask(w, w->root, ORLOP__METHOD__TASK_LIST, &list.base, &orlop__empty__descriptor,
+                        &answer, &err);
+    }
+    assert_int_equal(r, -EFBIG);
+    assert_non_null(strstr(err.text, "labels"));
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
 #define TWO(f) cmocka_unit_test_setup_teardown(f, two_setup, two_teardown)
 
@@ -804,9 +1039,13 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_taken_node_decides_nothing_and_hears_no_password),
         TWO(test_taken_node_gives_no_image_a_name),
+        TWO(test_taken_node_forges_no_config),
+        TWO(test_taken_node_saves_no_image_that_others_know),
         TWO(test_taken_node_names_nothing_that_was_pulled_by_digest),
         TWO(test_taken_node_gives_a_tenant_no_image),
         TWO(test_taken_node_fails_nobody_who_reads),
+        TWO(test_taken_node_bursts_no_list),
+        TWO(test_taken_node_leaves_room_for_the_figures_of_others),
         TWO(test_taken_node_has_no_volume_of_another_pruned),
         TWO(test_taken_node_has_no_key_or_hostname_of_another),
         TWO(test_taken_node_proves_no_address_by_saying_so),
@@ -819,6 +1058,9 @@ int main(void) {
         TEST(test_a_viewers_request_counts_before_it_is_decoded),
         TEST(test_taken_node_piles_up_no_sessions),
         TWO(test_taken_node_has_one_place_for_an_image),
+        TWO(test_a_tenant_has_few_lists_of_all_nodes_at_once),
+        TWO(test_taken_node_adds_no_row_that_nobody_asked_for),
+        TEST(test_a_list_of_tasks_ends_where_it_is_too_large),
         TEST(test_silent_node_holds_nobody_up),
         TEST(test_taken_node_has_no_address_of_another),
     };
