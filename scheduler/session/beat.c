@@ -25,11 +25,32 @@ void session_applied(struct session *s, const Orlop__Applied *a) {
     sched_acks_changed(s->agents->sched);
 }
 
+/* People are advised to run it, as root: only what runtime/net/firewall.c says. */
+static bool is_firewall_command(const char *command) {
+    static const char *const fixed[] = {
+        "firewall-cmd --add-port=PORT/PROTOCOL", "ufw allow PORT/PROTOCOL",
+        "iptables -I INPUT -p PROTOCOL --dport PORT -j ACCEPT",
+        "iptables-legacy -I INPUT -p PROTOCOL --dport PORT -j ACCEPT"};
+    static const char nft[] = "nft insert rule ",
+                      letters[] =
+                          "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
+    for (size_t i = 0; i < array_len(fixed); i++)
+        if (str_eq(command, fixed[i])) return true;
+    if (!str_starts(command, nft)) return false;
+    command += strlen(nft);
+    for (int i = 0; i < 3; i++) { /* family, table, chain */
+        command += strspn(command, letters);
+        if (*command++ != ' ') return false;
+    }
+    return str_eq(command, "PROTOCOL dport PORT accept");
+}
+
 static void note_firewall(struct agents_firewall *f, const Orlop__Firewall *m) {
     *f = (struct agents_firewall){0};
     if (!m) return; /* an agent of an older release */
     snprintf(f->name, sizeof f->name, "%s", m->name);
-    snprintf(f->command, sizeof f->command, "%s", m->command);
+    snprintf(f->command, sizeof f->command, "%s",
+             is_firewall_command(m->command) ? m->command : "see its manual");
     for (; f->n_open < m->n_open && f->n_open < array_len(f->open); f->n_open++)
         f->open[f->n_open] = m->open[f->n_open];
 }

@@ -535,6 +535,28 @@ static void say_heartbeat(struct bus_stream *s) {
     if (f.confirms) f.confirmed(f.confirmed_ctx, 0);
 }
 
+static void test_a_node_dictates_no_command(void **state) {
+    static char *const cases[][2] = {
+        {"ufw allow PORT/PROTOCOL"},
+        {"nft insert rule inet my-table in_1 PROTOCOL dport PORT accept"},
+        {"ufw allow PORT/PROTOCOL; true", "see its manual"},
+        {"nft insert rule inet t $(true) PROTOCOL dport PORT accept", "see its manual"},
+        {"nft insert rule inet", "see its manual"}};
+    Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
+    Orlop__Firewall wall = ORLOP__FIREWALL__INIT;
+    (void) state;
+    begin_sessions(1);
+    h.firewall = &wall;
+    wall.name = "ufw";
+    for (size_t i = 0; i < array_len(cases); i++) {
+        wall.command = cases[i][0];
+        say(&many[0], ORLOP__AGENT_UP__WHAT_HEARTBEAT, &h);
+        assert_string_equal(agents_firewall_of(f.agents, "n0")->command,
+                            cases[i][cases[i][1] != NULL]);
+    }
+    end_sessions(1);
+}
+
 static unsigned count_sets(void) {
     unsigned n = 0;
     for (size_t i = 0; i < MANY; i++) n += many[i].sets;
@@ -633,6 +655,7 @@ int main(void) {
         TEST(test_a_plain_node_has_a_share_of_hellos),
         TEST(test_a_plain_node_has_a_share_of_bytes_and_requests),
         TEST(test_a_node_gets_no_more_sets_than_it_applies),
+        TEST(test_a_node_dictates_no_command),
         TEST(test_nodes_take_turns_and_own_news_is_first),
         TEST(test_sets_wait_until_those_before_have_left),
         TEST(test_a_long_round_waits_a_moment_for_the_planner),
