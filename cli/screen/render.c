@@ -30,6 +30,11 @@ void table_cell(struct table_out *t, const char *fmt, ...) {
     ensure(strv_take(&t->cells, text) == 0);
 }
 
+const char *render_printable(char *text) {
+    str_make_printable(text, "");
+    return text;
+}
+
 /* Characters, not bytes, of UTF-8. */
 static size_t width(const char *s) {
     size_t n = 0;

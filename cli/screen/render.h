@@ -29,6 +29,9 @@ void table_begin(struct table_out *t, const char *const *head, size_t columns);
 void table_cell(struct table_out *t, const char *fmt, ...) printf_like(2, 3);
 void table_print(struct table_out *t); /* and frees */
 
+/* TEXT, which a node has said, made harmless for a terminal where it stands. */
+const char *render_printable(char *text);
+
 /* Any message as an object: names as in the .proto file, enums as lower-case names, bytes as hex,
  * numbers above 2^63 as text, addresses as dotted quads; unset sub-messages are left out. New
  * reference. */

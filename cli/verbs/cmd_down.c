@@ -8,6 +8,7 @@
 #include "cli/link/open.h"
 #include "cli/mode.h"
 #include "cli/project.h"
+#include "cli/screen/render.h"
 #include "cli/up/deploy.h"
 #include "cli/up/life.h"
 #include "cli/up/orphans.h"
@@ -69,8 +70,8 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
     int r = client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, a,
                        &answer, &err);
     if (r == 0 && !strv_has(told, v->name)) {
-        fprintf(stderr, "%s: volume %s removed\n", v->app, v->name);
         ensure(strv_add(told, v->name) == 0);
+        fprintf(stderr, "%s: volume %s removed\n", v->app, render_printable(v->name));
     }
     if (r == -EBUSY) fprintf(stderr, "orlop: %s\n", err.text);
     if (r < 0 && r != -EBUSY && r != -ENOENT) return cli_fail(cli_exit_of(r), "%s", err.text);

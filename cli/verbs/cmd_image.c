@@ -184,8 +184,10 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
                         &orlop__image_remove_answer__descriptor, a, &answer);
     if (r) return r;
     const Orlop__ImageRemoveAnswer *done = answer;
-    for (size_t i = 0; i < done->n_untagged; i++) printf("untagged %s\n", done->untagged[i]);
-    for (size_t i = 0; i < done->n_deleted; i++) printf("deleted %s\n", done->deleted[i]);
+    for (size_t i = 0; i < done->n_untagged; i++)
+        printf("untagged %s\n", render_printable(done->untagged[i]));
+    for (size_t i = 0; i < done->n_deleted; i++)
+        printf("deleted %s\n", render_printable(done->deleted[i]));
     if (done->freed_bytes) printf("freed %s\n", render_bytes(done->freed_bytes, freed));
     return 0;
 }

@@ -206,8 +206,8 @@ static int prune(struct cli *cli, bool all, struct arena *a) {
         q.unless_named = true;
         int e = try_remove(c, &q, a, &err);
         if (e == 0 && !strv_has(&told, q.name)) {
-            puts(q.name);
             ensure(strv_add(&told, q.name) == 0);
+            puts(render_printable(q.name));
         }
         if (e < 0 && e != -EBUSY && e != -ENOENT) /* an app names it; removed meanwhile */
             r = cli_fail(cli_exit_of(e), "%s", err.text);

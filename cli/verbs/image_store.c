@@ -254,9 +254,9 @@ static int prune_images(struct cli *cli, const struct prune *p, uint64_t unused_
     if (!r) {
         const Orlop__ImageRemoveAnswer *done = answer;
         for (size_t i = 0; i < done->n_untagged && !p->quiet; i++)
-            printf("untagged %s\n", done->untagged[i]);
+            printf("untagged %s\n", render_printable(done->untagged[i]));
         for (size_t i = 0; i < done->n_deleted && !p->quiet; i++)
-            printf("deleted %s\n", done->deleted[i]);
+            printf("deleted %s\n", render_printable(done->deleted[i]));
         *freed = done->freed_bytes;
     }
     client_close(c);

@@ -12,6 +12,8 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "agent.pb-c.h"
@@ -487,6 +489,33 @@ static void test_taken_node_has_no_volume_of_another_pruned(void **state) {
     assert_int_equal(cmd_volume(&w->cli, 3, argv), 0);
     assert_int_equal(two.taken.asked, 2);
     assert_int_equal(two.own.asked, 1); /* for its list */
+}
+
+static bool says_escape(struct bus_stream *s, uint32_t method) {
+    static char *names[] = {"a\033[2Jb"};
+    Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
+    m.untagged = m.deleted = names;
+    m.n_untagged = m.n_deleted = method == ORLOP__METHOD__IMAGE_REMOVE;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+static void test_taken_node_writes_no_escape_to_a_terminal(void **state) {
+    struct members *w = *state;
+    char *argv[] = {"image", "rm", "shop", NULL}, out[256] = "";
+    int file = memfd_create("out", MFD_CLOEXEC), before = dup(STDOUT_FILENO);
+    two.taken.says = says_escape;
+    fflush(stdout);
+    assert_true(dup2(file, STDOUT_FILENO) >= 0);
+    int r = cmd_image(&w->cli, 3, argv);
+    fflush(stdout);
+    assert_true(dup2(before, STDOUT_FILENO) >= 0);
+    assert_int_equal(r, 0);
+    assert_true(pread(file, out, sizeof out - 1, 0) > 0);
+    assert_non_null(strstr(out, "deleted a"));
+    assert_null(strchr(out, '\033'));
+    close(file);
+    close(before);
 }
 
 /* Whoever asks for an image that is not on his own machine asks all of them. */
@@ -1045,6 +1074,7 @@ int main(void) {
         TWO(test_taken_node_gives_a_tenant_no_image),
         TWO(test_taken_node_fails_nobody_who_reads),
         TWO(test_taken_node_bursts_no_list),
+        TWO(test_taken_node_writes_no_escape_to_a_terminal),
         TWO(test_taken_node_leaves_room_for_the_figures_of_others),
         TWO(test_taken_node_has_no_volume_of_another_pruned),
         TWO(test_taken_node_has_no_key_or_hostname_of_another),
