@@ -22,6 +22,7 @@
 #include "scheduler/session/rounds.h"
 #include "scheduler/session/session.h"
 #include "scheduler/session/view.h"
+#include "scheduler/session/volumes.h"
 #include "scheduler/state/apply.h"
 
 struct bus_conn {
@@ -92,6 +93,9 @@ int bus_send(struct bus_stream *s, const void *body, size_t len) {
     }
     orlop__agent_down__free_unpacked(m, NULL);
     return 0;
+}
+void session_find_volumes(struct session *s) {
+    (void) s;
 }
 size_t bus_conn_queued(const struct bus_conn *c) {
     return c->queued;
