@@ -397,10 +397,16 @@ static bool settle(struct fit *f) {
 
 /* --- without heaps --------------------------------------------------------------------------- */
 
-/* CLASS as a group of its own, which has the key of its root. */
-static inline struct group promise_of(const struct fit *f, uint32_t class) {
-    return (struct group){.worth = worth_of(f, class),
-                          .best = {mates_around(f, 1, class), class, fit_root(&f->nodes, class)}};
+/* Each class that has something to offer as a group of its own, with the key of its root. How many. */
+static uint32_t list_promises(const struct fit *f, struct group *restrict ret) {
+    uint32_t n = 0;
+    for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
+        uint64_t root = root_of(f, c);
+        if (root == FIT_OUT) continue;
+        ret[n].worth = worth_of(f, c);
+        ret[n++].best = (struct head){mates_around(f, 1, c), c, root};
+    }
+    return n;
 }
 
 /* As group_less, for who seldom hears yes. */
@@ -411,28 +417,27 @@ static inline bool is_ahead(const struct group *a, const struct group *b) {
 }
 
 /* If a node of G, which is such a one, is better than BEST, BEST is that node. */
-static void look_into(const struct fit *f, struct group g, struct group *best) {
-    bool is_level = g.worth == best->worth && g.best.mates == best->best.mates;
-    uint64_t below = is_level ? best->best.key : FIT_OUT, root = g.best.key;
-    if (true_key(f, root) != root || !fit_has_room(&f->nodes.rows[fit_row_in(root)], &f->one))
-        g.best.key = scan(f, g.best.class, below);
-    if (g.best.key < below) *best = g;
+static inline void look_into(const struct fit *f, const struct group *g, struct group *best) {
+    bool is_level = g->worth == best->worth && g->best.mates == best->best.mates;
+    uint64_t below = is_level ? best->best.key : FIT_OUT, key = g->best.key;
+    if (f->nodes.classes[g->best.class].n < LEAVES_A_MARK || true_key(f, key) != key ||
+        !fit_has_room(&f->nodes.rows[fit_row_in(key)], &f->one))
+        key = scan(f, g->best.class, below);
+    if (key >= below) return;
+    *best = *g;
+    best->best.key = key;
 }
 
 /* One replica is not worth the heaps. The best row that may have room, or NO_ROW: first the class that promises most, then those
  * that still promise more. */
 static uint32_t best_row(struct fit *f) {
-    struct group best = {.worth = UINT64_MAX, .best.key = FIT_OUT}, most = best;
-    struct group *all = f->groups, *end = all;
-    for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
-        if (root_of(f, c) == FIT_OUT) continue;
-        const struct group g = promise_of(f, c);
-        if (is_ahead(&g, &most)) most = g;
-        *end++ = g;
-    }
+    const struct group *all = f->groups, *end = all + list_promises(f, f->groups), *most = all;
+    struct group best = {.worth = UINT64_MAX, .best.key = FIT_OUT};
+    for (const struct group *g = all; g < end; g++)
+        if (is_ahead(g, most)) most = g;
     if (end > all) look_into(f, most, &best);
-    for (const struct group *g = all; g < end && best.best.key != most.best.key; g++)
-        if (is_ahead(g, &best) && g->best.class != most.best.class) look_into(f, *g, &best);
+    for (const struct group *g = all; g < end && best.best.key != most->best.key; g++)
+        if (g != most && is_ahead(g, &best)) look_into(f, g, &best);
     return best.best.key == FIT_OUT ? NO_ROW : fit_row_in(best.best.key);
 }
 
