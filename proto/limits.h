@@ -50,6 +50,7 @@ enum {
     LIMIT_TARGETS = 65536,
 
     LIMIT_PRIORITY = 1000000,
+    LIMIT_SPREADS = 2,                   /* of its `placement.preferences`, those that count */
     LIMIT_LEANINGS = 8,                  /* of a service's `prefer`, and of its `avoid` */
     LIMIT_OVERCOMMIT_LEAST_PERCENT = 10, /* of a node, that reservations may add up to */
     LIMIT_OVERCOMMIT_PERCENT = 10000,

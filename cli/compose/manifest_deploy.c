@@ -84,6 +84,9 @@ static void placement(struct cf_manifest *m, Orlop__Service *s, const struct cf_
     platform(m, p, kind);
     for (uint32_t i = 0; list && i < list->n; i++) {
         const char *spread = cf_get_str(list->items[i], "spread");
+        if (spread && p->n_spread == LIMIT_SPREADS)
+            cf_warn(m->c, list->items[i], "ignored", "only the first %d preferences count",
+                    LIMIT_SPREADS);
         if (spread) CF_M_ADD(m, p->spread, p->n_spread, cf_m_text(m, spread));
     }
     if (most) p->max_replicas_per_node = (uint32_t) most->u;

@@ -17,7 +17,7 @@ struct place {
     const struct task *claimant; /* what is kept for it is free; not for the index. NULL: nobody */
 };
 
-enum { SPREADS_MAX = 2 };
+enum { SPREADS_MAX = LIMIT_SPREADS };
 
 /* --- how full -------------------------------------------------------------------------------- */
 

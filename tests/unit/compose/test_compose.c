@@ -190,6 +190,7 @@ static const struct test_case cases[] = {
     {.name = "devices-refused", .manifest = true},
     {.name = "partition", .manifest = true},
     {.name = "choice", .manifest = true},
+    {.name = "spreads", .manifest = true},
     {.name = "choice-wrong"},
     {.name = "choice-undefined"},
     {"app-voting", .profile = "seed", .manifest = true},

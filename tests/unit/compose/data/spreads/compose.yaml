@@ -1,0 +1,6 @@
+services:
+  web:
+    image: a
+    deploy:
+      placement:
+        preferences: [{spread: node.labels.region}, {spread: node.labels.zone}, {spread: node.labels.rack}]
