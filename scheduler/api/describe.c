@@ -228,9 +228,9 @@ static bool is_surplus(const struct task *t) {
     return !rule_wants(t->service, t->slot);
 }
 
-/* The next plan ends it, and a command's answer may come before that plan: what it lacks is nobody's trouble. */
+/* The next plan ends or replaces it, and a command's answer may come before that plan: its trouble is past. */
 static bool is_given_up(const struct task *t) {
-    return is_surplus(t) || (!t->node && !rule_current(t));
+    return is_surplus(t) || (!rule_current(t) && (!t->node || rule_final(t)));
 }
 
 static bool hopeless(const struct task *t, int64_t now_ms) {
