@@ -152,9 +152,6 @@ struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
 void address_check(struct session *s) {
     (void) s;
 }
-void session_find_volumes(struct session *s) {
-    (void) s;
-}
 void address_claim(struct session *s) {
     (void) s;
 }
