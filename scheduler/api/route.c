@@ -424,6 +424,16 @@ static void look_for_silent(uv_timer_t *t) {
     }
 }
 
+static void take_error(struct ask *a, const struct err *err) {
+    struct round *r = a->round;
+    if (err->code == -ENOENT && r->kind->lacks && r->kind->lacks(r->sched, r->req, a->node)) {
+        r->answers++;
+        r->kind->done(r->sched, r->req, NULL, a->node);
+    } else {
+        note_error_of(a, err);
+    }
+}
+
 static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct ask *a = ctx;
     struct round *r = a->round;
@@ -431,7 +441,7 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     (void) stream;
     a->stream = NULL;
     r->open--;
-    if (r->client && err->code != -ECANCELED) note_error_of(a, err); /* that was us */
+    if (r->client && err->code != -ECANCELED) take_error(a, err); /* that was us */
     times_begin(&work, r->share.app);
     if (r->client) go_on(r);
     times_end(r->sched, &work, TIMES_REQUESTS);

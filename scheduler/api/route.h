@@ -55,6 +55,8 @@ struct route_kind {
     /* NODE has done it, and says ONE (NULL allowed). */
     void (*done)(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                  const char *node);
+    /* NODE has not what REQ names. True: that is as good as done, with no ONE (NULL allowed). */
+    bool (*lacks)(const struct sched *s, const ProtobufCMessage *req, const char *node);
     /* What all have said, before it is sent (NULL allowed). -ENOMEM. */
     int (*finish)(const struct sched *s, struct arena *a, ProtobufCMessage *sum);
     /* No node has what REQ names, and WHY would be the answer. True: STREAM gets another one (NULL allowed). */

@@ -449,6 +449,16 @@ static void removed(struct sched *s, const ProtobufCMessage *req, const Protobuf
     if (stay_node(&s->state, stay_copy(r->name, node, copy))) note_home(s, copy, "");
 }
 
+/* The log has a volume on a node as soon as a task is placed, and that may be stopped before it has made any. Else the
+ * volume would count for its tenant for ever. */
+static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, const char *node) {
+    const char *name = ((const Orlop__VolumeRef *) (const void *) req)->name;
+    const char *home = stay_node(&s->state, name);
+    char copy[STAY_COPY_MAX];
+    if (stay_is_lost(&s->state, name) || volname_user(&s->state, name, NULL)) return false;
+    return (home && str_eq(home, node)) || stay_node(&s->state, stay_copy(name, node, copy));
+}
+
 /* Each node decides about its own: the others would have removed theirs when this one refuses. NULL: there is none. */
 static const struct node *node_using(const struct state *s, const char *volume) {
     void *value;
@@ -460,8 +470,10 @@ static const struct node *node_using(const struct state *s, const char *volume) 
 }
 
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct route_kind kind = {
-        .answer = &orlop__empty__descriptor, .done = removed, .nobody = give_up};
+    static const struct route_kind kind = {.answer = &orlop__empty__descriptor,
+                                           .done = removed,
+                                           .lacks = was_never_made,
+                                           .nobody = give_up};
     Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
     char full[TENANT_FULL_MAX];
     if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);

@@ -219,9 +219,12 @@ name: each
 services: {a: {image: busybox, command: ["true"], volumes: ["own:/a"], deploy: {mode: global-job, resources: {limits: {cpus: "0.1", memory: 32m}}}}}
 volumes: {own: }
 YAML
-as_tenant acme -f each.yaml up -d >out 2>&1 && as_tenant acme -f each.yaml down >>out 2>&1 || fail "a global job: $(cat out)"
-says "orlop --tenant acme volume rm each_own\`" 1 on 1 orlop tenant rm acme
-as_tenant acme volume rm each_own >/dev/null || fail "volume rm of a node's copy"
+for copies in made "never made"; do # as when `down` comes before the start
+    as_tenant acme -f each.yaml up >out 2>&1 && as_tenant acme -f each.yaml down >>out 2>&1 || fail "a global job: $(cat out)"
+    [ "$copies" = made ] || rm -r "$test_dir"/*/state/volumes/acme@each_own || fail "no copy"
+    says "orlop --tenant acme volume rm each_own\`" 1 on 1 orlop tenant rm acme
+    as_tenant acme volume rm each_own >/dev/null || fail "volume rm of a node's copy that was $copies"
+done
 expect "globex goes on" "globex" "$(as_tenant globex exec -T web cat /data/name)"
 on 1 orlop tenant rm acme >/dev/null || fail "tenant rm"
 says "was removed from this cluster" 7 as_tenant acme ps
