@@ -25,6 +25,7 @@
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/scale.h"
 #include "scheduler/state/snaps.h"
+#include "scheduler/state/stay.h"
 #include "scheduler/state/update.h"
 #include "told.h"
 
@@ -125,6 +126,19 @@ static void explain_run(struct why *w, const Orlop__JobRun *m, const struct task
     if (*m->detail) w->healthy = false;
 }
 
+/* Nobody can tell a node that is switched off from one whose disk is gone: people have to. */
+static void explain_lost_disk(struct why *w, const struct task *t, const char *name) {
+    char what[STAY_TEXT_MAX];
+    if (!t->node || t->node->up || t->node->returning_idx || rule_final(t)) return;
+    if (map_len(&w->d.s->nodes) < 2 || spec_is_global(t->def)) return;
+    if (!stay_ties(t, what) || !str_starts(what, "volume ")) return;
+    say(w, describe_printf(&w->d,
+                           "%s: it waits for that node. If its disk is lost: `orlop app rollback "
+                           "--snapshot NAME` brings back a copy that is elsewhere; after `orlop "
+                           "node rm --force %s` the volume begins empty",
+                           name, t->node->name));
+}
+
 static void explain_task(struct why *w, const struct task *t) {
     char name[STATE_NAME_MAX];
     struct err why;
@@ -149,6 +163,7 @@ static void explain_task(struct why *w, const struct task *t) {
     }
     w->healthy = false;
     say(w, describe_printf(&w->d, "%s: %s", name, why.text));
+    explain_lost_disk(w, t, name);
     if (t->status.state == ORLOP__TASK_STATE__FAILED && t->status.started_unix_ms)
         add_log(w, t, t->status.ended_unix_ms);
     if (rule_replaceable(t)) explain_next(w, t, name);
