@@ -62,6 +62,7 @@ static int volume_ls(struct cli *cli, int argc, char **argv) {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__VOLUME_LIST,
         .sorted = true,
+        .of_nodes = true,
         .request = &q.base,
         .answer = &orlop__volume_list_answer__descriptor,
         .fields = fields,

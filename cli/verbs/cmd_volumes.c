@@ -12,6 +12,7 @@
 #include "cli/screen/rows.h"
 #include "proto/template.h"
 #include "runtime/base/mem.h"
+#include "verbs.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -119,6 +120,7 @@ static int ask(struct cli *cli, struct volumes *q, const struct args *services) 
         r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &m.base,
                         &orlop__volume_list_answer__descriptor, &a, &answer);
     if (!r) r = print(q, services->n > 0, answer);
+    if (!r) verb_say_down(c, &a);
     arena_fini(&a);
     client_close(c);
     return r;

@@ -134,6 +134,23 @@ static int print_list(const struct list_verb *verb, const struct list_options *o
     return r;
 }
 
+void verb_say_down(struct client *c, struct arena *a) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct err err = {0};
+    void *answer;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, a,
+                   &answer, &err) < 0)
+        return;
+    const Orlop__NodeListAnswer *list = answer;
+    fflush(stdout);
+    for (size_t i = 0; i < list->n_nodes; i++) {
+        if (!str_eq(list->nodes[i]->state, "down")) continue;
+        str_make_printable(list->nodes[i]->name, "");
+        fprintf(stderr, "orlop: node %s is down: what it has is not listed\n",
+                list->nodes[i]->name);
+    }
+}
+
 static int list_items(struct cli *cli, const struct list_verb *verb, const struct list_options *o) {
     struct client *c = NULL;
     struct arena a;
@@ -143,6 +160,7 @@ static int list_items(struct cli *cli, const struct list_verb *verb, const struc
     if (!r) r = client_call(c, verb->method, verb->request, verb->answer, &a, &answer);
     if (!r && verb->filter) r = verb->filter(verb->usage, &o->filter_texts, answer);
     if (!r) r = print_list(verb, o, answer);
+    if (!r && verb->of_nodes) verb_say_down(c, &a);
     arena_fini(&a);
     client_close(c);
     return r;

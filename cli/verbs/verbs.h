@@ -22,6 +22,7 @@ struct list_verb {
     const struct field *fields;               /* rows.h; a row is an item as JSON */
     const char *key;                          /* the field that -q prints; NULL: Name */
     bool sorted;                              /* by the items' `name`; else as they come */
+    bool of_nodes;                            /* each node lists its own: verb_say_down */
     bool (*several)(const void *answer);      /* rows.several; NULL: never */
     json_t *(*spread)(
         json_t *list); /* what is a row to people when it is not an item; takes LIST */
@@ -35,6 +36,9 @@ struct list_verb {
 
 /* One call without arguments, its answer as --format and -q say. Returns the exit code. */
 int list_run(struct cli *cli, const struct list_verb *verb, int argc, char **argv);
+
+/* For a list that the nodes make: says which are down, and so not in it. Tenants are not told of nodes. */
+void verb_say_down(struct client *c, struct arena *a);
 
 /* Of all items of ANSWER, a message as above. */
 void list_names(const void *answer, struct strv *ret);
