@@ -19,6 +19,7 @@
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 
 enum { ANSWER_MS = 10000, RESTART_S = 30 };
 
@@ -64,9 +65,32 @@ static int say_apps(const Orlop__AppListAnswer *list) {
     return r;
 }
 
+/* The apps are those of all nodes then, and `orlop down` would end them everywhere. */
+static bool has_other_nodes(struct client *c, struct arena *a) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct err err = {0};
+    void *answer;
+    int r = client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
+                       a, &answer, &err);
+    return r < 0 || ((const Orlop__NodeListAnswer *) answer)->n_nodes > 1;
+}
+
+/* 0: it is in no cluster. */
+static int say_member(const struct join *j, bool schedules) {
+    struct identity *id;
+    if (identity_load(j->dir, &id, NULL) < 0) return 0;
+    const char *name = identity_info(id)->name;
+    int r = cli_fail(EXIT_FAILED,
+                     "this machine is still %s of its cluster. First run 'orlop node drain %s', %s"
+                     "and 'orlop node rm --force %s' on another scheduler",
+                     name, name, schedules ? "'orlop node demote' for it, " : "", name);
+    identity_free(id);
+    return r;
+}
+
 /* No list has a machine that is only a node, and a scheduler that its cluster has given up: the apps
  * are the cluster's. */
-static int check_apps(struct cli *cli) {
+static int check_apps(struct cli *cli, const struct join *j) {
     struct client *c = NULL;
     struct arena a;
     struct err err = {0};
@@ -79,7 +103,12 @@ static int check_apps(struct cli *cli) {
     r = client_try(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor, &a,
                    &answer, &err);
     const Orlop__AppListAnswer *list = answer;
-    if (r == 0)
+    bool demoted = r == -EPERM || r == -EACCES;
+    bool shared = r == 0 && list->n_apps && has_other_nodes(c, &a);
+    int member = demoted || shared ? say_member(j, shared) : 0;
+    if (member)
+        r = member;
+    else if (r == 0)
         r = list->n_apps ? say_apps(list) : 0;
     else
         r = r == -ENOTCONN || r == -EKEYREVOKED ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
@@ -102,7 +131,7 @@ static int check_machine(struct cli *cli, const struct join *j, bool *ret_runs) 
     if (!*ret_runs && access(paths_state(&cli->paths, "raft", raft), F_OK) < 0) return 0;
     if (!*ret_runs) r = start_here(cli);
     *ret_runs = true;
-    return r ? r : check_apps(cli);
+    return r ? r : check_apps(cli, j);
 }
 
 /* --- who we are from now on ------------------------------------------------------------------ */
@@ -154,6 +183,15 @@ static void say_members(const Orlop__Members *m) {
                                       : "\n");
 }
 
+/* The scheduler adds "-2" to a name that is taken. */
+static void say_taken(const char *wanted, const char *got) {
+    if (!wanted || !str_starts(got, wanted) || got[strlen(wanted)] != '-') return;
+    fprintf(stderr,
+            "orlop: the name %s is taken. If that was this machine before, the old node stays "
+            "until 'orlop node rm' removes it: see 'orlop help cluster'\n",
+            wanted);
+}
+
 static int join(struct cli *cli, struct join *j, const char *to) {
     struct admission a;
     bool runs;
@@ -173,6 +211,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
         struct pools pools = pools_take(a.answer->pools);
         printf("This machine is %s %s of the cluster now.\n", a.answer->role, a.answer->name);
         fflush(stdout);
+        say_taken(j->name, a.answer->name);
         pools_warn(&pools);
     }
     admission_fini(&a);
@@ -185,10 +224,12 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         {0, "token", "TOKEN", OPT_TEXT, &j.token,
          "as 'orlop init' or 'orlop token create' printed it"},
-        {0, "name", "NAME", OPT_TEXT, &j.name, "of this node (default: the host name)"},
+        {0, "name", "NAME", OPT_TEXT, &j.name,
+         "of this node (default: the host name); one that is taken gets a number"},
         {0, "address", "HOST[:PORT]", OPT_TEXT, &j.address,
          "by which other machines reach this one, if it schedules"},
-        {0, "again", NULL, OPT_FLAG, &j.again, "although it is, or was, in a cluster already"},
+        {0, "again", NULL, OPT_FLAG, &j.again,
+         "although it was in a cluster, or is a copy of a node"},
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

@@ -50,7 +50,8 @@ on 3 orlop up -d >/dev/null 2>&1 || fail "up"
 says "runs apps of its own: own" 1 on 3 orlop join "$(address 1)" --token "$token"
 on 3 orlop down >/dev/null 2>&1 || fail "down"
 on 3 hostname m2 # taken
-on 3 orlop join "$(address 1)" --token "$token" >out || fail "join of a machine that was alone"
+on 3 orlop join "$(address 1)" --token "$token" >out 2>err || fail "join of a machine that was alone: $(cat err)"
+expect_match "why it has another name" "the name m2 is taken" "$(cat err)"
 expect "its name" "This machine is node m2-2 of the cluster now." "$(cat out)"
 wait_until 60 ups 3 || fail "the second node does not come: $(on 1 orlop node ls)"
 
@@ -61,6 +62,7 @@ printf '%s\n' 'name: roles' 'x-each: &each {image: busybox, stop_signal: SIGKILL
 on 1 orlop image import "$images/busybox.tar" busybox >/dev/null || fail "import"
 on 1 orlop -f roles.yaml up -d >out 2>&1 || fail "up by roles: $(cat out)"
 expect "by roles" "a:m1 b:m2-2" "$(on 1 orlop ps -p roles --format '{{.Service}}:{{.Node}}' | xargs)"
+says "is still m1 of its cluster" 1 on 1 orlop join "$(address 1)" --token "$token" --again # not: `orlop down`
 on 1 orlop down -p roles >/dev/null 2>&1 || fail "down"
 expect "keys that are fixed" 3 "$(on 1 orlop ca ls | grep -c ' fixed ')"
 
