@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/args.h"
 #include "cli/link/client.h"
+#include "cli/link/context.h"
 #include "cli/link/open.h"
+#include "cli/migrate/journal.h"
 #include "cli/project.h"
 #include "cli/screen/last_words.h"
 #include "cli/screen/render.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -26,6 +30,38 @@ static int explain(struct client *c, char *app, char *subject, struct arena *a, 
     if (app) q.app = app;
     if (subject) q.subject = subject;
     return client_call(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, a, ret);
+}
+
+/* `orlop migrate` makes the containers stopped, and only its journal on this machine knows that. The scheduler's
+ * advice would start them on half a copy. */
+static void correct_for_move(Orlop__WhyAnswer *why, const char *app, struct arena *a) {
+    for (size_t i = 0; i < why->n_lines; i++) {
+        const char *line = why->lines[i], *advice = strstr(line, ": stopped by `orlop stop`");
+        if (!advice || !str_starts(line, app) || line[strlen(app)] != '-') continue;
+        auto_free char *text = need(mem_printf(
+            "%.*s: `orlop migrate` has not copied all volumes yet: do not start it. If that was "
+            "cut short, run `orlop migrate %s` again, or with --undo",
+            (int) (advice - line), line, app));
+        why->lines[i] = need(arena_strdup(a, text));
+        why->healthy = false;
+    }
+}
+
+/* APP: NULL = any. */
+static void correct_for_moves(const struct cli *cli, const char *app, Orlop__WhyAnswer *why,
+                              struct arena *a) {
+    char context[CONTEXT_NAME_MAX];
+    const char *name;
+    json_t *phase;
+    if (cli->tenant || context_current(cli, context)) return;
+    json_t *moves = journal_all(&cli->paths);
+    json_object_foreach(moves, name, phase) {
+        const char *word = json_string_value(phase);
+        bool early =
+            str_eq(word, journal_word(PHASE_STOPPING)) || str_eq(word, journal_word(PHASE_COPYING));
+        if (early && (!app || str_eq(app, name))) correct_for_move(why, name, a);
+    }
+    json_decref(moves);
 }
 
 int cmd_why(struct cli *cli, int argc, char **argv) {
@@ -48,6 +84,7 @@ int cmd_why(struct cli *cli, int argc, char **argv) {
     void *answer;
     r = client_open(cli, &c);
     if (!r) r = explain(c, app, subject, &a, &answer);
+    if (!r) correct_for_moves(cli, app, answer, &a);
     if (!r) last_words_add(c, answer, &a);
     if (!r && json) {
         r = render_json(render_json_of(answer));

@@ -83,6 +83,7 @@ started_by_hand() {
     local again
     for again in yes no; do
         killed_at cp "$old/." orlop migrate notes && says 'cut short, it stays down'
+        expect_code 0 orlop why && says 'notes-db-1: .*do not start it.*orlop migrate notes'
         quiet orlop up db
         quiet orlop exec db touch /data/written
         if [ $again = yes ]; then expect_code 1 orlop migrate notes && says 'before its volumes were whole'; fi
