@@ -37,7 +37,7 @@ static const struct usage copy_usage = {
     .line = "snapshot copy SNAPSHOT NODE|s3:SECRET",
     .summary =
         "Copy a snapshot to another node, which gets what it lacks; or, encrypted, into the\n"
-        "S3-like store that a secret describes.",
+        "S3-like store that a secret describes. A store gets no memory.",
     .examples = "orlop snapshot copy before-upgrade node2\n"
                 "orlop snapshot copy before-upgrade s3:offsite",
     .min = 2,
@@ -281,6 +281,8 @@ int snapshot_copy(struct cli *cli, int argc, char **argv) {
     if (!r)
         r = client_call(c, ORLOP__PACK_METHOD__SNAPSHOT_COPY, &q.base,
                         &orlop__snap_info__descriptor, &a, &answer);
+    if (!r && str_starts(q.to, "s3:") && ((const Orlop__SnapInfo *) answer)->memory)
+        fputs("not in it: " SNAP_FILE_NO_MEMORY "\n", stderr);
     if (!r) printf("%s: copied to %s\n", q.name, q.to);
     client_close(c);
     arena_fini(&a);

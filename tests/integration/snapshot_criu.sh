@@ -134,6 +134,15 @@ kill_role agent
 counts_to 5
 has_lasted
 expect_code 0 orlop snapshot create --memory --name five count
+mkdir "$test_dir/bucket"
+"$test_root/tests/lib/bucket.py" 9000 "$test_dir/bucket" 127.0.0.1 2>"$test_dir/bucket.log" &
+bucket=$!
+test_cleanup() { kill $bucket; }
+has_store() { [ -n "$(ss -Hltn "sport = 9000")" ]; }
+wait_until 60 has_store || fail "no store: $(cat "$test_dir/bucket.log")"
+printf '%s\n' url=http://127.0.0.1:9000/b/ region=here access_key=tester secret_key=open-sesame | orlop secret create store - >/dev/null
+expect_code 0 orlop snapshot copy five s3:store
+expect_match "a store gets no memory" 'not in it: the memory' "$out"
 expect_code 0 orlop stop count
 expect_match "its own exit code" 'xited \(7\)' "$(orlop ps -a count)"
 expect_code 0 orlop app rollback --snapshot five
