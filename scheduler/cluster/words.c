@@ -34,9 +34,9 @@ const char *cluster_note(const struct store_view *v, char *buf, size_t size) {
                  voters / 2 - 1, voters - 1);
     else if (learners)
         snprintf(buf, size,
-                 "%u has a copy and no vote yet: it is given one together with another, "
-                 "because an even number of votes survives no more",
-                 learners);
+                 "%u scheduler%s no vote yet: votes are given two at a time, "
+                 "because an even number of them survives no more losses",
+                 learners, learners == 1 ? " has" : "s have");
     return buf;
 }
 
