@@ -494,7 +494,7 @@ static void freeze(struct agent *a, struct task *t, bool frozen) {
     char name[CGROUP_NAME_MAX];
     struct err err = {0};
     cgroup_name_of_task(&a->core.paths, t, name);
-    if (frozen && memory_container_is_held(&a->core.paths, name)) return; /* it is asked again */
+    if (frozen && memory_container_is_held(&a->core.paths, t)) return; /* it is asked again */
     if (frozen) health_unwatch(t);
     bool stays = !frozen && t->parts.stilled; /* its snapshot lets it go on */
     int r = stays ? 1 : cgroup_freeze(a->core.paths.cgroup, name, frozen, &err);

@@ -29,7 +29,7 @@ struct memory_ops {
 
 extern const struct memory_ops memory_of_containers, memory_of_machines;
 /* CRIU is at work in it, also for a snapshot that was called off: a freeze would hold that up. */
-bool memory_container_is_held(const struct paths *paths, const char *cgroup);
+bool memory_container_is_held(const struct paths *paths, const struct task *t);
 const struct memory_ops *memory_ops_of(const struct task *t);
 
 /* May T's be kept, and is there room for it beside the *BYTES of others? Adds its own. */

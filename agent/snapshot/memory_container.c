@@ -3,14 +3,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "agent/core/process.h"
 #include "agent/health.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/criu.h"
+#include "agent/prepare/dirs.h"
 #include "agent/snapshot/memory.h"
+#include "proto/microvm.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/container/cgroup.h"
@@ -29,17 +30,26 @@ static int check_container(struct asnapshots *p, const struct task *t, struct er
     return criu_admit(t->st->spec, &programs, err);
 }
 
-/* Its directory, locked. */
-static int take_freezer(const struct paths *paths, const char *cgroup) {
-    auto_fd int dir = cgroup_open_freezer(paths->cgroup, cgroup);
-    if (dir < 0) return dir;
-    auto_fd int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0 ? -errno : steal_fd(&fd);
+/* In the attempt's private folder, which no container sees: on its cgroup it could take the lock itself. */
+static int open_lock(const struct paths *paths, const struct task *t, int flags) {
+    char sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16];
+    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+    snprintf(path, sizeof path, "%s/criu.lock", prepare_private_dir(paths, sandbox, dir));
+    int fd = open(path, flags | O_RDWR | O_NOFOLLOW | O_CLOEXEC, 0600);
+    return fd < 0 ? -errno : fd;
 }
 
-bool memory_container_is_held(const struct paths *paths, const char *cgroup) {
-    auto_fd int fd = take_freezer(paths, cgroup);
-    return fd == -EWOULDBLOCK;
+static int take_lock(const struct paths *paths, const struct task *t) {
+    auto_fd int fd = open_lock(paths, t, O_CREAT);
+    if (fd < 0) return fd;
+    return fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) < 0 ? -errno : steal_fd(&fd);
+}
+
+/* A machine's jail may write into its folder. */
+bool memory_container_is_held(const struct paths *paths, const struct task *t) {
+    struct flock lock = {.l_type = F_WRLCK};
+    auto_fd int fd = t->st && !microvm_wanted(t->st->spec->spec) ? open_lock(paths, t, 0) : -1;
+    return fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
 static int start_helper(struct paths *paths, const struct task *t, int folder, int answer,
@@ -55,15 +65,18 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     snprintf(streams, sizeof streams, "%s/fifo/%s", paths->run, sandbox);
     auto_fd int process = process_open(t->run.pid, sandbox);
     if (process < 0) return err_say(err, -EBUSY, "it has ended just now");
-    auto_fd int freezer = take_freezer(paths, cgroup);
-    if (freezer < 0) return err_set(err, freezer, "take its cgroup");
+    auto_fd int freezer = cgroup_open_freezer(paths->cgroup, cgroup);
+    if (freezer < 0) return err_set(err, freezer, "open its cgroup");
+    auto_fd int lock = take_lock(paths, t);
+    if (lock < 0) return err_set(err, lock, "lock it for criu");
     char probes[] = {health_is_probing(t) ? '1' : '0', 0};
     char *argv[] = {programs.helper, verb,    programs.criu, pid, paths->cgroup,
                     cgroup,          streams, probes,        NULL};
     const struct program_fd fds[] = {{answer, CRIU_ANSWER},
                                      {folder, CRIU_FOLDER},
                                      {process, CRIU_SUBJECT},
-                                     {freezer, CRIU_FREEZER}};
+                                     {freezer, CRIU_FREEZER},
+                                     {lock, CRIU_LOCK}};
     pid_t helper;
     r = program_spawn(programs.helper, argv, fds, array_len(fds), true, &helper);
     if (r < 0) return err_set(err, r, "start %s", programs.helper);

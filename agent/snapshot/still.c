@@ -280,7 +280,7 @@ int still_freeze(struct still *s, struct err *err) {
     struct task *t = still_task(s);
     int r = check_has_memory(s, err);
     if (r < 0 || !has_processes(t)) return r < 0 ? r : 1;
-    if (memory_container_is_held(&s->part->core->paths, s->cgroup)) return 0;
+    if (memory_container_is_held(&s->part->core->paths, t)) return 0;
     s->frozen = t->parts.stilled = true;
     health_excuse(t);
     r = s->memory && s->memory->stand

@@ -24,7 +24,8 @@ enum {
     CRIU_ANSWER = 3, /* a pipe */
     CRIU_FOLDER,     /* with the memory */
     CRIU_SUBJECT, /* save: /proc/PID; resume: the sandbox's root, with all that is mounted on it */
-    CRIU_FREEZER, /* save: the cgroup's directory. Its flock(2) says that the save is not over */
+    CRIU_FREEZER, /* save: the cgroup's directory */
+    CRIU_LOCK,    /* save: a file whose F_OFD_SETLK says that the save is not over */
     CRIU_FDS_END,
 };
 

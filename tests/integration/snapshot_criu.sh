@@ -93,6 +93,14 @@ rm "$test_dir/at/post-dump"
 expect "no snapshot" "" "$(orlop snapshot ls | tail -n +2)"
 counts_to 2
 
+echo "a lock on its cgroup, which it can take itself, holds up no freeze"
+locks=()
+for dir in $(node_cgroups \( -name freezer.state -o -name cgroup.freeze \) -printf '%h\n'); do
+    exec {fd}<"$dir" && flock "$fd" && locks+=("$fd") || fail "no lock on $dir"
+done
+expect_code 0 orlop snapshot create --name locked
+for fd in "${locks[@]}"; do exec {fd}<&-; done
+
 echo "the agent is killed while criu saves"
 mkfifo "$test_dir/at/post-dump"
 orlop snapshot create --memory >/dev/null 2>&1 &

@@ -38,7 +38,7 @@ holder() {
     s=$(stat -c '%Hd %Ld %i' "$ORLOP_RUN_DIR/$1.lock") || return 1
     # shellcheck disable=SC2086
     printf -v id ' %02x:%02x:%d ' $s
-    awk -v id="$id" -v i=":${s##* } " 'index($0, id) {pid = $5; exit} !pid && index($0, i) {pid = $5} END {if (pid) print pid}' /proc/locks
+    awk -v id="$id" -v i=":${s##* } " '$2 == "OFDLCK" {next} index($0, id) {pid = $5; exit} !pid && index($0, i) {pid = $5} END {if (pid) print pid}' /proc/locks
 }
 # The directory of cgroups of this node: runtime/base/paths.c makes its name of RUN's.
 node_cgroup() {

@@ -81,9 +81,9 @@ bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
     return false;
 }
 
-bool memory_container_is_held(const struct paths *paths, const char *cgroup) {
+bool memory_container_is_held(const struct paths *paths, const struct task *t) {
     (void) paths;
-    (void) cgroup;
+    (void) t;
     return false;
 }
 
