@@ -339,6 +339,7 @@ static void prepare(struct agent *a, const struct task *t) {
     if (ports == PORTS_REFUSED) refuse(a, t, false, text);
     if (ports != PORTS_HELD) return;
     struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
+    memory_container_before_start(&a->core, t);
     prepare_fill(a, j, t);
     if (j->status == 0) j->status = fill_joins(a, j, t);
     if (j->status == 0) j->status = fill_borrowed(a, j, t);

@@ -14,7 +14,8 @@
 #define RIGHTS_FILE "orlop-rights"
 
 /* NULL: nothing. */
-static const char *find_obstacle(const Orlop__Service *s) {
+static const char *find_obstacle(const Orlop__TaskSpec *task) {
+    const Orlop__Service *s = task->spec;
     if (s->tty) return "`tty`";
     if (s->init) return "`init`";
     if (s->privileged) return "`privileged`";
@@ -26,11 +27,17 @@ static const char *find_obstacle(const Orlop__Service *s) {
     if (s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP) return "`on_partition: stop`";
     for (size_t i = 0; i < s->n_mounts; i++)
         if (docker_socket_is(s, s->mounts[i])) return "a docker.sock";
+    for (size_t i = 0; i < s->n_mounts; i++) {
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND) return "a bind mount";
+        if (*s->mounts[i]->of_service) return "a volume of another service";
+    }
+    for (size_t i = 0; i < task->n_volumes; i++)
+        if (task->volumes[i]->n_options) return "a volume that has `driver_opts`";
     return NULL;
 }
 
 int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct err *err) {
-    const char *obstacle = find_obstacle(task->spec);
+    const char *obstacle = find_obstacle(task);
     if (tenant_len(task->app))
         return err_say(err, -EPERM,
                        "the memory of a tenant's container is not kept; that of a micro-VM is");
@@ -41,6 +48,38 @@ int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct er
         return err_say(err, -EOPNOTSUPP,
                        "a container's memory needs criu, which is not installed on its node");
     return program_find("orlop-criu", "../runtime/criu", ret->helper, err);
+}
+
+/* NULL: M is no named volume. */
+static const char *volume_at(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
+    for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < task->n_volumes; i++)
+        if (str_eq(task->volumes[i]->key, m->source)) return task->volumes[i]->name;
+    return NULL;
+}
+
+const char *criu_left_out(const Orlop__TaskSpec *task, const Orlop__CaptureRequest *q) {
+    for (size_t i = 0; i < task->spec->n_mounts; i++) {
+        const char *volume = volume_at(task, task->spec->mounts[i]);
+        bool kept = !volume;
+        for (size_t k = 0; !kept && k < q->n_places; k++)
+            kept = q->places[k]->place && str_eq(q->places[k]->place->volume, volume);
+        if (!kept) return task->spec->mounts[i]->target;
+    }
+    return NULL;
+}
+
+const char *criu_written_by(const Orlop__TaskSpec *task, const Orlop__TaskSpec *other) {
+    for (size_t i = 0; i < other->spec->n_mounts; i++) {
+        const Orlop__Mount *m = other->spec->mounts[i];
+        const char *volume = volume_at(other, m);
+        if (m->read_only) continue;
+        if (str_eq(m->of_service, task->service) && str_eq(other->app, task->app)) return m->target;
+        for (size_t k = 0; volume && k < task->spec->n_mounts; k++) {
+            const char *own = volume_at(task, task->spec->mounts[k]);
+            if (own && str_eq(own, volume)) return task->spec->mounts[k]->target;
+        }
+    }
+    return NULL;
 }
 
 /* All of S that CRIU brings back from its images and that says what a process may do. */

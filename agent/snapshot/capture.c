@@ -397,7 +397,7 @@ static int open_memory(struct capture *c, size_t i, const struct task *t, struct
     char path[FOLDERS_PATH_MAX];
     if (t->state != TASK_RUNNING) return 0;
     if (!c->files.n) return err_say(err, -EPROTO, "memory is asked for without its files");
-    int r = memory_check(c->part, t, &c->memory_bytes, err);
+    int r = memory_check(c->part, t, c->request, &c->memory_bytes, err);
     if (r == 0) r = memory_make_folder(&c->part->core->paths, path, err);
     if (r < 0) return r;
     c->places[i].memory = core_must(arena_strdup(&c->arena, path));

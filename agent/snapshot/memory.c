@@ -36,11 +36,12 @@ static int check_room(const struct paths *p, const struct task *t, uint64_t *byt
                    (unsigned long long) (needs >> 20), (unsigned long long) (has >> 20));
 }
 
-int memory_check(struct asnapshots *p, const struct task *t, uint64_t *bytes, struct err *err) {
+int memory_check(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
+                 uint64_t *bytes, struct err *err) {
     char name[SPEC_NAME_MAX];
     int r = t->run.freezing
                 ? err_say(err, -EBUSY, "it is paused, and its memory is kept only while it runs")
-                : memory_ops_of(t)->check(p, t, err);
+                : memory_ops_of(t)->check(p, t, q, err);
     if (r == 0) r = check_room(&p->core->paths, t, bytes, err);
     return r < 0 ? err_wrap(err, r, "%s", spec_task_name(t->st->spec, name)) : 0;
 }

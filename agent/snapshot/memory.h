@@ -10,13 +10,15 @@
 
 #include "agent/snapshot/folders.h"
 #include "agent/snapshot/part.h"
+#include "snapshot_api.pb-c.h"
 
 /* ERR->code 0 with a text: it is worth a note. */
 typedef void (*memory_done)(void *ctx, const struct err *err);
 
 struct memory_ops {
     /* Before anything is copied or frozen. T runs, and is not paused. */
-    int (*check)(struct asnapshots *p, const struct task *t, struct err *err);
+    int (*check)(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
+                 struct err *err);
     /* NULL: its cgroup is frozen. Else in the place of that: 1: nothing of it runs; 0: ask again. */
     int (*stand)(struct asnapshots *p, struct task *t, void **saving, struct err *err);
     /* All stand still. FOLDER is empty, and borrowed until DONE or `end`. DONE comes once, not inside this call, and T stands
@@ -30,11 +32,13 @@ struct memory_ops {
 extern const struct memory_ops memory_of_containers, memory_of_machines;
 /* CRIU is at work in it, also for a snapshot that was called off: a freeze would hold that up. */
 bool memory_container_is_held(const struct paths *paths, const struct task *t);
+/* T starts from its files, if another task can write a volume of it by now. */
+void memory_container_before_start(const struct core *c, const struct task *t);
 const struct memory_ops *memory_ops_of(const struct task *t);
 
 /* May T's be kept, and is there room for it beside the *BYTES of others? Adds its own. */
-must_use int memory_check(struct asnapshots *p, const struct task *t, uint64_t *bytes,
-                          struct err *err);
+must_use int memory_check(struct asnapshots *p, const struct task *t,
+                          const Orlop__CaptureRequest *q, uint64_t *bytes, struct err *err);
 /* A new one: its descriptor. */
 must_use int memory_make_folder(const struct paths *p, char ret[static FOLDERS_PATH_MAX],
                                 struct err *err);

@@ -10,6 +10,8 @@
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/criu.h"
 #include "agent/prepare/dirs.h"
+#include "agent/prepare/memory.h"
+#include "agent/prepare/spec.h"
 #include "agent/snapshot/memory.h"
 #include "proto/microvm.h"
 #include "runtime/base/fd.h"
@@ -24,10 +26,43 @@ struct criu_saving {
     void *ctx;
 };
 
-static int check_container(struct asnapshots *p, const struct task *t, struct err *err) {
+/* Those count that run or are about to. */
+static int check_alone(const struct rec *rec, const struct task *t, struct err *err) {
+    char name[SPEC_NAME_MAX];
+    void *value;
+    for (size_t i = 0; map_next(&rec->tasks, &i, NULL, &value);) {
+        const struct task *o = value;
+        if (o == t || !o->st || (!task_holds(o) && (task_must_stop(o) || o->state > TASK_CLOSING)))
+            continue;
+        const char *target = criu_written_by(t->st->spec, o->st->spec);
+        if (target)
+            return err_say(err, -EBUSY,
+                           "%s can write its volume at %s, where criu would follow links as root",
+                           spec_task_name(o->st->spec, name), target);
+    }
+    return 0;
+}
+
+static int check_container(struct asnapshots *p, const struct task *t,
+                           const Orlop__CaptureRequest *q, struct err *err) {
     struct criu_programs programs;
-    (void) p;
-    return criu_admit(t->st->spec, &programs, err);
+    int r = criu_admit(t->st->spec, &programs, err);
+    if (r < 0) return r;
+    const char *target = criu_left_out(t->st->spec, q);
+    if (!target) return check_alone(&p->core->rec, t, err);
+    return err_say(
+        err, -EOPNOTSUPP,
+        "its volume at %s is left out, as another app has it, too: its memory cannot be kept",
+        target);
+}
+
+void memory_container_before_start(const struct core *c, const struct task *t) {
+    char dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16];
+    struct err why = {0};
+    if (!t->st->orders.swap || microvm_wanted(t->st->spec->spec)) return;
+    snprintf(path, sizeof path, "%s/" PREPARE_MEMORY, prepare_task_dir(&c->paths, t->id, dir));
+    if (check_alone(&c->rec, t, &why) < 0 && access(path, F_OK) == 0)
+        prepare_memory_tell(&c->paths, t->id, why.text);
 }
 
 /* In the attempt's private folder, which no container sees: on its cgroup it could take the lock itself. */

@@ -36,7 +36,9 @@ static int find_socket(const struct task *t, struct err *err) {
         "an earlier release has started it: its memory can be kept after `orlop restart`");
 }
 
-static int check_machine(struct asnapshots *p, const struct task *t, struct err *err) {
+static int check_machine(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
+                         struct err *err) {
+    (void) q;
     auto_fd int fd = find_socket(t, err);
     (void) p;
     return fd < 0 ? fd : 0;

@@ -30,10 +30,11 @@ services:
     cap_drop: [ALL]
     mem_limit: 200m
     tmpfs: [/tmp]
-    volumes: ["data:/with blank", "./:/host:ro"]
+    volumes: ["data:/with blank", "\${MORE:-/anonymous}"]
     configs: [{source: c, target: /config}]
     tty: \${TTY:-false}
     stdin_open: true
+  sibling: {image: busybox, command: [sleep, infinity], stop_signal: KILL, volumes: ["data:/data"], scale: "\${SIBLINGS:-0}"}
 volumes: {data: }
 configs: {c: {content: text}}
 YAML
@@ -51,6 +52,7 @@ confinement() {
         cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null; hostname; ls /proc/1/fd /dev
         cut -d " " -f 5,6 /proc/1/mountinfo | sort; cmp /proc/1/cgroup /proc/self/cgroup; grep -c $(hostname -i) /proc/1/net/fib_trie'
 }
+no_sibling() { expect_code 0 orlop rm -sf sibling && expect_code 0 orlop up sibling; }
 is_swept() { [ -z "$(find "$ORLOP_STATE_DIR/swaps" -mindepth 1)" ]; }
 has_lasted() { wait_until 30 is_swept || fail "the rollback does not end: $(orlop why t)"; }
 is_thawed() { ! node_cgroups \( -name freezer.state -o -name cgroup.freeze \) -exec cat {} + | grep -q 'FR\|^1'; }
@@ -64,6 +66,9 @@ echo "what stands in the way"
 TTY=true expect_code 0 orlop up
 expect_code 1 orlop snapshot create --memory
 expect_match "a terminal" 't-count-1: the memory of a container with `tty` cannot be kept' "$out"
+MORE=./:/host:ro expect_code 0 orlop up
+expect_code 1 orlop snapshot create --memory
+expect_match "a bind mount" 't-count-1: the memory of a container with a bind mount cannot be kept' "$out"
 expect_code 0 orlop up
 begins_anew
 if ! command -v criu >/dev/null; then
@@ -79,6 +84,15 @@ at=$test_dir/at/\$CRTOOLS_SCRIPT_ACTION
 SH
 printf '#!/bin/sh\nexec "%s" "$@" --action-script "%s"\n' "$real" "$test_dir/bin/step" >"$test_dir/bin/criu"
 chmod +x "$test_dir"/bin/*
+SIBLINGS=1 expect_code 0 orlop up sibling
+expect_code 1 orlop snapshot create --memory count
+expect_match "a shared volume" 't-count-1: t-sibling-1 can write its volume at /with blank' "$out"
+no_sibling
+other() { orlop -p other -f - "$@" <<<'{services: {s: {image: busybox, deploy: {replicas: 0}, volumes: ["data:/d"]}}, volumes: {data: {name: t_data, external: true}}}'; }
+expect_code 0 other up
+expect_code 1 orlop snapshot create --memory count
+expect_match "a volume that is left out" 't-count-1: its volume at /with blank is left out' "$out"
+expect_code 0 other down
 inside sh -c 'echo $$ >/tmp/exec; exec sleep infinity' &
 client=$!
 wait_until 30 inside test -s /tmp/exec || fail "no exec"
@@ -162,6 +176,11 @@ has_exited() { orlop ps -a count | grep -q 'xited (7)'; }
 wait_until 30 has_exited || fail "its end behind a new keeper: $(orlop ps -a count)"
 
 echo "what cannot be loaded starts from its files"
+SIBLINGS=1 expect_code 0 orlop up sibling
+expect_code 0 orlop app rollback --snapshot five
+expect_match "a sibling by now" 't-count-1 has started anew, from its files: t-sibling-1 can write its volume' "$out"
+has_lasted
+no_sibling
 touch "$test_dir/at/post-restore"
 expect_code 0 orlop app rollback --snapshot five
 expect_match "it says so" 't-count-1 has started anew, from its files: criu says: Script .*step exited' "$out"

@@ -81,6 +81,11 @@ bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
     return false;
 }
 
+void memory_container_before_start(const struct core *c, const struct task *t) {
+    (void) c;
+    (void) t;
+}
+
 bool memory_container_is_held(const struct paths *paths, const struct task *t) {
     (void) paths;
     (void) t;

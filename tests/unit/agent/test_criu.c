@@ -41,6 +41,19 @@ static void test_admit_names_the_obstacle(void **state) {
     expect_refusal("app", &s, -EOPNOTSUPP, "not its own");
     s.on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
     expect_refusal("app", &s, -EOPNOTSUPP, "on_partition");
+    Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[] = {&mount};
+    mount.of_service = "other";
+    s.mounts = mounts;
+    s.n_mounts = 1;
+    expect_refusal("app", &s, -EOPNOTSUPP, "a volume of another service");
+    Orlop__Volume volume = ORLOP__VOLUME__INIT, *volumes[] = {&volume};
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    struct err err = {0};
+    volume.n_options = task.n_volumes = 1;
+    task.volumes = volumes;
+    task.spec = &s;
+    assert_int_equal(criu_admit(&task, &(struct criu_programs){0}, &err), -EOPNOTSUPP);
+    assert_non_null(strstr(err.text, "driver_opts"));
 }
 
 static void test_other_rights_do_not_get_the_memory(void **state) {
