@@ -259,22 +259,27 @@ static void save_all(struct capture *c) {
 static void freeze_all(uv_timer_t *t) {
     struct capture *c = t->data;
     struct err err = {0};
-    bool all = true;
+    bool all = true, only_guests = true; /* are waited for */
     for (size_t i = 0; i < c->request->n_tasks; i++) {
         int r = still_freeze(c->stills[i], &err);
         all = all && r == 1;
+        only_guests = only_guests && (r == 1 || still_asks_guest(c->stills[i]));
         if (r >= 0) continue;
         fail_with(c, r, err.text);
         return;
     }
     uv_update_time(t->loop);
+    /* A guest has to get its turn and answer; the kernel need not. */
+    int64_t limit_ms = only_guests ? CAPTURE_STILL_MS : CAPTURE_SILENT_MS;
     if (all) {
         save_all(c);
-    } else if (clock_mono_ns() - c->frozen_ns < CAPTURE_SILENT_MS * INT64_C(1000000)) {
+    } else if (clock_mono_ns() - c->frozen_ns < limit_ms * 1000000) {
         uv_timer_start(t, freeze_all, CAPTURE_LOOK_MS, 0);
     } else {
         fail_with(c, -ETIMEDOUT,
-                  "a process does not come to stand still: it waits for a disk or a server");
+                  only_guests
+                      ? "a micro-VM has not come to stand still within half a minute"
+                      : "a process does not come to stand still: it waits for a disk or a server");
     }
 }
 

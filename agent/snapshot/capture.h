@@ -4,6 +4,7 @@
  * Thread   [loop]
  * Limits   containers go on when the leader has not said for CAPTURE_SILENT_MS that all stand still, or after CAPTURE_STILL_MS
  *          whatever is left to copy; `after` runs when it has not asked for the freeze within CAPTURE_READY_MS.
+ *          A cgroup has CAPTURE_SILENT_MS to freeze, a guest CAPTURE_STILL_MS to stand still.
  * See      README.md
  */
 #ifndef ORLOP_AGENT_SNAPSHOT_CAPTURE_H

@@ -276,6 +276,10 @@ static int check_has_memory(const struct still *s, struct err *err) {
     return err_say(err, -EBUSY, "%s was stopped or paused meanwhile: try again", s->name);
 }
 
+bool still_asks_guest(const struct still *s) {
+    return s->memory && s->memory->stand;
+}
+
 int still_freeze(struct still *s, struct err *err) {
     struct task *t = still_task(s);
     int r = check_has_memory(s, err);
@@ -283,9 +287,8 @@ int still_freeze(struct still *s, struct err *err) {
     if (memory_container_is_held(&s->part->core->paths, t)) return 0;
     s->frozen = t->parts.stilled = true;
     health_excuse(t);
-    r = s->memory && s->memory->stand
-            ? s->memory->stand(s->part, t, &s->saving, err)
-            : cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
+    r = still_asks_guest(s) ? s->memory->stand(s->part, t, &s->saving, err)
+                            : cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
     return r < 0 ? err_wrap(err, r, "%s", s->name) : r;
 }
 

@@ -27,6 +27,7 @@ must_use int still_begin(struct asnapshots *p, const Orlop__CaptureTask *what, s
 bool still_keep_memory(struct still *s, int folder);
 /* 1: nothing of it runs; 0: ask again. */
 must_use int still_freeze(struct still *s, struct err *err);
+bool still_asks_guest(const struct still *s); /* for that, in the place of the kernel */
 /* All stand still. 1: DONE of still_begin comes once more, when its memory is written; 0: it keeps none. */
 must_use int still_save(struct still *s, struct err *err);
 /* -EBUSY: another attempt has begun since still_begin. */
