@@ -396,7 +396,6 @@ int main(void) {
         T(test_a_disk_waits_for_no_other),
         T(test_holder_of_a_port_is_named),
         T(test_a_new_disk_is_a_plain_file),
-        T(test_holder_of_a_port_is_named),
         T(test_holder_is_who_has_the_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
