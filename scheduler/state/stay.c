@@ -271,12 +271,17 @@ int stay_check_volume(const struct state *s, const char *volume, struct err *why
                    tenant_bare(volume), node, node, tenant_bare(volume));
 }
 
+/* A global service has each node's own; but where that is the lost one, it would make it anew for who shares it. */
 int stay_check_volumes(const struct task *t, struct err *why) {
+    const struct state *s = t->service->app->state;
     int r = 0;
-    for (size_t i = 0; !r && i < t->def->def->n_mounts && !spec_is_global(t->def); i++) {
+    for (size_t i = 0; !r && i < t->def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
-        if (volume) r = stay_check_volume(t->service->app->state, volume, why);
+        if (!volume || !stay_is_lost(s, volume)) continue;
+        const struct node *home = state_node(s, stay_node(s, volume));
+        if (!spec_is_global(t->def) || (home && home->number == t->slot))
+            r = stay_check_volume(s, volume, why);
     }
     return r;
 }
