@@ -17,6 +17,7 @@
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
+#include "agent/snapshot/memory.h"
 #include "agent/snapshot/packs.h"
 #include "agent/snapshot/snapshots.h"
 #include "agent/usage/counters.h"
@@ -277,6 +278,14 @@ static void last_sent(void *ctx, const char *id) {
 static const struct log_forward_ops forward_ops = {
     .may_write = may_write, .trouble = log_trouble, .last_sent = last_sent};
 
+/* CRIU thaws the cgroup while it saves: what began now would write files that the memory does not know of. */
+static int check_not_saved(const struct agent *a, const struct task *t, struct err *err) {
+    char name[SPEC_NAME_MAX];
+    if (!memory_container_is_held(&a->core.paths, t)) return 0;
+    return err_say(err, -EBUSY, "the memory of %s is being saved: try again",
+                   spec_known_name(t->st->spec, name));
+}
+
 static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena,
                    Orlop__KeeperExec *exec, int *ret_seccomp, struct err *err) {
     struct agent *a = ctx;
@@ -288,6 +297,8 @@ static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena
     if (t->run.made != MADE_DESCRIBED)
         return err_say(err, -EAGAIN, "the agent has just started and still looks at %s",
                        spec_known_name(t->st->spec, name));
+    int r = check_not_saved(a, t, err);
+    if (r < 0) return r;
     const struct prepared *p = t->parts.prepared;
     const Orlop__Service *s = t->st->spec->spec;
     exec->task = arena_strdup(arena, req->task);
@@ -375,6 +386,8 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
                        "%s is paused: the files of a micro-VM are read and written by itself",
                        spec_known_name(t->st->spec, name));
     if (ret->machine) return 0;
+    int r = check_not_saved(a, t, err);
+    if (r < 0) return r;
     if (t->state >= TASK_RUNNING && t->state <= TASK_STOPPING && t->run.pid > 0) {
         task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
         auto_fd int proc = process_open(t->run.pid, sandbox);

@@ -120,12 +120,16 @@ mkfifo "$test_dir/at/post-dump"
 orlop snapshot create --memory >/dev/null 2>&1 &
 client=$!
 wait_until 30 test -s "$test_dir/waits" || fail "criu does not come to its end"
-kill_role agent
+is_refused() { orlop "$@" 2>&1 | grep 'the memory of t-count-1 is being saved' >/dev/null; }
+is_refused exec -T count true || fail "an exec while criu saves"
+is_refused cp compose.yaml count:/tmp || fail "a copy while criu saves"
+kill -9 "$(holder agent)"
 wait "$client" && fail "a snapshot without its agent"
+wait_until 30 is_refused exec -T count true || fail "the next agent does not know that criu saves"
 echo >"$test_dir/at/post-dump"
 wait_until 30 test ! -e "/proc/$(<"$test_dir/waits")" || fail "criu does not end"
 rm "$test_dir"/{waits,at/post-dump}
-wait_until 30 is_thawed || fail "it is left frozen"
+wait_until 30 inside true && wait_until 30 is_thawed || fail "it is left frozen"
 counts_to 3
 
 echo "there and back"
