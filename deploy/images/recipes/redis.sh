@@ -4,6 +4,7 @@ layer_redis() {
     rm -rf "$1/usr/lib/$(triplet)/engines-3" "$1/usr/lib/$(triplet)/ossl-modules" "$1/etc/redis" \
         "$1/usr/share/gcc" "$1/usr/share/gdb" "$1/var/log/redis" "$1/var/lib/redis" "$1/usr/bin/redis-benchmark"
     mkdir -p "$1/data" "$1/usr/local/bin"
+    chmod 1777 "$1/data" # an empty volume gets this folder's owner again with each container, and all files here are root's
     cat >"$1/usr/local/bin/redis-entrypoint" <<'SH'
 #!/bin/sh
 # Options or no command: the server, as the user redis. Anything else is run as it is.
