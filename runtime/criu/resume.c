@@ -10,6 +10,7 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/program.h"
 #include "runtime/base/sys.h"
 #include "runtime/container/criu.h"
 #include "runtime/criu/run.h"
@@ -50,6 +51,20 @@ static int add_outside(struct run *run, struct err *err) {
     return r;
 }
 
+/* CRIU makes a folder in /tmp, which stays when it is killed. The folder that has CRIU itself stays in sight. */
+static int replace_tmp(const char *criu, struct err *err) {
+    static const char tmp[] = "/tmp/";
+    char top[PROGRAM_PATH_MAX];
+    const char *end = str_starts(criu, tmp) ? strchr(criu + strlen(tmp), '/') : NULL;
+    if (str_starts(criu, tmp) && !end) return 0;
+    snprintf(top, sizeof top, "%.*s", end ? (int) (end - criu) : 0, criu);
+    auto_fd int own = end ? sys_open_tree(AT_FDCWD, top, OPEN_TREE_CLONE) : -1;
+    int r = end && own < 0 ? own : sys_mount("orlop-criu", tmp, "tmpfs", MS_NOSUID, "mode=700");
+    if (r == 0 && end && mkdir(top, 0700) < 0) r = -errno;
+    if (r == 0 && end) r = sys_move_mount(own, "", AT_FDCWD, top, MOVE_MOUNT_F_EMPTY_PATH);
+    return r < 0 ? err_set(err, r, "make a /tmp for criu") : 0;
+}
+
 static int read_pid(int32_t *ret, struct err *err) {
     auto_free char *text = NULL;
     uint32_t pid = 0;
@@ -67,6 +82,7 @@ int criu_resume(const char *criu, int32_t *ret_pid, struct err *err) {
     run_add(&run, "--root=" RUN_ROOM "/root");
     if (r == 0) r = show_mount("/", "root", err);
     if (r == 0) r = add_outside(&run, err);
+    if (r == 0) r = replace_tmp(criu, err);
     if (r == 0) r = run_criu(&run, true, err);
     run_fini(&run);
     return r < 0 ? r : read_pid(ret_pid, err);
