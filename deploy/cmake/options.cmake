@@ -25,6 +25,8 @@ else()
 endif()
 set(CMAKE_C_FLAGS_DEBUG "-O0 -g")
 
+set(CMAKE_C_ARCHIVE_FINISH "") # ar has made the index; ranlib would read and write it all again
+
 # A build has 200 programs, nearly all of them tests. GNU's gold links one in less than half the time, where it is installed.
 include(CheckLinkerFlag)
 check_linker_flag(C -fuse-ld=gold ORLOP_GOLD)
