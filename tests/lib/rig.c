@@ -88,7 +88,9 @@ const char *rig_set_up(struct rig *r) {
     if (mkfifo(r->out_path, 0600) < 0 || mkfifo(r->err_path, 0600) < 0) return "no FIFOs";
     r->out_fd = open(r->out_path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     r->err_fd = open(r->err_path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    snprintf(r->cgroup_parent, sizeof r->cgroup_parent, "orlop-test-%d", (int) getpid());
+    /* No pid: tests in another pid namespace run at the same time. */
+    snprintf(r->cgroup_parent, sizeof r->cgroup_parent, "orlop-test-%d",
+             (int) arc4random_uniform(INT32_MAX));
     return r->out_fd < 0 || r->err_fd < 0 ? "cannot open the FIFOs" : NULL;
 }
 

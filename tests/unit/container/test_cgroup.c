@@ -103,7 +103,7 @@ static void test_open_of_a_plain_folder_is_refused(void **state) {
 
 static int set_up(void **state) {
     (void) state;
-    snprintf(parent, sizeof parent, "orlop-test-cg-%d", (int) getpid());
+    snprintf(parent, sizeof parent, "orlop-test-cg-%d", (int) arc4random_uniform(INT32_MAX));
     can = geteuid() == 0 && cgroup_mode() != CGROUP_MODE_NONE;
     return 0;
 }
@@ -303,7 +303,8 @@ static int open_devices(void) {
     } t[] = {{1, 3, 0}, {1, 5, 0}, {1, 8, 0}, {1, 1, EPERM}, {1, 11, EPERM}, {10, 200, EPERM}};
     for (int i = 0; i < (int) array_len(t); i++) {
         char path[64];
-        snprintf(path, sizeof path, "/dev/shm/orlop-test-node-%d-%d", (int) getpid(), i);
+        snprintf(path, sizeof path, "/dev/shm/orlop-test-node-%d-%d",
+                 (int) arc4random_uniform(INT32_MAX), i);
         if (mknod(path, S_IFCHR | 0600, makedev(t[i].major, t[i].minor)) < 0) return 10 + i;
         int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
         int e = fd < 0 ? errno : 0;
@@ -362,7 +363,7 @@ static void test_devices_bpf_program_loads_and_attaches(void **state) {
 
 static int open_kmsg_for_both(void) {
     char path[64];
-    snprintf(path, sizeof path, "/dev/shm/orlop-test-node-%d", (int) getpid());
+    snprintf(path, sizeof path, "/dev/shm/orlop-test-node-%d", (int) arc4random_uniform(INT32_MAX));
     if (mknod(path, S_IFCHR | 0600, makedev(1, 11)) < 0) return 10;
     auto_fd int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
     int e = fd < 0 ? errno : 0;
