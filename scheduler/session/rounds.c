@@ -3,9 +3,11 @@
 
 #include "session.h"
 
+enum { LONG_SET = ROUNDS_SHORT_SETS / ROUNDS_SETS };
+
 struct turn {
     int64_t now_ms;
-    size_t sets, unsent_bytes;
+    size_t work, unsent_bytes; /* work: in short sets */
     struct list served;
 };
 
@@ -25,14 +27,16 @@ static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t
     list_each_safe (it, &a->sessions) {
         struct session *s = list_entry(it, struct session, link);
         if (!is_due(s, least)) continue;
-        if (t->sets >= ROUNDS_SETS / part || t->unsent_bytes >= ROUNDS_UNSENT_BYTES / part)
+        if (t->work >= ROUNDS_SHORT_SETS / part || t->unsent_bytes >= ROUNDS_UNSENT_BYTES / part)
             return true;
         list_del(it);
         list_add_tail(&t->served, it);
-        t->sets++;
+        bool own = session_news(s) == VIEW_NEWS_OWN;
         s->pushed_ms = t->now_ms;
         session_push(s);
-        t->unsent_bytes += unsent_bytes(s, t->now_ms);
+        size_t bytes = unsent_bytes(s, t->now_ms);
+        t->work += own || bytes > ROUNDS_SHORT_BYTES ? LONG_SET : 1;
+        t->unsent_bytes += bytes;
     }
     return false;
 }
@@ -42,9 +46,8 @@ bool rounds_serve(struct agents *a, int64_t now_ms, bool plans) {
     enum view_news most = VIEW_NEWS_NONE;
     size_t n = 0;
     list_init(&t.served);
-    list_each (
-        it,
-        &a->sessions) { /* each answer of a node is a turn: as a rule this is its one walk over all */
+    /* Each answer of a node is a turn: as a rule this is its one walk over all. */
+    list_each (it, &a->sessions) {
         struct session *s = list_entry(it, struct session, link);
         t.unsent_bytes += unsent_bytes(s, now_ms);
         if (most != VIEW_NEWS_OWN && is_due(s, most + 1)) most = session_news(s);
@@ -54,7 +57,7 @@ bool rounds_serve(struct agents *a, int64_t now_ms, bool plans) {
     if (!plans || n <= ROUNDS_SETS) a->round_ms = now_ms;
     /* The other half is for all: nobody waits for ever. */
     if (most == VIEW_NEWS_OWN) (void) serve(a, &t, VIEW_NEWS_OWN, 2);
-    if (now_ms < a->round_ms) t.sets = ROUNDS_SETS;
+    if (now_ms < a->round_ms) t.work = ROUNDS_SHORT_SETS;
     bool more = most != VIEW_NEWS_NONE && serve(a, &t, VIEW_NEWS_OTHERS, 1);
     if (!more) a->round_ms = 0;
     list_move_all(&a->sessions, &t.served);

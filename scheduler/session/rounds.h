@@ -15,6 +15,10 @@
 
 enum {
     ROUNDS_SETS = 64, /* in one turn of the loop: heartbeats are read in between */
+    /* Or so many that are short, and of others' tasks alone. Between turns the answers to the first are read, which takes as long
+     * as the sets did, and keeps the last nodes waiting. */
+    ROUNDS_SHORT_SETS = 1024,
+    ROUNDS_SHORT_BYTES = 2048,
     ROUNDS_AHEAD = 4,
     /* A round of several turns waits so long for the planner to come to rest: one write leads to a few entries, and each would
      * begin another. */

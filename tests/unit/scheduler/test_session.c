@@ -590,6 +590,7 @@ static void test_a_node_gets_no_more_sets_than_it_applies(void **state) {
 static void test_nodes_take_turns_and_own_news_is_first(void **state) {
     (void) state;
     begin_sessions(MANY);
+    f.set_bytes = ROUNDS_SHORT_BYTES + 1;
     f.own = state_node(&f.sched.state, "n127");
     pass_entries(1);
     assert_int_equal(count_sets(), ROUNDS_SETS);
@@ -599,6 +600,15 @@ static void test_nodes_take_turns_and_own_news_is_first(void **state) {
     for (size_t i = 0; i < MANY; i++) say_applied(&many[i]);
     pass_entries(1);
     for (size_t i = 0; i < MANY; i++) assert_int_equal(many[i].sets, 1);
+    end_sessions(MANY);
+}
+
+static void test_short_sets_go_in_one_turn(void **state) {
+    (void) state;
+    begin_sessions(MANY);
+    f.set_bytes = ROUNDS_SHORT_BYTES / 2;
+    pass_entries(1);
+    assert_int_equal(count_sets(), MANY);
     end_sessions(MANY);
 }
 
@@ -620,6 +630,7 @@ static void test_sets_wait_until_those_before_have_left(void **state) {
 static void test_a_long_round_waits_a_moment_for_the_planner(void **state) {
     (void) state;
     begin_sessions(MANY);
+    f.set_bytes = ROUNDS_SHORT_BYTES + 1;
     f.own = state_node(&f.sched.state, "n7");
     f.sched.state.applied_idx++;
     assert_true(rounds_serve(f.agents, 1, true) && rounds_serve(f.agents, ROUNDS_PLANS_MS, true));
@@ -661,6 +672,7 @@ int main(void) {
         TEST(test_a_node_gets_no_more_sets_than_it_applies),
         TEST(test_a_node_dictates_no_command),
         TEST(test_nodes_take_turns_and_own_news_is_first),
+        TEST(test_short_sets_go_in_one_turn),
         TEST(test_sets_wait_until_those_before_have_left),
         TEST(test_a_long_round_waits_a_moment_for_the_planner),
         TEST(test_the_answer_to_a_heartbeat_overtakes_sets),
