@@ -163,6 +163,7 @@ void conn__put_control(struct bus_conn *c,
 
 /* queues.c */
 bool queues__take_answer(const struct bus_conn *c, size_t len);
+bool queues__take_request(const struct bus_conn *c, size_t len);
 void queues__keep_bounded(struct bus *b);
 
 /* places.c */

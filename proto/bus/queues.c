@@ -32,6 +32,13 @@ bool queues__take_answer(const struct bus_conn *c, size_t len) {
            held_by_shared(c->bus) <= SHARED_BYTES / 2;
 }
 
+/* One client's request may go to every node. Answers alone do not come so far, so who leaves them unread stops no request. */
+bool queues__take_request(const struct bus_conn *c, size_t len) {
+    enum { MOST = SHARED_BYTES - SHARED_BYTES / 4 };
+    if (!c->listener || len <= ERR_TEXT_MAX || !is_shared(c)) return true;
+    return c->bus->pool.held <= MOST || held_by_shared(c->bus) <= MOST;
+}
+
 /* To end one that holds next to nothing frees next to nothing; and administrators are the last to go. */
 static int rank_of(const struct bus_conn *c) {
     if (wire_queued(c->wire) <= ANSWER_LARGE) return 0;

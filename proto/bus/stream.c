@@ -289,7 +289,7 @@ static int open_stream(struct bus_conn *c, uint32_t method, size_t len, struct b
     if (c->state != CONN_UP) return -ENOTCONN;
     if (len > BUS_FRAME_MAX) return -EFBIG;
     if (c->streams.n >= BUS_STREAMS_MAX) return -EMFILE;
-    if (wire_queued(c->wire) >= QUEUE_HARD) return -ENOBUFS;
+    if (wire_queued(c->wire) >= QUEUE_HARD || !queues__take_request(c, len)) return -ENOBUFS;
     struct bus_stream *s = stream_new(c, c->next_id, true);
     if (!s) return -ENOMEM;
     struct frame f = {

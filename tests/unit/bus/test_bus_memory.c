@@ -144,6 +144,32 @@ static void test_a_shared_connection_is_not_ended_for_others(void **state) {
     for (size_t i = 0; i < n; i++) fd_close(&peers[i]);
 }
 
+/* As a leader does with one that is for all nodes. */
+static void test_large_requests_are_refused_before_shared_connections_end(void **state) {
+    enum { NODES = 16, LARGE = 7 << 20 };
+    static const struct bus_stream_ops nobody = {0};
+    auto_free uint8_t *body = mem_zalloc(LARGE);
+    struct rig *r = *state;
+    struct bus_stream *s;
+    size_t n = 0;
+    int e = 0;
+    rig_listen(r);
+    while (n < NODES) {
+        peers[n] = connect_one(r, (unsigned) n + 1);
+        ask(peers[n++], M_TAKE);
+        assert_true(rig_until(r, has_taken, &n));
+        bus_stream_urgent(r->recs[n - 1].s);
+    }
+    for (size_t i = 0; i < n; i++)
+        e = bus_request(bus_stream_conn(r->recs[i].s), M_TAKE, body, LARGE, &nobody, NULL, &s);
+    assert_int_equal(e, -ENOBUFS);
+    assert_int_equal(
+        bus_request(bus_stream_conn(r->recs[n - 1].s), M_TAKE, "", 0, &nobody, NULL, &s), 0);
+    assert_true(rig_until(r, answered, &peers[n - 1]));
+    for (size_t i = 0; i < n; i++) assert_int_equal(r->recs[i].closed, 0);
+    for (size_t i = 0; i < n; i++) fd_close(&peers[i]);
+}
+
 static int raise_limit(void **state) {
     (void) state;
     struct rlimit files;
@@ -161,6 +187,8 @@ int main(void) {
                                         rig_setup, rig_teardown),
         cmocka_unit_test_setup_teardown(test_a_shared_connection_is_not_ended_for_others, rig_setup,
                                         rig_teardown),
+        cmocka_unit_test_setup_teardown(
+            test_large_requests_are_refused_before_shared_connections_end, rig_setup, rig_teardown),
     };
     return cmocka_run_group_tests(tests, raise_limit, NULL);
 }
