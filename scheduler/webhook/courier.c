@@ -14,7 +14,7 @@ struct courier {
     struct arena arena;
     Orlop__StoredWebhook *to;
     struct list queue; /* struct letter; the first is being tried */
-    uint32_t waiting;
+    uint32_t waiting, of_tenants;
     unsigned tries; /* of the first */
     bool posted;    /* its result is awaited */
     struct sender *sender;
@@ -34,6 +34,7 @@ static void wake_in(struct courier *c, int64_t ms) {
 }
 
 static void forget_letter(struct courier *c, struct list *link) {
+    c->of_tenants -= list_entry(link, struct letter, link)->of_tenant;
     list_del(link);
     mem_free(list_entry(link, struct letter, link));
     c->waiting--;
@@ -102,12 +103,21 @@ static void on_due(uv_timer_t *t) {
     }
 }
 
+/* Tenants can make events at will, and must not hide by them that a node is down. */
+static struct list *which_goes(const struct courier *c) {
+    struct list *oldest = c->queue.next->next;
+    for (struct list *it = oldest; c->of_tenants && it != &c->queue; it = it->next)
+        if (list_entry(it, struct letter, link)->of_tenant) return it;
+    return oldest;
+}
+
 void courier_add(struct courier *c, struct letter *l) {
     c->dropped += !l || c->waiting == COURIER_QUEUE_MAX;
     if (!l) return;
-    if (c->waiting == COURIER_QUEUE_MAX) forget_letter(c, c->queue.next->next);
     list_add_tail(&c->queue, &l->link);
+    c->of_tenants += l->of_tenant;
     if (!c->waiting++) wake_in(c, 0);
+    if (c->waiting > COURIER_QUEUE_MAX) forget_letter(c, which_goes(c));
 }
 
 void courier_tell(const struct courier *c, Orlop__WebhookInfo *ret) {

@@ -3,8 +3,8 @@
  *
  * Role     one at a time, in their order: one that fails is tried again (letter.h), and the others wait behind it.
  * Thread   [loop].
- * Limits   COURIER_QUEUE_MAX wait; one more pushes out the oldest that is not being tried. A sender has a copy of the
- *          machine's mounts, which keeps disks busy: so it goes when it is idle, and after COURIER_SENDER_MS in any case.
+ * Limits   COURIER_QUEUE_MAX wait; one more pushes out the oldest that is not being tried, tenants' first. A sender has a
+ *          copy of the machine's mounts, which keeps disks busy: so it goes when it is idle, and after COURIER_SENDER_MS in any case.
  */
 #ifndef ORLOP_SCHEDULER_WEBHOOK_COURIER_H
 #define ORLOP_SCHEDULER_WEBHOOK_COURIER_H

@@ -52,6 +52,7 @@ struct letter *letter_new(const Orlop__Event *e, const char *id) {
     put_body(&b, e);
     struct letter *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
     if (l) snprintf(l->id, sizeof l->id, "%s", id);
+    if (l) l->of_tenant = tenant_len(e->app) > 0;
     if (l) memcpy(l->body, b.data, b.len);
     buf_fini(&b);
     return l;

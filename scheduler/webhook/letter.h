@@ -12,6 +12,7 @@ enum { LETTER_TRIES = 8, LETTER_PAUSE_MAX_MS = 30 * 60 * 1000 };
 struct letter {
     struct list link;
     char id[64]; /* the same in each attempt */
+    bool of_tenant;
     char body[];
 };
 

@@ -126,6 +126,24 @@ static void test_the_queue_is_bounded(void **state) {
     assert_int_equal(info.dropped, 5);
 }
 
+static void test_tenants_push_out_no_event_of_the_cluster(void **state) {
+    const Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;
+    Orlop__Event e = ORLOP__EVENT__INIT;
+    uv_loop_t loop;
+    (void) state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    struct courier *c = courier_new(&loop, &m);
+    struct letter *tried = letter_new(&e, "msg_1");
+    courier_add(c, tried);
+    courier_add(c, letter_new(&e, "down"));
+    e.app = "acme@shop";
+    for (int i = 0; i < COURIER_QUEUE_MAX; i++) courier_add(c, letter_new(&e, "msg_2"));
+    assert_string_equal(list_entry(tried->link.next, struct letter, link)->id, "down");
+    courier_close(c);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_they_are_few_from_rules_7_on_and_in_the_snapshot),
@@ -133,6 +151,7 @@ int main(void) {
         cmocka_unit_test(test_a_letter_is_json_and_signed),
         cmocka_unit_test(test_pauses_grow_and_end),
         cmocka_unit_test(test_the_queue_is_bounded),
+        cmocka_unit_test(test_tenants_push_out_no_event_of_the_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
