@@ -72,11 +72,12 @@ static void answer_done(struct bus_stream *stream) {
     bus_answer_pb(stream, &done.base);
 }
 
-/* Who has no link writes nothing to the log. */
+/* No rate holds here: so nothing is written to the log that does not use up the link. */
 void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__OwnTokenRequest *r = (const void *) req;
     Orlop__TokenCreateRequest m = ORLOP__TOKEN_CREATE_REQUEST__INIT;
     uint8_t link[TOKEN_HASH_LEN];
+    char id[TOKEN_ID_MAX];
     if (r->hash.len == TOKEN_HASH_LEN &&
         identities_bearer(&s->state, r->hash.data, sched_now_ms(s))) {
         answer_done(stream); /* it is asked again */
@@ -84,6 +85,11 @@ void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufC
     }
     if (!is_link(token_of(s, r->secret, link))) {
         bus_fail(stream, -ENOKEY, IDENTITIES_NO_LINK);
+        return;
+    }
+    if (r->hash.len != TOKEN_HASH_LEN ||
+        map_get(&s->state.identities.tokens, token_id(r->hash.data, id))) {
+        bus_fail(stream, -EINVAL, "no session can have this hash");
         return;
     }
     m.request = r->request;

@@ -108,7 +108,8 @@ static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__What
     const Orlop__AppApplyRequest *apply = (const void *) req;
     if (amend && apply->app) (void) tenants_app_key(&s->state, apply->app, w->app);
     bus_stream_accept(stream, &ops, w);
-    if (done(w)) { /* asked again: needs no entry, and no room for one */
+    const struct client *c = state_client(&s->state, w->client);
+    if (c && c->number >= w->number) { /* asked again, or too late: it needs no entry */
         answer(w);
         return;
     }

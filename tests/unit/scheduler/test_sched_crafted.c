@@ -7,9 +7,12 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "http.pb-c.h"
 #include "proto/bus/bytes.h"
+#include "proto/identity/token.h"
 #include "runtime/base/mem.h"
 #include "scheduler/api/api.h"
 #include "scheduler/core/times.h"
@@ -209,6 +212,57 @@ static void test_a_container_leaves_places_to_read_logs(void **state) {
     arena_fini(&a);
 }
 
+static int call(struct rig *r, uint32_t method, const ProtobufCMessage *q) {
+    struct err err = {0};
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    (void) rig_call(r, method, q, &orlop__empty__descriptor, &a, &err);
+    arena_fini(&a);
+    return err.code;
+}
+
+static uint64_t applied_idx(struct rig *r) {
+    const Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    const Orlop__AppStatusAnswer *m = rig_call(r, ORLOP__METHOD__APP_STATUS, &q.base,
+                                               &orlop__app_status_answer__descriptor, &a, NULL);
+    uint64_t idx = m->version->idx;
+    arena_fini(&a);
+    return idx;
+}
+
+/* No rate holds for who has a link or a session. */
+static void test_a_link_writes_nothing_that_leaves_it_valid(void **state) {
+    struct rig *r = *state;
+    uint8_t secret[TOKEN_SECRET_LEN] = {1}, hash[TOKEN_HASH_LEN];
+    Orlop__TokenCreateRequest link = ORLOP__TOKEN_CREATE_REQUEST__INIT;
+    Orlop__OwnTokenRequest q = ORLOP__OWN_TOKEN_REQUEST__INIT;
+    Orlop__RequestId stale = rig_request_id(r), id = rig_request_id(r);
+    token_api_hash(secret, hash);
+    link.request = q.request = &id;
+    link.role = "viewer";
+    link.kind = ORLOP__TOKEN_KIND__TOKEN_LINK;
+    link.hash = (ProtobufCBinaryData){sizeof hash, hash};
+    link.ttl_ms = 3600000;
+    assert_int_equal(call(r, ORLOP__METHOD__TOKEN_CREATE, &link.base), 0);
+    uint64_t idx = applied_idx(r);
+    q.secret = (ProtobufCBinaryData){sizeof secret, secret};
+    id = rig_request_id(r);
+    assert_int_not_equal(call(r, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base), 0); /* no hash */
+    assert_int_equal(applied_idx(r), idx);
+    q.hash = link.hash;
+    hash[sizeof hash - 1] ^= 1; /* the link's id */
+    assert_int_not_equal(call(r, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base), 0);
+    assert_int_equal(applied_idx(r), idx);
+    hash[0] ^= 1;
+    q.request = &stale;
+    assert_int_equal(call(r, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base), -ESTALE);
+    assert_int_equal(applied_idx(r), idx);
+    q.request = &id;
+    assert_int_equal(call(r, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base), 0);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, shop_setup, shop_teardown)
     const struct CMUnitTest tests[] = {
@@ -216,6 +270,8 @@ int main(void) {
         T(test_nobody_writes_as_the_planner_or_waits_with_a_long_name),
         T(test_few_changes_of_a_tenant_are_on_their_way),
         T(test_a_container_leaves_places_to_read_logs),
+        T(test_a_link_writes_nothing_that_leaves_it_valid),
     };
+    setenv("ORLOP_HTTP", "off", 1); /* a token would open its port */
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
