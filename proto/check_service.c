@@ -490,6 +490,31 @@ static const char *takes_of_all(const Orlop__Service *s) {
     return NULL;
 }
 
+/* They are written with the node's rights. Others of the network bound memory that no cgroup counts, load modules, or are the
+ * node's in some kernels. What those of IPC allow, its cgroup pays for. NULL: there is none such. */
+static const char *unsafe_sysctl(const Orlop__Service *s) {
+    static const char *const safe[] = {"net.core.somaxconn",
+                                       "net.ipv4.ip_local_port_range",
+                                       "net.ipv4.ip_local_reserved_ports",
+                                       "net.ipv4.ip_unprivileged_port_start",
+                                       "net.ipv4.ping_group_range",
+                                       "net.ipv4.tcp_fin_timeout",
+                                       "net.ipv4.tcp_keepalive_intvl",
+                                       "net.ipv4.tcp_keepalive_probes",
+                                       "net.ipv4.tcp_keepalive_time",
+                                       "net.ipv4.tcp_max_syn_backlog",
+                                       "net.ipv4.tcp_syncookies",
+                                       "net.ipv4.tcp_tw_reuse",
+                                       "net.ipv6.conf.all.disable_ipv6"};
+    for (size_t i = 0; !microvm_wanted(s) && i < s->n_sysctls; i++) {
+        const char *key = s->sysctls[i]->key;
+        size_t k = 0;
+        while (k < array_len(safe) && !str_eq(key, safe[k])) k++;
+        if (k == array_len(safe) && str_starts(key, "net.")) return key;
+    }
+    return NULL;
+}
+
 static bool has_low_port(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_ports; i++) {
         const Orlop__Port *p = s->ports[i];
@@ -516,6 +541,9 @@ static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err
     const char *what = *a->tenant ? check_opens_node(s) : NULL;
     for (size_t i = 0; *a->tenant && !what && i < a->n_volumes; i++)
         if (a->volumes[i]->n_options) what = "driver_opts of a volume";
+    /* A start is born there with the node's network and mounts, which /proc shows to all in it. */
+    if (*a->tenant && !what && *s->pid_of) what = "a shared PID namespace";
+    if (*a->tenant && !what) what = unsafe_sysctl(s);
     if (what)
         return err_say(err, -EINVAL, "tenant %s must not have %s: it leads to the node", a->tenant,
                        what);

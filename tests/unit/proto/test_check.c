@@ -676,6 +676,40 @@ static void test_monitor_of_a_microvm_has_only_its_own_settings(void **state) {
                  *monitor.domainname);
 }
 
+static void test_a_tenants_container_has_few_sysctls(void **state) {
+    static char *const refused[] = {"net.ipv4.ipfrag_high_thresh", "net.core.optmem_max",
+                                    "net.netfilter.nf_hooks_lwtunnel", "net.core.somaxconn.x"},
+                       *const taken[] = {"net.core.somaxconn", "kernel.shmmax",
+                                         "fs.mqueue.msg_max"};
+    Orlop__KeyValue one = ORLOP__KEY_VALUE__INIT, *list[] = {&one};
+    struct sound s;
+    (void) state;
+    make(&s);
+    s.db.sysctls = list;
+    s.db.n_sysctls = 1;
+    for (size_t i = 0; i < array_len(refused); i++) {
+        one.key = refused[i];
+        refused_to_tenants(&s, refused[i]);
+    }
+    s.app.tenant = "acme";
+    for (size_t i = 0; i < array_len(taken); i++) {
+        one.key = taken[i];
+        assert_int_equal(check_app(&s.app, NULL), 0);
+    }
+    one.key = refused[0];
+    s.db.isolation = s.web.isolation = "microvm"; /* that kernel is its own */
+    assert_int_equal(check_app(&s.app, NULL), 0);
+}
+
+static void test_a_tenant_shares_no_pid_namespace(void **state) {
+    struct sound s;
+    (void) state;
+    make(&s);
+    s.web.pid_of = "db";
+    s.web.replicas = 1;
+    refused_to_tenants(&s, "must not have a shared PID namespace");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_monitor_of_a_microvm_has_only_its_own_settings),
@@ -685,6 +719,8 @@ int main(void) {
         cmocka_unit_test(test_check_app_kept_knows_no_rules_of_who_may_have_what),
         cmocka_unit_test(test_a_tenants_secrets_count_for_each_service),
         cmocka_unit_test(test_a_tenants_definitions_count_for_each_mention),
+        cmocka_unit_test(test_a_tenants_container_has_few_sysctls),
+        cmocka_unit_test(test_a_tenant_shares_no_pid_namespace),
         cmocka_unit_test(test_check_words),
         cmocka_unit_test(test_check_statuses_refuses_what_is_out_of_range),
     };
