@@ -5,6 +5,7 @@
 #include <linux/filter.h>
 #include <linux/fs.h>
 #include <linux/if_packet.h>
+#include <linux/netlink.h>
 #include <linux/seccomp.h>
 #include <seccomp.h>
 #include <stddef.h>
@@ -64,26 +65,45 @@ static int write_pipes(int fd) {
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
-/* With this option a packet socket sends past its device's queue, in which a link's limit is. The answer is that of a
- * kernel without it. Both arguments are ints: the kernel looks at the lower halves only. */
-static int write_queues(int fd) {
+/* A system call with two arguments of these values. Both are ints: the kernel looks at the lower halves only. */
+static const struct socket_rule {
+    uint32_t call;
+    struct {
+        uint32_t place, value;
+    } args[2];
+    uint32_t error;
+} socket_rules[] = {
+    /* With this option a packet socket sends past its device's queue, in which a link's limit is. The answer is that of a
+     * kernel without it. */
+    {SYS_setsockopt, {{1, SOL_PACKET}, {2, PACKET_QDISC_BYPASS}}, ENOPROTOOPT},
+    /* Whoever closes such a socket last waits, for as long as its maker likes. One that is left in a unix socket is closed
+     * by others: by us, or by the kernel's collector in any process. No error, as servers give up on one. */
+    {SYS_setsockopt, {{1, SOL_SOCKET}, {2, SO_LINGER}}, 0},
+    /* The node has one audit log. The answer is that of a kernel without it, which sshd and su go on with. */
+    {SYS_socket, {{0, AF_NETLINK}, {2, NETLINK_AUDIT}}, EPROTONOSUPPORT},
+};
+
+static int write_socket_rule(int fd, const struct socket_rule *r) {
+    const uint32_t args = offsetof(struct seccomp_data, args);
     const struct sock_filter prefix[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 7), /* killed below */
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_setsockopt, 0, 5),
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[1])),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SOL_PACKET, 0, 3),
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[2])),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_QDISC_BYPASS, 0, 1),
-        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOPROTOOPT),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, r->call, 0, 5),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, args + 8 * r->args[0].place),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, r->args[0].value, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, args + 8 * r->args[1].place),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, r->args[1].value, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | r->error),
     };
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
 static int write_tenant(int fd) {
     int r = write_pipes(fd);
-    return r < 0 ? r : write_queues(fd);
+    for (size_t i = 0; r == 0 && i < array_len(socket_rules); i++)
+        r = write_socket_rule(fd, &socket_rules[i]);
+    return r;
 }
 
 /* From its begin, whatever place the duplicates of FROM share. */

@@ -7,6 +7,7 @@
 #include <linux/filter.h>
 #include <linux/fs.h>
 #include <linux/if_packet.h>
+#include <linux/netlink.h>
 #include <linux/seccomp.h>
 #include <sched.h>
 #include <setjmp.h>
@@ -330,6 +331,36 @@ static void test_seccomp_lets_no_tenant_past_the_queue_of_a_link(void **state) {
     assert_int_equal((int) option_answer(SOL_SOCKET, PACKET_QDISC_BYPASS), ALLOW);
 }
 
+static void test_seccomp_lets_no_socket_of_a_tenant_linger(void **state) {
+    const uint64_t upper = UINT64_C(1) << 32;
+    (void) state;
+    auto_fd int usual = prepare_seccomp(docker14, NULL);
+    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
+    read_program(fd);
+    assert_int_equal(option_answer(SOL_SOCKET, SO_LINGER), SECCOMP_RET_ERRNO);
+    assert_int_equal(option_answer(upper | SOL_SOCKET, upper | SO_LINGER), SECCOMP_RET_ERRNO);
+    assert_int_equal((int) option_answer(SOL_SOCKET, SO_KEEPALIVE), ALLOW);
+    assert_int_equal((int) option_answer(SOL_PACKET, SO_LINGER), ALLOW);
+}
+
+static uint32_t socket_answer(uint64_t family, uint64_t protocol) {
+    const struct seccomp_data d = {
+        .nr = SYS_socket, .arch = seccomp_arch_native(), .args = {family, SOCK_RAW, protocol}};
+    return filter_answer(program, n_program, &d);
+}
+
+static void test_seccomp_keeps_a_tenant_from_the_audit_log(void **state) {
+    const uint32_t none = SECCOMP_RET_ERRNO | EPROTONOSUPPORT;
+    (void) state;
+    auto_fd int usual = prepare_seccomp(docker14, NULL);
+    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
+    read_program(fd);
+    assert_int_equal(socket_answer(AF_NETLINK, NETLINK_AUDIT), none);
+    assert_int_equal(socket_answer(AF_NETLINK, UINT64_C(1) << 32 | NETLINK_AUDIT), none);
+    assert_int_equal((int) socket_answer(AF_NETLINK, NETLINK_ROUTE), ALLOW);
+    assert_int_equal((int) socket_answer(AF_INET, NETLINK_AUDIT), ALLOW);
+}
+
 /* An old profile under a new libc: what it cannot know is not there, what it leaves out is
  * denied. */
 static void test_seccomp_calls_newer_than_a_profile_are_not_there(void **state) {
@@ -559,6 +590,8 @@ int main(void) {
         cmocka_unit_test(test_seccomp_keeps_files_in_their_project),
         cmocka_unit_test(test_seccomp_lets_nobody_hold_a_pipe),
         cmocka_unit_test(test_seccomp_lets_no_tenant_past_the_queue_of_a_link),
+        cmocka_unit_test(test_seccomp_lets_no_socket_of_a_tenant_linger),
+        cmocka_unit_test(test_seccomp_keeps_a_tenant_from_the_audit_log),
         cmocka_unit_test(test_seccomp_calls_newer_than_a_profile_are_not_there),
         cmocka_unit_test(test_overlay_of_many_layers_shows_the_top_one),
         cmocka_unit_test(test_overlay_missing_layer_is_named),
