@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -50,6 +51,24 @@ struct desk {
     unsigned handles;
 };
 
+static void *close_and_end(void *fd) {
+    (void) close((int) (intptr_t) fd);
+    return NULL;
+}
+
+/* Who closes a socket closes the descriptors that wait in it, and the kernel takes long for some kinds. A tenant's
+ * container, whose desk has a cgroup, gets a thread for that. */
+static void close_socket(const struct desk *d, int *fd) {
+    pthread_t thread;
+    if (!d->cgroup || *fd < 0 ||
+        pthread_create(&thread, NULL, close_and_end, (void *) (intptr_t) *fd) != 0) {
+        fd_close(fd);
+        return;
+    }
+    (void) pthread_detach(thread);
+    *fd = -1;
+}
+
 /* ---- its worker ---- */
 
 static void on_client(uv_poll_t *h, int status, int events);
@@ -63,9 +82,11 @@ static void on_rested(uv_timer_t *t) {
 }
 
 static void rest(struct desk *d) {
-    for (size_t i = 0; i < BACKLOG; i++) {
-        auto_fd int client = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC);
+    size_t most = d->cgroup ? 1 : BACKLOG; /* each takes a thread */
+    for (size_t i = 0; i < most; i++) {
+        int client = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC);
         if (client < 0) break;
+        close_socket(d, &client);
     }
     (void) uv_timer_start(&d->rest, on_rested, REST_MS, 0);
 }
@@ -176,7 +197,7 @@ static int listen_to_clients(struct desk *d, const char *name) {
 }
 
 static void desk_free(struct desk *d) {
-    fd_close(&d->listener);
+    close_socket(d, &d->listener);
     fd_close(&d->dir);
     mem_free(d->path);
     mem_free(d->cgroup_parent);

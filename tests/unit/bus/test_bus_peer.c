@@ -3,11 +3,14 @@
 #include "rig.h"
 
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "bus.pb-c.h"
+#include "proto/bus/desk.h"
 #include "proto/bus/frame.h"
 #include "runtime/base/fd.h"
 
@@ -211,6 +214,71 @@ static void test_flood_that_never_reads_costs_its_own_connection(void **state) {
     assert_true(full);
 }
 
+/* Its last close waits until NOBODY, which listens and never reads, is closed. */
+static int lingering_socket(int nobody) {
+    static const char bytes[4096];
+    const struct linger days = {.l_onoff = 1, .l_linger = 1 << 20};
+    struct sockaddr_in at;
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), little = sizeof bytes;
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &little, sizeof little), 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_LINGER, &days, sizeof days), 0);
+    assert_int_equal(getsockname(nobody, (struct sockaddr *) &at, &(socklen_t){sizeof at}), 0);
+    assert_int_equal(connect(fd, (struct sockaddr *) &at, sizeof at), 0);
+    while (send(fd, bytes, sizeof bytes, MSG_DONTWAIT) > 0) continue;
+    return fd;
+}
+
+static int client_that_leaves_a_socket(const struct desk *d, int nobody) {
+    union {
+        struct cmsghdr head;
+        char space[CMSG_SPACE(sizeof(int))];
+    } control = {{CMSG_LEN(sizeof(int)), SOL_SOCKET, SCM_RIGHTS}};
+    const struct msghdr m = {.msg_iov = &(struct iovec){(char[]){"x"}, 1},
+                             .msg_iovlen = 1,
+                             .msg_control = &control,
+                             .msg_controllen = sizeof control};
+    auto_fd int left = lingering_socket(nobody);
+    int client = desk_connect(d);
+    memcpy(CMSG_DATA(&control.head), &left, sizeof left);
+    assert_int_equal(sendmsg(client, &m, 0), 1);
+    return client;
+}
+
+static void run_until_hung_up(struct rig *r, int client) {
+    do uv_run(&r->loop, UV_RUN_NOWAIT);
+    while (poll(&(struct pollfd){.fd = client}, 1, 1) != 1);
+}
+
+/* No worker can start here. The first client is hung up on for that, the second goes with the desk. */
+static void test_what_a_tenant_leaves_at_a_desk_holds_no_loop_up(void **state) {
+    static const struct bus_conn_ops ops = {0};
+    struct rig *r = *state;
+    const struct sockaddr_in any = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    auto_fd int nobody = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int little = 1024;
+    assert_int_equal(setsockopt(nobody, SOL_SOCKET, SO_RCVBUF, &little, sizeof little), 0);
+    assert_int_equal(bind(nobody, (const struct sockaddr *) &any, sizeof any), 0);
+    assert_int_equal(listen(nobody, 2), 0);
+    rig_listen(r);
+    const struct desk_config c = {.loop = &r->loop,
+                                  .bus = r->server,
+                                  .dir = r->dir,
+                                  .socket = "desk.sock",
+                                  .cgroup_parent = "none",
+                                  .cgroup = "none",
+                                  .ops = &ops};
+    struct desk *d;
+    assert_int_equal(desk_open(&c, &d, NULL), 0);
+    auto_fd int first = client_that_leaves_a_socket(d, nobody);
+    run_until_hung_up(r, first);
+    auto_fd int second = client_that_leaves_a_socket(d, nobody);
+    desk_close(d, false);
+    run_until_hung_up(r, second);
+    auto_fd int dir = open(r->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    assert_int_equal(unlinkat(dir, "desk.sock", 0), 0);
+    (void) unlinkat(dir, "worker.sock", 0);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
     const struct CMUnitTest tests[] = {
@@ -220,6 +288,7 @@ int main(void) {
         T(test_frames_in_single_bytes_are_understood),
         T(test_silent_peer_is_closed),
         T(test_flood_that_never_reads_costs_its_own_connection),
+        T(test_what_a_tenant_leaves_at_a_desk_holds_no_loop_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
