@@ -128,5 +128,6 @@ int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a
     int r = resources_limits(task, a, ret, err);
     if (r == 0) r = resources_share(task->device_bytes, state, a, ret, err);
     if (r == 0 && tenant_len(task->app)) resources_weigh(ret);
+    ret->counts_sockets = tenant_len(task->app) > 0;
     return r;
 }

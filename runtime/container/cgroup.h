@@ -51,6 +51,7 @@ struct cgroup_limits { /* 0 = none */
     const char *cpuset;                    /* "0-2,5" */
     int64_t memory_swap_bytes;             /* memory and swap together; -1 = as much as there is */
     bool has_swappiness, oom_kill_disable; /* of no effect on v2 */
+    bool counts_sockets; /* v1 does not by itself: their buffers may take memory_bytes once more */
     unsigned swappiness;
     unsigned io_weight; /* 10 to 1000 */
     const struct cgroup_rate *rates;

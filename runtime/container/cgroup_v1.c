@@ -63,9 +63,12 @@ static int limit_swap(int dir, const struct cgroup_limits *l, struct err *err) {
 }
 
 static int limit_memory(int dir, const struct cgroup_limits *l, struct err *err) {
+    static const char sockets[] = "memory.kmem.tcp.limit_in_bytes"; /* of UDP, too */
     unsigned long long max = l->memory_bytes;
     int r = max ? cgroup__write(dir, "memory.limit_in_bytes", err, "%llu", max) : 0;
     if (r == 0 && max) r = limit_swap(dir, l, err);
+    if (r == 0 && max && l->counts_sockets && faccessat(dir, sockets, F_OK, 0) == 0)
+        r = cgroup__write(dir, sockets, err, "%llu", max);
     if (r == 0 && l->has_swappiness)
         r = cgroup__write(dir, "memory.swappiness", err, "%u", l->swappiness);
     if (r == 0 && l->oom_kill_disable) r = cgroup__write(dir, "memory.oom_control", err, "1");

@@ -515,11 +515,26 @@ static void test_a_tenants_container_weighs_its_limit(void **state) {
     }
 }
 
+static void test_the_buffers_of_a_tenants_sockets_count(void **state) {
+    Orlop__Service s = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec t = ORLOP__TASK_SPEC__INIT;
+    struct cgroup_limits l;
+    (void) state;
+    t.spec = &s;
+    t.app = text("shop");
+    assert_int_equal(resources_of(&t, "/", NULL, &l, NULL), 0);
+    assert_false(l.counts_sockets);
+    t.app = text("acme@shop");
+    assert_int_equal(resources_of(&t, "/", NULL, &l, NULL), 0);
+    assert_true(l.counts_sockets);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_search_domains_are_the_nodes_unless_the_service_has_some),
         cmocka_unit_test(test_names_are_tried_as_they_are_first_unless_the_service_says_ndots),
         cmocka_unit_test(test_a_tenants_container_weighs_its_limit),
+        cmocka_unit_test(test_the_buffers_of_a_tenants_sockets_count),
         cmocka_unit_test(test_placeholders_tell_the_tasks_of_a_service_apart),
         cmocka_unit_test(test_templates_have_what_the_task_has),
         cmocka_unit_test(test_argv_follows_dockers_rules),

@@ -220,6 +220,7 @@ static void test_make_limits_of_swap_cpus_and_devices(void **state) {
                                         {CGROUP_WRITE_IOPS, 7, 0, 77}};
     struct cgroup_limits l = {.memory_bytes = 64 << 20,
                               .memory_swap_bytes = 80 << 20,
+                              .counts_sockets = true,
                               .cpu_shares = 300,
                               .cpu_weight_millis = 250,
                               .cpuset = "0",
@@ -232,6 +233,7 @@ static void test_make_limits_of_swap_cpus_and_devices(void **state) {
     if (v1) {
         expect_file("cpu", "cpu.shares", "300\n");
         expect_file("memory", "memory.swappiness", "7\n");
+        expect_file("memory", "memory.kmem.tcp.limit_in_bytes", "67108864\n");
         if (l.rates) expect_file("blkio", "blkio.throttle.read_bps_device", "7:0 1048576");
         if (l.rates) expect_file("blkio", "blkio.throttle.write_iops_device", "7:0 77");
     } else {
