@@ -119,7 +119,9 @@ int mounts__open_or_make(int root, const char *path, bool file, struct err *err)
     struct walk w = {.root = root, .at = -1};
     if (fd == -ENOENT && strlen(path) < PATH_MAX) {
         memcpy(w.rest, path, strlen(path) + 1);
+        sys_obey_quotas(true); /* a link in a volume may ask for thousands of folders */
         fd = walk(&w, file);
+        sys_obey_quotas(false);
     }
     if (fd == 0) return w.at;
     fd_close(&w.at);

@@ -7,3 +7,4 @@ orlop_unit_test(test_container_prepare SOURCES test_prepare.c LIBS orlop_prepare
 foreach(name IN ITEMS spawn launcher rootfs namespaces hooks exec)
   orlop_unit_test(test_container_${name} SOURCES test_${name}.c sandbox.c LIBS orlop_test_rig)
 endforeach()
+target_link_options(test_container_rootfs PRIVATE -Wl,--wrap=sys_obey_quotas)

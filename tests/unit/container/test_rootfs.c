@@ -12,6 +12,7 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/container/mounts.h"
 #include "sandbox.h"
 
 static void test_spawn_mounts_are_the_expected_ones(void **state) {
@@ -317,6 +318,29 @@ static void test_spawn_races_on_a_volume_stay_inside_r7(void **state) {
     assert_int_equal(rmdir(canary), 0); /* nothing was made in it */
 }
 
+/* Not every root may pass a quota, nor has every disk one: so we look at when it is asked to obey. */
+static struct {
+    int root; /* 0: nobody looks */
+    bool missing_before, there_after;
+} quotas;
+
+void __wrap_sys_obey_quotas(bool yes);
+void __wrap_sys_obey_quotas(bool yes) {
+    if (!quotas.root) return;
+    if (yes) quotas.missing_before = faccessat(quotas.root, "new", F_OK, 0) < 0;
+    if (!yes) quotas.there_after = faccessat(quotas.root, "new/target", F_OK, 0) == 0;
+}
+
+static void test_made_targets_keep_to_quotas(void **state) {
+    (void) state;
+    need_rig();
+    auto_fd int root = open(rig.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    quotas.root = root;
+    auto_fd int made = mounts__open_or_make(root, "/new/target", false, NULL);
+    quotas.root = 0;
+    assert_true(made >= 0 && quotas.missing_before && quotas.there_after);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spawn_mounts_are_the_expected_ones),
@@ -330,6 +354,7 @@ int main(void) {
         cmocka_unit_test(test_spawn_root_with_odd_folders_is_refused_r6),
         cmocka_unit_test(test_spawn_null_device_of_the_image_is_not_used_r3),
         cmocka_unit_test(test_spawn_mounts_in_order_on_made_targets),
+        cmocka_unit_test(test_made_targets_keep_to_quotas),
         cmocka_unit_test(test_spawn_mounts_on_kernel_places_are_refused_r5),
         cmocka_unit_test(test_spawn_mounts_on_the_hosts_proc_are_like_others),
         cmocka_unit_test(test_spawn_targets_cannot_leave_the_root_r8),
