@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
@@ -62,7 +64,8 @@ static bool fields(char *line, char **f, size_t n) {
     return false;
 }
 
-/* An image's file may be a FIFO or a device: never wait for it, never read what is no file. */
+/* An image's file may be a FIFO or a device: never wait for it, never read what is no file. Nor what is in
+ * /proc: we still have all capabilities, and to read kmsg takes the node's messages. */
 static int open_lines(int root, const char *path, struct lines *l) {
     l->at = l->end = l->total = 0;
     auto_fd int fd =
@@ -70,7 +73,9 @@ static int open_lines(int root, const char *path, struct lines *l) {
     if (fd == -ENOENT || fd == -ENOTDIR) return 0; /* an image without: ids are numbers */
     if (fd < 0) return fd;
     struct stat st;
+    struct statfs fs;
     if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode)) return -EINVAL;
+    if (fstatfs(fd, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC) return -EINVAL;
     l->fd = l->outside ? reopen_to_read(fd) : steal_fd(&fd);
     return l->fd < 0 ? l->fd : 1;
 }

@@ -216,11 +216,31 @@ static void test_exec_keeps_what_it_is_handed(void **state) {
     end_sleeper(&s, &p);
 }
 
+/* They are read with all capabilities: /proc/kmsg would lose its messages. */
+static void test_exec_looks_for_no_user_in_proc(void **state) {
+    (void) state;
+    need_rig();
+    static struct rig_result got;
+    struct rig_spec s;
+    struct container_process p;
+    struct exec_case c;
+    rig_spec_init(&rig, &s, SH("sleep 1000"));
+    start_sleeper(&s, &p);
+    exec_sh(&c, "ln -sf /proc/version /etc/passwd");
+    run_exec(&p, &c, &got);
+    assert_int_equal(got.failed, 0);
+    run_exec(&p, &c, &got);
+    end_sleeper(&s, &p);
+    assert_int_equal(got.failed, -EINVAL);
+    assert_has(got.text, "/etc/passwd");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spawn_and_exec_are_in_their_cgroup),
         cmocka_unit_test(test_exec_terminal_has_size_and_own_devpts_r4),
         cmocka_unit_test(test_exec_never_has_the_nodes_null),
+        cmocka_unit_test(test_exec_looks_for_no_user_in_proc),
         cmocka_unit_test(test_exec_after_the_end_is_refused),
         cmocka_unit_test(test_exec_shares_namespaces_root_and_confinement_r10),
         cmocka_unit_test(test_exec_missing_program_is_reported),
