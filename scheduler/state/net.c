@@ -407,7 +407,8 @@ int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m)
     state__network_key(tenant, n->name, name);
     struct network *other = map_get(&s->network_names, name);
     if (other && !other->retired && !n->retired) return -EINVAL;
-    if ((!other || other->retired) && map_set(&s->network_names, name, n) < 0) return -ENOMEM;
+    bool is_meant = !(n->retired && m->nameless) && (!other || other->retired);
+    if (is_meant && map_set(&s->network_names, name, n) < 0) return -ENOMEM;
     const struct holding *h = state_holding(s, 0, n->subnet);
     return h && h->held ? -EINVAL : hold(s, 0, n->subnet);
 }
@@ -425,28 +426,47 @@ int net_restore_rest(struct state *s, const Orlop__SnapshotRest *m) {
     return 0;
 }
 
+/* The network at place I of DEF, which is of SVC, if it asks for an address there. */
+static struct network *asked_of(const struct state *s, const struct service *svc,
+                                const struct spec_service *def, size_t i, uint32_t *ret_address) {
+    const Orlop__ServiceNetwork *sn = def->def->networks[i];
+    if (str_to_ipv4(sn->ipv4_address, ret_address) < 0) return NULL;
+    return state_network_of(s, state_spec_of(svc), sn->network);
+}
+
 void net_unreserve(struct state *s, const struct service *svc) {
-    const struct spec_service *old = state_def_in(state_spec_of(svc), svc);
-    for (size_t i = 0; old && i < old->def->n_networks; i++) {
-        const Orlop__ServiceNetwork *sn = old->def->networks[i];
-        struct network *n = state_network_of(s, state_spec_of(svc), sn->network);
+    const struct spec_service *def = state_def_in(state_spec_of(svc), svc);
+    for (size_t i = 0; def && i < def->def->n_networks; i++) {
         uint32_t address;
-        if (!n || str_to_ipv4(sn->ipv4_address, &address) < 0) continue;
-        if (index_get(&n->reserved, address) == svc) index_del(&n->reserved, address);
+        struct network *n = asked_of(s, svc, def, i, &address);
+        if (n && index_get(&n->reserved, address) == svc) index_del(&n->reserved, address);
     }
 }
 
-int net_reserve(struct state *s, struct service *svc) {
+_Static_assert(LIMIT_NETWORKS <= 32, "a bit for each");
+
+uint32_t net_unreserved(const struct state *s, const struct service *svc) {
+    const struct spec_service *def = state_def_in(state_spec_of(svc), svc);
+    uint32_t bits = 0, address;
+    for (size_t i = 0; def && i < def->def->n_networks; i++) {
+        const struct network *n = asked_of(s, svc, def, i, &address);
+        if (n && index_get(&n->reserved, address) != svc) bits |= 1U << i;
+    }
+    return bits;
+}
+
+int net_reserve_but(struct state *s, struct service *svc, uint32_t unreserved) {
     const struct spec_service *def = state_def_in(state_spec_of(svc), svc);
     for (size_t i = 0; def && i < def->def->n_networks; i++) {
-        const Orlop__ServiceNetwork *sn = def->def->networks[i];
-        struct network *n = state_network_of(s, state_spec_of(svc), sn->network);
         uint32_t address;
-        if (!n || str_to_ipv4(sn->ipv4_address, &address) < 0) continue;
-        int r = index_set(&n->reserved, address, svc);
-        if (r < 0) return r;
+        struct network *n = unreserved >> i & 1 ? NULL : asked_of(s, svc, def, i, &address);
+        if (n && index_set(&n->reserved, address, svc) < 0) return -ENOMEM;
     }
     return 0;
+}
+
+int net_reserve(struct state *s, struct service *svc) {
+    return net_reserve_but(s, svc, 0);
 }
 
 static int delete_network(struct state *s, struct network *n) {

@@ -74,6 +74,10 @@ must_use int net_drop_vips(struct state *s, struct service *svc,
 /* The addresses that SVC's spec asks for by ipv4_address are for it alone. */
 must_use int net_reserve(struct state *s, struct service *svc);
 void net_unreserve(struct state *s, const struct service *svc);
+/* For snapshots, a bit for each of its networks: of two that ask for one address the later has it, and a one-off loses its own
+ * with the next revision. */
+uint32_t net_unreserved(const struct state *s, const struct service *svc);
+must_use int net_reserve_but(struct state *s, struct service *svc, uint32_t unreserved);
 
 /* Of a snapshot; A: NULL = of no app. -EINVAL: two of one name. */
 must_use int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m);

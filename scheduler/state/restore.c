@@ -155,7 +155,7 @@ static int get_service(struct state *s, const Orlop__SnapshotService *m, struct 
     if (!r) r = jobs_get(svc, m->job, err);
     if (!r) r = scale_get(svc, m->scale);
     if (!r) r = get_vips(s, svc, m, err);
-    return r < 0 || svc->removed ? r : net_reserve(s, svc);
+    return r < 0 ? r : net_reserve_but(s, svc, m->unreserved);
 }
 
 static int take_number(struct state *s, struct node *n, const Orlop__SnapshotNode *m,
@@ -362,6 +362,9 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->services, m->n_services, get_service);
     EACH(m->nodes, m->n_nodes, get_node);
     EACH(m->tasks, m->n_tasks, snapshot_task);
+    /* Before the homes, which this forgets: a one-off may have made such a volume anew. */
+    for (size_t i = 0; i < m->n_volumes_gone && !r; i++)
+        r = state__volume_gone(s, m->volumes_gone[i]->name, m->volumes_gone[i]->idx);
     EACH(m->homes, m->n_homes, get_home);
     if (!m->next_node && !r) r = settle_all(s);
     EACH(m->clients, m->n_clients, get_client);
@@ -373,8 +376,6 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     if (!r) r = routing_restore(s, m, err);
     if (!r) r = identities_restore(s, m, err);
     for (size_t i = 0; i < m->n_resting && !r; i++) r = net_restore_rest(s, m->resting[i]);
-    for (size_t i = 0; i < m->n_volumes_gone && !r; i++)
-        r = state__volume_gone(s, m->volumes_gone[i]->name, m->volumes_gone[i]->idx);
     if (!r) r = members_restore(s, m, err);
     s->next_network = m->next_network;
     s->next_service = m->next_service;

@@ -10,6 +10,7 @@
 #include "images.h"
 #include "jobs.h"
 #include "members.h"
+#include "net.h"
 #include "placing.h"
 #include "preemption.h"
 #include "proto/mend.h"
@@ -92,6 +93,7 @@ static int put_service(struct arena *a, const struct service *svc, Orlop__Snapsh
     out->current_from = svc->current_from + 1;
     out->restarted_idx = svc->restarted_idx;
     out->fresh_from = svc->fresh_from;
+    out->unreserved = net_unreserved(svc->app->state, svc);
     if (svc->oneoff) out->oneoff = svc->oneoff->app;
     if (jobs_put(a, svc, out) < 0 || scale_put(a, svc, out) < 0) return -ENOMEM;
     if (svc->n_resting && put_resting_slots(a, svc, out) < 0) return -ENOMEM;
@@ -235,7 +237,8 @@ static int put_nodes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     return 0;
 }
 
-static Orlop__SnapshotNetwork *network(struct arena *a, const struct network *n) {
+static Orlop__SnapshotNetwork *network(struct arena *a, const struct state *s,
+                                       const struct network *n) {
     Orlop__SnapshotNetwork *m = fresh(a, &orlop__snapshot_network__descriptor);
     if (!m) return NULL;
     m->id = n->id;
@@ -254,13 +257,15 @@ static Orlop__SnapshotNetwork *network(struct arena *a, const struct network *n)
     m->internal = n->internal;
     m->next_host = n->next_host;
     m->retired = n->retired;
+    m->nameless = state_network_named(s, n->tenant, n->name) != n;
     m->created_unix_ms = n->created_ms;
     return m;
 }
 
-static int put_networks_of(struct arena *a, const struct list *networks, Orlop__Snapshot *out) {
+static int put_networks_of(struct arena *a, const struct state *s, const struct list *networks,
+                           Orlop__Snapshot *out) {
     list_each (it, networks) {
-        Orlop__SnapshotNetwork *m = network(a, list_entry(it, struct network, app_link));
+        Orlop__SnapshotNetwork *m = network(a, s, list_entry(it, struct network, app_link));
         if (!m) return -ENOMEM;
         out->networks[out->n_networks++] = m;
     }
@@ -272,8 +277,8 @@ static int put_networks(struct arena *a, const struct state *s, Orlop__Snapshot 
     void *value;
     if (!NEW_LIST(a, out, networks, s->networks.n, Orlop__SnapshotNetwork)) return -ENOMEM;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
-        if (put_networks_of(a, &((struct app *) value)->networks, out) < 0) return -ENOMEM;
-    return put_networks_of(a, &s->standing, out);
+        if (put_networks_of(a, s, &((struct app *) value)->networks, out) < 0) return -ENOMEM;
+    return put_networks_of(a, s, &s->standing, out);
 }
 
 static int put_clients(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
