@@ -163,11 +163,12 @@ static void add_logins(struct build *b, Orlop__TaskSpec *out, const struct task 
     if (!newest->n && !app->n_logins) return;
     out->logins = arena_alloc(&b->arena, (newest->n + app->n_logins) * sizeof(void *));
     if (!out->logins) b->error = -ENOMEM;
-    for (size_t i = 0; i < newest->n && out->logins; i++)
-        if (logins_serve(newest->v[i], t->def->def)) out->logins[out->n_logins++] = newest->v[i];
-    for (size_t i = 0; i < app->n_logins && out->logins; i++)
-        if (!logins_find(newest->v, newest->n, app->logins[i]->registry) &&
-            logins_serve(app->logins[i], t->def->def))
+    uint64_t left = logins_needed(newest->v, newest->n, t->def->def);
+    for (size_t i = 0; left && out->logins; left >>= 1, i++)
+        if (left & 1) out->logins[out->n_logins++] = newest->v[i];
+    left = logins_needed(app->logins, app->n_logins, t->def->def);
+    for (size_t i = 0; left && out->logins; left >>= 1, i++)
+        if (left & 1 && !logins_find(newest->v, newest->n, app->logins[i]->registry))
             out->logins[out->n_logins++] = app->logins[i];
 }
 

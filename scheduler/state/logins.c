@@ -18,20 +18,25 @@ const Orlop__RegistryLogin *logins_find(Orlop__RegistryLogin *const *v, size_t n
     return NULL;
 }
 
-static bool is_of_registry(const char *image, const char *registry) {
+static uint64_t of_registry(Orlop__RegistryLogin *const *v, size_t n, const char *image) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    size_t n = strlen(registry);
-    return image_name_parse(image, &full, hex, NULL) == 0 && str_starts(full, registry) &&
-           full[n] == '/';
+    uint64_t bits = 0;
+    if (!n || image_name_parse(image, &full, hex, NULL) < 0) return 0;
+    for (size_t i = 0; i < n && i < CHECK_LOGINS_MAX; i++)
+        if (str_starts(full, v[i]->registry) && full[strlen(v[i]->registry)] == '/')
+            bits |= UINT64_C(1) << i;
+    return bits;
 }
 
-bool logins_serve(const Orlop__RegistryLogin *l, const Orlop__Service *s) {
-    bool needs = is_of_registry(s->image, l->registry);
-    for (size_t i = 0; i < s->n_mounts && !needs; i++)
-        needs = s->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE &&
-                is_of_registry(s->mounts[i]->source, l->registry);
-    return needs;
+_Static_assert(CHECK_LOGINS_MAX <= 64, "a bit for each");
+
+uint64_t logins_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s) {
+    uint64_t bits = of_registry(v, n, s->image);
+    for (size_t i = 0; n && i < s->n_mounts; i++)
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE)
+            bits |= of_registry(v, n, s->mounts[i]->source);
+    return bits;
 }
 
 static int add(struct logins *to, const Orlop__RegistryLogin *one) {

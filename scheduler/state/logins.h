@@ -32,7 +32,7 @@ void logins_fini(struct logins *l);
 const Orlop__RegistryLogin *logins_find(Orlop__RegistryLogin *const *v, size_t n,
                                         const char *registry);
 
-/* A task of S may need L to pull its images. */
-bool logins_serve(const Orlop__RegistryLogin *l, const Orlop__Service *s);
+/* Those of V that a task of S may need to pull its images: a bit for each. */
+uint64_t logins_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s);
 
 #endif

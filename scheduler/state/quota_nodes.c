@@ -23,8 +23,8 @@ static void add(struct told *to, const struct told *more) {
 static uint64_t bytes_of_logins(const Orlop__Service *def, Orlop__RegistryLogin *const *v, size_t n,
                                 Orlop__RegistryLogin *const *newer, size_t n_newer) {
     uint64_t bytes = 0;
-    for (size_t i = 0; i < n; i++)
-        if (!logins_find(newer, n_newer, v[i]->registry) && logins_serve(v[i], def))
+    for (uint64_t left = logins_needed(v, n, def), i = 0; left; left >>= 1, i++)
+        if (left & 1 && !logins_find(newer, n_newer, v[i]->registry))
             bytes += protobuf_c_message_get_packed_size(&v[i]->base);
     return bytes;
 }
@@ -34,7 +34,8 @@ static struct told told_as(const struct state *s, const struct quota_nodes *q,
                            const struct spec_service *wanted, const struct spec_service *svc) {
     const struct logins *old = q->app ? &q->app->logins : NULL;
     uint64_t n = wanted->def->replicas;
-    if (n && spec_is_global(wanted)) n = map_len(&s->nodes);
+    if (!n) return (struct told){.view = svc->view_bytes};
+    if (spec_is_global(wanted)) n = map_len(&s->nodes);
     uint64_t logins = bytes_of_logins(svc->def, q->logins, q->n_logins, NULL, 0);
     if (old) logins += bytes_of_logins(svc->def, old->v, old->n, q->logins, q->n_logins);
     return (struct told){
