@@ -194,7 +194,7 @@ static int check_size(const struct choice *c, struct err *why) {
 static int choose(struct choice *c, const struct app *a, char *const *services, size_t n,
                   uint32_t slot, struct err *why) {
     void *svc;
-    c->spec = spec_ref(a->spec);
+    c->spec = spec_pin(a->spec);
     arena_init(&c->arena, LISTS_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, a->name);
     c->snap.revision = a->spec->revision;
@@ -226,7 +226,7 @@ void choice_fini(struct choice *c) {
     map_fini(&c->nodes);
     map_fini(&c->volumes);
     map_fini(&c->tasks);
-    spec_unref(c->spec);
+    spec_unpin(c->spec);
     arena_fini(&c->arena);
 }
 

@@ -14,7 +14,7 @@ enum { CHOICE_NOTES_MAX = 32 };
 
 struct choice {
     struct arena arena;
-    struct spec *spec;  /* a reference */
+    struct spec *spec;  /* pinned */
     Orlop__Snap snap;   /* without its name and its parts */
     struct map nodes;   /* name -> Orlop__CaptureRequest */
     struct map volumes; /* full names */

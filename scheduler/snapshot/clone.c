@@ -22,7 +22,8 @@ struct cloning {
     const Orlop__Snap *snap;
     const Orlop__AppCloneRequest *asked;
     struct spec *original, *spec;
-    struct map taken; /* landing.h */
+    struct map taken;   /* landing.h */
+    struct map volumes; /* names of those that were looked at */
     Orlop__Swap *swap;
 };
 
@@ -57,18 +58,14 @@ static int check_name_is_free(const struct cloning *c, const char *volume, struc
                    tenant_bare(volume));
 }
 
-static bool is_filled(const struct cloning *c, const char *volume) {
-    for (size_t i = 0; i < c->swap->n_fills; i++)
-        if (str_eq(c->swap->fills[i]->place->volume, volume)) return true;
-    return false;
-}
-
 /* The one of KEY that DEF has in SLOT. A global service has one of that name on each node. */
 static int clone_volume(struct cloning *c, const struct spec_service *def, const char *key,
                         uint32_t slot, struct err *why) {
     char was[TEMPLATE_VOLUME_MAX], name[TEMPLATE_VOLUME_MAX];
     const Orlop__Volume *v = spec_volume(c->spec, key), *old = spec_volume(c->original, key);
-    if (!v || !old || is_filled(c, volname_of(v, def->def, slot, name))) return 0;
+    if (!v || !old || map_get(&c->volumes, volname_of(v, def->def, slot, name))) return 0;
+    if (map_set(&c->volumes, name, c) < 0) return -ENOMEM;
+    const size_t had = c->swap->n_fills;
     volname_of(old, def->def, slot, was);
     int r = check_name_is_free(c, name, why);
     for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
@@ -79,7 +76,7 @@ static int clone_volume(struct cloning *c, const struct spec_service *def, const
         f->limit_bytes = v->size_bytes;
         if (!(f->place->volume = arena_strdup(c->arena, name))) return -ENOMEM;
     }
-    if (r < 0 || v->n_options || is_filled(c, name)) return r;
+    if (r < 0 || v->n_options || c->swap->n_fills > had) return r;
     if (!old->external && !volname_user(c->s, was, state_app(c->s, c->snap->app))) return 0;
     return err_say(why, -EINVAL,
                    "volume %s is in no snapshot, as another app has it too, or it has options: "
@@ -224,6 +221,7 @@ static int plan_clone_of(struct cloning *c, const Orlop__App *original,
     spec_unref(c->spec);
     spec_unref(c->original);
     map_fini(&c->taken);
+    map_fini(&c->volumes);
     return r == -ENOMEM || c->arena->exhausted ? err_set(why, -ENOMEM, "clone") : r;
 }
 

@@ -6,10 +6,14 @@
 
 #include "proto/docker_socket.h"
 #include "proto/join.h"
+#include "proto/template.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/siphash.h"
 #include "runtime/base/str.h"
 
 enum { VIEW_HEAD_BYTES = 64 }; /* ids, an address, what is known of it in short */
+
+enum { FEW_VOLUMES = 4 };
 
 int spec_copy(const Orlop__App *app, uint64_t revision, struct spec **ret) {
     struct spec *p = mem_zalloc(sizeof *p);
@@ -32,11 +36,30 @@ struct spec *spec_ref(struct spec *p) {
     return p;
 }
 
-void spec_unref(struct spec *p) {
-    if (!p || --p->refs) return;
+struct spec *spec_pin(struct spec *p) {
+    p->pins++;
+    return p;
+}
+
+static void free_if_unused(struct spec *p) {
+    if (p->refs || p->pins) return;
     map_fini(&p->by_name);
+    map_fini(&p->volumes);
+    index_fini(&p->volume_names);
     arena_fini(&p->arena);
     mem_free(p);
+}
+
+void spec_unref(struct spec *p) {
+    if (!p) return;
+    p->refs--;
+    free_if_unused(p);
+}
+
+void spec_unpin(struct spec *p) {
+    if (!p) return;
+    p->pins--;
+    free_if_unused(p);
 }
 
 const struct spec_service *spec_find(const struct spec *p, const char *service) {
@@ -50,9 +73,21 @@ const Orlop__Network *spec_network(const struct spec *p, const char *key) {
 }
 
 const Orlop__Volume *spec_volume(const struct spec *p, const char *key) {
+    if (map_len(&p->volumes)) return map_get(&p->volumes, key);
     for (size_t i = 0; i < p->app->n_volumes; i++)
         if (str_eq(p->app->volumes[i]->key, key)) return p->app->volumes[i];
     return NULL;
+}
+
+uint64_t spec_hash_of(const char *name) {
+    return siphash_secret(name, strlen(name));
+}
+
+bool spec_has_volume(const struct spec *p, const char *name, uint64_t hash) {
+    if (p->volume_names.n && !index_get(&p->volume_names, hash)) return false;
+    for (size_t i = 0; i < p->app->n_volumes; i++)
+        if (str_eq(p->app->volumes[i]->name, name)) return true;
+    return false;
 }
 
 static const Orlop__Content *content(Orlop__Content **list, size_t n, const char *name) {
@@ -211,16 +246,25 @@ static void note_uses(const struct spec *p, const Orlop__Service *s) {
     }
 }
 
+static const char *pattern_of(struct spec *p, const Orlop__Volume *v, const Orlop__Service *d) {
+    char name[TEMPLATE_VOLUME_MAX];
+    struct template_values values = {0};
+    values.of[TEMPLATE_SERVICE_NAME] = d->oneoff ? d->oneoff->service : d->name;
+    values.of[TEMPLATE_TASK_SLOT] = "\n";
+    (void) template_expand(v->name, &values, name, sizeof name);
+    return arena_strdup(&p->arena, name);
+}
+
 /* Returns how many there are; RET may be NULL. */
-static size_t list_templates(const Orlop__App *app, const struct map *volumes,
-                             struct spec_template *ret) {
+static size_t list_templates(struct spec *p, const struct map *volumes, struct spec_template *ret) {
+    const Orlop__App *app = p->app;
     size_t n = 0;
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_mounts; k++) {
             const Orlop__Mount *m = app->services[i]->mounts[k];
             const Orlop__Volume *v = map_get(volumes, m->source);
             if (!v || m->kind != ORLOP__MOUNT__KIND__VOLUME) continue;
-            if (ret) ret[n] = (struct spec_template){v, app->services[i]};
+            if (ret) ret[n] = (struct spec_template){v, pattern_of(p, v, app->services[i])};
             n++;
         }
     return n;
@@ -232,10 +276,20 @@ static int note_templates(struct spec *p) {
     for (size_t i = 0; i < p->app->n_volumes && !r; i++)
         if (strstr(p->app->volumes[i]->name, "{{"))
             r = map_set(&volumes, p->app->volumes[i]->key, p->app->volumes[i]);
-    size_t n = !r && map_len(&volumes) ? list_templates(p->app, &volumes, NULL) : 0;
+    size_t n = !r && map_len(&volumes) ? list_templates(p, &volumes, NULL) : 0;
     if (n && !(p->templates = arena_alloc(&p->arena, n * sizeof *p->templates))) r = -ENOMEM;
-    if (n && !r) p->n_templates = list_templates(p->app, &volumes, p->templates);
+    if (n && !r) p->n_templates = list_templates(p, &volumes, p->templates);
     map_fini(&volumes);
+    return p->arena.exhausted ? -ENOMEM : r;
+}
+
+static int index_volumes(struct spec *p) {
+    int r = 0;
+    for (size_t i = 0; !r && p->app->n_volumes > FEW_VOLUMES && i < p->app->n_volumes; i++) {
+        Orlop__Volume *v = p->app->volumes[i];
+        r = map_set(&p->volumes, v->key, v);
+        if (!r) r = index_set(&p->volume_names, spec_hash_of(v->name), v);
+    }
     return r;
 }
 
@@ -248,7 +302,7 @@ uint64_t spec_name_bits(const char *name) {
 int spec_seal(struct spec *p) {
     if (*p->app->tenant) p->sealed_bytes = size_of(&p->app->base);
     p->services = arena_alloc(&p->arena, (p->app->n_services + 1) * sizeof *p->services);
-    if (!p->services) return -ENOMEM;
+    if (!p->services || index_volumes(p) < 0) return -ENOMEM;
     for (size_t i = 0; i < p->app->n_services; i++) {
         struct spec_service *s = &p->services[i];
         *s = (struct spec_service){.def = p->app->services[i]};

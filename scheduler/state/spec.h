@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "index.h"
 #include "manifest.pb-c.h"
 #include "proto/arena.h"
 #include "runtime/base/err.h"
@@ -34,11 +35,13 @@ struct spec_service {
 /* A service that mounts a volume with placeholders in its name. */
 struct spec_template {
     const Orlop__Volume *volume;
-    const Orlop__Service *service;
+    const char *pattern; /* its name for that service, with a line feed for each slot */
 };
 
 struct spec {
-    unsigned refs;
+    unsigned
+        refs; /* of the state: they decide what is kept and counted, so all schedulers have the same */
+    unsigned pins; /* of whoever else */
     uint64_t revision;
     uint64_t name_bits; /* spec_name_bits() of all its container_names */
     struct arena arena;
@@ -47,6 +50,8 @@ struct spec {
     Orlop__App *app;               /* mutable only between spec_copy and spec_seal */
     struct spec_service *services; /* app->n_services of them, in the manifest's order */
     struct map by_name;            /* -> struct spec_service */
+    struct map volumes;            /* by key; empty where they are few */
+    struct index volume_names;     /* the same by spec_hash_of() their names */
     struct spec_template *templates;
     size_t n_templates;
     bool takes_snapshots;  /* some of its services have Service.snapshot */
@@ -60,10 +65,16 @@ must_use int spec_copy(const Orlop__App *app, uint64_t revision, struct spec **r
 must_use int spec_seal(struct spec *p);
 struct spec *spec_ref(struct spec *p);
 void spec_unref(struct spec *p); /* NULL allowed */
+/* For who keeps a revision of the state while entries are applied. */
+struct spec *spec_pin(struct spec *p);
+void spec_unpin(struct spec *p); /* NULL allowed */
 
 const struct spec_service *spec_find(const struct spec *p, const char *service);
 const Orlop__Network *spec_network(const struct spec *p, const char *key);
 const Orlop__Volume *spec_volume(const struct spec *p, const char *key);
+/* One of its volumes has NAME, as it is written. HASH: spec_hash_of(NAME), which differs from process to process. */
+bool spec_has_volume(const struct spec *p, const char *name, uint64_t hash);
+uint64_t spec_hash_of(const char *name);
 const Orlop__Content *spec_secret(const struct spec *p, const char *name);
 const Orlop__Content *spec_config(const struct spec *p, const char *name);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "volname.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,9 +25,44 @@ static bool mounts(const Orlop__Service *def, const Orlop__Volume *v) {
     return false;
 }
 
+/* NAME is PATTERN with the N DIGITS for each line feed, as far as the name of a volume goes. */
+static bool is_filled_in(const char *pattern, const char *digits, size_t n, const char *name) {
+    const size_t most = TEMPLATE_VOLUME_MAX - 1;
+    size_t len = 0;
+    while (*pattern && len < most) {
+        size_t literal = strcspn(pattern, "\n"), more = literal ? literal : n;
+        if (more > most - len) more = most - len;
+        if (strncmp(name + len, literal ? pattern : digits, more) != 0) return false;
+        pattern += literal ? literal : 1;
+        len += more;
+    }
+    return !name[len];
+}
+
+/* As template_gives_volume. A tenant's names are each held against all of its patterns, so nothing is filled in here. */
+static bool is_of_pattern(const char *pattern, const char *name) {
+    enum { DIGITS_MAX = 11 };
+    size_t at = strcspn(pattern, "\n");
+    if (strncmp(pattern, name, at) != 0) return false;
+    if (!pattern[at]) return !name[at];
+    for (size_t n = 0; n < DIGITS_MAX && name[at] != '0' && isdigit((unsigned char) name[at + n]);
+         n++)
+        if (is_filled_in(pattern, name + at, n + 1, name)) return true;
+    return false;
+}
+
+/* As volname_is, of a sealed P, for names with placeholders. V NULL: any. */
+static bool is_of_template(const struct spec *p, const Orlop__Volume *v, const char *name) {
+    for (size_t i = 0; i < p->n_templates; i++)
+        if ((!v || p->templates[i].volume == v) && is_of_pattern(p->templates[i].pattern, name))
+            return true;
+    return false;
+}
+
 bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name) {
     if (str_eq(v->name, name)) return true;
     if (!strstr(v->name, "{{")) return false;
+    if (p->services) return is_of_template(p, v, name);
     for (size_t i = 0; i < p->app->n_services; i++)
         if (mounts(p->app->services[i], v) &&
             template_gives_volume(v->name, service_of(p->app->services[i]), name))
@@ -42,17 +78,6 @@ bool volname_of_task(const struct task *t, const char *name) {
         const Orlop__Volume *v =
             m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(t->spec, m->source) : NULL;
         if (v && str_eq(volname_of(v, def, t->slot, buf), name)) return true;
-    }
-    return false;
-}
-
-/* As volname_is, of a sealed P, for names with placeholders. V NULL: any. */
-static bool is_of_template(const struct spec *p, const Orlop__Volume *v, const char *name) {
-    for (size_t i = 0; i < p->n_templates; i++) {
-        const struct spec_template *t = &p->templates[i];
-        if ((!v || t->volume == v) &&
-            template_gives_volume(t->volume->name, service_of(t->service), name))
-            return true;
     }
     return false;
 }
@@ -91,31 +116,34 @@ int volname_list(const struct state *s, const struct app *a, const Orlop__Volume
     return r;
 }
 
+static bool is_in(const struct spec *p, const char *name, uint64_t hash) {
+    return spec_has_volume(p, name, hash) || is_of_template(p, NULL, name);
+}
+
 bool volname_in(const struct spec *p, const char *name) {
-    for (size_t i = 0; i < p->app->n_volumes; i++)
-        if (str_eq(p->app->volumes[i]->name, name)) return true;
-    return is_of_template(p, NULL, name);
+    return is_in(p, name, spec_hash_of(name));
 }
 
 /* True: it may run with VOLUME, now or when its update fails. */
-static bool names_volume(const struct app *a, const char *volume) {
+static bool names_volume(const struct app *a, const char *volume, uint64_t hash) {
     const struct spec *seen = NULL; /* the services of one update go back to the same */
     void *value;
     if (tenant_len(a->name) && !tenant_same(a->name, volume)) return false;
-    if (volname_in(a->spec, volume)) return true;
+    if (is_in(a->spec, volume, hash)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->update.good && svc->update.good != seen &&
-            volname_in(seen = svc->update.good, volume))
+            is_in(seen = svc->update.good, volume, hash))
             return true;
-        if (svc->oneoff && volname_in(svc->oneoff, volume)) return true;
+        if (svc->oneoff && is_in(svc->oneoff, volume, hash)) return true;
     }
     return false;
 }
 
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but) {
+    const uint64_t hash = spec_hash_of(volume);
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
-        if (value != but && names_volume(value, volume)) return value;
+        if (value != but && names_volume(value, volume, hash)) return value;
     return NULL;
 }
