@@ -42,6 +42,7 @@
  *          apps have snapshots, and their files are swapped
  *          what needs a volume of a node's former disk waits; a node with an app's volume is removed by force alone
  *          a task that was told to stop is no failed attempt, and ends a row of them
+ *          a tenant's one-offs count for its disk until they are removed; a tenant that is gone makes no secret or network
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -97,6 +98,8 @@ enum {
     RULES_ROUTES = 7,
     RULES_LOST_VOLUMES = 7,
     RULES_STOP_IS_NO_TRY = 7,
+    RULES_ENDED_COUNT = 7,
+    RULES_GONE_MAKES_NOTHING = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -33,6 +33,17 @@ static int remove_app(struct state *s, const Orlop__AppRemoveRequest *r, struct 
     return e < 0 ? e : apply__swap_without_app(s, r->app, r->volumes);
 }
 
+/* It may have been removed while E was on its way: the next one of its name would find what E makes. */
+static int check_tenant(const struct state *s, const Orlop__Entry *e, struct err *why) {
+    char buf[TENANT_NAME_MAX];
+    bool makes = e->what_case == ORLOP__ENTRY__WHAT_CONTENT_CREATE ||
+                 e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE;
+    const char *tenant =
+        makes && s->rules >= RULES_GONE_MAKES_NOTHING ? apply_tenant_of(e, buf) : "";
+    if (!*tenant || tenants_find(s, tenant)) return 0;
+    return err_say(why, -ENOENT, "there is no tenant %.64s", tenant);
+}
+
 static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, struct err *why) {
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_APPLY)
         return apply__app_apply(s, e->app_apply, answer, why);
@@ -227,7 +238,8 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
                        (unsigned long) id->number);
     struct buf answer;
     buf_init(&answer, ANSWER_MAX);
-    int r = write_of(s, e, &answer, why);
+    int r = check_tenant(s, e, why);
+    if (!r) r = write_of(s, e, &answer, why);
     if (r == -ENOMEM) goto out;
     if (r == 0 && !answer.len) r = default_answer(s, &answer);
     if (r == 0) r = buf_error(&answer);

@@ -9,6 +9,8 @@
 #include "apply_internal.h"
 #include "job_app.h"
 #include "jobs.h"
+#include "quota.h"
+#include "quota_left.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -56,6 +58,20 @@ static int make_way(struct state *s, const Orlop__Schedule *def, const struct ru
     return e;
 }
 
+/* A tenant's oldest runs that have ended go, as far as the new one needs their room. */
+static int make_room(struct state *s, const struct service *job, struct runs *runs) {
+    uint64_t excess = 0;
+    int e = quota_disk_excess(s, job->app->spec->app->tenant, &excess);
+    for (size_t i = runs->n; !e && excess && i--;) {
+        uint64_t bytes = quota_left_files(runs->v[i]);
+        if (!bytes) continue;
+        excess -= bytes < excess ? bytes : excess;
+        e = apply__drop_oneoff(s, runs->v[i]);
+        memmove(&runs->v[i], &runs->v[i + 1], (--runs->n - i) * sizeof(struct service *));
+    }
+    return e;
+}
+
 /* RET: the name of its container. */
 static int start_run(struct state *s, struct service *job, int64_t for_s,
                      char ret[static STATE_NAME_MAX], struct err *why) {
@@ -64,7 +80,7 @@ static int start_run(struct state *s, struct service *job, int64_t for_s,
     struct arena arena;
     Orlop__AppRunRequest r;
     if (jobs_runs(job->app, &all) < 0) return -ENOMEM;
-    const struct runs before = jobs_runs_of(&all, job->name);
+    struct runs before = jobs_runs_of(&all, job->name);
     arena_init(&arena, SPEC_BUDGET_BYTES);
     int e = jobs_may_run(def, &before, s->now_ms, why);
     if (!e) e = job_app_make(job, for_s, &arena, &r);
@@ -72,8 +88,9 @@ static int start_run(struct state *s, struct service *job, int64_t for_s,
     if (!e) {
         job->job.runs = r.app->services[0]->oneoff->run;
         snprintf(ret, STATE_NAME_MAX, "%s", r.app->services[0]->container_name);
-        e = make_way(s, def, &before, ret);
+        e = make_room(s, job, &before);
     }
+    if (!e) e = make_way(s, def, &before, ret);
     arena_fini(&arena);
     mem_free(all.v);
     return e;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "jobs.h"
 #include "proto/template.h"
 #include "quota_disk.h"
 #include "quota_left.h"
@@ -148,7 +149,8 @@ struct balance {
     struct quota_left left;             /* of what it has */
     struct quota_volumes volumes, next; /* likewise; of what would be wanted */
     uint32_t rules;
-    bool adds_nothing; /* is enough, also above a quota */
+    uint64_t yielded_bytes; /* of the disk: they go, as far as that is needed */
+    bool adds_nothing;      /* is enough, also above a quota */
 };
 
 /* One quota. */
@@ -180,6 +182,9 @@ static void name_left(const struct balance *b, const struct line *l, char *ret, 
     if (key)
         snprintf(ret, size, ", also by volume %.*s, which %s", (int) strcspn(volume, "/"), volume,
                  unused ? "no app has" : "has been larger");
+    else if (disk && left->ended)
+        snprintf(ret, size, ", also by %s, which has ended: `orlop rm` removes it",
+                 state_task_name(left->ended, name));
     else if (left->n && l->is_held)
         snprintf(ret, size, ", also by %s%s, not gone yet", state_task_name(left->one, name), more);
 }
@@ -297,6 +302,7 @@ static int weigh(const struct state *s, struct balance *b, struct quota_change n
     b->rules = s->rules;
     if (!r && s->rules >= RULES_SHARES) {
         quota_left(s, b->t->name, next.oneoff ? NULL : next.app, !more, &left);
+        left.disk_bytes -= b->yielded_bytes;
         add_left(&b->wants, &left);
         r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
     }
@@ -327,6 +333,24 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     return weigh(s, &b, next, more, why);
 }
 
+/* What the ended runs of the job have that OF is a run of. Else its history would keep it from running, for ever. */
+static uint64_t history_bytes(const struct app *a, const Orlop__OneOff *of) {
+    uint64_t bytes = 0;
+    void *svc;
+    for (size_t i = 0; of && of->run && map_next(&a->services, &i, NULL, &svc);)
+        if (jobs_run_of(svc) && str_eq(jobs_service_name(svc), of->service))
+            add(&bytes, quota_left_files(svc), 1);
+    return bytes;
+}
+
+int quota_disk_excess(const struct state *s, const char *tenant, uint64_t *ret_bytes) {
+    const Orlop__Tenant *t = tenants_find(s, tenant);
+    struct quota_use u = {0};
+    int r = t && t->disk_bytes ? quota_all(s, tenant, &u) : 0;
+    *ret_bytes = t && u.disk_bytes > t->disk_bytes ? u.disk_bytes - t->disk_bytes : 0;
+    return r;
+}
+
 int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,
                     const char *service, struct err *why) {
     const Orlop__Tenant *t = *p->app->tenant ? tenants_find(s, p->app->tenant) : NULL;
@@ -337,6 +361,7 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     if (r < 0) return r;
     quota_sum(s, t->name, NULL, &b.wants);
     add_oneoff(&b.wants, a, p, service);
+    b.yielded_bytes = history_bytes(a, d->oneoff);
     return weigh(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
 }
 

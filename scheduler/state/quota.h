@@ -30,7 +30,10 @@ must_use int quota_all(const struct state *s, const char *tenant, struct quota_u
 must_use int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
                          struct err *why);
 
-/* May SERVICE, a one-off with the revision P, run beside A? */
+/* By how much TENANT is above its quota of disk. -ENOMEM. */
+must_use int quota_disk_excess(const struct state *s, const char *tenant, uint64_t *ret_bytes);
+
+/* May SERVICE, a one-off with the revision P, run beside A? For the run of a job, those of it that have ended are to make room. */
 must_use int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,
                              const char *service, struct err *why);
 

@@ -84,12 +84,23 @@ static void add_back(struct quota_left *l, const struct service *svc, const Orlo
     }
 }
 
+uint64_t quota_left_files(const struct service *svc) {
+    const struct task *t = rule_oneoff_over(svc) ? state_newest(svc, 1) : NULL;
+    if (!t || !t->node || !t->node->up || is_there(t) || !rules_are(svc, RULES_ENDED_COUNT))
+        return 0;
+    return quota_disk_of_task(svc->app->state, t->def->def);
+}
+
 static void add_service(struct quota_left *l, const struct service *svc, const Orlop__App *next,
                         bool piles) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const struct places p = places_of(svc, next);
     struct slots newest = {0}, ending = {0}, larger = {0};
     if (!piles && rule_gone_back(svc)) add_back(l, svc, rule_gone_back(svc)->def, next);
+    if (!piles && quota_left_files(svc)) {
+        add_times(&l->disk_bytes, quota_left_files(svc), 1);
+        if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
+    }
     for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) {
         const struct task *t = list_entry(it, struct task, service_link);
         const Orlop__Resources *r = t->def->def->resources ? t->def->def->resources : &none;

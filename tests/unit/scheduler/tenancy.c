@@ -121,6 +121,30 @@ struct err tenancy_up(struct fixture *f, struct shop *s) {
     return tenancy_apply_one(f, &e);
 }
 
+struct err tenancy_run_once(struct fixture *f, const struct shop *s, char *name) {
+    Orlop__AppRunRequest r = ORLOP__APP_RUN_REQUEST__INIT;
+    Orlop__OneOff of = ORLOP__ONE_OFF__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    Orlop__Service once = s->web, *list = &once;
+    Orlop__App app = s->app;
+    char full[TENANT_FULL_MAX];
+    struct err why = {0};
+    of.service = s->web.name;
+    once.name = once.container_name = name;
+    once.oneoff = &of;
+    once.replicas = 1;
+    app.services = &list;
+    app.n_services = 1;
+    tenant_full(app.tenant, name, full);
+    r.request = tenancy_request(f);
+    r.app = &app;
+    r.service = full;
+    if (apply_admits_run(&f->state, &r, &why) < 0) return why;
+    e.what_case = ORLOP__ENTRY__WHAT_APP_RUN;
+    e.app_run = &r;
+    return tenancy_apply_one(f, &e);
+}
+
 int tenancy_create_task(struct fixture *f, char *app) {
     Orlop__EntryTaskCreate t = ORLOP__ENTRY_TASK_CREATE__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -135,8 +159,11 @@ int tenancy_create_task(struct fixture *f, char *app) {
 }
 
 struct task *tenancy_run_task(struct fixture *f, char *app, uint32_t slot) {
+    return tenancy_run_task_of(f, state_service(&f->state, app, "web"), slot);
+}
+
+struct task *tenancy_run_task_of(struct fixture *f, struct service *svc, uint32_t slot) {
     struct node *n = state_node(&f->state, "node");
-    struct service *svc = state_service(&f->state, app, "web");
     struct task *t;
     if (!n) {
         assert_int_equal(state__add_node(&f->state, "node", &n), 0);
@@ -144,7 +171,7 @@ struct task *tenancy_run_task(struct fixture *f, char *app, uint32_t slot) {
     }
     n->up = true;
     char id[32];
-    snprintf(id, sizeof id, "1.%u.%u", (unsigned) map_len(&f->state.tasks) + 1, slot);
+    snprintf(id, sizeof id, "1.%u.%u", ++f->tasks, slot);
     assert_int_equal(state__add_task(&f->state, svc, id, slot, state_newest_spec(svc), &t), 0);
     t->status.state = ORLOP__TASK_STATE__RUNNING;
     t->want = ORLOP__WANT__WANT_RUN;

@@ -9,6 +9,7 @@
 struct fixture {
     struct state state;
     uint64_t requests;
+    unsigned tasks;
     uint8_t client[16];
 };
 
@@ -39,8 +40,11 @@ struct err tenancy_set(struct fixture *f, Orlop__Tenant t, bool create);
 Orlop__Tenant tenancy_tenant(char *name);
 void tenancy_shop_init(struct shop *s, char *tenant_name);
 struct err tenancy_up(struct fixture *f, struct shop *s);
+/* `orlop run` of web, as the service and container NAME. */
+struct err tenancy_run_once(struct fixture *f, const struct shop *s, char *name);
 int tenancy_create_task(struct fixture *f, char *app);
-/* The newest container of web runs on a node. */
+/* The newest container of SVC, or of web, runs on a node. */
+struct task *tenancy_run_task_of(struct fixture *f, struct service *svc, uint32_t slot);
 struct task *tenancy_run_task(struct fixture *f, char *app, uint32_t slot);
 struct err tenancy_scale(struct fixture *f, char *app, uint32_t replicas);
 

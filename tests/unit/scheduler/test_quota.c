@@ -399,6 +399,63 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, 0);
 }
 
+/* acme has room for two roots, and a shop that takes nothing. */
+static void open_small_disk(struct fixture *f, struct shop *s) {
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.disk_bytes = UINT64_C(2500) << 20;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(s, "acme");
+    s->web.replicas = 0;
+    s->web.n_mounts = s->app.n_volumes = 0;
+    assert_int_equal(tenancy_up(f, s).code, 0);
+}
+
+static void run_to_its_end(struct fixture *f, const char *service) {
+    end(f, tenancy_run_task_of(f, state_service(&f->state, "acme@shop", service), 1));
+}
+
+static void test_the_files_of_a_one_off_count_after_its_end(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    open_small_disk(f, &s);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(tenancy_run_once(f, &s, i ? "second" : "first").code, 0);
+        run_to_its_end(f, i ? "second" : "first");
+    }
+    struct err why = tenancy_run_once(f, &s, "third");
+    assert_int_equal(why.code, -EDQUOT);
+    assert_non_null(strstr(why.text, "also by first, which has ended"));
+    assert_int_equal(tenancy_scale(f, "acme@shop", 1).code, -EDQUOT);
+    s.web.image = "image:2";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+static void test_the_oldest_runs_of_a_job_make_room_for_the_next(void **state) {
+    struct fixture *f = *state;
+    Orlop__Schedule daily = ORLOP__SCHEDULE__INIT;
+    Orlop__JobRunRequest r = ORLOP__JOB_RUN_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    struct shop s;
+    char name[32];
+    open_small_disk(f, &s);
+    daily.text = "@daily";
+    daily.keep = 100;
+    s.web.schedule = &daily;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    r.app = "acme@shop";
+    r.service = "web";
+    e.what_case = ORLOP__ENTRY__WHAT_JOB_RUN;
+    e.job_run = &r;
+    for (int i = 1; i <= 4; i++) {
+        r.request = tenancy_request(f);
+        assert_string_equal(tenancy_apply_one(f, &e).text, "");
+        snprintf(name, sizeof name, "run-1-%d", i);
+        run_to_its_end(f, name);
+    }
+    assert_int_equal(map_len(&state_app(&f->state, r.app)->services), 1 + 2);
+    assert_non_null(state_service(&f->state, r.app, "run-1-3"));
+}
+
 /* A log, or another scheduler, of an older release. */
 static void test_by_older_rules_it_does_not_count(void **state) {
     struct fixture *f = *state;
@@ -655,6 +712,10 @@ int main(void) {
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_what_runs_is_not_changed_in_place, tenancy_setup,
                                         tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_the_files_of_a_one_off_count_after_its_end,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_the_oldest_runs_of_a_job_make_room_for_the_next,
+                                        tenancy_setup, tenancy_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

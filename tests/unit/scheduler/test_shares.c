@@ -60,6 +60,10 @@ static void test_a_tenant_has_its_share_of_the_store(void **state) {
     for (int k = 0; k < 8; k++) assert_int_equal(make_secret(f, "", k, LEN).code, 0);
 }
 
+static void test_a_tenant_that_is_gone_leaves_no_secret(void **state) {
+    assert_int_equal(make_secret(*state, "gone", 1, 1).code, -ENOENT);
+}
+
 static void test_the_loop_is_free_between_turns_of_tenants(void **state) {
     struct shares_turns t = {0};
     (void) state;
@@ -583,6 +587,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_tenant_pushes_out_no_clients_of_others,
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_a_tenants_dry_run_has_an_end, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_tenant_that_is_gone_leaves_no_secret, tenancy_setup,
                                         tenancy_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
