@@ -8,6 +8,7 @@
 #include "lists.h"
 #include "proto/microvm.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/quota_disk.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/swaps.h"
@@ -82,8 +83,11 @@ static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err 
     for (size_t i = 0; i < b->spec->app->n_volumes; i++)
         if (volname_is(b->spec, b->spec->app->volumes[i], name))
             f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
-    const struct home *had = map_get(&b->s->homes, name); /* a smaller `size` removes no data */
-    if (f->limit_bytes && had && had->size_bytes > f->limit_bytes) f->limit_bytes = had->size_bytes;
+    /* A smaller `size` removes no data. One that is `external`, or of before the quota, says none. */
+    uint64_t had = stay_size_on(b->s, name, f->node),
+             usual = quota_disk_usual(b->s, b->spec->app->tenant);
+    if ((f->limit_bytes || usual) && had > f->limit_bytes) f->limit_bytes = had;
+    if (!f->limit_bytes) f->limit_bytes = usual;
     return map_set(&b->volumes, name, f);
 }
 

@@ -7,6 +7,7 @@
 #include "proto/schedule.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/times.h"
 #include "scheduler/state/snaps.h"
 
 struct series {
@@ -45,8 +46,6 @@ static void look_at_series(struct snapshots *x, const struct app *a,
                            const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
     int64_t now_s = sched_now_ms(x->sched) / 1000;
     struct schedule when;
-    if ((now_s < e->next_s && e->revision == a->spec->revision) || map_get(&x->creations, a->name))
-        return;
     if (schedule_parse(policy->schedule, policy->zone, &when, NULL) < 0) return;
     int64_t from_ms = newest_of_series(&x->sched->state, a->name, policy->schedule);
     if (!from_ms) from_ms = a->updated_ms;
@@ -60,6 +59,19 @@ static void look_at_series(struct snapshots *x, const struct app *a,
     take_series(x, a, policy, str_hash(key, strlen(key)) + (uint64_t) moment_s);
 }
 
+/* Nobody has asked, so a tenant's wait as its requests do. */
+static void look_if_due(struct snapshots *x, const struct app *a,
+                        const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
+    struct times_work work;
+    bool rests = sched_now_ms(x->sched) / 1000 < e->next_s && e->revision == a->spec->revision;
+    if (rests || map_get(&x->creations, a->name) ||
+        times_wait_ms(x->sched, a->name, TIMES_REQUESTS))
+        return;
+    times_begin(&work, a->name);
+    look_at_series(x, a, policy, e, key);
+    times_end(x->sched, &work, TIMES_REQUESTS);
+}
+
 static void look_at_schedules(struct snapshots *x, const struct app *a) {
     char key[TENANT_FULL_MAX + SCHEDULE_TEXT_MAX + 2];
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
@@ -69,7 +81,7 @@ static void look_at_schedules(struct snapshots *x, const struct app *a) {
         struct series *e = map_get(&x->tried, key);
         if (!e && (!(e = mem_zalloc(sizeof *e)) || map_set(&x->tried, key, e) < 0))
             sched_die("no memory");
-        if (!e->seen) look_at_series(x, a, def->snapshot, e, key);
+        if (!e->seen) look_if_due(x, a, def->snapshot, e, key);
         e->seen = true;
     }
 }

@@ -48,7 +48,11 @@ static void wake_services(struct state *s, const Orlop__Swap *w) {
 /* NEXT is a shallow copy of the row, and of no use afterwards. */
 static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
     static char none[] = "";
-    char text[2 * ERR_TEXT_MAX], app[TENANT_FULL_MAX];
+    char text[2 * ERR_TEXT_MAX], app[TENANT_FULL_MAX], said[ERR_TEXT_MAX];
+    snprintf(said, sizeof said, "%s", next.text);
+    str_make_printable(said,
+                       ""); /* no row can be made of a sentence that was cut within a character */
+    next.text = said;
     next.phase = phase;
     next.since_unix_ms = s->now_ms;
     snprintf(app, sizeof app, "%s", next.app);
@@ -112,11 +116,14 @@ static int remember_copies(struct state *s, const Orlop__Swap *w) {
     for (size_t i = 0; !r && tenant_len(w->app) && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         const char *volume = f->place->volume;
-        if (w->kind != ORLOP__SWAP__KIND__CLONE || !*volume) continue;
-        if (w->back)
-            stay_forget(s, stay_copy(volume, f->node, key));
-        else if (!stay_node(s, volume))
-            r = stay_remember(s, stay_copy(volume, f->node, key), f->node, f->limit_bytes);
+        if (w->kind == ORLOP__SWAP__KIND__MOVE || !*volume) continue;
+        const char *home = stay_node(s, volume), *copy = stay_copy(volume, f->node, key);
+        uint64_t had = stay_size_on(s, volume, f->node);
+        if (!w->back)
+            r = stay_remember(s, home && str_eq(home, f->node) ? volume : copy, f->node,
+                              had > f->limit_bytes ? had : f->limit_bytes);
+        else if (w->kind == ORLOP__SWAP__KIND__CLONE)
+            stay_forget(s, copy);
     }
     return r;
 }

@@ -12,11 +12,15 @@
 #include "tenants.h"
 #include "volname.h"
 
-static const uint64_t usual = (uint64_t) DEFAULT_TENANT_DISK_MIB << 20;
+uint64_t quota_disk_usual(const struct state *s, const char *tenant) {
+    const Orlop__Tenant *t = *tenant ? tenants_find(s, tenant) : NULL;
+    bool has_quota = t && t->disk_bytes && s->rules >= RULES_SHARES;
+    return has_quota ? (uint64_t) DEFAULT_TENANT_DISK_MIB << 20 : 0;
+}
 
 int quota_disk_limit(const struct state *s, struct spec *p) {
-    const Orlop__Tenant *t = *p->app->tenant ? tenants_find(s, p->app->tenant) : NULL;
-    if (!t || !t->disk_bytes || s->rules < RULES_SHARES) return 0;
+    const uint64_t usual = quota_disk_usual(s, p->app->tenant);
+    if (!usual) return 0;
     for (size_t i = 0; i < p->app->n_services; i++) {
         Orlop__Service *d = p->app->services[i];
         if (!d->resources) {

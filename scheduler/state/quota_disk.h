@@ -11,6 +11,8 @@
 
 #include "state.h"
 
+/* The size of a root or a volume of TENANT that says none; 0: it has no such quota. */
+uint64_t quota_disk_usual(const struct state *s, const char *tenant);
 /* Give P, a revision that is being made, the sizes that it lacks, if its tenant has a quota of disk. -ENOMEM. */
 must_use int quota_disk_limit(const struct state *s, struct spec *p);
 

@@ -83,6 +83,13 @@ uint64_t snaps_file_bytes(const Orlop__Snap *m) {
     return bytes;
 }
 
+size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w) {
+    const struct app *a = state_app(s, w->app);
+    bool comes = w->kind == ORLOP__SWAP__KIND__ROLLBACK && !w->back &&
+                 w->phase <= ORLOP__SWAP__PHASE__SWAPPING;
+    return a && comes ? a->spec->sealed_bytes : 0;
+}
+
 struct snaps_uses snaps_count(const struct state *s, const char *of) {
     const struct snaps *t = tables_of(s);
     struct snaps_uses u = {0};
@@ -99,7 +106,8 @@ struct snaps_uses snaps_count(const struct state *s, const char *of) {
         const struct snaps_row *row = value;
         const Orlop__Swap *m = row->m;
         count_use(&u, of, m->app,
-                  (struct snaps_use){.swaps = !snaps_swap_is_over(m), .state_bytes = row->bytes});
+                  (struct snaps_use){.swaps = !snaps_swap_is_over(m),
+                                     .state_bytes = row->bytes + snaps_bytes_to_keep(s, m)});
     }
     for (size_t i = 0; map_next(&t->manifests, &i, NULL, &value);) {
         const struct snaps_row *row = value;
@@ -293,7 +301,7 @@ static void mark_held(struct state *s, const char *app, const Orlop__Swap *w) {
     void *value;
     for (size_t i = 0; a && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
-        svc->held = snaps_swap_holds(w) && snaps_swap_is_of(w, svc->name);
+        svc->held = !svc->oneoff && snaps_swap_holds(w) && snaps_swap_is_of(w, svc->name);
     }
 }
 

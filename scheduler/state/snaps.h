@@ -41,6 +41,8 @@ struct snaps_uses {
     struct snaps_use own, tenants, all;
 };
 struct snaps_uses snaps_count(const struct state *s, const char *of);
+/* Of a tenant's revision, which W is going to keep for the way back: it counts from the beginning. */
+size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w);
 uint64_t snaps_file_bytes(const Orlop__Snap *m); /* with the listings: empty files take room, too */
 
 bool snaps_is_tree(const char *hex);

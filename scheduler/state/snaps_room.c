@@ -100,7 +100,6 @@ int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *
         return err_say(
             why, -ENOSPC,
             "too many rollbacks, clones and moves are under way, or have not come to run");
-    return u.own.swaps ? check_state_bytes(&u, r->swap->app,
-                                           orlop__swap_begin_request__get_packed_size(r), why)
-                       : 0;
+    size_t more = orlop__swap_begin_request__get_packed_size(r) + snaps_bytes_to_keep(s, r->swap);
+    return u.own.swaps ? check_state_bytes(&u, r->swap->app, more, why) : 0;
 }

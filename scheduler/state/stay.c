@@ -204,6 +204,12 @@ static uint64_t larger(uint64_t size_bytes, const struct home *h) {
     return h && h->size_bytes > size_bytes ? h->size_bytes : size_bytes;
 }
 
+uint64_t stay_size_on(const struct state *s, const char *volume, const char *node) {
+    char key[STAY_COPY_MAX];
+    return larger(larger(0, map_get(&s->homes, volume)),
+                  map_get(&s->homes, stay_copy(volume, node, key)));
+}
+
 /* A tenant's quota counts each node's copy, with the largest size that it has had: a smaller limit removes no data. */
 static int settle_counted(struct state *s, const struct task *t, const char *volume,
                           const Orlop__Volume *v) {

@@ -25,6 +25,8 @@ struct home {            /* of a volume, in state.homes */
 };
 
 const char *stay_node(const struct state *s, const char *volume); /* NULL: it is not known */
+/* The largest size that it has had, at home or on NODE; 0: none is known. */
+uint64_t stay_size_on(const struct state *s, const char *volume, const char *node);
 
 /* The bind mount M, or the device at PATH, means the same on every machine. */
 bool stay_is_everywhere(const Orlop__Mount *m);

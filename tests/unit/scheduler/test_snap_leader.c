@@ -12,12 +12,14 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
+#include "scheduler/core/times.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/snapshot/copying.h"
 #include "scheduler/snapshot/create.h"
 #include "scheduler/snapshot/file.h"
 #include "scheduler/snapshot/sweeps.h"
 #include "scheduler/snapshot/taking.h"
+#include "scheduler/snapshot/timetable.h"
 #include "scheduler/state/snaps.h"
 #include "scheduler/state/tables.h"
 #include "snapshot_api.pb-c.h"
@@ -153,6 +155,28 @@ static void test_a_silent_node_fails_the_snapshot_of_a_schedule(void **state) {
     sweeps_fini(&x);
 }
 
+static void test_a_tenants_schedules_keep_to_its_share_of_time(void **state) {
+    struct fixture *f = *state;
+    Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    policy.schedule = "@daily";
+    policy.keep_count = 1;
+    s.web.snapshot = &policy;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    lead(f);
+    times_take(&sched, "acme@", TIMES_REQUESTS, INT64_C(3600000000000));
+    timetable_tick(&x);
+    assert_non_null(strstr(seen.event, "have had their share"));
+    times_fini(&sched);
+    timetable_tick(&x);
+    assert_non_null(strstr(seen.event, "nothing to keep yet"));
+    assert_int_equal(map_len(&sched.tenants_times), 1);
+    times_fini(&sched);
+    timetable_fini(&x);
+}
+
 static void add_node(struct fixture *f, const char *name, bool of_scheduler) {
     struct node *n;
     assert_int_equal(state__add_node(&f->state, name, &n), 0);
@@ -225,6 +249,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_no_node_says_what_kind_a_container_is),
         TEST(test_a_silent_node_fails_the_snapshot_of_a_schedule),
+        TEST(test_a_tenants_schedules_keep_to_its_share_of_time),
         TEST(test_no_node_draws_the_parts_of_others),
         TEST(test_an_import_goes_where_all_its_services_may),
     };

@@ -254,6 +254,105 @@ static void test_a_volume_comes_back_with_the_largest_size_it_had(void **state) 
     arena_fini(&a);
 }
 
+static struct err begin_swap(struct fixture *f, Orlop__SwapBeginRequest *r) {
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    r->request = tenancy_request(f);
+    r->swap->id = 1;
+    e.what_case = ORLOP__ENTRY__WHAT_SWAP_BEGIN;
+    e.swap_begin = r;
+    return tenancy_apply_one(f, &e);
+}
+
+static void step(struct fixture *f, char *app, char *failed) {
+    Orlop__EntrySwapStep m = ORLOP__ENTRY_SWAP_STEP__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    m.app = app;
+    m.id = 1;
+    m.from = snaps_swap(&f->state, app)->phase;
+    m.failed = failed;
+    e.what_case = ORLOP__ENTRY__WHAT_SWAP_STEP;
+    e.swap_step = &m;
+    assert_int_equal(tenancy_apply_one(f, &e).code, 0);
+}
+
+/* acme's shop has no replicas, and a volume of 16 MiB. The snapshot says SIZE_BYTES, or that it is external. Returns the limit
+ * that the volume gets. */
+static uint64_t begin_rollback(struct fixture *f, uint64_t size_bytes) {
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Tenant acme = tenancy_tenant("acme");
+    struct shop s;
+    struct arena a;
+    acme.disk_bytes = UINT64_C(4) << 30;
+    assert_int_equal(tenancy_set(f, acme, true).code, 0);
+    tenancy_shop_init(&s, "");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    (void) tenancy_run_task(f, "shop", 1); /* there is a node */
+    tenancy_shop_init(&s, "acme");
+    s.web.replicas = 0;
+    s.volume.name = "acme@shop_data";
+    s.volume.size_bytes = size_bytes;
+    s.volume.external = !size_bytes;
+    assert_int_equal(stay_remember(&f->state, s.volume.name, "node", 16 << 20), 0);
+    assert_int_equal(add(f, (struct order){"acme", .hour = 1, .manifest = &s.app}).code, 0);
+    arena_init(&a, 1 << 20);
+    assert_int_equal(rollback_plan(&a, &f->state, snaps_find(&f->state, "acme@s1"), &r, NULL), 0);
+    assert_int_equal(begin_swap(f, &r).code, 0);
+    uint64_t limit_bytes = r.swap->fills[0]->limit_bytes;
+    arena_fini(&a);
+    return limit_bytes;
+}
+
+static void test_an_external_volume_comes_back_with_its_limit(void **state) {
+    assert_int_equal(begin_rollback(*state, 0), 16 << 20);
+}
+
+static void test_a_volume_counts_as_large_as_a_rollback_has_made_it(void **state) {
+    struct fixture *f = *state;
+    assert_int_equal(begin_rollback(f, 1 << 30), 1 << 30);
+    for (int i = 0; i < 3; i++) step(f, "acme@shop", "");
+    const struct home *h = map_get(&f->state.homes, "acme@shop_data");
+    assert_int_equal(h->size_bytes, 1 << 30);
+}
+
+static void test_a_swap_fails_with_any_sentence(void **state) {
+    struct fixture *f = *state;
+    (void) begin_rollback(f, 1 << 30);
+    step(f, "acme@shop", "cut \xc3");
+    assert_string_equal(snaps_swap(&f->state, "acme@shop")->text, "cut ?");
+}
+
+/* Each keeps its app's revision only once the files are swapped. */
+static void test_rollbacks_that_begin_together_keep_no_more_than_a_share(void **state) {
+    enum { CONFIGS = 10 };
+    static uint8_t data[CHECK_CONTENT_BYTES];
+    static char keys[CONFIGS][2];
+    struct fixture *f = *state;
+    Orlop__Content configs[CONFIGS], *list[CONFIGS];
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Swap w = ORLOP__SWAP__INIT;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    for (int i = 0; i < CONFIGS; i++) {
+        orlop__content__init(list[i] = &configs[i]);
+        keys[i][0] = (char) ('a' + i);
+        configs[i].name = keys[i];
+        configs[i].data = (ProtobufCBinaryData){sizeof data, data};
+    }
+    s.app.configs = list;
+    w.kind = ORLOP__SWAP__KIND__ROLLBACK;
+    r.swap = &w;
+    r.manifest = &s.app;
+    for (int i = 0; i < 2; i++) {
+        w.app = i ? "acme@two" : "acme@one";
+        s.app.name = s.network.name = w.app + strlen("acme@");
+        s.app.n_configs = CONFIGS;
+        assert_int_equal(tenancy_up(f, &s).code, 0);
+        s.app.n_configs = 0;
+        assert_int_equal(begin_swap(f, &r).code, i ? -ENOSPC : 0);
+    }
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -264,6 +363,10 @@ int main(void) {
         TEST(test_clones_under_way_count_together),
         TEST(test_no_tenant_gets_the_port_of_the_api),
         TEST(test_a_volume_comes_back_with_the_largest_size_it_had),
+        TEST(test_an_external_volume_comes_back_with_its_limit),
+        TEST(test_a_volume_counts_as_large_as_a_rollback_has_made_it),
+        TEST(test_a_swap_fails_with_any_sentence),
+        TEST(test_rollbacks_that_begin_together_keep_no_more_than_a_share),
         TEST(test_a_manifest_is_kept_once_and_without_external_secrets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
