@@ -12,9 +12,10 @@ orlop_unit_test(test_packing SOURCES test_packing.c LIBS orlop_test_state)
 target_compile_definitions(test_packing PRIVATE RECORDED="${CMAKE_CURRENT_SOURCE_DIR}/packing.txt")
 orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_bounds SOURCES test_bounds.c LIBS orlop_scheduler_testlib)
-foreach(name test_snaps test_tenants test_quota test_shares test_crafted)
+foreach(name test_snaps test_tenants test_quota test_shares test_crafted test_alike test_work)
   orlop_unit_test(${name} SOURCES ${name}.c LIBS orlop_scheduler_testlib)
 endforeach()
+target_link_options(test_work PRIVATE -Wl,--wrap=strcmp,--wrap=image_name_parse,--wrap=template_gives_volume)
 orlop_unit_test(test_snap_leader SOURCES test_snap_leader.c LIBS orlop_scheduler_testlib)
 target_link_options(test_snap_leader PRIVATE -Wl,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_send_pb,--wrap=bus_cancel,--wrap=bus_stream_urgent,--wrap=events_note)
 set_source_files_properties(test_snap_leader.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
@@ -59,7 +60,7 @@ foreach(name test_sched test_sched_crafted test_sched_logs test_sched_nodes)
 endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
-set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_snaps.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_crafted.c test_turns.c rig.c test_identities.c
+set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_snaps.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_crafted.c test_alike.c test_work.c test_turns.c rig.c test_identities.c
   shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+/* No two numbers that a tenant chooses multiply in one piece of the scheduler's work. Calls are counted, not time. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/check.h"
+#include "runtime/base/image_name.h"
+#include "scheduler/snapshot/clone.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/volname.h"
+#include "tenancy.h"
+
+enum { SERVICES = 40, MOUNTS = 100, APPS = 4 };
+
+static size_t compared, parsed, filled;
+__typeof__(template_gives_volume) __real_template_gives_volume, __wrap_template_gives_volume;
+__typeof__(strcmp) __real_strcmp, __wrap_strcmp;
+__typeof__(image_name_parse) __real_image_name_parse, __wrap_image_name_parse;
+
+int __wrap_strcmp(const char *a, const char *b) {
+    compared++;
+    return __real_strcmp(a, b);
+}
+
+int __wrap_image_name_parse(const char *name, char **ret, char *ret_hex, struct err *err) {
+    parsed++;
+    return __real_image_name_parse(name, ret, ret_hex, err);
+}
+
+bool __wrap_template_gives_volume(const char *name, const char *service, const char *volume) {
+    filled++;
+    return __real_template_gives_volume(name, service, volume);
+}
+
+static char *word(const char *head, size_t n) {
+    static char words[10 * MOUNTS][32];
+    static size_t next;
+    assert_true(next < array_len(words));
+    snprintf(words[next], sizeof words[next], "%s%zu", head, n);
+    return words[next++];
+}
+
+/* SERVICES of acme that all have the same MOUNTS volumes, and no replicas. */
+static struct {
+    struct shop shop;
+    Orlop__Service services[SERVICES], *service_list[SERVICES];
+    Orlop__Mount mounts[MOUNTS], *mount_list[MOUNTS];
+    Orlop__Volume volumes[MOUNTS], *volume_list[MOUNTS];
+} big;
+
+static void make_big(struct fixture *f) {
+    struct shop *s = &big.shop;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(s, "acme");
+    for (size_t i = 0; i < MOUNTS; i++) {
+        *(big.mount_list[i] = &big.mounts[i]) = s->mount;
+        *(big.volume_list[i] = &big.volumes[i]) = s->volume;
+        big.mounts[i].target = word("/v", i);
+        big.mounts[i].source = big.volumes[i].key = big.volumes[i].name = big.mounts[i].target + 1;
+    }
+    s->web.mounts = big.mount_list;
+    s->web.replicas = 0;
+    s->web.n_networks = s->app.n_networks = 0;
+    s->web.n_mounts = s->app.n_volumes = MOUNTS;
+    for (size_t i = 0; i < SERVICES; i++) {
+        *(big.service_list[i] = &big.services[i]) = s->web;
+        big.services[i].name = word("s", i);
+    }
+    s->app.services = big.service_list;
+    s->app.volumes = big.volume_list;
+    s->app.n_services = SERVICES;
+}
+
+static struct err apply_unasked(struct fixture *f, Orlop__AppApplyRequest r) {
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    r.request = tenancy_request(f);
+    r.app = &big.shop.app;
+    r.tenant = r.app->tenant;
+    e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
+    e.app_apply = &r;
+    return tenancy_apply_one(f, &e);
+}
+
+static void test_logins_times_images_hold_up_nobody(void **state) {
+    struct fixture *f = *state;
+    Orlop__RegistryLogin logins[CHECK_LOGINS_MAX], *list[CHECK_LOGINS_MAX];
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    struct shop s;
+    make_big(f);
+    for (size_t i = 0; i < MOUNTS; i++) big.mounts[i].kind = ORLOP__MOUNT__KIND__IMAGE;
+    for (size_t i = 0; i < CHECK_LOGINS_MAX; i++) {
+        orlop__registry_login__init(list[i] = &logins[i]);
+        logins[i].registry = word("registry.example:", i);
+    }
+    big.services[0].replicas = 1;
+    r.logins = list;
+    r.n_logins = CHECK_LOGINS_MAX;
+    assert_int_equal(apply_unasked(f, r).code, 0);
+    tenancy_shop_init(&s, "");
+    parsed = 0;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_in_range(parsed, MOUNTS, 4 * MOUNTS);
+}
+
+static void test_a_clone_does_not_hold_each_mount_against_each_volume(void **state) {
+    struct fixture *f = *state;
+    Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
+    struct arena a;
+    make_big(f);
+    assert_int_equal(tenancy_up(f, &big.shop).code, 0);
+    big.shop.app.n_services = 1;
+    for (size_t i = 0; i < MOUNTS; i++) big.volumes[i].name = word("other", i);
+    for (size_t i = 0; i < APPS; i++) {
+        big.shop.app.name = word("app", i);
+        assert_int_equal(tenancy_up(f, &big.shop).code, 0);
+    }
+    q.app = "acme@shop";
+    q.name = "copy";
+    arena_init(&a, 64 << 20);
+    compared = 0;
+    assert_int_equal(clone_foresee(&a, &f->state, &q, NULL), 0);
+    assert_in_range(compared, 0, 2 * SERVICES * MOUNTS * MOUNTS); /* its own, in clone_app */
+    arena_fini(&a);
+}
+
+static void test_placeholders_are_not_filled_in_for_each_name(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.volume.name = "{{.Service.Name}}{{.Task.Slot}}0-{{.Task.Slot}}";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    const struct spec *p = state_app(&f->state, "acme@shop")->spec;
+    const char *const names[] = {"web10-1", "web120-12", "web10-2",  "web120-1",
+                                 "web0-",   "web010-01", "web10-1x", "web10",
+                                 "web",     "db10-1",    ""};
+    for (size_t i = 0; i < array_len(names); i++) {
+        char full[TENANT_FULL_MAX];
+        tenant_full("acme", names[i], full);
+        assert_int_equal(template_gives_volume(p->app->volumes[0]->name, "web", full), i < 2);
+        filled = 0;
+        assert_int_equal(volname_in(p, full), i < 2);
+        assert_int_equal(filled, 0);
+    }
+}
+
+int main(void) {
+#define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(test_logins_times_images_hold_up_nobody),
+        TEST(test_a_clone_does_not_hold_each_mount_against_each_volume),
+        TEST(test_placeholders_are_not_filled_in_for_each_name),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
