@@ -8,6 +8,7 @@
 #include "check_service.h"
 #include "check_tenant.h"
 #include "runtime/base/map.h"
+#include "runtime/base/reach.h"
 #include "runtime/base/str.h"
 #include "template.h"
 #include "tenant.h"
@@ -373,7 +374,7 @@ int check_hello(const Orlop__Hello *h, struct err *err) {
     if (h->store.len != 16) return err_say(err, -EINVAL, "the store id must have 16 bytes");
     if (h->boot == 0) return err_say(err, -EINVAL, "boot numbers start at 1");
     if (!h->inventory) return err_say(err, -EINVAL, "there is no inventory");
-    if (h->inventory->n_addresses > LIMIT_LIST ||
+    if (h->inventory->n_addresses > LIMIT_LIST || h->inventory->n_reaches > REACH_MAX ||
         protobuf_c_message_get_packed_size(&h->inventory->base) > 64 << 10)
         return err_say(err, -EINVAL, "the inventory is too large");
     if (h->inventory->wireguard_key.len && h->inventory->wireguard_key.len != 32)

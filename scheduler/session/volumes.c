@@ -6,9 +6,12 @@
 #include "bus.pb-c.h"
 #include "runtime/base/log.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/apply.h"
 #include "scheduler/state/stay.h"
 
 enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
+_Static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,
+               "all that may be lost fit into one proposal");
 
 static void found_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
@@ -17,16 +20,38 @@ static void found_applied(void *ctx, int status, uint64_t idx) {
     session_unref(s);
 }
 
-static int propose_found(struct session *s, char *volume) {
+static Orlop__Entry *entry_for(struct session *s, char *volume, struct arena *a) {
+    Orlop__Entry *e = arena_alloc(a, sizeof *e);
+    Orlop__EntryVolume *found = arena_alloc(a, sizeof *found);
+    if (!e || !found) return NULL;
+    orlop__entry__init(e);
+    orlop__entry_volume__init(found);
+    found->volume = volume;
+    found->node = s->agent->name;
+    e->what_case = ORLOP__ENTRY__WHAT_VOLUME;
+    e->volume = found;
+    log_info("volume.found", "node=\"%s\" volume=\"%s\"", found->node, volume);
+    return e;
+}
+
+/* Each once, and all in one proposal: the log's queue is everybody's. */
+static int propose_found(struct session *s, const Orlop__VolumeListAnswer *m, struct arena *a) {
     struct sched *sched = s->agents->sched;
-    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
-    if (!stay_is_lost(&sched->state, volume) ||
-        !str_eq(stay_node(&sched->state, volume), s->agent->name))
-        return 0;
-    e.volume = volume;
-    e.node = s->agent->name;
-    log_info("volume.found", "node=\"%s\" volume=\"%s\"", e.node, e.volume);
-    int r = sched_propose_one(sched, ORLOP__ENTRY__WHAT_VOLUME, &e, found_applied, s);
+    struct map seen = {0};
+    Orlop__Entry **list = arena_alloc(a, (m->n_volumes + 1) * sizeof *list);
+    size_t n = 0;
+    int r = list ? 0 : -ENOMEM;
+    for (size_t i = 0; !r && i < m->n_volumes; i++) {
+        char *volume = m->volumes[i]->name;
+        if (!stay_is_lost(&sched->state, volume) || map_get(&seen, volume) ||
+            !str_eq(stay_node(&sched->state, volume), s->agent->name))
+            continue;
+        list[n] = entry_for(s, volume, a);
+        r = list[n++] ? map_set(&seen, volume, s) : -ENOMEM;
+    }
+    map_fini(&seen);
+    if (r < 0 || !n) return r;
+    r = sched_propose(sched, list, n, found_applied, s);
     if (r == 0) s->refs++;
     return r;
 }
@@ -34,15 +59,13 @@ static int propose_found(struct session *s, char *volume) {
 static void on_volumes(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct session *s = ctx;
     struct arena a;
-    if (session_over(s)) return;
+    bus_cancel(stream); /* one answer is all that it may give */
+    if (session_over(s) || !session_affords(s, AGENTS_SHARE_MESSAGES, len)) return;
     arena_init(&a, VOLUMES_BUDGET_BYTES);
     const Orlop__VolumeListAnswer *m =
         arena_unpack(&a, &orlop__volume_list_answer__descriptor, body, len);
-    int r = m ? 0 : -EBADMSG;
-    for (size_t i = 0; !r && i < m->n_volumes; i++) r = propose_found(s, m->volumes[i]->name);
+    if (!m || propose_found(s, m, &a) < 0) s->volumes_asked = false;
     arena_fini(&a);
-    bus_cancel(stream); /* one answer is all that it may give */
-    if (r < 0) s->volumes_asked = false;
 }
 
 static void on_volumes_closed(void *ctx, struct bus_stream *stream, const struct err *err) {

@@ -24,6 +24,7 @@
 #include "scheduler/session/view.h"
 #include "scheduler/session/volumes.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/stay.h"
 
 struct bus_conn {
     struct bus_peer peer;
@@ -56,9 +57,10 @@ static struct {
     bool confirms;
     void (*confirmed)(void *ctx, int status);
     void *confirmed_ctx;
-    enum view_news news;    /* for each node */
-    const struct node *own; /* but this one has news of its own */
-    size_t set_bytes;       /* that stay in the queue of its connection */
+    enum view_news news;     /* for each node */
+    const struct node *own;  /* but this one has news of its own */
+    size_t set_bytes;        /* that stay in the queue of its connection */
+    struct bus_stream asked; /* of a node, last */
 } f;
 
 static void apply_one(Orlop__Entry__WhatCase what, void *body);
@@ -94,8 +96,15 @@ int bus_send(struct bus_stream *s, const void *body, size_t len) {
     orlop__agent_down__free_unpacked(m, NULL);
     return 0;
 }
-void session_find_volumes(struct session *s) {
-    (void) s;
+int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+                   const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
+    (void) c, (void) method, (void) m;
+    f.asked = (struct bus_stream){.ops = ops, .ctx = ctx};
+    *ret = &f.asked;
+    return 0;
+}
+void bus_cancel(struct bus_stream *s) {
+    s->failed = -ECANCELED;
 }
 size_t bus_conn_queued(const struct bus_conn *c) {
     return c->queued;
@@ -463,6 +472,43 @@ static void test_a_node_fills_neither_log_nor_events(void **state) {
     close_stream(&s);
 }
 
+static void test_a_volume_is_found_once(void **state) {
+    (void) state;
+    struct bus_stream s;
+    Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *list[] = {&v, &v, &v};
+    Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    size_t len;
+    begin_session(&s);
+    sync_is_applied();
+    v.name = "data";
+    assert_int_equal(stay_remember(&f.sched.state, v.name, "n1", 0), 0);
+    stay_set_lost(&f.sched.state, v.name, true);
+    session_find_volumes(s.ctx);
+    m.volumes = list;
+    m.n_volumes = array_len(list);
+    auto_free uint8_t *data = pb_pack(&m.base, &len);
+    f.asked.ops->data(f.asked.ctx, &f.asked, data, len);
+    assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_VOLUME], 1);
+    assert_non_null(f.raised); /* all that are found are one proposal */
+    f.raised(f.raised_ctx, 0, 0);
+    close_stream(&f.asked);
+    close_stream(&s);
+}
+
+/* Each is a note for people, and is held against each subnet that is free. */
+static void test_a_node_reaches_no_more_than_a_machine_can(void **state) {
+    static Orlop__Reach all = ORLOP__REACH__INIT, *list[REACH_MAX + 1];
+    (void) state;
+    for (size_t i = 0; i < array_len(list); i++) list[i] = &all;
+    f.says.reaches = list;
+    for (f.says.n_reaches = REACH_MAX; f.says.n_reaches <= REACH_MAX + 1; f.says.n_reaches++) {
+        struct bus_stream s = {0};
+        hello(&s, "n1", NULL);
+        assert_int_equal(s.failed, f.says.n_reaches > REACH_MAX ? -EINVAL : 0);
+        close_stream(&s);
+    }
+}
+
 static struct bus_stream of_plain_node(const char *name) {
     struct bus_stream s = {.conn.peer = {.uid = (uid_t) -1, .role = ROLE_NODE}};
     snprintf(s.conn.peer.name, sizeof s.conn.peer.name, "%s", name);
@@ -667,6 +713,8 @@ int main(void) {
         TEST(test_a_plain_node_is_what_it_was_when_it_joined),
         TEST(test_a_node_does_not_keep_all_waiting_by_new_sessions),
         TEST(test_a_node_fills_neither_log_nor_events),
+        TEST(test_a_volume_is_found_once),
+        TEST(test_a_node_reaches_no_more_than_a_machine_can),
         TEST(test_a_plain_node_has_a_share_of_hellos),
         TEST(test_a_plain_node_has_a_share_of_bytes_and_requests),
         TEST(test_a_node_gets_no_more_sets_than_it_applies),
