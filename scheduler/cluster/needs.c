@@ -29,12 +29,11 @@ static bool is_moving_there(const struct state *s, const Orlop__Swap *w, const c
 }
 
 bool needs_image(const struct sched *s, const char *node, const char *digest) {
-    void *value;
+    const struct node *n = state_node(&s->state, node);
     if (state_member_on(&s->state, node)) return true; /* it saves what plain nodes have */
-    for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (t->node && str_eq(t->node->name, node) && needs_task_has(t, digest)) return true;
-    }
+    if (!n || !*digest) return false;                  /* as each mount has it that is no image */
+    list_each (it, &n->tasks)
+        if (needs_task_has(list_entry(it, struct task, node_link), digest)) return true;
     const Orlop__Swap *w;
     for (size_t i = 0; (w = snaps_next_swap(&s->state, &i));)
         if (is_moving_there(&s->state, w, node, digest)) return true;

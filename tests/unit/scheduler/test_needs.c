@@ -13,30 +13,33 @@
 
 static char mine[] = "sha256:1", volume[] = "sha256:2", theirs[] = "sha256:3";
 
-/* One task on "a", which has an image as a volume too; one on "b"; one on no node yet. */
+/* One task on "a", which has an image as a volume too; one on "b". */
 static void test_a_node_needs_what_runs_there(void **state) {
     static struct sched s;
     struct node a = {.name = (char[]){"a"}}, b = {.name = (char[]){"b"}};
-    Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[] = {&mount};
+    Orlop__Mount mount = ORLOP__MOUNT__INIT, bind = mount, *mounts[] = {&mount, &bind};
     Orlop__Service on_a = ORLOP__SERVICE__INIT, on_b = ORLOP__SERVICE__INIT;
     struct spec_service def_a = {.def = &on_a}, def_b = {.def = &on_b};
-    struct task tasks[] = {
-        {.node = &a, .def = &def_a}, {.node = &b, .def = &def_b}, {.def = &def_b}};
+    struct task tasks[] = {{.node = &a, .def = &def_a}, {.node = &b, .def = &def_b}};
     (void) state;
     mount.image_digest = volume;
     on_a.image_digest = mine;
     on_a.mounts = mounts;
-    on_a.n_mounts = 1;
+    on_a.n_mounts = 2;
     on_b.image_digest = theirs;
-    for (size_t i = 0; i < 3; i++)
-        assert_int_equal(map_set(&s.state.tasks, (char[]){(char) ('0' + i), 0}, &tasks[i]), 0);
+    for (size_t i = 0; i < 2; i++) {
+        list_init(&tasks[i].node->tasks);
+        list_add_tail(&tasks[i].node->tasks, &tasks[i].node_link);
+        assert_int_equal(map_set(&s.state.nodes, tasks[i].node->name, tasks[i].node), 0);
+    }
     assert_true(needs_image(&s, "a", mine));
     assert_true(needs_image(&s, "a", volume));
     assert_false(needs_image(&s, "a", theirs));
+    assert_false(needs_image(&s, "a", ""));
     assert_false(needs_image(&s, "b", mine));
     assert_true(needs_image(&s, "b", theirs));
     assert_false(needs_image(&s, "c", theirs));
-    map_fini(&s.state.tasks);
+    map_fini(&s.state.nodes);
 }
 
 int main(void) {
