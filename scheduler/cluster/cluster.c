@@ -99,6 +99,7 @@ void cluster_free(struct cluster *c) {
     copies_fini(&c->copies);
     identity_free(c->identity);
     pace_fini(&c->renewals);
+    pace_fini(&c->strangers);
     mem_free(c);
 }
 

@@ -5,8 +5,10 @@
 
 #include "cluster.h"
 #include "internal.h"
+#include "join.h"
 #include "peers.h"
 #include "proto/rules.h"
+#include "runtime/base/clock.h"
 
 static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
                              const struct store_view *v) {
@@ -45,6 +47,20 @@ bool cluster_leader_hears_askers(const struct cluster *c) {
     return c->sched->state.rules >= RULES_ASKERS || peers_hears_askers(c, v.leader);
 }
 
+/* What needs no role counts for nobody's share, and the way to the leader is everybody's, and Raft's: so each address has a pace. */
+static bool may_pass(struct cluster *c, const struct bus_conn *from, uint32_t method,
+                     const uint8_t *body, size_t len) {
+    struct host_ip ip = bus_conn_peer_ip(from);
+    char who[HOST_IP_MAX];
+    bool needs_role = method != ORLOP__METHOD__JOIN && method != ORLOP__METHOD__TOKEN_EXCHANGE &&
+                      method != ORLOP__METHOD__TOKEN_END;
+    if (needs_role || bus_conn_peer(from).uid != (uid_t) -1) return true;
+    if (len > BUS_STRANGER_MAX) return false;
+    if (method == ORLOP__METHOD__JOIN && join_is_invited(c->sched, body, len)) return true;
+    memset(ip.v6 + sizeof ip.v6 / 2, 0, sizeof ip.v6 / 2);
+    return pace_admits(&c->strangers, host_from_ip(&ip, who), clock_mono_ns());
+}
+
 void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
                      const uint8_t *body, size_t len) {
     static const struct bus_stream_ops nobody = {0};
@@ -61,8 +77,8 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
         say_nobody_leads(c, stream, &v);
         return;
     }
-    int r = bus_request(leader, method, body, len, &nobody, NULL, &out);
-    if (r < 0) {
+    if (!may_pass(c, bus_stream_conn(stream), method, body, len) ||
+        bus_request(leader, method, body, len, &nobody, NULL, &out) < 0) {
         bus_fail(stream, -EAGAIN, "the scheduler that leads takes no more requests now");
         return;
     }

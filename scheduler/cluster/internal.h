@@ -62,6 +62,7 @@ struct cluster {
     bool asking;
 
     struct pace renewals;
+    struct pace strangers; /* what is asked without a role: join.c, forward.c */
 
     struct { /* of the leader: the log's next key */
         uint8_t key[SEAL_KEY_LEN];

@@ -12,6 +12,7 @@
 #include "proto/identity/seal.h"
 #include "proto/identity/token.h"
 #include "proto/rules.h"
+#include "proto/tenant.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -171,6 +172,34 @@ static void try_join(struct join_call *c) {
     if (r < 0) bus_fail(c->stream, r, "%s", err.text);
 }
 
+/* 0: the token is good. *RET: also one that was used up, or has run out. */
+static int find_token(struct sched *s, const uint8_t *secret, uint8_t hash[static TOKEN_HASH_LEN],
+                      const Orlop__StoredToken **ret, struct err *why) {
+    token_hash(secret, hash);
+    return identities_admit(&s->state, (ProtobufCBinaryData){TOKEN_HASH_LEN, hash}, sched_now_ms(s),
+                            ret, why);
+}
+
+bool join_is_invited(struct sched *s, const uint8_t *body, size_t len) {
+    uint8_t hash[TOKEN_HASH_LEN];
+    const Orlop__StoredToken *t;
+    struct arena a;
+    arena_init(&a, 2 * BUS_STRANGER_MAX);
+    const Orlop__JoinRequest *q = arena_unpack(&a, &orlop__join_request__descriptor, body, len);
+    bool invited = q && q->secret.len == TOKEN_SECRET_LEN &&
+                   find_token(s, q->secret.data, hash, &t, NULL) == 0 && !*t->tenant;
+    arena_fini(&a);
+    return invited;
+}
+
+/* A join may be repeated, and is a signature each time. */
+static bool has_turn(struct sched *s, const Orlop__StoredToken *t, bool over) {
+    char id[TOKEN_ID_MAX], who[TENANT_NAME_MAX + TOKEN_ID_MAX + 1];
+    if (!over && !*t->tenant) return true;
+    snprintf(who, sizeof who, "%s %s", t->tenant, *t->tenant ? "" : token_id(t->hash.data, id));
+    return pace_admits(&s->cluster->strangers, who, clock_mono_ns());
+}
+
 void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.closed = join_closed};
     const Orlop__JoinRequest *q = (const void *) req;
@@ -188,13 +217,13 @@ void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, -EINVAL, "a token's secret has %d bytes", TOKEN_SECRET_LEN);
         return;
     }
-    token_hash(q->secret.data, c->hash);
     /* First what is cheap. One that was used may be that of a join that was cut short. */
-    ProtobufCBinaryData hash = {sizeof c->hash, c->hash};
     const Orlop__StoredToken *t;
-    int r = identities_admit(&s->state, hash, sched_now_ms(s), &t, &err);
+    int r = find_token(s, q->secret.data, c->hash, &t, &err);
     if (!t)
         bus_fail(stream, r, "%s", err.text);
+    else if (!has_turn(s, t, r < 0))
+        bus_fail(stream, -EAGAIN, "many ask to join with such a token now: ask again");
     else if (cert_request_key(c->request, c->key, &err) < 0)
         bus_fail(stream, -EBADMSG, "%s", err.text);
     else

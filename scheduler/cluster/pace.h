@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/pace.h - how many certificates are renewed at a time?
+/* scheduler/cluster/pace.h - how many certificates are asked for at a time?
  *
  * Role     each takes a signature, on the loop on which everybody waits, and an entry of the log. After `ca rotate` all
  *          nodes want one, and whoever has a certificate may ask again and again. A member, and a tenant with all its

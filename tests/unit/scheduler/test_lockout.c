@@ -685,6 +685,56 @@ static void test_nobody_renews_for_all(void **state) {
     members_forget(&ann, false);
 }
 
+/* Somebody without a certificate asks at URL to join with T and KEY, up to N times: is he told to wait? */
+static bool is_held_up(struct members *w, const char *url, struct token *t, const char *key,
+                       int n) {
+    Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
+    struct identity *pinned;
+    struct client *c;
+    struct err err = {0};
+    assert_int_equal(cert_request(key, &q.request, NULL), 0);
+    q.secret = (ProtobufCBinaryData){sizeof t->secret, t->secret};
+    assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, NULL), 0);
+    assert_int_equal(client_dial(url, pinned, MEMBERS_PATIENCE_MS, &c, &err), 0);
+    identity_free(pinned);
+    for (int i = 0; i < n && err.code != -EAGAIN; i++) {
+        begin_asking(c, ORLOP__METHOD__JOIN, &q.base, &err);
+        (void) end_asking(c, &err);
+    }
+    client_close(c);
+    mem_free(q.request);
+    return err.code == -EAGAIN;
+}
+
+/* Each join is a signature, and takes the way to the leader. Who brings machines in waits for nothing. */
+static void test_nobody_joins_without_end(void **state) {
+    static const char there[] = "tls://127.0.0.1:7673";
+    struct members *w = *state;
+    struct members second = {0};
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const void *answer;
+    struct err err;
+    struct token unknown = {0}, of_tenant = members_token(w, "tenant"),
+                 of_nodes = members_token(w, "node");
+    struct who s = members_join(w, "scheduler", "s"), ada = members_join(w, "admin", "ada");
+    run_second(w, &s, &second);
+    struct client *c = dial_at(there, &ada);
+    client_set_patience(c, MEMBERS_PATIENCE_MS); /* who knows her knows the tokens */
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__TOKEN_LIST, &q.base,
+                                 &orlop__token_list_answer__descriptor, &answer, &err),
+                     0);
+    client_close(c);
+    bool stranger_waits = is_held_up(w, there, &unknown, ada.key, 4 * AT_ONCE),
+         tenant_waits = is_held_up(w, members_url, &of_tenant, ada.key, 4 * AT_ONCE);
+    bool node_waits = is_held_up(w, there, &of_nodes, ada.key, AT_ONCE / 2);
+    members_kill(&second);
+    assert_true(stranger_waits);
+    assert_true(tenant_waits);
+    assert_false(node_waits);
+    members_forget(&s, false);
+    members_forget(&ada, false);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, members_setup, members_teardown)
 
 int main(void) {
@@ -703,6 +753,7 @@ int main(void) {
         TEST(test_scheduler_passes_on_a_tenants_share_alone),
         TEST(test_roles_do_no_more_than_they_may),
         TEST(test_nobody_renews_for_all),
+        TEST(test_nobody_joins_without_end),
         TEST(test_copies_of_a_certificate_are_renewed_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
