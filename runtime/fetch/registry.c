@@ -78,7 +78,8 @@ static int ask_with_login(struct registry_line *l, size_t at, struct http_call *
         if (value) explicit_bzero(value, strlen(value));
         mem_free(value);
         hear(l->registry, at, &l->answer);
-        if (r < 0 || l->answer.status != 401 || i == LOGINS_MAX) return r;
+        /* Whom the registry sends us to does not say where its login goes. */
+        if (r < 0 || l->answer.status != 401 || l->answer.elsewhere || i == LOGINS_MAX) return r;
         auto_free struct http_answer *refusal = mem_dup(&l->answer, sizeof l->answer);
         if (!refusal) return err_set(err, -ENOMEM, "ask a registry");
         r = auth_renew(auth, l->http, refusal, number, &l->answer, err);
