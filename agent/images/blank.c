@@ -28,6 +28,7 @@ char *blank_image_config(const char *config_json) {
     json_t *config = json_object_get(doc, "config"), *history = json_object_get(doc, "history");
     /* -1: it was not there. */
     (void) json_object_del(doc, "container_config");
+    (void) json_object_del(doc, "moby.buildkit.buildinfo.v1"); /* a build's arguments */
     (void) json_object_del(config, "OnBuild");
     for (size_t i = 0; i < json_array_size(history); i++)
         (void) json_object_del(json_array_get(history, i), "created_by");

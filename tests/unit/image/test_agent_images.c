@@ -395,6 +395,7 @@ static void test_who_may_only_look_sees_no_values_in_a_config(void **state) {
     auto_free char *blank = blank_image_config(
         "{\"config\":{\"Env\":[\"KEY=hidden\"],\"Entrypoint\":[\"db\",\"hidden\"],"
         "\"Cmd\":[\"hidden\"],\"Healthcheck\":{\"Test\":[\"CMD\",\"hidden\"]},\"User\":\"ada\"},"
+        "\"moby.buildkit.buildinfo.v1\":\"hidden\","
         "\"container_config\":{\"Cmd\":[\"hidden\"]},\"history\":[{\"created_by\":\"hidden\"}]}");
     assert_string_equal(
         blank, "{\"config\":{\"Env\":[\"KEY=\"],\"Entrypoint\":[\"db\",\"\"],\"Cmd\":[\"\"],"
