@@ -61,7 +61,8 @@ static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *ca
     const Orlop__PackOrder *o = j->order;
     char path[FOLDERS_PATH_MAX];
     const struct snapstore store = folders_store(&j->part->core->paths, o->app, cancel, path);
-    struct snapstore_pack pack = {j->trees, o->n_trees, pipe, o->dialogue, o->most_bytes};
+    struct snapstore_pack pack = {j->trees,    o->n_trees,    pipe,
+                                  o->dialogue, o->most_bytes, o->most_listing_bytes};
     struct snapstore_cipher cipher = {0};
     if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP) return ship_run(&store, j->trees, o, err);
     int r = o->key.len ? snapstore_cipher_init(&cipher, o->key.data, &pack.pipe, err) : 0;

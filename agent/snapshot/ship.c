@@ -103,7 +103,8 @@ static int start_fetcher(struct shipment *s, const Orlop__Bucket *b, struct err 
 int ship_run(const struct snapstore *store, const struct snapstore_id *trees,
              const Orlop__PackOrder *o, struct err *err) {
     struct shipment s = {.cancel = store->cancel, .fetcher.control = -1, .part = -1};
-    struct snapstore_pack pack = {trees, o->n_trees, {.write = ship_write, .ctx = &s}, false, NULL};
+    struct snapstore_pack pack = {
+        .trees = trees, .n_trees = o->n_trees, .pipe = {.write = ship_write, .ctx = &s}};
     struct snapstore_cipher cipher = {0};
     int r = size_parts(&s, store, &pack, err);
     if (r == 0) r = start_fetcher(&s, o->bucket, err);

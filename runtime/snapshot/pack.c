@@ -115,11 +115,11 @@ static int check_digest(const struct packer *p, const void *data, size_t len,
 
 /* Memory grows with what has come, not with what is announced. */
 static int receive_listing(struct packer *p, const struct snapstore_id *id, struct listing *ret) {
-    uint64_t len = 0;
+    uint64_t len = 0, most = p->pack->most_listing_bytes;
     struct buf b;
     buf_init(&b, LISTING_MAX);
     int r = p->pipe->read(p->pipe->ctx, &len, sizeof len, p->err);
-    if (r == 0 && (!len || len > LISTING_MAX))
+    if (r == 0 && (!len || len > LISTING_MAX || (most && len > most)))
         r = err_say(p->err, -EBADMSG, "the snapshot was changed or damaged on its way");
     while (r == 0 && b.len < len) {
         uint32_t n = listing_piece_len(len - b.len, 0);

@@ -27,6 +27,8 @@ struct snapstore_pack {
     struct snapstore_pipe pipe;
     bool dialogue;              /* else the sender only writes, and the receiver only reads */
     const uint64_t *most_bytes; /* for the receiver: of the files of each tree. NULL: any */
+    uint64_t
+        most_listing_bytes; /* likewise: of a listing, which is in memory before it can be checked. 0: any */
 };
 
 must_use int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p,

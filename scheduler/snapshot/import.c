@@ -144,6 +144,9 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
     for (size_t i = 0; i < c->snap->n_parts; i++) {
         LISTS_ADD(&m->arena, &o, trees, c->snap->parts[i]->tree);
         if (o.most_bytes) o.most_bytes[o.n_most_bytes++] = c->snap->parts[i]->bytes;
+        uint64_t listing = c->snap->parts[i]->listing_bytes;
+        if (!listing) listing = UINT64_MAX; /* its node has not said it */
+        if (listing > o.most_listing_bytes) o.most_listing_bytes = listing;
     }
     if (conn && !m->arena.exhausted &&
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, m, &m->pack) == 0)

@@ -455,7 +455,7 @@ static uint64_t talk(const struct snapstore_id *ids, size_t n) {
     pthread_t thread;
     uint64_t bytes = 0;
     ok(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
-    const struct snapstore_pack pack = {ids, n, snapstore_pipe_of(&ends[0]), true, NULL};
+    const struct snapstore_pack pack = {ids, n, snapstore_pipe_of(&ends[0]), true, NULL, 0};
     struct sender s = {.pack = pack, .fd = ends[1]};
     assert_int_equal(pthread_create(&thread, NULL, send_pack, &s), 0);
     ok(snapstore_receive(&other, &pack, &bytes, &err));
@@ -489,7 +489,7 @@ static void a_pack_is_believed_in_nothing(void **state) {
     ids[1] = capture().id;
     auto_fd int fd = open("pack", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     uint64_t most[] = {70000, 70100};
-    const struct snapstore_pack pack = {ids, 2, snapstore_pipe_of(&fd), false, most};
+    struct snapstore_pack pack = {ids, 2, snapstore_pipe_of(&fd), false, most, 0};
     ok(snapstore_send(&store, &pack, &err));
     off_t len = lseek(fd, 0, SEEK_CUR);
     assert_in_range(len, 140100, 141000);
@@ -505,6 +505,14 @@ static void a_pack_is_believed_in_nothing(void **state) {
     ok(lseek(fd, 0, SEEK_SET));
     assert_int_equal(snapstore_receive(&other, &pack, &bytes, &err), -EBADMSG);
     most[1]++;
+    ok(snapstore_look(&store, &ids[0], &t, &err));
+    pack.most_listing_bytes = t.listing_bytes - 1;
+    ok(lseek(fd, 0, SEEK_SET));
+    assert_int_equal(snapstore_receive(&other, &pack, &bytes, &err), -EBADMSG);
+    assert_int_equal(lseek(fd, 0, SEEK_CUR),
+                     sizeof(uint64_t)); /* nothing but its length was taken */
+    ok(snapstore_look(&store, &ids[1], &t, &err));
+    pack.most_listing_bytes = t.listing_bytes;
     ok(lseek(fd, 0, SEEK_SET));
     ok(snapstore_receive(&other, &pack, &bytes, &err));
     assert_int_equal(bytes, 100);
