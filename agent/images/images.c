@@ -38,6 +38,7 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store,
     threads_init(&a->threads, loop, THREADS_IMAGES);
     list_init(&a->imports);
     list_init(&a->pulls);
+    list_init(&a->sheds);
     list_init(&a->arrivals);
     list_init(&a->offers);
     list_init(&a->sendings);

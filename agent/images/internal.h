@@ -27,6 +27,7 @@ struct agent_images {
     int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, but for tests */
     int64_t collected_ms;   /* 0: never */
     struct map fetches;     /* struct fetch: fetch.c says by what */
+    struct list sheds;      /* shed.c */
     struct list arrivals;   /* struct arrival */
     struct images_use *use; /* use.c; NULL: nobody has asked yet */
 

@@ -3,12 +3,17 @@
  *
  *   pool: which ones, by measuring them --> loop: what is in use by now --> pool: they are removed
  *
- * Measuring takes long enough for a task to come that uses one of them: hence the second look. */
+ * Measuring takes long enough for a task to come that uses one of them: hence the second look. A tenant has one
+ * at a time, and another behind it if images came meanwhile: else its pulls would put off the removal as long as it likes. */
 #include "agent/images/internal.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 
 struct shed {
+    struct list link; /* in its owner's sheds */
+    bool again;
+    uint64_t again_bytes;
     uv_work_t work;
     struct threads_job job;
     struct agent_images *owner;
@@ -33,6 +38,9 @@ static void on_over(uv_work_t *w, int status) {
     if (h->err.code) log_warn("image.shed", "tenant=%s err=\"%s\"", h->share.tenant, h->err.text);
     for (size_t i = 0; i < h->removed.deleted.n; i++)
         log_info("image.shed", "tenant=%s image=%s", h->share.tenant, h->removed.deleted.v[i]);
+    list_del(&h->link);
+    h->share.of.bytes = h->again_bytes;
+    if (h->again) agent_images__shed(h->owner, &h->share.of);
     image_removed_fini(&h->removed);
     strv_fini(&h->excess);
     strv_fini(&h->share.in_use);
@@ -65,8 +73,17 @@ static void measure(uv_work_t *w) {
 }
 
 void agent_images__shed(struct agent_images *a, const struct image_share *share) {
-    struct shed *h = share->tenant ? mem_zalloc(sizeof *h) : NULL;
+    if (!share->tenant) return;
+    list_each (it, &a->sheds) {
+        struct shed *before = list_entry(it, struct shed, link);
+        if (!str_eq(before->share.tenant, share->tenant)) continue;
+        before->again = true;
+        before->again_bytes = share->bytes;
+        return;
+    }
+    struct shed *h = mem_zalloc(sizeof *h);
     if (!h) return; /* without memory: with the tenant's next image */
+    list_add_tail(&a->sheds, &h->link);
     h->owner = a;
     a->refs++;
     agent_images__share_init(&h->share, a, share->tenant, share->bytes);

@@ -6,8 +6,14 @@
 #include "runtime/base/mem.h"
 #include "runtime/image/limits.h"
 
-/* Nesting is bounded before the parser, which is recursive, sees the text. */
-static bool too_deep(const char *s, size_t n) {
+struct shape {
+    int depth;
+    size_t values; /* about */
+};
+
+/* Before the parser, which is recursive, and takes some hundred bytes for each value. */
+static struct shape shape_of(const char *s, size_t n) {
+    struct shape most = {0};
     int depth = 0;
     bool quoted = false;
     for (size_t i = 0; i < n; i++) {
@@ -24,15 +30,22 @@ static bool too_deep(const char *s, size_t n) {
             depth++;
         else if (s[i] == '}' || s[i] == ']')
             depth--;
-        if (depth > IMAGE_JSON_DEPTH_MAX) return true;
+        most.values += s[i] == '{' || s[i] == '[' || s[i] == ',';
+        if (depth > most.depth) most.depth = depth;
     }
-    return false;
+    return most;
+}
+
+int image__doc_admit(const char *data, size_t n, const char *what, struct err *err) {
+    if (n <= IMAGE_TENANT_JSON_MAX && shape_of(data, n).values <= IMAGE_TENANT_VALUES_MAX) return 0;
+    return err_say(err, -EFBIG, "the %s of a tenant's image may have %d KiB and %d values", what,
+                   IMAGE_TENANT_JSON_MAX >> 10, IMAGE_TENANT_VALUES_MAX);
 }
 
 int image__doc_load(const char *data, size_t n, const char *what, json_t **ret, struct err *err) {
     if (n > IMAGE_JSON_MAX)
         return err_say(err, -EFBIG, "%s: larger than %d MiB", what, IMAGE_JSON_MAX >> 20);
-    if (too_deep(data, n))
+    if (shape_of(data, n).depth > IMAGE_JSON_DEPTH_MAX)
         return err_set(err, -EINVAL, "%s: nested deeper than %d", what, IMAGE_JSON_DEPTH_MAX);
     json_error_t e;
     json_t *j = json_loadb(data, n, JSON_REJECT_DUPLICATES, &e);

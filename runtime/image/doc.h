@@ -22,6 +22,9 @@ static inline void image__auto_json(json_t **j) {
 }
 #define auto_json __attribute__((cleanup(image__auto_json)))
 
+/* May a tenant bring it? The agent parses it again and again, also while others wait for the store. -EFBIG. */
+must_use int image__doc_admit(const char *data, size_t n, const char *what, struct err *err);
+
 /* DATA needs no NUL. WHAT names the document in sentences. -EINVAL, -EFBIG, -ENOMEM. */
 must_use int image__doc_load(const char *data, size_t n, const char *what, json_t **ret,
                              struct err *err);

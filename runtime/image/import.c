@@ -106,6 +106,7 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     int r = str_empty(name) ? 0 : image_name_parse(name, &full, NULL, err);
     if (r < 0) return r;
     r = image__stage_open(s, &g, err);
+    g.foreign = im.share.tenant != NULL;
     if (r == 0) r = image__share_room(s, &im.share, &g.room, err);
     if (r == 0 && im.staged) im.staged(im.ctx, g.dir);
     if (r == 0) r = image__read_archive(&g, fd, full, on_arrived, &im, err);

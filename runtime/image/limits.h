@@ -17,6 +17,8 @@
 enum {
     IMAGE_JSON_MAX = 4 << 20,
     IMAGE_JSON_DEPTH_MAX = 64,
+    IMAGE_TENANT_JSON_MAX = 256 << 10,
+    IMAGE_TENANT_VALUES_MAX = 8192,
     IMAGE_LAYERS_MAX = 127,
     IMAGE_IMAGES_MAX = 256,      /* in one archive */
     IMAGE_INDEX_DEPTH_MAX = 4,   /* an index in an index ... */

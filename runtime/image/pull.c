@@ -21,6 +21,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/image/alias.h"
 #include "runtime/image/commit.h"
+#include "runtime/image/doc.h"
 #include "runtime/image/platform.h"
 #include "runtime/image/platforms.h"
 #include "runtime/image/query.h"
@@ -57,8 +58,8 @@ static bool leads_to(const char *text, size_t n, const char *hex,
     return found;
 }
 
-/* The documents from WANT, "" when only a tag was asked for, to the manifest: each names the next. */
-static int check_documents(int fd, const struct fetch_answer *a, const char *want,
+/* The documents from the digest that was asked for, if one was, to the manifest: each names the next. */
+static int check_documents(int fd, const struct fetch_answer *a, const struct fetch_image *image,
                            struct found *ret, struct err *err) {
     auto_free char *before = NULL;
     size_t n_before = 0;
@@ -70,8 +71,10 @@ static int check_documents(int fd, const struct fetch_answer *a, const char *wan
         if (r == 0) r = image__hash_bytes(text, n, ret->hex);
         if (r == 0 && i == 0) memcpy(ret->first, ret->hex, sizeof ret->first);
         bool asked = i ? leads_to(before, n_before, ret->hex, ret->platforms)
-                       : !*want || str_eq(want, ret->hex);
+                       : !*image->hex || str_eq(image->hex, ret->hex);
         if (r < 0 || !asked) return err_say(err, -EBADMSG, "what came is another image's manifest");
+        if (image->foreign && (r = image__doc_admit(text, n, "index or manifest", err)) < 0)
+            return r;
         if (i == 1) {
             ret->index = steal_ptr(&before);
             ret->n_index = n_before;
@@ -132,7 +135,7 @@ static int find(const struct image_pull_request *q, const struct fetch_image *i,
         return 0;
     }
     if (lseek(fd, 0, SEEK_SET) < 0) return err_set(err, -errno, "read a manifest");
-    return check_documents(fd, &a, i->hex, ret, err);
+    return check_documents(fd, &a, i, ret, err);
 }
 
 /* --- its blobs ------------------------------------------------------------------------------- */
@@ -392,6 +395,7 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
     if (r == 0 && p->request->all_platforms && f->index) r = begin_index(p, f, err);
     if (r == 0) r = bring_and_commit(p, x, ret, err);
+    image__fetcher_end(&p->fetcher); /* it can write the parts that others may have from here on */
     for (size_t i = 0; i < p->n; i++) pull__stop(p, &p->blobs[i], true);
     for (size_t i = 0; r == 0 && i < p->n; i++)
         image__part_drop(p->store, pull__part(p, &p->blobs[i]));

@@ -16,6 +16,7 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/image/doc.h"
 #include "runtime/image/platform.h"
 #include "runtime/image/pull.h"
 
@@ -72,6 +73,13 @@ static bool is_in_store(struct pull *p, const struct pull_blob *b) {
            !is_damaged(p, b) && image__stage_link(&p->stage, fd, b->hex) == 0;
 }
 
+/* A stage or the store has this very file, and counts on it: it is never written again. One of another size is let go. */
+static int take_linked(struct pull *p, struct pull_blob *b, uint64_t size, struct err *err) {
+    if (size == b->size) return pull__loaded(p, b, err);
+    image__part_give(p->store, pull__part(p, b), &b->part, false);
+    return 0;
+}
+
 static int begin_load(struct pull *p, struct pull_blob *b, struct err *err) {
     if (count(p, IMAGE_LAYER_LOADING) >= FETCH_AT_ONCE) return 0;
     int r = image__part_take(p->store, pull__part(p, b), &b->part, err);
@@ -82,9 +90,12 @@ static int begin_load(struct pull *p, struct pull_blob *b, struct err *err) {
         become(p, b, IMAGE_LAYER_LOADED);
         return 0;
     }
+    struct stat st;
+    b->new = true;
+    if (fstat(b->part, &st) < 0) return err_set(err, -errno, "look at a layer");
+    if (st.st_nlink > 1) return take_linked(p, b, (uint64_t) st.st_size, err);
     if (count(p, IMAGE_LAYER_LOADING) == 0)
         p->heard_ms = clock_mono_ms(); /* it had nothing to say */
-    b->new = true;
     become(p, b, IMAGE_LAYER_LOADING);
     struct fetch_blob order = {.size = b->size};
     memcpy(order.hex, b->hex, sizeof order.hex);
@@ -151,7 +162,8 @@ static int read_config(struct pull *p, struct pull_blob *b, struct err *err) {
     struct image_config_doc c = {0};
     int r = read_text(p, b, "image's config", &text, err);
     if (r < 0) return r;
-    r = image__config_parse(text, b->size, "image config", &c, err);
+    if (p->request->share.tenant) r = image__doc_admit(text, b->size, "config", err);
+    if (r == 0) r = image__config_parse(text, b->size, "image config", &c, err);
     if (r == 0) r = check_config(p, &c, err);
     if (r == 0) r = set_diffs(p, &c, err);
     if (r == 0) become(p, b, IMAGE_LAYER_DONE);

@@ -15,9 +15,9 @@
 #include "runtime/image/alias.h"
 #include "runtime/image/commit.h"
 
-enum { PREFIX_LEN = sizeof "sha256:" - 1, MARK_MAX = 256 };
+enum { PREFIX_LEN = sizeof "sha256:" - 1, MARK_MAX = IMAGE_TENANT_XATTR_MAX };
 
-static const char mark[] = "trusted.orlop.tenant";
+static const char mark[] = IMAGE_TENANT_XATTR;
 
 static bool is_limited(const struct image_share *share) {
     return share->tenant && share->bytes && share->bytes != UINT64_MAX;
@@ -294,12 +294,21 @@ static int set_mark(struct image_stage *g, const char *hex, const char *tenant, 
     return r < 0 ? err_set(err, r, "note whose image it is") : 0;
 }
 
+/* What comes for no tenant counts for none, whoever had brought it before. */
+static void drop_marks(const struct image_store *s, const struct image_index *found) {
+    for (size_t i = 0; i < found->n; i++) {
+        auto_fd int fd = openat(s->blobs, found->v[i].hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd >= 0) (void) fremovexattr(fd, mark); /* most have none */
+    }
+}
+
 int image__share_commit(struct image_stage *g, const struct image_share *share,
                         const struct image_index *found, struct image_info *ret, struct err *err) {
     struct image_store *s = g->store;
     pthread_mutex_lock(&s->mutex);
     bool is_new = found->n && !image__index_by_hex(&s->index, found->v[0].hex);
     pthread_mutex_unlock(&s->mutex);
+    if (!share->tenant) drop_marks(s, found);
     /* Of two pulls at once the later one's manifest takes the place of the other's. */
     bool marks = share->tenant && found->n && (is_new || is_marked(s, found->v[0].hex, NULL));
     int r = marks ? set_mark(g, found->v[0].hex, share->tenant, err) : 0;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
@@ -89,6 +90,11 @@ int image__stage_blob(struct image_stage *g, const char *hex) {
     return fd < 0 ? -errno : fd;
 }
 
+bool image__stage_has_own_blob(struct image_stage *g, const char *hex) {
+    char name[STAGED_NAME_MAX];
+    return faccessat(g->dir, staged('b', hex, name), F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
 int image__stage_open_layer(struct image_stage *g, const char *hex) {
     char name[STAGED_NAME_MAX];
     int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
@@ -147,12 +153,26 @@ static bool is_same(struct image_stage *g, const char *name, const char *hex) {
            fstatat(g->store->blobs, hex, &b, AT_SYMLINK_NOFOLLOW) == 0 && a.st_ino == b.st_ino;
 }
 
+/* The manifest of a tenant's image may come again as another image's config or layer: it is still the tenant's. */
+static int pass_mark_on(struct image_stage *g, const char *name, const char *hex) {
+    const int flags = O_RDONLY | O_NOFOLLOW | O_CLOEXEC;
+    char whose[IMAGE_TENANT_XATTR_MAX];
+    auto_fd int old = openat(g->store->blobs, hex, flags);
+    ssize_t n = old < 0 ? -1 : fgetxattr(old, IMAGE_TENANT_XATTR, whose, sizeof whose);
+    if (n < 0) return 0;
+    auto_fd int fd = openat(g->dir, name, flags);
+    if (fd < 0 || fsetxattr(fd, IMAGE_TENANT_XATTR, whose, (size_t) n, XATTR_CREATE) < 0)
+        return errno == EEXIST ? 0 : -errno;
+    return fsync(fd) < 0 ? -errno : 0;
+}
+
 /* The one that is there may be damaged, or another image's and good: the new one must be good. */
 static int move_blob(struct image_stage *g, const char *name, const char *hex) {
     if (renameat2(g->dir, name, g->store->blobs, hex, RENAME_NOREPLACE) == 0) return 0;
     int r = errno == EEXIST ? 0 : -errno;
     if (r == 0 && is_same(g, name, hex)) return 0; /* a pull holds on to what it found there */
     if (r == 0) r = check_digest(g, name, hex);
+    if (r == 0) r = pass_mark_on(g, name, hex);
     return r < 0 || renameat(g->dir, name, g->store->blobs, hex) == 0 ? r : -errno;
 }
 

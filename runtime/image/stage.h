@@ -20,6 +20,8 @@ struct image_stage {
     char name[24];
     uint64_t
         room; /* bytes that a tenant's share leaves to the next process that fills it; 0: no limit */
+    bool
+        foreign; /* an archive for a tenant: it gets no blob and no layer of the store that it has not, too */
 };
 
 must_use int image__stage_open(struct image_store *s, struct image_stage *ret, struct err *err);
@@ -44,6 +46,7 @@ must_use int image__stage_link(struct image_stage *g, int fd, const char *hex);
 int image__stage_blob(struct image_stage *g, const char *hex);
 /* Does the staged blob HEX have its digest? -EBADMSG. */
 must_use int image__stage_check(struct image_stage *g, const char *hex);
+bool image__stage_has_own_blob(struct image_stage *g, const char *hex); /* not only the store */
 bool image__stage_has_layer(struct image_stage *g, const char *hex);
 /* What the layer takes on the disk, if it is in the stage; else 0. */
 uint64_t image__stage_layer_bytes(struct image_stage *g, const char *hex);

@@ -21,6 +21,9 @@
 
 /* On a layer's directory: hides what the layers below have there (overlayfs). */
 #define IMAGE_OPAQUE_XATTR "trusted.overlay.opaque"
+/* On a manifest: whose image it is (share.h). */
+#define IMAGE_TENANT_XATTR "trusted.orlop.tenant"
+enum { IMAGE_TENANT_XATTR_MAX = 256 };
 
 struct image_store {
     char *path;

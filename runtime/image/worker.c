@@ -65,7 +65,7 @@ static int run(struct image_stage *g, const char *verb, const char *what, int in
 
 int image__read_archive(struct image_stage *g, int fd, const char *name,
                         int (*arrived)(void *ctx, struct err *err), void *ctx, struct err *err) {
-    return run(g, "archive", name ? name : "", fd, arrived, ctx, err);
+    return run(g, g->foreign ? "foreign" : "archive", name ? name : "", fd, arrived, ctx, err);
 }
 
 int image__read_layers(struct image_stage *g, const char *manifest_hex, struct err *err) {

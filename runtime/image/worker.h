@@ -2,6 +2,7 @@
 /* runtime/image/worker.h - what the agent and its orlop-import say to each other.
  *
  * Way      orlop-import STORE STAGE archive [NAME]     reads the archive from its standard input
+ *          orlop-import STORE STAGE foreign NAME       the same for a tenant (stage.h)
  *          orlop-import STORE STAGE layers MANIFEST    unpacks what the store lacks
  *          orlop-import STORE STAGE layer BLOB/DIFF     checks and unpacks a blob that a pull has staged
  *          orlop-import STORE STAGE disk ""            its standard input is a folder: makes a file system of it

@@ -44,14 +44,6 @@ static int unpack(struct image_stage *g, struct image_budget *budget, int blob,
     return r < 0 ? err_wrap(err, r, "layer sha256:%.12s", diff_hex) : 0;
 }
 
-int image__layer_unpack(struct image_stage *g, struct image_budget *budget, const char *blob_hex,
-                        const char *diff_hex, struct err *err) {
-    if (image__stage_has_layer(g, diff_hex)) return 0;
-    auto_fd int blob = image__stage_blob(g, blob_hex);
-    if (blob < 0) return err_set(err, blob, "blob sha256:%s", blob_hex);
-    return unpack(g, budget, blob, NULL, diff_hex, err);
-}
-
 /* Another blob has brought the layer. This one has to unpack to the same: else a config would get any layer by its id. */
 static int check_blob(int blob, struct image_budget *budget, const char *blob_hex,
                       const char *diff_hex, struct err *err) {
@@ -59,6 +51,16 @@ static int check_blob(int blob, struct image_budget *budget, const char *blob_he
     int r = image__stream_new_checked(blob, budget, &stream, err);
     if (r == 0) r = check_end(stream, image__limits_default.bytes, blob_hex, diff_hex, err);
     return r < 0 ? err_wrap(err, r, "layer sha256:%.12s", diff_hex) : 0;
+}
+
+int image__layer_unpack(struct image_stage *g, struct image_budget *budget, const char *blob_hex,
+                        const char *diff_hex, struct err *err) {
+    bool there = image__stage_has_layer(g, diff_hex);
+    if (there && !g->foreign) return 0;
+    auto_fd int blob = image__stage_blob(g, blob_hex);
+    if (blob < 0) return err_set(err, blob, "blob sha256:%s", blob_hex);
+    if (there) return check_blob(blob, budget, blob_hex, diff_hex, err);
+    return unpack(g, budget, blob, NULL, diff_hex, err);
 }
 
 int image__read_layer(struct image_stage *g, const char *what, struct err *err) {

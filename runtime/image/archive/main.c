@@ -63,7 +63,8 @@ int main(int argc, char *argv[]) {
     }
     int r = open_store(argv[1], argv[2], &s, &g, &err);
     if (argc > 5) g.room = strtoull(argv[5], NULL, 10);
-    if (r == 0 && str_eq(argv[3], "archive"))
+    g.foreign = str_eq(argv[3], "foreign");
+    if (r == 0 && (g.foreign || str_eq(argv[3], "archive")))
         r = image__read_archive(&g, STDIN_FILENO, str_empty(argv[4]) ? NULL : argv[4], on_arrived,
                                 NULL, &err);
     else if (r == 0 && str_eq(argv[3], "layer"))

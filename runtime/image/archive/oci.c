@@ -38,7 +38,9 @@ static int read_document(const struct image_import *im, const struct image_descr
 static int stage_blob(struct image_import *im, const struct image_descriptor *d, struct err *err) {
     char name[80], hex[IMAGE_HEX_MAX];
     uint64_t n = 0;
-    auto_fd int there = image__stage_blob(im->stage, d->hex); /* an earlier image's */
+    bool may_skip = !im->stage->foreign || image__stage_has_own_blob(im->stage, d->hex);
+    auto_fd int there =
+        may_skip ? image__stage_blob(im->stage, d->hex) : -1; /* an earlier image's */
     struct stat st;
     int r = 0;
     if (there >= 0 && fstat(there, &st) == 0)

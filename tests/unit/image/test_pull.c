@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "archive.h"
@@ -87,6 +88,34 @@ static void test_a_layer_from_another_source_is_not_waited_for(void **state) {
     rig_end(&r);
 }
 
+/* The file that a pull has loaded becomes the store's blob. Other manifests may give it any size. */
+static void test_what_is_loaded_is_not_written_again(void **state) {
+    struct rig r;
+    struct err err = {0};
+    struct stat st;
+    (void) state;
+    rig_start(&r);
+    assert_int_equal(pull__advance(&r.pull, &r.blob, &err), 0);
+    assert_int_equal(write(r.blob.part, "layer", 5), 5);
+    assert_int_equal(pull__loaded(&r.pull, &r.blob, &err), 0);
+    for (uint64_t size = 5; size <= 6; size++) {
+        struct pull next = r.pull;
+        struct pull_blob b = {.size = size, .state = IMAGE_LAYER_WAITING, .part = -1};
+        memcpy(b.hex, r.blob.hex, sizeof b.hex);
+        next.blobs = &b;
+        assert_int_equal(image__stage_open(r.store.store, &next.stage, NULL), 0);
+        while (b.state == IMAGE_LAYER_WAITING) assert_int_equal(pull__advance(&next, &b, &err), 0);
+        if (b.part >= 0) assert_int_equal(ftruncate(b.part, 0), 0); /* as orlop-fetch may */
+        auto_fd int first = image__stage_blob(&r.pull.stage, b.hex);
+        assert_true(fstat(first, &st) == 0 && st.st_size == 5);
+        assert_int_equal(b.state, size == 5 ? IMAGE_LAYER_LOADED : IMAGE_LAYER_LOADING);
+        assert_true(b.new);
+        pull__stop(&next, &b, false);
+        image__stage_discard(&next.stage);
+    }
+    rig_end(&r);
+}
+
 /* A registry is a source for each tenant. */
 static void test_sources_are_told_apart_by_tenant_and_registry(void **state) {
     char a[IMAGE_SOURCE_MAX], b[IMAGE_SOURCE_MAX];
@@ -104,6 +133,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_silence_counts_from_the_first_order),
         cmocka_unit_test(test_a_layer_from_another_source_is_not_waited_for),
+        cmocka_unit_test(test_what_is_loaded_is_not_written_again),
         cmocka_unit_test(test_sources_are_told_apart_by_tenant_and_registry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,8 @@
 /* What a tenant's images may take of a node, and whom they must not hold up.
  * Seen to fail without share.c's room of a tenant and of its disk (I2), and without layer.c's comparison with the diff
  * id (I4). */
+#include <sys/wait.h>
+
 #include "images_rig.h"
 
 static char acme[] = "acme", globex[] = "globex", no_tenant[] = "";
@@ -284,11 +286,14 @@ static void test_what_is_fetched_is_unpacked_beside_others(void **state) {
 static struct {
     struct image_store *_Atomic store; /* NULL: nobody looks */
     int free, taken;                   /* its lock, when a file was deleted or made durable */
+    int beside_child;                  /* ... and a process of ours was there */
 } lock_seen;
 
 static void see_lock(void) {
     struct image_store *s = lock_seen.store;
+    siginfo_t child;
     if (!s) return;
+    lock_seen.beside_child += waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;
     bool is_free = pthread_mutex_trylock(&s->ingest) == 0;
     if (is_free) pthread_mutex_unlock(&s->ingest);
     ++*(is_free ? &lock_seen.free : &lock_seen.taken);
@@ -322,6 +327,21 @@ static void test_disks_are_made_and_layers_deleted_beside_others(void **state) {
     assert_true(made > 0 && lock_seen.free > made);
     assert_int_equal(lock_seen.taken, 0);
     assert_int_equal(test_store_count(&r->store, "tmp"), 0);
+}
+
+/* Its parts are free for the next pull before its stage is removed, which takes as long as that has files. */
+static void test_a_fetcher_does_not_outlive_its_parts(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'a', 2 * MIB, true);
+    struct err why;
+    lock_seen.free = lock_seen.beside_child = 0;
+    lock_seen.store = r->store.store;
+    int code = pull_for(r, acme, g->name, MIB, &why);
+    lock_seen.store = NULL;
+    registries_end(&g, 1);
+    assert_int_equal(fd_remove_tree(r->store.store->tmp, "parts"), 0);
+    assert_true(code == -EDQUOT && lock_seen.free > 0);
+    assert_int_equal(lock_seen.beside_child, 0);
 }
 
 /* The files of its root stand for those of a layer with a sparse file, which weighs nothing. */
@@ -411,6 +431,147 @@ static void test_a_tenant_gets_no_layer_by_its_id(void **state) {
     registries_end(g, array_len(g));
 }
 
+/* CONFIG NULL: the usual one. Its manifest begins with MORE, and would do as a config, too. */
+static struct registry *registry_with(const struct rig *r, const char *config, const char *more) {
+    struct registry *g = mem_zalloc(sizeof *g);
+    struct archive_image *im = &g->image;
+    archive_image_init(im, &(struct tar_entry){'0', "file", .data = "a"}, 1);
+    archive_image_describe(im, NULL);
+    if (config) buf_reset(&im->config);
+    if (config) buf_puts(&im->config, config);
+    assert_int_equal(image__hash_bytes(im->config.data, im->config.len, im->config_hex), 0);
+    buf_reset(&im->manifest);
+    buf_printf(
+        &im->manifest,
+        "{%s\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:%s\"]},\"schemaVersion\":2,"
+        "\"config\":{\"digest\":\"sha256:%s\",\"size\":%zu},"
+        "\"layers\":[{\"mediaType\":\"%s\",\"digest\":\"sha256:%s\",\"size\":%zu}]}",
+        more, im->diff_hex, im->config_hex, im->config.len, IMAGE_TYPE_LAYER, im->layer_hex,
+        im->layer.len);
+    assert_int_equal(image__hash_bytes(im->manifest.data, im->manifest.len, im->manifest_hex), 0);
+    registry_serve(g);
+    admit_registry(r, g->server.host);
+    return g;
+}
+
+static bool is_acmes(const struct rig *r, const struct registry *g) {
+    struct strv none = {0}, excess = {0};
+    const struct image_share share = {"acme@", 1, &none};
+    assert_int_equal(image_share_excess(r->store.store, &share, &excess), 0);
+    bool is = strv_has(&excess, g->digest);
+    strv_fini(&excess);
+    return is;
+}
+
+static void test_an_image_counts_when_its_manifest_comes_again_as_a_config(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g[2] = {registry_with(r, NULL, "")};
+    struct err why;
+    g[1] = registry_with(r, buf_str(&g[0]->image.manifest), "");
+    assert_int_equal(pull_for(r, acme, g[0]->name, 0, &why), 0);
+    assert_int_equal(pull_for(r, acme, g[1]->name, 0, &why), 0);
+    assert_true(is_acmes(r, g[0]) && is_acmes(r, g[1]));
+    registries_end(g, array_len(g));
+}
+
+/* Also when its name has gone on to a later one. */
+static void test_what_is_imported_counts_no_more(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'a', 10, false);
+    struct image_removed removed = {0};
+    struct call q = {0};
+    struct buf tar;
+    struct err why;
+    assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
+    buf_init(&tar, MIB);
+    archive_image_tar(&g->image, &tar);
+    assert_int_equal(import(r, &q, (char[]){"app"}, &tar), 0);
+    assert_int_equal(image_untag(r->store.store, "app", &removed, NULL), 0);
+    assert_true(is_here(r, g) && !is_acmes(r, g));
+    image_removed_fini(&removed);
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+    registries_end(&g, 1);
+}
+
+static void test_a_tenants_documents_are_small(void **state) {
+    struct rig *r = rig_of(state);
+    struct buf many;
+    struct err why;
+    buf_init(&many, MIB);
+    buf_puts(&many, "\"x\":[");
+    for (int i = 0; i < IMAGE_TENANT_VALUES_MAX; i++) buf_puts(&many, "0,");
+    buf_puts(&many, "0],");
+    struct registry *g[3] = {registry_with(r, NULL, buf_str(&many))};
+    auto_free char *wide = mem_printf("%*s", IMAGE_TENANT_JSON_MAX, "");
+    g[1] = registry_with(r, NULL, wide);
+    g[2] = registry_with(r, buf_str(&g[0]->image.manifest), "");
+    for (size_t i = 0; i < array_len(g); i++) {
+        assert_int_equal(pull_for(r, acme, g[i]->name, 0, &why), -EFBIG);
+        assert_non_null(strstr(why.text, "of a tenant's image may have 256 KiB and 8192 values"));
+        assert_int_equal(pull_for(r, no_tenant, g[i]->name, 0, &why), 0);
+    }
+    assert_int_equal(fd_remove_tree(r->store.store->tmp, "parts"), 0);
+    buf_fini(&many);
+    registries_end(g, array_len(g));
+}
+
+/* Measuring takes as long as its images have files, and the removal comes behind all that wait. */
+static void test_pulls_do_not_put_off_what_is_shed(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'a', 10, false);
+    struct err why;
+    assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
+    for (int i = 10; i >= 0; i--)
+        agent_images__shed(r->images, &(struct image_share){"acme@", i ? MIB : 1, NULL});
+    size_t waiting = threads_waiting(&r->images->threads, "acme@");
+    while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+    assert_int_equal(waiting, 0);
+    assert_false(is_here(r, g)); /* the last one has counted */
+    registries_end(&g, 1);
+}
+
+/* As from a node that was taken over. */
+static int fetch_for_acme(const struct rig *r, const struct archive_image *im) {
+    const struct strv none = {0};
+    const struct image_arrival a = {.share = {"acme@", UINT64_MAX, &none}};
+    auto_free char *digest = mem_printf("sha256:%s", im->manifest_hex);
+    struct image_info info = {0};
+    struct buf tar;
+    struct err why = {0};
+    buf_init(&tar, MIB);
+    archive_image_tar(im, &tar);
+    auto_fd int fd = archive_fd(&tar);
+    int code = image_import_digest(r->store.store, fd, digest, &a, &info, &why);
+    image_info_fini(&info);
+    buf_fini(&tar);
+    return code;
+}
+
+static void test_no_node_gives_a_tenant_a_layer_by_its_id(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'p', 10, false);
+    struct archive_image by_blob, by_diff;
+    struct err why;
+    assert_int_equal(pull_for(r, globex, g->name, 0, &why), 0);
+    archive_image_init(&by_diff, &(struct tar_entry){'0', "file", .data = "o"}, 1);
+    memcpy(by_diff.diff_hex, g->image.diff_hex, IMAGE_HEX_MAX);
+    archive_image_describe(&by_diff, NULL);
+    archive_image_init(&by_blob, &(struct tar_entry){'0', "file", .data = "pppppppppp"}, 1);
+    by_blob.labels = "";
+    archive_image_describe(&by_blob, NULL);
+    int diff = fetch_for_acme(r, &by_diff);
+    by_blob.layer.data[0] ^= 1;
+    int blob = fetch_for_acme(r, &by_blob);
+    by_blob.layer.data[0] ^= 1;
+    assert_int_equal(blob, -EBADMSG);
+    assert_int_equal(diff, -EBADMSG);
+    assert_int_equal(fetch_for_acme(r, &by_blob), 0); /* who has the layer may give it */
+    archive_image_fini(&by_blob);
+    archive_image_fini(&by_diff);
+    registries_end(&g, 1);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_pulls_of_tenants_are_in_nobodys_way),
@@ -423,6 +584,12 @@ int main(void) {
         T(test_a_tenants_image_is_no_larger_as_a_disk),
         T(test_a_tenants_index_gets_no_entry),
         T(test_a_tenant_gets_no_layer_by_its_id),
+        T(test_a_fetcher_does_not_outlive_its_parts),
+        T(test_an_image_counts_when_its_manifest_comes_again_as_a_config),
+        T(test_what_is_imported_counts_no_more),
+        T(test_a_tenants_documents_are_small),
+        T(test_pulls_do_not_put_off_what_is_shed),
+        T(test_no_node_gives_a_tenant_a_layer_by_its_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
