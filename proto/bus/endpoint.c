@@ -5,8 +5,8 @@
  *                           wire -> handshake -> made()                      tls://
  *                                       |-> refused: the peer is told why, and has time to read it
  *
- * Of handshakes under way a listener has SHAKES_MAX; the one that began first makes room. None takes
- * longer than SHAKE_MS, nor more than SHAKE_BYTES, and a silent one costs a wire and no SSL. */
+ * Of handshakes under way a listener has WIRE_SHAKES_MAX; the oldest of the address that has most makes room. None takes
+ * longer than WIRE_SHAKE_MS, nor more than SHAKE_BYTES, and a silent one costs a wire and no SSL. */
 #include <errno.h>
 #include <nng/nng.h>
 #include <stdio.h>
@@ -27,9 +27,7 @@ enum {
     ACCEPTS = 16, /* under way at a time: a busy loop takes so many connections a turn */
     DIAL_MS = 10000,
     REST_MS = 30000, /* a name server's own patience */
-    SHAKE_MS = 5000,
     SHAKE_BYTES = 32 << 10,
-    SHAKES_MAX = 1024,
     SOCKET_MODE = 0600,
     URL_MAX = 512,
 };
@@ -132,6 +130,19 @@ static void on_broken(void *owner, int code, const char *text) {
 
 static const struct wire_ops shake_ops = {on_received, on_sent, on_broken};
 
+static void make_room_for_shake(struct endpoint *e) {
+    struct mail_census senders = {0};
+    list_each (at, &e->shakes)
+        mailbox_count(e->pool->mailbox, &senders,
+                      list_entry(at, struct shake, link)->wire->recv_mail.lane);
+    list_each (at, &e->shakes) {
+        struct shake *h = list_entry(at, struct shake, link);
+        if (h->wire->recv_mail.lane != senders.lane) continue;
+        shake_end(h);
+        return;
+    }
+}
+
 /* W has its filter. A dialer speaks first. */
 static void shake_begin(struct endpoint *e, struct wire *w) {
     struct shake *h = mem_zalloc(sizeof *h);
@@ -140,11 +151,12 @@ static void shake_begin(struct endpoint *e, struct wire *w) {
         tell_failure(e, -ENOMEM, "no memory for TLS");
         return;
     }
-    if (e->n_shakes >= SHAKES_MAX) shake_end(list_entry(e->shakes.next, struct shake, link));
+    if (e->listens) w->recv_mail.lane = mailbox_lane_of_address(e->pool->mailbox, wire_peer_ip(w));
+    if (e->listens && e->n_shakes >= WIRE_SHAKES_MAX) make_room_for_shake(e);
     *h = (struct shake){.of = e, .wire = w};
     list_add_tail(&e->shakes, &h->link);
     e->n_shakes++;
-    w->deadline_ms = clock_mono_ms() + SHAKE_MS;
+    w->deadline_ms = clock_mono_ms() + WIRE_SHAKE_MS;
     wire_attach(w, &shake_ops, h);
     if (!e->listens)
         shake_go_on(h);

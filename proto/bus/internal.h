@@ -27,14 +27,19 @@ enum {
     SHARED_BYTES = 3 * BUS_QUEUE_BYTES, /* of all shared connections; large answers: half of it */
     FRAMES_PER_TURN = 64,
     BEAT_MS = BUS_PING_MS / 2,
-    ACCEPTED_MAX = 16384, /* connections per listener */
-    STRANGERS_MAX =
-        256, /* of them, whose certificate is none or counts no more; the oldest makes room */
-    NAMESAKES_MAX = 512,                  /* with certificates of one name, likewise */
+    ACCEPTED_MAX = 16384,      /* connections per listener */
+    STRANGERS_MAX = 256,       /* of them, whose certificate is none or counts no more */
+    NAMESAKES_MAX = 512,       /* with certificates of one name */
+    NAMESAKES_QUEUE = 4 << 20, /* who keeps more by its other connections is the first to go */
+    NODE_CONNS = 2, /* its own, and the last one that is not missed yet: they wait in no lane */
     TENANTS_CONNS_MAX = ACCEPTED_MAX / 2, /* of all tenants' people; who has most makes room */
     RECEIVING_SMALL = 256 << 10,  /* a connection's room for what it receives counts above this: */
     RECEIVING_ONE_MAX = 48 << 20, /* of one name that is neither scheduler nor administrator */
     RECEIVING_TENANTS_MAX = 256 << 20, /* of all tenants' people; who has most makes room */
+    STREAMS_FEW = 64,      /* of a stranger's connection; of a person, whoever else has many */
+    STREAMS_PERSON = 2048, /* of a tenant's person; other names have BUS_STREAMS_MAX */
+    STREAMS_TENANTS =
+        BUS_STREAMS_MAX / 4 * 3, /* of all: a follower has one way to the leader for them */
     STRANGER_BEATS = 15, /* after which such a one is ended: who wants to join is done by then */
     REDIAL_MIN_MS = 100,
     REDIAL_MAX_MS = 5000,
@@ -59,6 +64,8 @@ struct bus_group {
     struct list conns; /* struct bus_conn.place, the oldest first */
     size_t n, max;
     size_t receiving; /* bytes */
+    size_t streams;
+    size_t held; /* bytes of send buffers, as queues.c has counted last */
     bool of_tenant;
 };
 
@@ -70,7 +77,7 @@ struct bus_listener {
     void *ctx;
     const struct bus_peer *vouched; /* NULL: each is who it says */
     size_t conns;
-    size_t tenants_conns, tenants_receiving;
+    size_t tenants_conns, tenants_receiving, tenants_streams;
     struct bus_group strangers;
     struct map members; /* name -> struct bus_group */
 };
@@ -107,6 +114,7 @@ struct bus_conn {
     struct bus_group *group;   /* NULL: it is counted in none */
     struct list place;         /* in group->conns */
     size_t receiving;          /* bytes that count for it there */
+    size_t counted_streams;    /* likewise */
     bool disowned;             /* bus_conn_disown */
     unsigned age;              /* of a stranger, in beats */
     unsigned failures;         /* dials in a row */
@@ -168,9 +176,12 @@ void queues__keep_bounded(struct bus *b);
 
 /* places.c */
 bool places__is_stranger(const struct bus_conn *c);
+bool places__is_trusted(const struct bus_conn *c); /* no share holds for it */
 /* C keeps room for BYTES of a frame that has not all come. It, or another one, may be broken for that. */
 void places__receives(struct bus_conn *c, size_t bytes);
-unsigned places__frames(const struct bus_conn *c); /* that are taken from C in a turn */
+unsigned places__frames(const struct bus_conn *c);   /* that are taken from C in a turn */
+void places__count_streams(struct bus_conn *c);      /* they have become more, or fewer */
+bool places__takes_stream(const struct bus_conn *c); /* may its peer open one more? */
 void places__take(struct bus_conn *c); /* may end another one, or C itself without memory */
 void places__leave(struct bus_conn *c);
 void places__end(struct bus_conn *c, const char *why);

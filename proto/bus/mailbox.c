@@ -4,9 +4,61 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <sys/eventfd.h>
+#include <sys/random.h>
 
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+/* --- lanes ---------------------------------------------------------------------------------- */
+
+static size_t lane_number(const struct mailbox *mb, const void *sender, size_t len) {
+    return (size_t) (str_hash(sender, len) * (mb->salt | 1) >> (64 - MAILBOX_LANE_BITS));
+}
+
+struct mail_lane *mailbox_lane_of_name(struct mailbox *mb, const char *name) {
+    return &mb->lanes[MAILBOX_LANES / 2 + lane_number(mb, name, strlen(name))];
+}
+
+struct mail_lane *mailbox_lane_of_address(struct mailbox *mb, struct host_ip ip) {
+    return &mb->lanes[host_is_v6(&ip) ? lane_number(mb, ip.v6, sizeof ip.v6 / 2)
+                                      : lane_number(mb, &ip.v4, sizeof ip.v4)];
+}
+
+void mailbox_count(const struct mailbox *mb, struct mail_census *c, const struct mail_lane *l) {
+    unsigned n = ++c->n[l - mb->lanes];
+    if (n <= c->most) return;
+    c->most = n;
+    c->lane = l;
+}
+
+static void line_up(struct mailbox *mb, struct mail *m) {
+    struct mail_lane *l = m->lane;
+    m->next = NULL;
+    if (l->first) {
+        l->last->next = m;
+    } else {
+        l->first = m;
+        list_add_tail(&mb->due, &l->link);
+    }
+    l->last = m;
+}
+
+static void serve_lanes(struct mailbox *mb) {
+    int64_t until_ms = clock_mono_ms() + MAILBOX_LANES_MS;
+    do {
+        struct mail_lane *l = list_entry(mb->due.next, struct mail_lane, link);
+        struct mail *m = l->first;
+        list_del(&l->link);
+        l->first = m->next;
+        if (l->first) list_add_tail(&mb->due, &l->link);
+        m->deliver(m);
+    } while (!list_empty(&mb->due) && clock_mono_ms() < until_ms);
+    if (!list_empty(&mb->due)) (void) eventfd_write(mb->fd, 1); /* the rest in the next turn */
+}
+
+/* --- the box -------------------------------------------------------------------------------- */
 
 static struct mail *take_all(struct mailbox *mb) {
     uv_mutex_lock(&mb->lock);
@@ -25,14 +77,21 @@ static void on_mail(uv_poll_t *poll, int status, int events) {
     (void) eventfd_read(mb->fd, &n); /* first: who pushes after take_all wakes us again */
     for (struct mail *m = take_all(mb), *next; m; m = next) {
         next = m->next;
-        m->deliver(m);
+        if (m->lane)
+            line_up(mb, m);
+        else
+            m->deliver(m);
     }
+    if (!list_empty(&mb->due)) serve_lanes(mb);
     mb->drained(mb);
 }
 
 int mailbox_init(struct mailbox *mb, uv_loop_t *loop, void (*drained)(struct mailbox *)) {
-    *mb = (struct mailbox){.drained = drained};
+    memset(mb, 0, sizeof *mb);
+    mb->drained = drained;
     mb->tail = &mb->head;
+    list_init(&mb->due);
+    (void) !getrandom(&mb->salt, sizeof mb->salt, GRND_NONBLOCK); /* else it is no secret */
     auto_fd int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int r = fd < 0 ? -errno : uv_mutex_init(&mb->lock);
     if (r < 0) return r;

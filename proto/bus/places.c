@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Who finds a place at a listener: members of the cluster, whoever else is there, and each of them however many
- * connections another one makes. The oldest of a group makes room for its next one. */
+ * connections another one makes. The oldest of a name makes room for its next one; of strangers, the oldest of the address
+ * that has most. A name's connections share what one of them may take: memory, streams, and time. */
 #include <errno.h>
 
 #include "internal.h"
@@ -11,9 +12,17 @@ bool places__is_stranger(const struct bus_conn *c) {
     return c->listener && c->wire && c->wire->tls && !member;
 }
 
+bool places__is_trusted(const struct bus_conn *c) {
+    if (!c->group) return true;
+    return !places__is_stranger(c) &&
+           (c->peer.role == ROLE_SCHEDULER || c->peer.role == ROLE_ADMIN);
+}
+
 /* To look at who asks to join takes long, and members wait meanwhile. */
 unsigned places__frames(const struct bus_conn *c) {
-    return places__is_stranger(c) ? 1 : FRAMES_PER_TURN;
+    if (places__is_trusted(c)) return FRAMES_PER_TURN;
+    if (places__is_stranger(c) || c->group->n > FRAMES_PER_TURN) return 1;
+    return FRAMES_PER_TURN / (unsigned) c->group->n;
 }
 
 static struct bus_group *group_of(struct bus_conn *c) {
@@ -37,10 +46,31 @@ static void count_receiving(struct bus_conn *c, size_t bytes) {
     c->receiving = bytes;
 }
 
+static void count_streams(struct bus_conn *c, size_t n) {
+    c->group->streams += n - c->counted_streams; /* likewise */
+    if (c->group->of_tenant) c->listener->tenants_streams += n - c->counted_streams;
+    c->counted_streams = n;
+}
+
+void places__count_streams(struct bus_conn *c) {
+    if (c->group) count_streams(c, c->streams.n);
+}
+
+/* One that was answered stays until its asker has ended it, which may be never. */
+bool places__takes_stream(const struct bus_conn *c) {
+    const struct bus_group *g = c->group;
+    if (places__is_trusted(c)) return c->streams.n < BUS_STREAMS_MAX;
+    if (places__is_stranger(c)) return c->streams.n < STREAMS_FEW;
+    if (!g->of_tenant) return g->streams < BUS_STREAMS_MAX;
+    bool crowded = c->listener->tenants_streams >= STREAMS_TENANTS;
+    return g->streams < (crowded ? STREAMS_FEW : STREAMS_PERSON);
+}
+
 void places__leave(struct bus_conn *c) {
     struct bus_group *g = c->group;
     if (!g) return;
     count_receiving(c, 0);
+    count_streams(c, 0);
     c->listener->tenants_conns -= g->of_tenant;
     list_del(&c->place);
     c->group = NULL;
@@ -77,13 +107,37 @@ static void end_receiving(struct bus_group *g) {
 
 void places__receives(struct bus_conn *c, size_t bytes) {
     struct bus_listener *l = c->listener;
-    if (!c->group || c->peer.role == ROLE_SCHEDULER || c->peer.role == ROLE_ADMIN) return;
+    if (places__is_trusted(c)) return;
     count_receiving(c, bytes > RECEIVING_SMALL ? bytes : 0);
     while (c->group && c->group->receiving > RECEIVING_ONE_MAX) end_receiving(c->group);
     struct bus_group *most = l->tenants_receiving > RECEIVING_TENANTS_MAX && c->receiving
                                  ? largest_of_tenants(l, true)
                                  : NULL;
     if (most) end_receiving(most); /* one for each that grows */
+}
+
+static struct mail_lane *lane_of(const struct bus_conn *c) {
+    struct mailbox *mb = &c->bus->mailbox;
+    if (places__is_stranger(c)) return mailbox_lane_of_address(mb, wire_peer_ip(c->wire));
+    if (places__is_trusted(c) || (c->peer.role == ROLE_NODE && c->group->n <= NODE_CONNS))
+        return NULL;
+    return mailbox_lane_of_name(mb, c->peer.name);
+}
+
+/* One that is broken already goes first. */
+static struct bus_conn *stranger_to_go(const struct bus_listener *l) {
+    struct mail_census senders = {0};
+    struct bus_conn *c = NULL;
+    list_each (it, &l->strangers.conns) {
+        c = list_entry(it, struct bus_conn, place);
+        if (!c->wire) return c;
+        mailbox_count(&l->bus->mailbox, &senders, c->wire->recv_mail.lane);
+    }
+    list_each (it, &l->strangers.conns) {
+        c = list_entry(it, struct bus_conn, place);
+        if (c->wire->recv_mail.lane == senders.lane) break;
+    }
+    return c;
 }
 
 void places__take(struct bus_conn *c) {
@@ -96,10 +150,13 @@ void places__take(struct bus_conn *c) {
     list_add_tail(&g->conns, &c->place);
     c->group = g;
     c->listener->tenants_conns += g->of_tenant;
-    if (++g->n > g->max)
+    g->n++;
+    c->wire->recv_mail.lane = lane_of(c);
+    if (g->n > g->max && g == &c->listener->strangers)
+        places__end(stranger_to_go(c->listener), "others without a certificate came");
+    else if (g->n > g->max)
         places__end(list_entry(g->conns.next, struct bus_conn, place),
-                    g == &c->listener->strangers ? "others without a certificate came"
-                                                 : "others with the same certificate came");
+                    "others with the same certificate came");
     else if (c->listener->tenants_conns > TENANTS_CONNS_MAX &&
              (g = largest_of_tenants(c->listener, false)))
         places__end(list_entry(g->conns.next, struct bus_conn, place), "other tenants came");

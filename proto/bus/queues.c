@@ -15,11 +15,15 @@ static bool waits(const struct bus_conn *c) {
     return c->listener && c->state == CONN_UP && wire_queued(c->wire) > 0;
 }
 
+static size_t held_by(const struct bus_conn *c) {
+    return waits(c) ? c->wire->out.cap + c->wire->pending.cap : 0;
+}
+
 static size_t held_by_shared(const struct bus *b) {
     size_t held = 0;
     list_each (at, &b->conns) {
         const struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (waits(c) && is_shared(c)) held += c->wire->out.cap + c->wire->pending.cap;
+        if (waits(c) && is_shared(c)) held += held_by(c);
     }
     return held;
 }
@@ -39,8 +43,21 @@ bool queues__take_request(const struct bus_conn *c, size_t len) {
     return c->bus->pool.held <= MOST || held_by_shared(c->bus) <= MOST;
 }
 
-/* To end one that holds next to nothing frees next to nothing; and administrators are the last to go. */
+static void count_by_name(const struct bus *b) {
+    list_each (at, &b->conns) {
+        const struct bus_conn *c = list_entry(at, struct bus_conn, link);
+        if (c->group) c->group->held = 0;
+    }
+    list_each (at, &b->conns) {
+        const struct bus_conn *c = list_entry(at, struct bus_conn, link);
+        if (c->group) c->group->held += held_by(c);
+    }
+}
+
+/* Who fills the room by many connections goes first, however well each of them reads. To end one that holds next to nothing
+ * frees next to nothing; and administrators are the last to go. */
 static int rank_of(const struct bus_conn *c) {
+    if (!places__is_trusted(c) && c->group->held - held_by(c) > NAMESAKES_QUEUE) return 3;
     if (wire_queued(c->wire) <= ANSWER_LARGE) return 0;
     return *c->peer.name && c->peer.role != ROLE_ADMIN && c->peer.role != ROLE_SCHEDULER ? 2 : 1;
 }
@@ -58,6 +75,7 @@ void queues__keep_bounded(struct bus *b) {
         bool shared = held > SHARED_BYTES;
         struct bus_conn *first = NULL;
         if (!shared && b->pool.held - held <= BUS_QUEUE_BYTES) return;
+        count_by_name(b);
         list_each (at, &b->conns) {
             struct bus_conn *c = list_entry(at, struct bus_conn, link);
             if (waits(c) && is_shared(c) == shared && (!first || goes_before(c, first))) first = c;

@@ -87,6 +87,7 @@ static struct bus_stream *stream_new(struct bus_conn *c, uint64_t id, bool ours)
         mem_free(s);
         return NULL;
     }
+    places__count_streams(c);
     return s;
 }
 
@@ -109,6 +110,7 @@ void stream__finish(struct bus_stream *s, int code, const char *text) {
     s->err.code = code;
     snprintf(s->err.text, sizeof s->err.text, "%s", text);
     table_del(&s->conn->streams, s);
+    places__count_streams(s->conn);
     list_del(&s->link);
     list_add_tail(&s->conn->over, &s->link);
     conn__ready(s->conn);
@@ -297,6 +299,7 @@ static int open_stream(struct bus_conn *c, uint32_t method, size_t len, struct b
     *ret_body = conn__put(c, &f, false);
     if (!*ret_body) {
         table_del(&c->streams, s);
+        places__count_streams(c);
         stream_free(s);
         return -ENOMEM;
     }
@@ -349,8 +352,8 @@ static void on_open(struct bus_conn *c, const struct frame *f) {
         return;
     }
     c->peer_id = f->stream;
-    if (c->streams.n >= BUS_STREAMS_MAX) {
-        stream__refuse(c, f->stream, EMFILE, "too many streams on this connection");
+    if (!places__takes_stream(c)) {
+        stream__refuse(c, f->stream, EMFILE, "too many requests are open at once");
         return;
     }
     if (!c->ops->request) {

@@ -85,6 +85,11 @@ size_t wire_queued(const struct wire *w);
 /* W belongs to the callee. On failure W is NULL, CODE and TEXT say why (borrowed). */
 typedef void wire_made(void *owner, struct wire *w, int code, const char *text);
 
+enum {
+    WIRE_SHAKES_MAX = 1024,
+    WIRE_SHAKE_MS = 5000
+}; /* handshakes under way at a listener; for one */
+
 struct wire_listener;
 must_use int wire_listen(struct wire_pool *pool, const char *url, wire_made *made, void *owner,
                          struct wire_listener **ret, struct err *err);
@@ -95,7 +100,7 @@ void wire_listener_close(struct wire_listener *l);
 struct wire_dialer;
 must_use int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, void *owner,
                              struct wire_dialer **ret, struct err *err);
-void wire_dial(struct wire_dialer *d); /* MADE follows, within DIAL_MS and SHAKE_MS */
+void wire_dial(struct wire_dialer *d); /* MADE follows, within DIAL_MS and WIRE_SHAKE_MS */
 bool wire_dialer_is_reached(const struct wire_dialer *d); /* a handshake is under way */
 void wire_dialer_close(struct wire_dialer *d);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Who may connect to whom over tls://, and what each side learns of the other. */
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -398,13 +399,19 @@ static void test_bulk_arrives_whole(void **state) {
     assert_false(in.torn || r->recs[1].torn);
 }
 
-static int plain_connect(const struct rig *r) {
+static int connect_from(const struct rig *r, uint32_t address) {
+    const struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(address)};
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     to.sin_port = htons((uint16_t) bus_listener_port(r->listener));
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_true(fd >= 0);
+    assert_int_equal(bind(fd, (const struct sockaddr *) &from, sizeof from), 0);
     assert_int_equal(connect(fd, (struct sockaddr *) &to, sizeof to), 0);
     return fd;
+}
+
+static int plain_connect(const struct rig *r) {
+    return connect_from(r, INADDR_LOOPBACK);
 }
 
 static bool is_closed(struct rig *r, void *arg) {
@@ -426,7 +433,164 @@ static void test_who_speaks_no_tls_is_closed(void **state) {
     assert_true(rig_until(r, is_closed, &other));
     rig_dial(r);
     assert_echo(r);
-    assert_true(rig_until(r, is_closed, &silent)); /* SHAKE_MS */
+    assert_true(rig_until(r, is_closed, &silent)); /* WIRE_SHAKE_MS */
+}
+
+/* --- what one name, or one address, may take --- */
+
+/* One more of ID. Returns the listener's end; *RET, which may be NULL, is the other one. */
+static struct bus_conn *dial_more(struct rig *r, const struct identity *id, struct bus_conn **ret) {
+    r->client_id = id;
+    r->ups = 0;
+    rig_dial(r);
+    if (ret) *ret = r->dialed;
+    return r->accepted;
+}
+
+static void never_ends(void *ctx, struct bus_stream *s) {
+    (void) s;
+    ++*(unsigned *) ctx;
+}
+
+static bool has_all(struct rig *r, void *arg) {
+    (void) r;
+    return *(const unsigned *) arg == STREAMS_PERSON;
+}
+
+static int ask_once(struct rig *r) {
+    struct rec rec = {.next_in = 'x'};
+    (void) rig_request(r, &rec, M_ECHO, "x");
+    assert_true(rig_until_closed(r, &rec));
+    return rec.err.code;
+}
+
+static void test_connections_of_a_name_share_their_streams(void **state) {
+    static const struct bus_stream_ops ops = {.end = never_ends};
+    static unsigned answered;
+    struct rig *r = *state;
+    struct identity *ann = authority_issue(&ours, ROLE_TENANT, "ann", 0);
+    struct bus_conn *first;
+    struct bus_stream *s;
+    rig_listen(r);
+    (void) dial_more(r, ann, &first);
+    for (int i = 0; i < STREAMS_PERSON; i++)
+        assert_int_equal(bus_request(first, M_ECHO, "x", 1, &ops, &answered, &s), 0);
+    assert_true(rig_until(r, has_all, &answered));
+    struct bus_conn *second = dial_more(r, ann, NULL);
+    assert_int_equal(ask_once(r), -EMFILE);
+    assert_int_equal(places__frames(second), FRAMES_PER_TURN / 2);
+    bus_conn_close(first);
+    assert_true(rig_until(r, one_has_left, NULL));
+    assert_int_equal(r->listener->tenants_streams, 0);
+    r->listener->tenants_streams += STREAMS_TENANTS; /* as if others had the rest */
+    assert_int_equal(ask_once(r), 0);
+    identity_free(ann);
+}
+
+/* The other one has read nothing for longer. */
+static void test_who_fills_the_queues_by_many_connections_goes_first(void **state) {
+    struct rig *r = *state;
+    struct identity *ann = authority_issue(&ours, ROLE_TENANT, "ann", 0);
+    struct bus_conn *hers[3];
+    rig_listen(r);
+    struct bus_conn *other = dial_more(r, node, NULL);
+    for (size_t i = 0; i < array_len(hers); i++) hers[i] = dial_more(r, ann, NULL);
+    assert_non_null(wire_reserve(other->wire, 2 * ANSWER_LARGE));
+    for (size_t i = 0; i < array_len(hers); i++) {
+        assert_non_null(wire_reserve(hers[i]->wire, BUS_QUEUE_BYTES / 2));
+        hers[i]->moved_at = other->moved_at + 1;
+    }
+    queues__keep_bounded(r->server);
+    assert_true(bus_conn_is_up(other));
+    assert_true(r->server->pool.held <= BUS_QUEUE_BYTES);
+    identity_free(ann);
+}
+
+static struct mail_lane *lane_of(const struct rig *r, uint32_t address) {
+    return mailbox_lane_of_address(&r->server->mailbox, (struct host_ip){.v4 = address});
+}
+
+/* Of the loopback, and in a lane of its own. */
+static uint32_t other_address(const struct rig *r) {
+    uint32_t a = INADDR_LOOPBACK;
+    while (lane_of(r, a) == lane_of(r, INADDR_LOOPBACK)) a++;
+    return a;
+}
+
+static void test_strangers_of_one_address_end_no_other(void **state) {
+    struct rig *r = *state;
+    rig_listen(r);
+    r->listener->strangers.max = 2;
+    struct bus_conn *joiner = dial_more(r, stranger, NULL);
+    joiner->wire->recv_mail.lane = lane_of(r, other_address(r)); /* as if it came from there */
+    for (int i = 0; i < 2; i++) (void) dial_more(r, stranger, NULL);
+    assert_int_equal(r->listener->strangers.n, 2);
+    struct bus_conn *oldest = list_entry(r->listener->strangers.conns.next, struct bus_conn, place);
+    assert_ptr_equal(oldest->wire->recv_mail.lane, lane_of(r, other_address(r)));
+}
+
+struct arrivals {
+    size_t wires;
+    int64_t until_ms;
+};
+
+static bool have_arrived(struct rig *r, void *arg) {
+    const struct arrivals *a = arg;
+    return r->server->pool.wires >= a->wires || clock_mono_ms() >= a->until_ms;
+}
+
+static bool either_is_closed(struct rig *r, void *arg) {
+    int *fds = arg;
+    return is_closed(r, &fds[0]) || is_closed(r, &fds[1]);
+}
+
+/* All are silent. The time of the first one is up first, so it is looked at only while it has some. */
+static void test_handshakes_of_one_address_end_no_other(void **state) {
+    static int crowd[WIRE_SHAKES_MAX];
+    struct rig *r = *state;
+    struct rlimit files;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+    files.rlim_cur = files.rlim_max;
+    if (files.rlim_max < 3 * WIRE_SHAKES_MAX || setrlimit(RLIMIT_NOFILE, &files) < 0) skip();
+    rig_listen(r);
+    int64_t until_ms = clock_mono_ms() + WIRE_SHAKE_MS;
+    auto_fd int member = connect_from(r, other_address(r));
+    size_t n = 0;
+    while (n < WIRE_SHAKES_MAX && clock_mono_ms() < until_ms) {
+        if (n % 64 == 0) /* or the backlog is full */
+            assert_true(rig_until(r, have_arrived, &(struct arrivals){n + 1, until_ms}));
+        crowd[n++] = plain_connect(r);
+    }
+    assert_true(rig_until(r, either_is_closed, (int[]){member, crowd[0]}));
+    bool ended = is_closed(r, &member) && clock_mono_ms() < until_ms;
+    while (n) fd_close(&crowd[--n]);
+    assert_false(ended);
+}
+
+static struct mail mails[4];
+static char delivered[array_len(mails) + 1];
+
+static void takes_long(struct mail *m) {
+    int64_t until_ms = clock_mono_ms() + MAILBOX_LANES_MS;
+    delivered[strlen(delivered)] = (char) ('0' + (m - mails));
+    while (clock_mono_ms() < until_ms) continue;
+}
+
+static void test_those_whom_nobody_trusts_take_turns(void **state) {
+    struct rig *r = *state;
+    struct identity *ann = authority_issue(&ours, ROLE_TENANT, "ann", 0);
+    const struct identity *senders[] = {stranger, stranger, ann, node};
+    rig_listen(r);
+    for (size_t i = 0; i < array_len(mails); i++)
+        mails[i] = (struct mail){.deliver = takes_long,
+                                 .lane = dial_more(r, senders[i], NULL)->wire->recv_mail.lane};
+    for (size_t i = 0; i < array_len(mails); i++) mailbox_push(&r->server->mailbox, &mails[i]);
+    (void) uv_run(&r->loop, UV_RUN_ONCE);
+    size_t in_one_turn = strlen(delivered);
+    while (strlen(delivered) < array_len(mails)) (void) uv_run(&r->loop, UV_RUN_ONCE);
+    assert_true(in_one_turn <= 2);
+    assert_string_equal(delivered, "3021");
+    identity_free(ann);
 }
 
 static void test_no_memory_to_encrypt_ends_the_connection(void **state) {
@@ -475,6 +639,11 @@ int main(void) {
         T(test_only_who_does_not_stay_is_hung_up),
         T(test_bulk_arrives_whole),
         T(test_who_speaks_no_tls_is_closed),
+        T(test_connections_of_a_name_share_their_streams),
+        T(test_who_fills_the_queues_by_many_connections_goes_first),
+        T(test_strangers_of_one_address_end_no_other),
+        T(test_handshakes_of_one_address_end_no_other),
+        T(test_those_whom_nobody_trusts_take_turns),
         T(test_no_memory_to_encrypt_ends_the_connection),
         T(test_tls_needs_an_identity),
     };
