@@ -2,89 +2,21 @@
 /* A request: headers and body are read -> ops.request -> http_answer or http_stream -> what is in `out` is sent -> gone.
  * libmicrohttpd would ask again and again while there is nothing to send: the connection is suspended for that time,
  * and `hangups` tells of clients that leave meanwhile. */
-#include "server.h"
-
 #include <errno.h>
-#include <linux/sockios.h>
-#include <microhttpd.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
-#include "runtime/base/list.h"
-#include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "server_internal.h"
 
-enum { BLOCK_BYTES = 16 << 10, INPUT_BYTES = 8 << 10, HANGUPS_A_TURN = 64 };
-enum { HEAD_LOOK_MS = 1, HEAD_PATIENCE_MS = 10000 };
-
-struct http_server {
-    struct MHD_Daemon *daemon;
-    uv_poll_t traffic, hangup;
-    uv_timer_t timer, heads;
-    int hangups;
-    bool woken; /* since it ran last */
-    const struct http_ops *ops;
-    void *ctx;
-    struct list requests;
-    struct list unread; /* of those: output waits until their clients have read the headers */
-    size_t queued;      /* in all `out` */
-    uv_timer_t late;
-    struct list strangers, vouched; /* struct http_guest, the oldest first */
-    unsigned n_strangers;
-};
-
-/* A connection, where there are strangers. */
-struct http_guest {
-    struct list link; /* in none: it is being ended */
-    int fd;
-    uint64_t came_ms;
-    uint64_t group; /* a hash; 0: none */
-    char group_name[HTTP_GROUP_MAX];
-    bool stranger;
-};
-
-enum { OWN_HEADERS_MAX = 4, STRANGERS_LOOK_MS = 1000 };
-
-struct http_request {
-    struct list all, unread;
-    struct http_server *server;
-    struct MHD_Connection *connection;
-    struct MHD_Response *response;
-    unsigned status;
-    char *method, *path;
-    struct buf body, out;
-    size_t sent; /* of OUT */
-    bool asked, answered, suspended;
-    bool streams; /* TAKE gets the body */
-    bool paused;  /* and no more of it now */
-    bool taken;   /* all of it, and its end */
-    bool (*take)(void *ctx, const char *data, size_t n);
-    struct {
-        const char *name; /* NULL: no more */
-        char *value;
-    } headers[OWN_HEADERS_MAX];
-    bool websocket;
-    bool ended;  /* OUT is all that there is */
-    bool broken; /* the client has left, or is cut off */
-    void (*drained)(void *ctx);
-    void (*gone)(void *ctx);
-    void *ctx;
-    /* Once it is upgraded: */
-    struct MHD_UpgradeResponseHandle *plain; /* NULL: not yet, or closed */
-    int fd;
-    uint64_t head_until_ms; /* output waits until the client has read the headers; 0: it has */
-    uint32_t watched;       /* of EPOLLIN and EPOLLOUT */
-    bool (*input)(void *ctx, const char *data, size_t n);
-};
+enum { BLOCK_BYTES = 16 << 10, HANGUPS_A_TURN = 64 };
 
 /* --- waiting ----------------------------------------------------------------------------------- */
 
-static int fd_of(const struct http_request *r) {
+int http__fd_of(const struct http_request *r) {
     const union MHD_ConnectionInfo *i =
         MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     return i ? i->connect_fd : -1;
@@ -98,28 +30,24 @@ static void suspend(struct http_request *r) {
     struct epoll_event e = {.events = 0, .data.ptr = r}; /* a hang-up is told always */
     if (r->suspended) return;
     if (r->server->ops->strangers && (!r->streams || r->taken)) e.events = EPOLLRDHUP;
-    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd_of(r), &e);
+    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, http__fd_of(r), &e);
     MHD_suspend_connection(r->connection);
     r->suspended = true;
 }
 
-static void wake(struct http_server *s) {
+void http__wake(struct http_server *s) {
     s->woken = true;
     (void) uv_timer_start(&s->timer, on_timer, 0, 0); /* nothing else does */
 }
 
-static void pump(struct http_request *r);
-
-static void resume(struct http_request *r) {
-    if (r->plain) pump(r);
+void http__resume(struct http_request *r) {
+    if (r->plain) http__pump(r);
     if (!r->suspended) return;
-    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, fd_of(r), NULL);
+    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, http__fd_of(r), NULL);
     r->suspended = false;
     MHD_resume_connection(r->connection);
-    wake(r->server);
+    http__wake(r->server);
 }
-
-static void on_plain(struct http_request *r, uint32_t events);
 
 static void on_hangup(uv_poll_t *p, int status, int events) {
     struct http_server *s = p->data;
@@ -129,11 +57,11 @@ static void on_hangup(uv_poll_t *p, int status, int events) {
     for (int i = 0; i < n; i++) {
         struct http_request *r = all[i].data.ptr;
         if (r->plain && !(all[i].events & (EPOLLHUP | EPOLLERR))) {
-            on_plain(r, all[i].events);
+            http__on_plain(r, all[i].events);
             continue;
         }
         r->broken = true;
-        resume(r);
+        http__resume(r);
     }
 }
 
@@ -143,60 +71,10 @@ size_t http_waiting(const struct http_request *r) {
     return r->out.len - r->sent;
 }
 
-static void forget(struct http_request *r) {
+void http__forget(struct http_request *r) {
     r->server->queued -= r->out.len;
     r->sent = 0;
     buf_fini(&r->out);
-}
-
-static void cut_off(struct http_request *r) {
-    log_warn("http.slow", "path=\"%s\" bytes=%zu next=\"the client is cut off\"", r->path,
-             http_waiting(r));
-    r->broken = true;
-    forget(r);
-    (void) shutdown(fd_of(r), SHUT_RDWR); /* libmicrohttpd waits for room in it */
-    resume(r);
-}
-
-static struct http_guest *guest_of(const struct http_request *r);
-
-/* What waits for the connections of one group. */
-struct group_load {
-    uint64_t group;
-    size_t bytes;
-    struct http_request *most;
-};
-
-static bool is_strangers(const struct http_request *r) {
-    return r->server->ops->strangers && !http_is_vouched(r);
-}
-
-/* A stranger before all others; else in the group for which most waits, or many small ones would have each large answer cut. */
-static struct http_request *choose_to_cut(struct http_server *s) {
-    static struct group_load loads[2 * HTTP_CONNECTIONS_MAX]; /* by their hashes */
-    struct group_load strangers = {0}, *worst = NULL;
-    unsigned waiting = 0;
-    memset(loads, 0, sizeof loads);
-    list_each (it, &s->requests) {
-        struct http_request *r = list_entry(it, struct http_request, all);
-        if (!r->out.len) continue;
-        uint64_t group = guest_of(r) ? guest_of(r)->group : 0;
-        size_t at = group % array_len(loads);
-        while (loads[at].most && loads[at].group != group) at = (at + 1) % array_len(loads);
-        struct group_load *l = is_strangers(r) ? &strangers : &loads[at];
-        l->group = group;
-        l->bytes += r->out.len;
-        if (!l->most || r->out.len > l->most->out.len) l->most = r;
-        if (!worst || l->bytes > worst->bytes) worst = l;
-        waiting++;
-    }
-    if (waiting < 2) return NULL; /* nobody suffers from it */
-    return strangers.most ? strangers.most : worst->most;
-}
-
-static void keep_to_limit(struct http_server *s) {
-    struct http_request *r;
-    while (s->queued > HTTP_QUEUE_BYTES && (r = choose_to_cut(s))) cut_off(r);
 }
 
 static ssize_t on_more(void *cls, uint64_t at, char *to, size_t max) {
@@ -213,106 +91,9 @@ static ssize_t on_more(void *cls, uint64_t at, char *to, size_t max) {
     memcpy(to, r->out.data + r->sent, n);
     r->sent += n;
     if (http_waiting(r)) return (ssize_t) n;
-    forget(r);
+    http__forget(r);
     if (r->drained && !r->ended) r->drained(r->ctx);
     return (ssize_t) n;
-}
-
-/* --- plainly ----------------------------------------------------------------------------------- */
-
-static void watch_for(struct http_request *r, uint32_t events) {
-    struct epoll_event e = {.events = events, .data.ptr = r};
-    if (events == r->watched) return;
-    r->watched = events;
-    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_MOD, r->fd, &e);
-}
-
-static void close_plain(struct http_request *r) {
-    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, r->fd, NULL);
-    (void) MHD_upgrade_action(r->plain, MHD_UPGRADE_ACTION_CLOSE);
-    r->plain = NULL;
-    wake(r->server);
-}
-
-static void on_heads(uv_timer_t *t) {
-    struct http_server *s = t->data;
-    const struct list *last = s->unread.prev; /* who is still unread goes behind it */
-    for (bool more = !list_empty(&s->unread); more;) {
-        struct http_request *r = list_entry(s->unread.next, struct http_request, unread);
-        more = &r->unread != last;
-        list_del(&r->unread);
-        if (r->plain) pump(r);
-    }
-}
-
-/* python3-docker reads the headers through a buffer and the stream from the socket: what comes with the headers is lost to it.
- * That a client has read is no event, so it is looked for. */
-static bool head_is_unread(struct http_request *r) {
-    uv_timer_t *t = &r->server->heads;
-    int unread = 0;
-    if (uv_now(t->loop) >= r->head_until_ms || ioctl(r->fd, SIOCOUTQ, &unread) < 0 || !unread) {
-        r->head_until_ms = 0;
-        return false;
-    }
-    if (list_empty(&r->unread)) list_add_tail(&r->server->unread, &r->unread);
-    if (!uv_is_active((uv_handle_t *) t)) (void) uv_timer_start(t, on_heads, HEAD_LOOK_MS, 0);
-    return true;
-}
-
-/* What there is, as far as the client takes it. */
-static void pump(struct http_request *r) {
-    if (!r->broken && http_waiting(r) && head_is_unread(r)) return;
-    while (!r->broken && http_waiting(r)) {
-        ssize_t n =
-            send(r->fd, r->out.data + r->sent, http_waiting(r), MSG_DONTWAIT | MSG_NOSIGNAL);
-        if (n < 0 && errno == EAGAIN) {
-            watch_for(r, r->watched | EPOLLOUT);
-            return;
-        }
-        if (n < 0) r->broken = true;
-        if (n > 0) r->sent += (size_t) n;
-    }
-    watch_for(r, r->watched & ~(uint32_t) EPOLLOUT);
-    bool had = r->out.len > 0;
-    forget(r);
-    if (r->broken || r->ended)
-        close_plain(r);
-    else if (had && r->drained)
-        r->drained(r->ctx);
-}
-
-static void take_input(struct http_request *r, const char *data, size_t n) {
-    bool more = r->input(r->ctx, data, n);
-    if (r->plain && (!more || !n)) watch_for(r, r->watched & ~(uint32_t) EPOLLIN);
-}
-
-static void on_plain(struct http_request *r, uint32_t events) {
-    char data[INPUT_BYTES];
-    if (events & EPOLLOUT) pump(r);
-    if (!r->plain || !(events & EPOLLIN)) return;
-    ssize_t n = recv(r->fd, data, sizeof data, MSG_DONTWAIT);
-    if (n >= 0) take_input(r, data, (size_t) n);
-}
-
-void http_more(struct http_request *r) {
-    if (r->plain) watch_for(r, r->watched | EPOLLIN);
-    if (!r->paused) return;
-    r->paused = false;
-    resume(r);
-}
-
-static void on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
-                        MHD_socket fd, struct MHD_UpgradeResponseHandle *h) {
-    struct http_request *r = cls;
-    struct epoll_event e = {.events = EPOLLIN, .data.ptr = r};
-    (void) c, (void) own;
-    r->plain = h;
-    r->fd = fd;
-    r->watched = EPOLLIN;
-    if (!r->websocket) r->head_until_ms = uv_now(r->server->heads.loop) + HEAD_PATIENCE_MS;
-    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd, &e);
-    if (n) take_input(r, extra, n);
-    if (r->plain && (http_waiting(r) || r->ended)) pump(r);
 }
 
 /* --- answers ----------------------------------------------------------------------------------- */
@@ -321,7 +102,7 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
     ensure(!r->answered);
     r->answered = true;
     r->status = status;
-    r->response = r->input ? MHD_create_response_for_upgrade(on_upgraded, r)
+    r->response = r->input ? MHD_create_response_for_upgrade(http__on_upgraded, r)
                            : MHD_create_response_from_callback(size, BLOCK_BYTES, on_more, r, NULL);
     if (r->response && r->input)
         (void) MHD_add_response_header(r->response, "Upgrade", r->websocket ? "websocket" : "tcp");
@@ -331,7 +112,7 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
     for (size_t i = 0; r->response && i < OWN_HEADERS_MAX && r->headers[i].value; i++)
         (void) MHD_add_response_header(r->response, r->headers[i].name, r->headers[i].value);
     if (!r->response) r->broken = true;
-    resume(r);
+    http__resume(r);
 }
 
 static void complain(const struct http_request *r, struct buf *to, const char *sentence) {
@@ -353,7 +134,7 @@ void http_answer(struct http_request *r, unsigned status, const char *type, stru
     r->server->queued += body->len;
     *body = (struct buf){0};
     respond(r, status, type, r->out.len);
-    keep_to_limit(r->server);
+    http__keep_to_limit(r->server);
 }
 
 void http_stream(struct http_request *r, unsigned status, const char *type,
@@ -388,17 +169,17 @@ void http_write(struct http_request *r, const void *data, size_t n) {
     if (r->broken || !n) return;
     if (!r->out.max) buf_init(&r->out, HTTP_ANSWER_MAX);
     if (buf_add(&r->out, data, n) < 0) {
-        cut_off(r);
+        http__cut_off(r);
         return;
     }
     r->server->queued += n;
-    resume(r);
-    keep_to_limit(r->server);
+    http__resume(r);
+    http__keep_to_limit(r->server);
 }
 
 void http_end(struct http_request *r) {
     r->ended = true;
-    resume(r);
+    http__resume(r);
 }
 
 bool http_is_answered(const struct http_request *r) {
@@ -420,7 +201,7 @@ void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data,
 
 void http_break(struct http_request *r) {
     r->broken = true;
-    resume(r);
+    http__resume(r);
 }
 
 /* --- reading ----------------------------------------------------------------------------------- */
@@ -566,99 +347,12 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
     list_del(&r->unread);
     if (r->gone) r->gone(r->ctx);
     if (r->response) MHD_destroy_response(r->response);
-    forget(r);
+    http__forget(r);
     buf_fini(&r->body);
     for (size_t i = 0; i < OWN_HEADERS_MAX; i++) mem_free(r->headers[i].value);
     mem_free(r->method);
     mem_free(r->path);
     mem_free(r);
-}
-
-/* --- strangers --------------------------------------------------------------------------------- */
-
-static void unlist_guest(struct http_server *s, struct http_guest *g) {
-    s->n_strangers -= g->stranger;
-    g->stranger = false;
-    list_del(&g->link);
-}
-
-static void end_strangers(uv_timer_t *t) {
-    struct http_server *s = t->data;
-    list_each_safe (it, &s->strangers) {
-        struct http_guest *g = list_entry(it, struct http_guest, link);
-        bool late = uv_now(t->loop) - g->came_ms >= (uint64_t) HTTP_STRANGER_S * 1000;
-        if (!late && s->n_strangers <= HTTP_STRANGERS_MAX) return;
-        unlist_guest(s, g);
-        (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes it */
-    }
-    (void) uv_timer_stop(t);
-}
-
-static void add_stranger(struct http_server *s, struct http_guest *g) {
-    g->stranger = true;
-    g->came_ms = uv_now(s->late.loop);
-    list_add_tail(&s->strangers, &g->link);
-    s->n_strangers++;
-    (void) uv_timer_start(&s->late, end_strangers, STRANGERS_LOOK_MS, STRANGERS_LOOK_MS);
-    end_strangers(&s->late);
-}
-
-static void on_connection(void *cls, struct MHD_Connection *c, void **own,
-                          enum MHD_ConnectionNotificationCode what) {
-    struct http_server *s = cls;
-    struct http_guest *g = *own;
-    if (g) unlist_guest(s, g);
-    mem_free(g);
-    *own = NULL;
-    if (what != MHD_CONNECTION_NOTIFY_STARTED || !s->ops->strangers) return;
-    int fd = MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    *own = g = mem_zalloc(sizeof *g);
-    if (!g) {
-        (void) shutdown(fd, SHUT_RDWR);
-        return;
-    }
-    g->fd = fd;
-    add_stranger(s, g);
-}
-
-static struct http_guest *guest_of(const struct http_request *r) {
-    return MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
-        ->socket_context;
-}
-
-bool http_is_vouched(const struct http_request *r) {
-    const struct http_guest *g = guest_of(r);
-    return g && !g->stranger;
-}
-
-bool http_vouch(struct http_request *r, const char *group, unsigned most) {
-    struct http_guest *g = guest_of(r);
-    uint64_t hash = *group ? str_hash(group, strlen(group)) | 1 : 0;
-    unsigned own = 0, grouped = 0;
-    if (!g || !g->stranger) return true;
-    list_each (it, &r->server->vouched) {
-        uint64_t other = list_entry(it, struct http_guest, link)->group;
-        own += other == hash;
-        grouped += other != 0;
-    }
-    if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_STRANGERS_MAX))
-        return false;
-    unlist_guest(r->server, g);
-    g->group = hash;
-    snprintf(g->group_name, sizeof g->group_name, "%s", group);
-    list_add_tail(&r->server->vouched, &g->link);
-    return true;
-}
-
-const char *http_group(const struct http_request *r) {
-    return http_is_vouched(r) ? guest_of(r)->group_name : "";
-}
-
-void http_disown(struct http_request *r) {
-    struct http_guest *g = guest_of(r);
-    if (!g || g->stranger) return;
-    list_del(&g->link);
-    add_stranger(r->server, g);
 }
 
 /* --- the loop ---------------------------------------------------------------------------------- */
@@ -668,7 +362,7 @@ static void run(struct http_server *s) {
     s->woken = false;
     (void) MHD_run(s->daemon); /* fails when it was not made for this */
     if (s->woken) /* by what was done meanwhile: a connection goes on that it has passed already */
-        wake(s);
+        http__wake(s);
     else if (MHD_get_timeout(s->daemon, &ms) == MHD_YES)
         (void) uv_timer_start(&s->timer, on_timer, ms, 0);
     else
@@ -712,7 +406,7 @@ int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, v
     s->daemon = MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE, 0, NULL, NULL, on_request, s,
         MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, s, MHD_OPTION_CONNECTION_LIMIT,
+        MHD_OPTION_NOTIFY_CONNECTION, http__on_connection, s, MHD_OPTION_CONNECTION_LIMIT,
         (unsigned) HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t) HTTP_HEAD_MAX,
         MHD_OPTION_CONNECTION_TIMEOUT, (unsigned) HTTP_IDLE_S, MHD_OPTION_END);
     if (!s->daemon) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/server.h - HTTP on a socket that listens; the one place that knows libmicrohttpd.
+/* cli/http/server.h - HTTP on a socket that listens; only the files behind it know libmicrohttpd.
  *
  * Role     reads whole requests, and gives each to one callback, which answers it now or later: at once, or
  *          piece by piece.

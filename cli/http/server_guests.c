@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Whose a connection is, and who has to go when connections or memory run short. */
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "server_internal.h"
+
+enum { STRANGERS_LOOK_MS = 1000 };
+
+/* --- strangers --------------------------------------------------------------------------------- */
+
+static void unlist_guest(struct http_server *s, struct http_guest *g) {
+    s->n_strangers -= g->stranger;
+    g->stranger = false;
+    list_del(&g->link);
+}
+
+static void end_strangers(uv_timer_t *t) {
+    struct http_server *s = t->data;
+    list_each_safe (it, &s->strangers) {
+        struct http_guest *g = list_entry(it, struct http_guest, link);
+        bool late = uv_now(t->loop) - g->came_ms >= (uint64_t) HTTP_STRANGER_S * 1000;
+        if (!late && s->n_strangers <= HTTP_STRANGERS_MAX) return;
+        unlist_guest(s, g);
+        (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes it */
+    }
+    (void) uv_timer_stop(t);
+}
+
+static void add_stranger(struct http_server *s, struct http_guest *g) {
+    g->stranger = true;
+    g->came_ms = uv_now(s->late.loop);
+    list_add_tail(&s->strangers, &g->link);
+    s->n_strangers++;
+    (void) uv_timer_start(&s->late, end_strangers, STRANGERS_LOOK_MS, STRANGERS_LOOK_MS);
+    end_strangers(&s->late);
+}
+
+void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
+                         enum MHD_ConnectionNotificationCode what) {
+    struct http_server *s = cls;
+    struct http_guest *g = *own;
+    if (g) unlist_guest(s, g);
+    mem_free(g);
+    *own = NULL;
+    if (what != MHD_CONNECTION_NOTIFY_STARTED || !s->ops->strangers) return;
+    int fd = MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    *own = g = mem_zalloc(sizeof *g);
+    if (!g) {
+        (void) shutdown(fd, SHUT_RDWR);
+        return;
+    }
+    g->fd = fd;
+    add_stranger(s, g);
+}
+
+static struct http_guest *guest_of(const struct http_request *r) {
+    return MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
+        ->socket_context;
+}
+
+bool http_is_vouched(const struct http_request *r) {
+    const struct http_guest *g = guest_of(r);
+    return g && !g->stranger;
+}
+
+bool http_vouch(struct http_request *r, const char *group, unsigned most) {
+    struct http_guest *g = guest_of(r);
+    uint64_t hash = *group ? str_hash(group, strlen(group)) | 1 : 0;
+    unsigned own = 0, grouped = 0;
+    if (!g || !g->stranger) return true;
+    list_each (it, &r->server->vouched) {
+        uint64_t other = list_entry(it, struct http_guest, link)->group;
+        own += other == hash;
+        grouped += other != 0;
+    }
+    if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_STRANGERS_MAX))
+        return false;
+    unlist_guest(r->server, g);
+    g->group = hash;
+    snprintf(g->group_name, sizeof g->group_name, "%s", group);
+    list_add_tail(&r->server->vouched, &g->link);
+    return true;
+}
+
+const char *http_group(const struct http_request *r) {
+    return http_is_vouched(r) ? guest_of(r)->group_name : "";
+}
+
+void http_disown(struct http_request *r) {
+    struct http_guest *g = guest_of(r);
+    if (!g || g->stranger) return;
+    list_del(&g->link);
+    add_stranger(r->server, g);
+}
+
+/* --- memory ------------------------------------------------------------------------------------ */
+
+void http__cut_off(struct http_request *r) {
+    log_warn("http.slow", "path=\"%s\" bytes=%zu next=\"the client is cut off\"", r->path,
+             http_waiting(r));
+    r->broken = true;
+    http__forget(r);
+    (void) shutdown(http__fd_of(r), SHUT_RDWR); /* libmicrohttpd waits for room in it */
+    http__resume(r);
+}
+
+/* What waits for the connections of one group. */
+struct group_load {
+    uint64_t group;
+    size_t bytes;
+    struct http_request *most;
+};
+
+static bool is_strangers(const struct http_request *r) {
+    return r->server->ops->strangers && !http_is_vouched(r);
+}
+
+/* A stranger before all others; else in the group for which most waits, or many small ones would have each large answer cut. */
+static struct http_request *choose_to_cut(struct http_server *s) {
+    static struct group_load loads[2 * HTTP_CONNECTIONS_MAX]; /* by their hashes */
+    struct group_load strangers = {0}, *worst = NULL;
+    unsigned waiting = 0;
+    memset(loads, 0, sizeof loads);
+    list_each (it, &s->requests) {
+        struct http_request *r = list_entry(it, struct http_request, all);
+        if (!r->out.len) continue;
+        uint64_t group = guest_of(r) ? guest_of(r)->group : 0;
+        size_t at = group % array_len(loads);
+        while (loads[at].most && loads[at].group != group) at = (at + 1) % array_len(loads);
+        struct group_load *l = is_strangers(r) ? &strangers : &loads[at];
+        l->group = group;
+        l->bytes += r->out.len;
+        if (!l->most || r->out.len > l->most->out.len) l->most = r;
+        if (!worst || l->bytes > worst->bytes) worst = l;
+        waiting++;
+    }
+    if (waiting < 2) return NULL; /* nobody suffers from it */
+    return strangers.most ? strangers.most : worst->most;
+}
+
+void http__keep_to_limit(struct http_server *s) {
+    struct http_request *r;
+    while (s->queued > HTTP_QUEUE_BYTES && (r = choose_to_cut(s))) http__cut_off(r);
+}

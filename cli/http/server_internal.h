@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+/* cli/http/server_internal.h - what the files behind server.h share. [loop] */
+#ifndef ORLOP_CLI_HTTP_SERVER_INTERNAL_H
+#define ORLOP_CLI_HTTP_SERVER_INTERNAL_H
+
+#include <microhttpd.h>
+
+#include "runtime/base/list.h"
+#include "server.h"
+
+struct http_server {
+    struct MHD_Daemon *daemon;
+    uv_poll_t traffic, hangup;
+    uv_timer_t timer, heads;
+    int hangups;
+    bool woken; /* since it ran last */
+    const struct http_ops *ops;
+    void *ctx;
+    struct list requests;
+    struct list unread; /* of those: output waits until their clients have read the headers */
+    size_t queued;      /* in all `out` */
+    uv_timer_t late;
+    struct list strangers, vouched; /* struct http_guest, the oldest first */
+    unsigned n_strangers;
+};
+
+/* A connection, where there are strangers. */
+struct http_guest {
+    struct list link; /* in none: it is being ended */
+    int fd;
+    uint64_t came_ms;
+    uint64_t group; /* a hash; 0: none */
+    char group_name[HTTP_GROUP_MAX];
+    bool stranger;
+};
+
+enum { OWN_HEADERS_MAX = 4 };
+
+struct http_request {
+    struct list all, unread;
+    struct http_server *server;
+    struct MHD_Connection *connection;
+    struct MHD_Response *response;
+    unsigned status;
+    char *method, *path;
+    struct buf body, out;
+    size_t sent; /* of OUT */
+    bool asked, answered, suspended;
+    bool streams; /* TAKE gets the body */
+    bool paused;  /* and no more of it now */
+    bool taken;   /* all of it, and its end */
+    bool (*take)(void *ctx, const char *data, size_t n);
+    struct {
+        const char *name; /* NULL: no more */
+        char *value;
+    } headers[OWN_HEADERS_MAX];
+    bool websocket;
+    bool ended;  /* OUT is all that there is */
+    bool broken; /* the client has left, or is cut off */
+    void (*drained)(void *ctx);
+    void (*gone)(void *ctx);
+    void *ctx;
+    /* Once it is upgraded: */
+    struct MHD_UpgradeResponseHandle *plain; /* NULL: not yet, or closed */
+    int fd;
+    uint64_t head_until_ms; /* output waits until the client has read the headers; 0: it has */
+    uint32_t watched;       /* of EPOLLIN and EPOLLOUT */
+    bool (*input)(void *ctx, const char *data, size_t n);
+};
+
+/* server.c */
+int http__fd_of(const struct http_request *r);
+void http__wake(struct http_server *s);
+void http__resume(struct http_request *r);
+void http__forget(struct http_request *r); /* its output */
+
+/* server_plain.c */
+void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
+                       MHD_socket fd, struct MHD_UpgradeResponseHandle *h);
+void http__on_plain(struct http_request *r, uint32_t events);
+void http__pump(struct http_request *r);
+
+/* server_guests.c */
+void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
+                         enum MHD_ConnectionNotificationCode what);
+void http__cut_off(struct http_request *r);
+void http__keep_to_limit(struct http_server *s);
+
+#endif

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A connection that is upgraded: libmicrohttpd has let go of it, and `hangups` tells when it can be read and written. */
+#include <errno.h>
+#include <linux/sockios.h>
+#include <sys/epoll.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include "server_internal.h"
+
+enum { INPUT_BYTES = 8 << 10, HEAD_LOOK_MS = 1, HEAD_PATIENCE_MS = 10000 };
+
+static void watch_for(struct http_request *r, uint32_t events) {
+    struct epoll_event e = {.events = events, .data.ptr = r};
+    if (events == r->watched) return;
+    r->watched = events;
+    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_MOD, r->fd, &e);
+}
+
+static void close_plain(struct http_request *r) {
+    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, r->fd, NULL);
+    (void) MHD_upgrade_action(r->plain, MHD_UPGRADE_ACTION_CLOSE);
+    r->plain = NULL;
+    http__wake(r->server);
+}
+
+static void on_heads(uv_timer_t *t) {
+    struct http_server *s = t->data;
+    const struct list *last = s->unread.prev; /* who is still unread goes behind it */
+    for (bool more = !list_empty(&s->unread); more;) {
+        struct http_request *r = list_entry(s->unread.next, struct http_request, unread);
+        more = &r->unread != last;
+        list_del(&r->unread);
+        if (r->plain) http__pump(r);
+    }
+}
+
+/* python3-docker reads the headers through a buffer and the stream from the socket: what comes with the headers is lost to it.
+ * That a client has read is no event, so it is looked for. */
+static bool head_is_unread(struct http_request *r) {
+    uv_timer_t *t = &r->server->heads;
+    int unread = 0;
+    if (uv_now(t->loop) >= r->head_until_ms || ioctl(r->fd, SIOCOUTQ, &unread) < 0 || !unread) {
+        r->head_until_ms = 0;
+        return false;
+    }
+    if (list_empty(&r->unread)) list_add_tail(&r->server->unread, &r->unread);
+    if (!uv_is_active((uv_handle_t *) t)) (void) uv_timer_start(t, on_heads, HEAD_LOOK_MS, 0);
+    return true;
+}
+
+/* What there is, as far as the client takes it. */
+void http__pump(struct http_request *r) {
+    if (!r->broken && http_waiting(r) && head_is_unread(r)) return;
+    while (!r->broken && http_waiting(r)) {
+        ssize_t n =
+            send(r->fd, r->out.data + r->sent, http_waiting(r), MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (n < 0 && errno == EAGAIN) {
+            watch_for(r, r->watched | EPOLLOUT);
+            return;
+        }
+        if (n < 0) r->broken = true;
+        if (n > 0) r->sent += (size_t) n;
+    }
+    watch_for(r, r->watched & ~(uint32_t) EPOLLOUT);
+    bool had = r->out.len > 0;
+    http__forget(r);
+    if (r->broken || r->ended)
+        close_plain(r);
+    else if (had && r->drained)
+        r->drained(r->ctx);
+}
+
+static void take_input(struct http_request *r, const char *data, size_t n) {
+    bool more = r->input(r->ctx, data, n);
+    if (r->plain && (!more || !n)) watch_for(r, r->watched & ~(uint32_t) EPOLLIN);
+}
+
+void http__on_plain(struct http_request *r, uint32_t events) {
+    char data[INPUT_BYTES];
+    if (events & EPOLLOUT) http__pump(r);
+    if (!r->plain || !(events & EPOLLIN)) return;
+    ssize_t n = recv(r->fd, data, sizeof data, MSG_DONTWAIT);
+    if (n >= 0) take_input(r, data, (size_t) n);
+}
+
+void http_more(struct http_request *r) {
+    if (r->plain) watch_for(r, r->watched | EPOLLIN);
+    if (!r->paused) return;
+    r->paused = false;
+    http__resume(r);
+}
+
+void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
+                       MHD_socket fd, struct MHD_UpgradeResponseHandle *h) {
+    struct http_request *r = cls;
+    struct epoll_event e = {.events = EPOLLIN, .data.ptr = r};
+    (void) c, (void) own;
+    r->plain = h;
+    r->fd = fd;
+    r->watched = EPOLLIN;
+    if (!r->websocket) r->head_until_ms = uv_now(r->server->heads.loop) + HEAD_PATIENCE_MS;
+    (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd, &e);
+    if (n) take_input(r, extra, n);
+    if (r->plain && (http_waiting(r) || r->ended)) http__pump(r);
+}
