@@ -9,7 +9,8 @@
  *          is used up, cf_alloc() leaves by longjmp to the function of compose.h that was called
  *          (cf_guard), which reports it as an issue: so no function below has an out-of-memory path
  *          of its own, and none may hold anything that the arena or the project does not own across
- *          an allocation.
+ *          an allocation. When options.time_ms is used up, it leaves the same way, and so do
+ *          cf_get() and cf_enter(): a loop that can take long calls one of them, or cf_tick().
  * Limits   CF_ARENA_BYTES for the whole project; CF_FILE_BYTES a file; CF_NODES a document.
  */
 #ifndef ORLOP_CLI_COMPOSE_CF_H
@@ -112,6 +113,8 @@ struct
 struct compose_project {
     struct arena arena;
     jmp_buf *jump;
+    int64_t until_ns; /* of the thread's processor time; 0: no limit */
+    unsigned ticks;
     yaml_parser_t parser; /* libyaml's heap hangs on these two: cf_guard() gives it back */
     yaml_event_t event;
     bool parsing, event_live;
@@ -158,7 +161,15 @@ char *cf_strndup(struct compose_project *c, const char *s, size_t n);
 char *cf_strdup(struct compose_project *c, const char *s);
 char *cf_printf(struct compose_project *c, const char *fmt, ...) printf_like(2, 3);
 _Noreturn void cf_no_memory(struct compose_project *c);
-/* Run FN; 0, or -ENOMEM with an issue when it ran out of memory. */
+/* Of files that were sent: N bytes that are not in the arena count as if they were. */
+void cf_charge(struct compose_project *c, size_t n);
+bool cf_is_late(const struct compose_project *c);
+_Noreturn void cf_no_time(struct compose_project *c);
+static inline void cf_tick(struct compose_project *c) {
+    enum { TICKS_A_LOOK = 32 };
+    if (c->until_ns && ++c->ticks % TICKS_A_LOOK == 0 && cf_is_late(c)) cf_no_time(c);
+}
+/* Run FN; 0, or -ENOMEM with an issue when it ran out of memory or time. */
 must_use int cf_guard(struct compose_project *c, void (*fn)(struct compose_project *c, void *arg),
                       void *arg);
 
@@ -218,6 +229,7 @@ void cf_sort_issues(struct compose_project *c); /* as they stand in the files */
 /* The path of messages: enter a key or an item, leave with what entering returned. Done for each
  * node of a tree, and read for each issue: so only steps are noted. */
 static inline size_t cf_enter_step(struct compose_project *c, const char *key, size_t item) {
+    cf_tick(c);
     size_t mark = c->n_steps++;
     if (mark < CF_STEPS) c->steps[mark] = (struct cf_step){key, item};
     return mark;

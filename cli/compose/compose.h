@@ -41,6 +41,7 @@ struct compose_options {
     /* These are all the files that there are; kept until the project is freed. NULL: the machine's are read. */
     const struct compose_sent *sent;
     size_t n_sent;
+    unsigned time_ms; /* of the processor, for the load and its manifest together; 0: no limit */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only read the files and note which variables they ask for */

@@ -2,6 +2,7 @@
 /* The files of a load: read once, kept for the messages that show their lines. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -67,6 +68,10 @@ int64_t cf_file_read(struct compose_project *c, const char *path, const char *sh
         cf_issue(c, at, "io", "more than %d files in one project", CF_FILES);
         return -1;
     }
+    if (strlen(shown) >= PATH_MAX) { /* each issue of it would have that name */
+        cf_issue(c, at, "io", "cannot read %.200s: %s", shown, err_text(-ENAMETOOLONG));
+        return -1;
+    }
     struct stat st = {0};
     if (!c->sent && stat(path, &st) == 0 && (S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode)) &&
         !str_eq(path, "/dev/stdin") && !str_eq(path, "/dev/null")) {
@@ -79,7 +84,7 @@ int64_t cf_file_read(struct compose_project *c, const char *path, const char *sh
                  : cf_file_bytes(c, path, CF_FILE_BYTES, &c->files[number]->text,
                                  &c->files[number]->len);
     if (r == 0 && c->sent)
-        c->arena.used += c->files[number]->len; /* one may be read a thousand times */
+        cf_charge(c, c->files[number]->len); /* one may be read a thousand times */
     if (r == 0) {
         if (text_from_utf16(&c->files[number]->text, &c->files[number]->len) == -ENOMEM)
             cf_no_memory(c);

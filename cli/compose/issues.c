@@ -99,21 +99,24 @@ static size_t file_number(const struct compose_project *c, const struct compose_
     return 0;
 }
 
-static bool before(const struct compose_project *c, const struct compose_issue *a,
-                   const struct compose_issue *b) {
-    size_t x = file_number(c, a), y = file_number(c, b);
-    if (x != y) return x < y;
+static bool before(const struct compose_issue *a, size_t a_file, const struct compose_issue *b,
+                   size_t b_file) {
+    if (a_file != b_file) return a_file < b_file;
     return a->line != b->line ? a->line < b->line : a->column < b->column;
 }
 
 /* Insertion: stable, and the list is short. */
 void cf_sort_issues(struct compose_project *c) {
-    for (size_t i = c->n_printed + 1; i < c->n_issues; i++) {
+    size_t files[CF_ISSUES + 1];
+    for (size_t i = c->n_printed; i < c->n_issues; i++) {
         struct compose_issue one = c->issues[i];
-        size_t k = i;
-        for (; k > c->n_printed && before(c, &one, &c->issues[k - 1]); k--)
+        size_t k = i, file = file_number(c, &one);
+        for (; k > c->n_printed && before(&one, file, &c->issues[k - 1], files[k - 1]); k--) {
             c->issues[k] = c->issues[k - 1];
+            files[k] = files[k - 1];
+        }
         c->issues[k] = one;
+        files[k] = file;
     }
 }
 

@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "runtime/base/clock.h"
+
 const char *cf_full_path(struct compose_project *c, const char *path) {
     return cf_path_join(c, c->directory, path);
 }
@@ -187,6 +189,8 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     c->options = o;
     c->sent = o->sent;
     c->n_sent = o->n_sent;
+    if (o->time_ms)
+        c->until_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) + (int64_t) o->time_ms * 1000000;
     c->permissive = o->permissive;
     c->uninterpolated = o->no_interpolate;
     int r = cf_guard(c, load, NULL);

@@ -6,25 +6,48 @@
 #include <string.h>
 
 #include "cf.h"
+#include "runtime/base/clock.h"
 
 /* A mapping of more than INDEXED entries gets a hash index at the first look: slots hold 1 + the
  * entry's number, 0 = free. Whatever changes the set of keys drops or extends it. */
 enum { INDEXED = 12 };
 
-/* ---- memory ---- */
+/* Whose cf_guard() runs: a look into a mapping is not told its project. */
+static _Thread_local struct compose_project *guarded;
+
+/* ---- memory and time ---- */
 
 _Noreturn void cf_no_memory(struct compose_project *c) {
     ensure(c->jump);
     longjmp(*c->jump, 1);
 }
 
+void cf_charge(struct compose_project *c, size_t n) {
+    if (n > c->arena.budget - c->arena.used) cf_no_memory(c);
+    c->arena.used += n;
+}
+
+bool cf_is_late(const struct compose_project *c) {
+    return c->until_ns && clock__ns(CLOCK_THREAD_CPUTIME_ID) > c->until_ns;
+}
+
+_Noreturn void cf_no_time(struct compose_project *c) {
+    static char kind[] = "time",
+                text[] = "the project takes too long to read here; `orlop up` has no such limit";
+    c->no_memory_kind = kind;
+    c->no_memory = text;
+    cf_no_memory(c);
+}
+
 void *cf_alloc(struct compose_project *c, size_t n) {
+    cf_tick(c);
     void *p = arena_alloc(&c->arena, n ? n : 1);
     if (!p) cf_no_memory(c);
     return p;
 }
 
 char *cf_strndup(struct compose_project *c, const char *s, size_t n) {
+    cf_tick(c);
     char *p = arena_strndup(&c->arena, s, n);
     if (!p) cf_no_memory(c);
     return p;
@@ -55,14 +78,17 @@ int cf_guard(struct compose_project *c, void (*fn)(struct compose_project *c, vo
     jmp_buf here;
     if (setjmp(here)) {
         c->jump = NULL;
+        guarded = NULL;
         if (c->event_live) yaml_event_delete(&c->event);
         if (c->parsing) yaml_parser_delete(&c->parser);
         c->parsing = c->event_live = false;
         return -ENOMEM;
     }
     c->jump = &here;
+    guarded = c;
     fn(c, arg);
     c->jump = NULL;
+    guarded = NULL;
     return 0;
 }
 
@@ -125,13 +151,16 @@ struct cf_node *cf_new_bool(struct compose_project *c, bool b, const struct cf_n
     return n;
 }
 
-/* Depth is bounded by the reader (CF_DEPTH), so this may recurse. */
+/* Depth is bounded by the reader (CF_DEPTH), so this may recurse. Texts are shared, but each later step reads each copy. */
 struct cf_node *cf_copy(struct compose_project *c, const struct cf_node *from) {
     struct cf_node *n = cf_alloc(c, sizeof *n);
     *n = *from;
     n->index = NULL;
     n->open = false;
     n->cap = n->n;
+    if (c->sent && n->kind == CF_STR) cf_charge(c, strlen(n->s));
+    for (uint32_t i = 0; c->sent && n->kind == CF_MAP && i < n->n; i++)
+        cf_charge(c, strlen(from->entries[i].key));
     if (n->kind == CF_MAP) {
         n->entries = cf_alloc(c, n->n * sizeof *n->entries);
         for (uint32_t i = 0; i < n->n; i++)
@@ -170,6 +199,7 @@ static bool same_key(const char *a, const char *b) {
 }
 
 static struct cf_entry *find(const struct cf_node *map, const char *key) {
+    if (guarded) cf_tick(guarded);
     if (!cf_is(map, CF_MAP)) return NULL;
     if (!map->index) {
         for (uint32_t i = 0; i < map->n; i++)

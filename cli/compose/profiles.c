@@ -42,6 +42,7 @@ static bool is_active(struct compose_project *c, const struct cf_node *services,
     if (!profiles || strv_has(wanted, "*")) return true;
     for (uint32_t i = 0; i < profiles->n; i++) {
         const char *p = profiles->items[i]->s;
+        cf_tick(c);
         if (strv_has(wanted, p) || (!wanted->n && active_by_environment(c, p))) return true;
         if (active_by_name(c, services, p)) return true;
     }

@@ -28,8 +28,9 @@ struct reader {
     struct cf_node *anchors; /* name -> node, of this document */
     struct cf_node *root;
     uint32_t nodes;
-    bool shared; /* an alias was met */
-    bool failed; /* no use to read on */
+    size_t given; /* bytes of the file, to libyaml */
+    bool shared;  /* an alias was met */
+    bool failed;  /* no use to read on */
 };
 
 static void complain(struct reader *r, const yaml_mark_t *m, const char *kind, const char *text) {
@@ -178,6 +179,7 @@ static void on_alias(struct reader *r, const yaml_event_t *e) {
                 cf_printf(r->c, "anchor \"%.100s\" contains itself", name));
         return;
     }
+    r->shared = true;
     if (wants_key(r)) {
         take_key(r, &r->stack[r->depth - 1], target, false, &e->start_mark);
         return;
@@ -192,7 +194,6 @@ static void on_alias(struct reader *r, const yaml_event_t *e) {
         return;
     }
     r->nodes += target->size;
-    r->shared = true;
     struct cf_node *n = cf_alloc(r->c, sizeof *n);
     *n = *target;
     n->line = (uint32_t) e->start_mark.line + 1;
@@ -326,6 +327,7 @@ static size_t no_break_space(const struct cf_file *f, size_t line) {
 
 static void syntax_error(struct reader *r, const struct cf_file *f) {
     const yaml_parser_t *p = &r->c->parser;
+    if (cf_is_late(r->c)) cf_no_time(r->c);
     if (p->error == YAML_MEMORY_ERROR) cf_no_memory(r->c);
     if (p->error == YAML_READER_ERROR) {
         reader_error(r, f, p);
@@ -365,6 +367,16 @@ static void read_events(struct reader *r, const struct cf_file *f, struct cf_nod
     }
 }
 
+/* Piece by piece: one event can take libyaml seconds, as it compares each %TAG with all before. */
+static int give_text(void *ctx, unsigned char *to, size_t room, size_t *ret_n) {
+    struct reader *r = ctx;
+    const struct cf_file *f = cf_file(r->c, r->file);
+    *ret_n = f->len - r->given < room ? f->len - r->given : room;
+    memcpy(to, f->text + r->given, *ret_n);
+    r->given += *ret_n;
+    return !cf_is_late(r->c);
+}
+
 bool cf_yaml_read(struct compose_project *c, uint32_t file, struct cf_node *seq) {
     const struct cf_file *f = cf_file(c, file);
     struct reader *r = cf_alloc(c, sizeof *r);
@@ -373,8 +385,8 @@ bool cf_yaml_read(struct compose_project *c, uint32_t file, struct cf_node *seq)
     if (!yaml_parser_initialize(&c->parser)) cf_no_memory(c);
     c->parsing = true;
     yaml_parser_set_encoding(&c->parser, YAML_UTF8_ENCODING);
-    size_t bom = bom_length(f);
-    yaml_parser_set_input_string(&c->parser, (const unsigned char *) f->text + bom, f->len - bom);
+    r->given = bom_length(f);
+    yaml_parser_set_input(&c->parser, give_text, r);
     read_events(r, f, seq);
     yaml_parser_delete(&c->parser);
     c->parsing = false;

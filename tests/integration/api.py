@@ -236,6 +236,16 @@ def check_deploy():
     page.until(lambda: "sent" not in page.rows["app"])
 
 
+def check_costly_files():
+    orlop("tenant", "create", "costly", "--isolation", "any", "--requests", "0")
+    costly, before, name = with_token("--tenant", "costly", "--role", "admin"), workers(), "x" * 400_000
+    missing = "services:\n" + "".join(f"  s{i}: {{image: absent, pull_policy: never}}\n" for i in range(200))
+    refused("a long name in many issues", 422, "cannot read", costly.ask("deploy", {"name": "a", "compose": [name], "files": {name: missing}}))
+    again = "services: {s: {image: i, labels: {" + "".join(f"k{i}: v," for i in range(30_000)) + "}}}\n" + "--- {}\n" * 30_000
+    refused("many documents", 422, "too long to read", costly.ask("deploy", {"name": "a", "files": {"compose.yaml": again}}))
+    same("the workers", before, workers())
+
+
 def check_revocation():
     made = admin("token-make", {"role": "admin", "ttl_ms": 3600_000})
     api = Api(url, made["token"])

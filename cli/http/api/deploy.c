@@ -19,6 +19,8 @@ enum {
     DEPLOY_BYTES = 16 << 20, /* of a manifest */
     DEPLOYS_MAX = 8,         /* at a time: each keeps its project */
     DEPLOYS_OF_TENANTS_MAX = 4,
+    DEPLOY_TENANT_MS = 1000, /* of the processor, for its files: nobody else is served meanwhile */
+    DEPLOY_ISSUES_MAX = 400, /* then no more images are looked for */
 };
 
 struct deploying {
@@ -46,10 +48,12 @@ static struct list under_way = {&under_way, &under_way};
 
 /* --- what is said ------------------------------------------------------------------------------ */
 
+/* Not in the call's arena, which answers may have filled. */
 static void add_issue(struct call *c, const struct compose_issue *issue) {
     Orlop__DeployIssue m = ORLOP__DEPLOY_ISSUE__INIT;
-    char *const texts[] = {m.file = call_text(c, issue->file), m.path = call_text(c, issue->path),
-                           m.text = call_text(c, issue->text)};
+    auto_free char *file = need(mem_strdup(issue->file)), *path = need(mem_strdup(issue->path)),
+                   *text = need(mem_strdup(issue->text));
+    char *const texts[] = {m.file = file, m.path = path, m.text = text};
     for (size_t i = 0; i < array_len(texts); i++) str_make_printable(texts[i], "");
     m.line = issue->line;
     m.column = issue->column;
@@ -58,15 +62,19 @@ static void add_issue(struct call *c, const struct compose_issue *issue) {
            0);
 }
 
+/* For a message or an issue that is only read. */
+static char *lent(const char *text) {
+    return (char *) (uintptr_t) text;
+}
+
 /* What the loader has not found by itself gets its place in the file like all else. */
 static void add_issue_at(struct call *c, const char *path, const char *text, bool warning) {
-    struct compose_issue issue = {
-        .path = call_text(c, path), .text = call_text(c, text), .warning = warning};
+    struct compose_issue issue = {.path = lent(path), .text = lent(text), .warning = warning};
     const char *file = "";
     if (*path)
         (void) compose_locate(((struct deploying *) c->data)->project, path, &file, &issue.line,
                               &issue.column);
-    issue.file = call_text(c, file);
+    issue.file = lent(file);
     add_issue(c, &issue);
 }
 
@@ -166,7 +174,7 @@ static void write_app(struct call *c) {
     call_request_id(c, &id);
     q.request = &id;
     q.app = d->app;
-    q.files = call_text(c, "-");
+    q.files = lent("-");
     q.remove_orphans = d->wish->remove_orphans;
     q.only = only.v, q.n_only = only.n;
     q.keep = keep.v, q.n_keep = keep.n;
@@ -236,7 +244,7 @@ static void resolve_image(struct call *c, Orlop__ImageRef__Ask ask, void (*next)
     q.ask = ask;
     q.known = true;
     q.stale_ms = d->policy.stale_ms;
-    q.platform = call_text(c, d->policy.platform);
+    q.platform = lent(d->policy.platform);
     if (ask != ORLOP__IMAGE_REF__ASK__NEVER) q.login = login_for(d);
     call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &d->found,
              &d->why);
@@ -290,7 +298,7 @@ static void on_nodes_answered(struct call *c) {
 
 static void pin_images(struct call *c) {
     struct deploying *d = c->data;
-    if (!choose_next_image(d))
+    if (json_array_size(d->issues) >= DEPLOY_ISSUES_MAX || !choose_next_image(d))
         look_at_app(c);
     else if (d->policy.when == COMPOSE_PULL_ALWAYS && !d->wish->dry_run)
         resolve_image(c, ORLOP__IMAGE_REF__ASK__ALWAYS, on_registry_answered);
@@ -310,6 +318,7 @@ static int load_sent(struct call *c) {
         sent[i] = (struct compose_sent){wish->files[i]->key, wish->files[i]->value};
     const struct compose_options o = {.sent = sent,
                                       .n_sent = wish->n_files,
+                                      .time_ms = *d->who->tenant ? DEPLOY_TENANT_MS : 0,
                                       .project_name = wish->name,
                                       .files = {.v = wish->compose, .n = wish->n_compose},
                                       .profiles = {.v = wish->profiles, .n = wish->n_profiles}};

@@ -176,6 +176,68 @@ static void test_a_file_full_of_nodes_is_refused(void **state) {
     }
 }
 
+/* ---- files that were sent ---- */
+
+/* TEXT is compose.yaml, OTHER the file "o"; both are freed. */
+static void assert_sent_refused(char *text, char *other, unsigned time_ms, const char *kind) {
+    const struct compose_sent sent[] = {{"compose.yaml", text}, {"o", other ? other : ""}};
+    const struct compose_options o = {
+        .sent = sent, .n_sent = 2, .project_name = "t", .time_ms = time_ms};
+    struct compose_project *p;
+    const struct compose_issue *list;
+    int status;
+    pid_t pid = fork();
+    assert_true(pid >= 0);
+    if (pid == 0 && !limit()) _exit(NO_LIMIT);
+    if (pid == 0 && compose_load(&o, &p) == 0) _exit(ACCEPTED);
+    if (pid == 0) {
+        size_t n = compose_issues(p, &list);
+        _exit(n && str_eq(list[n - 1].kind, kind) ? REFUSED : OTHER_KIND);
+    }
+    free(text);
+    free(other);
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    if (WIFSIGNALED(status)) fail_msg("killed by signal %d", WTERMSIG(status));
+    assert_int_equal(WEXITSTATUS(status), REFUSED);
+}
+
+/* HEAD, COUNT times a number between BEFORE and BEHIND, TAIL. */
+static char *numbered(const char *head, const char *before, const char *behind, unsigned count,
+                      const char *tail) {
+    char *text = NULL;
+    size_t n;
+    FILE *f = open_memstream(&text, &n);
+    fputs(head, f);
+    for (unsigned i = 0; i < count; i++) fprintf(f, "%s%u%s", before, i, behind);
+    fputs(tail, f);
+    fclose(f);
+    return text;
+}
+
+static void test_a_file_that_is_read_again_and_again_counts(void **state) {
+    (void) state;
+    assert_sent_refused(numbered("services:\n", "  s", ": {image: i, env_file: o}\n", 40, ""),
+                        repeated("#", "x", 900 << 10, "\n"), 0, "memory");
+}
+
+static void test_aliases_of_a_long_text_count(void **state) {
+    (void) state;
+    char *head = repeated("x-a: &a ", "x", 500 << 10, "\nx-b: [");
+    assert_sent_refused(repeated(head, "*a,", 100000, "]\n"), NULL, 0, "memory");
+    assert_sent_refused(repeated(head, "{*a : 1},", 20000, "]\n"), NULL, 0, "memory");
+    free(head);
+}
+
+/* Each takes little memory, and many seconds. */
+static void test_what_was_sent_has_its_time(void **state) {
+    enum { TIME_MS = 100 };
+    (void) state;
+    char *first = numbered("services: {s: {image: i, labels: {", "k", ": v,", 20000, "}}}\n");
+    assert_sent_refused(repeated(first, "--- {}\n", 20000, ""), NULL, TIME_MS, "time");
+    free(first);
+    assert_sent_refused(numbered("", "%TAG !", "! t\n", 65000, "--- {}\n"), NULL, TIME_MS, "time");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_billion_laughs_are_refused),
@@ -183,6 +245,9 @@ int main(void) {
         cmocka_unit_test(test_a_hundred_megabytes_are_refused),
         cmocka_unit_test(test_a_stream_without_end_is_refused),
         cmocka_unit_test(test_a_file_full_of_nodes_is_refused),
+        cmocka_unit_test(test_a_file_that_is_read_again_and_again_counts),
+        cmocka_unit_test(test_aliases_of_a_long_text_count),
+        cmocka_unit_test(test_what_was_sent_has_its_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
