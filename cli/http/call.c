@@ -116,9 +116,11 @@ static void take_answer(struct ask *a, const struct err *err) {
 }
 
 static void settle(struct ask *a, const struct err *err) {
+    struct call *c = a->call;
     struct pace_work work;
-    pace_begin(&work, a->call->group);
+    pace_begin(&work, c->group);
     take_answer(a, err);
+    http_keeps(c->http, c->arena.used);
     pace_end(&work);
 }
 

@@ -323,7 +323,9 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const cha
     if (*size) {
         size_t n = *size;
         *size = 0;
-        return buf_add(&r->body, data, n) == 0 ? MHD_YES : MHD_NO; /* no answer can be sent now */
+        if (buf_add(&r->body, data, n) < 0) return MHD_NO; /* no answer can be sent now */
+        http_keeps(r, 0);
+        return MHD_YES;
     }
     if (!r->asked) {
         r->asked = true;
@@ -348,6 +350,7 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
     if (r->gone) r->gone(r->ctx);
     if (r->response) MHD_destroy_response(r->response);
     http__forget(r);
+    r->server->kept -= r->kept;
     buf_fini(&r->body);
     for (size_t i = 0; i < OWN_HEADERS_MAX; i++) mem_free(r->headers[i].value);
     mem_free(r->method);

@@ -7,7 +7,8 @@
  * Limits   HTTP_HEAD_MAX for line and headers (431), HTTP_BODY_MAX for a body (413), HTTP_CONNECTIONS_MAX at once,
  *          HTTP_IDLE_S without a byte of what is being asked. HTTP_QUEUE_BYTES wait for clients that do not read:
  *          above, one of the group for which most waits is cut off. Where anybody can connect (http_ops.strangers), a
- *          connection that nobody has vouched for lasts HTTP_STRANGER_S, and the oldest of HTTP_STRANGERS_MAX makes room.
+ *          connection that nobody has vouched for lasts HTTP_STRANGER_S, and the oldest of HTTP_STRANGERS_MAX makes room;
+ *          requests keep HTTP_KEPT_BYTES, apart from those of no group: above, the same as for what waits.
  */
 #ifndef ORLOP_CLI_HTTP_SERVER_H
 #define ORLOP_CLI_HTTP_SERVER_H
@@ -29,6 +30,7 @@ enum {
     HTTP_STRANGERS_MAX = 256,
     HTTP_STRANGER_S = 30,
     HTTP_QUEUE_BYTES = 32 << 20,
+    HTTP_KEPT_BYTES = 128 << 20,
     HTTP_ANSWER_MAX =
         128 << 20, /* one answer; what is waiting then is cut off, if need be this one */
 };
@@ -70,6 +72,9 @@ must_use bool http_vouch(struct http_request *r, const char *group, unsigned mos
 const char *http_group(const struct http_request *r); /* of that */
 void http_disown(struct http_request *r);
 bool http_is_vouched(const struct http_request *r);
+
+/* Beside its body and its output, BYTES are kept for R from now on. It may be cut off for that. */
+void http_keeps(struct http_request *r, size_t bytes);
 
 /* GONE is called when the request is over, however it ended. CTX may be freed then, and R is no more. */
 void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx);

@@ -102,48 +102,80 @@ void http_disown(struct http_request *r) {
 
 void http__cut_off(struct http_request *r) {
     log_warn("http.slow", "path=\"%s\" bytes=%zu next=\"the client is cut off\"", r->path,
-             http_waiting(r));
+             http_waiting(r) + r->kept);
     r->broken = true;
+    r->server->kept -= r->kept;
+    r->kept = 0;
     http__forget(r);
     (void) shutdown(http__fd_of(r), SHUT_RDWR); /* libmicrohttpd waits for room in it */
     http__resume(r);
 }
 
-/* What waits for the connections of one group. */
+/* Of the requests of one group. */
 struct group_load {
     uint64_t group;
     size_t bytes;
     struct http_request *most;
 };
 
+struct loads {
+    struct group_load strangers, worst; /* strangers are a group, too */
+    size_t bytes;
+    unsigned requests; /* that have any */
+};
+
 static bool is_strangers(const struct http_request *r) {
     return r->server->ops->strangers && !http_is_vouched(r);
 }
 
-/* A stranger before all others; else in the group for which most waits, or many small ones would have each large answer cut. */
-static struct http_request *choose_to_cut(struct http_server *s) {
-    static struct group_load loads[2 * HTTP_CONNECTIONS_MAX]; /* by their hashes */
-    struct group_load strangers = {0}, *worst = NULL;
-    unsigned waiting = 0;
-    memset(loads, 0, sizeof loads);
+/* By groups, or many small ones would have each large one cut. */
+static struct loads weigh(struct http_server *s, size_t (*bytes_of)(const struct http_request *r)) {
+    static struct group_load groups[2 * HTTP_CONNECTIONS_MAX]; /* by their hashes */
+    struct loads all = {0};
+    memset(groups, 0, sizeof groups);
     list_each (it, &s->requests) {
         struct http_request *r = list_entry(it, struct http_request, all);
-        if (!r->out.len) continue;
+        if (!bytes_of(r)) continue;
         uint64_t group = guest_of(r) ? guest_of(r)->group : 0;
-        size_t at = group % array_len(loads);
-        while (loads[at].most && loads[at].group != group) at = (at + 1) % array_len(loads);
-        struct group_load *l = is_strangers(r) ? &strangers : &loads[at];
+        size_t at = group % array_len(groups);
+        while (groups[at].most && groups[at].group != group) at = (at + 1) % array_len(groups);
+        struct group_load *l = is_strangers(r) ? &all.strangers : &groups[at];
         l->group = group;
-        l->bytes += r->out.len;
-        if (!l->most || r->out.len > l->most->out.len) l->most = r;
-        if (!worst || l->bytes > worst->bytes) worst = l;
-        waiting++;
+        l->bytes += bytes_of(r);
+        if (!l->most || bytes_of(r) > bytes_of(l->most)) l->most = r;
+        if (l->bytes > all.worst.bytes) all.worst = *l;
+        all.bytes += bytes_of(r);
+        all.requests++;
     }
-    if (waiting < 2) return NULL; /* nobody suffers from it */
-    return strangers.most ? strangers.most : worst->most;
+    return all;
+}
+
+static size_t output_of(const struct http_request *r) {
+    return r->out.len;
 }
 
 void http__keep_to_limit(struct http_server *s) {
-    struct http_request *r;
-    while (s->queued > HTTP_QUEUE_BYTES && (r = choose_to_cut(s))) http__cut_off(r);
+    while (s->queued > HTTP_QUEUE_BYTES) {
+        struct loads l = weigh(s, output_of);
+        if (l.requests < 2) return; /* nobody suffers from it */
+        http__cut_off(l.strangers.most ? l.strangers.most : l.worst.most);
+    }
+}
+
+static size_t kept_of(const struct http_request *r) {
+    return is_strangers(r) || *http_group(r) ? r->kept : 0;
+}
+
+/* Strangers do not go first: the first request of every connection is a stranger's. */
+void http_keeps(struct http_request *r, size_t bytes) {
+    struct http_server *s = r->server;
+    size_t before = r->kept;
+    if (!s->ops->strangers || r->broken) return;
+    r->kept = r->body.cap + bytes;
+    s->kept += r->kept - before;
+    for (bool grown = r->kept > before; grown && s->kept > HTTP_KEPT_BYTES;) {
+        struct loads l = weigh(s, kept_of);
+        if (l.bytes <= HTTP_KEPT_BYTES) return;
+        http__cut_off(l.worst.most);
+    }
 }

@@ -19,6 +19,7 @@ struct http_server {
     struct list requests;
     struct list unread; /* of those: output waits until their clients have read the headers */
     size_t queued;      /* in all `out` */
+    size_t kept;        /* of all requests */
     uv_timer_t late;
     struct list strangers, vouched; /* struct http_guest, the oldest first */
     unsigned n_strangers;
@@ -45,6 +46,7 @@ struct http_request {
     char *method, *path;
     struct buf body, out;
     size_t sent; /* of OUT */
+    size_t kept; /* BODY, and what http_keeps has said; 0 once it is cut off, as it goes then */
     bool asked, answered, suspended;
     bool streams; /* TAKE gets the body */
     bool paused;  /* and no more of it now */

@@ -152,7 +152,9 @@ static bool on_input(void *ctx, const char *data, size_t n) {
     if (!n) close_talk(c, &(struct err){0});
     if (t->closed) return false;
     (void) buf_add(&t->frames.in, data, n); /* frames_next sees its error */
-    return pass_all(c);
+    bool more = pass_all(c);
+    http_keeps(c->http, t->frames.in.cap + t->frames.message.cap);
+    return more;
 }
 
 static void on_talk_room(struct call *c) {

@@ -28,7 +28,7 @@ static struct {
     char dir[64];
     struct sockaddr_un at;
     struct http_request *held; /* of the path /hold or /stream */
-    unsigned gone;
+    unsigned came, gone;
     struct buf input; /* of who is upgraded */
     size_t taken;     /* of the path /take */
     bool input_over, one_at_a_time;
@@ -67,8 +67,10 @@ static void on_request(void *ctx, struct http_request *r) {
     const char *path = http_path(r), *x = http_query(r, "x");
     struct buf b;
     (void) ctx;
+    w.came++;
     http_on_gone(r, on_gone, NULL);
     if (str_eq(path, "/hold")) {
+        if (x) assert_true(http_vouch(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
         w.held = r;
         return;
     }
@@ -308,7 +310,7 @@ static void test_who_never_reads_is_cut_off(void **state) {
     fd_close(&fds[1]);
 }
 
-/* The last test: from here on clients come to a server for strangers. */
+/* From here on clients come to a server for strangers. */
 static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
     enum { VIEWERS = 15, EACH = HTTP_QUEUE_BYTES / (VIEWERS + 1) };
     static const char *const headers[][2] = {{NULL, NULL}};
@@ -341,6 +343,38 @@ static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
     assert_int_equal(http_waiting(r[VIEWERS]), sizeof much);
     assert_int_equal(all, HTTP_QUEUE_BYTES);
     for (size_t i = 0; i <= VIEWERS; i++) fd_close(&fds[i]);
+}
+
+static int hold(const char *group, size_t body) {
+    static char much[HTTP_BODY_MAX];
+    int64_t deadline = clock_mono_ms() + DEADLINE_MS;
+    char head[128];
+    int fd = client();
+    snprintf(head, sizeof head, "POST /hold%s%s HTTP/1.1\r\nHost: d\r\nContent-Length: %zu\r\n\r\n",
+             group ? "?x=" : "", group ? group : "", body);
+    w.held = NULL;
+    w.came = 0;
+    say(fd, head, strlen(head));
+    say(fd, much, body);
+    while (!w.came) turn(deadline);
+    return fd;
+}
+
+static bool is_open(int fd) {
+    return recv(fd, (char[1]){0}, 1, MSG_PEEK) < 0 && errno == EAGAIN;
+}
+
+static void test_the_group_that_keeps_most_makes_room(void **state) {
+    enum { VIEWERS = HTTP_KEPT_BYTES / HTTP_BODY_MAX, BODY = HTTP_BODY_MAX - 1 };
+    int fds[VIEWERS];
+    unsigned open = 0;
+    (void) state;
+    auto_fd int admin = hold("admin", HTTP_BODY_MAX), tenant = hold("acme", HTTP_BODY_MAX);
+    for (size_t i = 0; i < VIEWERS; i++) fds[i] = hold("viewers", BODY);
+    for (size_t i = 0; i < VIEWERS; i++) open += is_open(fds[i]);
+    for (size_t i = 0; i < VIEWERS; i++) fd_close(&fds[i]);
+    assert_true(is_open(admin) && is_open(tenant));
+    assert_in_range(open, VIEWERS / 2, VIEWERS - 1);
 }
 
 static void wait_for_input(const char *text) {
@@ -387,6 +421,7 @@ int main(void) {
         cmocka_unit_test(test_who_never_reads_is_cut_off),
         cmocka_unit_test(test_an_upgraded_connection_closes_by_half),
         cmocka_unit_test(test_many_small_ones_have_no_large_one_cut_off),
+        cmocka_unit_test(test_the_group_that_keeps_most_makes_room),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
