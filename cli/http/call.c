@@ -15,7 +15,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-enum { AGAIN_MS = 200, PATIENCE_MS = 10000 };
+enum { AGAIN_MS = 200, PATIENCE_MS = 10000, OWING_LOOK_MS = 50 };
 
 /* One question. It outlives its call until the stream and the timer are closed. */
 struct ask {
@@ -258,12 +258,40 @@ struct feed {
     void (*over)(struct call *c, const struct err *err);
 };
 
+static struct list owing = {&owing, &owing};
+
+static void look_at_owing(uv_timer_t *t) {
+    struct list due;
+    (void) t;
+    list_init(&due);
+    list_move_all(&due, &owing);
+    while (!list_empty(&due)) {
+        struct call *c = list_entry(due.next, struct call, owing);
+        list_del(&c->owing);
+        if (http_waiting(c->http) <= CALL_AHEAD) call_drained(c);
+        if (c->writable) c->writable(c);
+    }
+}
+
+bool call_owes(struct call *c) {
+    static uv_timer_t timer;
+    if (!*c->group || !pace_owes(c->group, clock_mono_ns())) return false;
+    if (!timer.loop) ensure(uv_timer_init(c->orlop->loop, &timer) == 0);
+    if (!uv_is_active((uv_handle_t *) &timer))
+        (void) uv_timer_start(&timer, look_at_owing, OWING_LOOK_MS, 0);
+    if (list_empty(&c->owing)) list_add_tail(&owing, &c->owing);
+    return true;
+}
+
 static void on_feed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct feed *f = ctx;
     struct call *c = f->call;
+    struct pace_work work;
     if (!c) return;
+    pace_begin(&work, c->group);
     f->message(c, body, len);
-    if (f->call && http_waiting(c->http) > CALL_AHEAD) {
+    pace_end(&work);
+    if (f->call && (http_waiting(c->http) > CALL_AHEAD || call_owes(c))) {
         bus_stream_hold(s);
         f->held += len;
     }
@@ -329,7 +357,7 @@ void call_feed_stop(struct call *c) {
 
 void call_drained(void *ctx) {
     struct call *c = ctx;
-    if (!c->feed || !c->feed->held) return;
+    if (!c->feed || !c->feed->held || call_owes(c)) return;
     bus_consumed(c->feed->stream, c->feed->held);
     c->feed->held = 0;
 }
@@ -431,6 +459,7 @@ static void on_gone(void *ctx) {
             uv_close((uv_handle_t *) &a->timer, on_timer_closed);
     }
     call_feed_stop(c);
+    list_del(&c->owing);
     if (c->fini) c->fini(c);
     if (c->writer) *c->writer = false;
     json_decref(c->body);
@@ -453,6 +482,7 @@ void call_begin(struct orlop *o, struct http_request *http, const char *name,
     snprintf(c->name, sizeof c->name, "%s", name);
     arena_init(&c->arena, CALL_ARENA_MAX);
     list_init(&c->asks);
+    list_init(&c->owing);
     http_on_gone(http, on_gone, c);
     handler(c);
 }

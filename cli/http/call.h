@@ -60,6 +60,7 @@ struct call {
     struct arena arena; /* of the answers */
     struct list asks;
     char group[HTTP_GROUP_MAX];       /* who pays for its time: pace.h */
+    struct list owing;                /* call_owes */
     struct feed *feed;                /* NULL: none */
     void (*writable)(struct call *c); /* call_send would take more; NULL allowed */
     struct {
@@ -116,6 +117,8 @@ void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
 void call_drained(
     void *c); /* for who begins the answer by server.h: what its DRAINED has to call */
 void call_feed_stop(struct call *c);
+/* Its group has had its time: C takes in no more now. `writable` is called when that may be over. */
+bool call_owes(struct call *c);
 /* Upwards on the same stream: as bus_send, and -EPIPE when there is none. */
 must_use int call_send(struct call *c, const ProtobufCMessage *m);
 must_use int call_send_bytes(struct call *c, const void *data, size_t n);

@@ -17,9 +17,14 @@ static bool is_tenant(const char *group) {
     return *group && *group != '@';
 }
 
+bool pace_owes(const char *group, int64_t now_ns) {
+    const int64_t *until = map_get(&paid, group);
+    return until && *until > now_ns;
+}
+
 int pace_admit(const char *group, int64_t now_ns, struct err *why) {
     const int64_t *until = map_get(&paid, group);
-    if (!until || *until <= now_ns) return 0;
+    if (!pace_owes(group, now_ns)) return 0;
     return err_say(
         why, -EAGAIN,
         "the requests of tenant %s have had their share of this port's time: ask again in %ld s",

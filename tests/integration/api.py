@@ -246,6 +246,21 @@ def check_costly_files():
     same("the workers", before, workers())
 
 
+def check_share_of_time():
+    orlop("tenant", "create", "busy", "--isolation", "any", "--requests", "0")
+    busy = with_token("--tenant", "busy", "--role", "admin")
+
+    def uses_it_up():
+        for _ in range(100):
+            ws = WebSocket(busy, "exec")
+            if ws.status != 101:
+                return ws.status
+            ws.send({"none": [{}] * 200_000})
+            ws.rest()
+    same("a WebSocket's messages take the tenant's time", 503, uses_it_up())
+    same("and nobody else's", 200, acme.ask("version")[0])
+
+
 def check_revocation():
     made = admin("token-make", {"role": "admin", "ttl_ms": 3600_000})
     api = Api(url, made["token"])

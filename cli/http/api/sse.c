@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/docker/dump.h"
+#include "cli/http/pace.h"
 #include "handlers.h"
 #include "reply.h"
 
@@ -76,7 +77,10 @@ static void write_waiting(struct sse *s) {
 static void on_sse_drained(void *ctx) {
     struct call *c = ctx;
     struct sse *s = c->data;
+    struct pace_work work;
+    pace_begin(&work, c->group);
     write_waiting(s);
+    pace_end(&work);
     if (!s->waiting.len) call_drained(c);
 }
 

@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/docker/dump.h"
+#include "cli/http/pace.h"
 #include "cli/screen/render.h"
 #include "frames.h"
 #include "gate.h"
@@ -129,11 +130,14 @@ static int pass_held(struct call *c, struct talk *t, struct err *err) {
     return r == -EPIPE ? 0 : r; /* its end is on the way */
 }
 
-/* False: Orlop takes no more now. */
+/* False: no more is taken now. */
 static bool pass_all(struct call *c) {
     struct talk *t = c->data;
     struct err err = {0};
+    struct pace_work work;
     int r = 0;
+    if (call_owes(c)) return false;
+    pace_begin(&work, c->group);
     while (!t->closed && (t->holds || (r = frames_next(&t->frames, &t->held)) > 0)) {
         r = pass_held(c, t, &err);
         t->holds = r == -EAGAIN;
@@ -143,6 +147,7 @@ static bool pass_all(struct call *c) {
         if (!err.code) (void) err_set(&err, r, "read the WebSocket");
         close_talk(c, &err);
     }
+    pace_end(&work);
     return !t->holds && !t->closed;
 }
 
