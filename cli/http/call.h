@@ -34,6 +34,7 @@ struct call;
 struct orlop {
     uv_loop_t *loop;
     struct bus_conn *conn;
+    struct http_server *server;
     size_t coming;  /* bytes of answers */
     uint8_t id[16]; /* of us, in RequestId */
     uint64_t writes;

@@ -69,7 +69,11 @@ size_t http_body_len(const struct http_request *r);
 /* Its connection is no stranger's any more, but one of at most MOST of GROUP; "": of none, for which room is left. False: there
  * are so many. */
 must_use bool http_vouch(struct http_request *r, const char *group, unsigned most);
-const char *http_group(const struct http_request *r); /* of that */
+/* BEARER stands for who has vouched for it, and is only compared. */
+void http_set_bearer(struct http_request *r, const void *bearer);
+bool http_server_has_bearer(const struct http_server *s, const void *bearer);
+void http_server_disown(struct http_server *s, const void *bearer); /* all of its connections */
+const char *http_group(const struct http_request *r);               /* of that */
 void http_disown(struct http_request *r);
 bool http_is_vouched(const struct http_request *r);
 

@@ -15,7 +15,7 @@ enum { STRANGERS_LOOK_MS = 1000 };
 
 static void unlist_guest(struct http_server *s, struct http_guest *g) {
     s->n_strangers -= g->stranger;
-    g->stranger = false;
+    g->stranger = g->vouched = false;
     list_del(&g->link);
 }
 
@@ -65,14 +65,14 @@ static struct http_guest *guest_of(const struct http_request *r) {
 
 bool http_is_vouched(const struct http_request *r) {
     const struct http_guest *g = guest_of(r);
-    return g && !g->stranger;
+    return g && g->vouched;
 }
 
 bool http_vouch(struct http_request *r, const char *group, unsigned most) {
     struct http_guest *g = guest_of(r);
     uint64_t hash = *group ? str_hash(group, strlen(group)) | 1 : 0;
     unsigned own = 0, grouped = 0;
-    if (!g || !g->stranger) return true;
+    if (!g || !g->stranger) return !g || g->vouched;
     list_each (it, &r->server->vouched) {
         uint64_t other = list_entry(it, struct http_guest, link)->group;
         own += other == hash;
@@ -81,6 +81,7 @@ bool http_vouch(struct http_request *r, const char *group, unsigned most) {
     if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_STRANGERS_MAX))
         return false;
     unlist_guest(r->server, g);
+    g->vouched = true;
     g->group = hash;
     snprintf(g->group_name, sizeof g->group_name, "%s", group);
     list_add_tail(&r->server->vouched, &g->link);
@@ -92,10 +93,28 @@ const char *http_group(const struct http_request *r) {
 }
 
 void http_disown(struct http_request *r) {
-    struct http_guest *g = guest_of(r);
-    if (!g || g->stranger) return;
-    list_del(&g->link);
-    add_stranger(r->server, g);
+    if (!http_is_vouched(r)) return;
+    unlist_guest(r->server, guest_of(r));
+    add_stranger(r->server, guest_of(r));
+}
+
+void http_set_bearer(struct http_request *r, const void *bearer) {
+    if (guest_of(r)) guest_of(r)->bearer = bearer;
+}
+
+bool http_server_has_bearer(const struct http_server *s, const void *bearer) {
+    list_each (it, &s->vouched)
+        if (list_entry(it, struct http_guest, link)->bearer == bearer) return true;
+    return false;
+}
+
+void http_server_disown(struct http_server *s, const void *bearer) {
+    list_each_safe (it, &s->vouched) {
+        struct http_guest *g = list_entry(it, struct http_guest, link);
+        if (g->bearer != bearer) continue;
+        unlist_guest(s, g);
+        add_stranger(s, g);
+    }
 }
 
 /* --- memory ------------------------------------------------------------------------------------ */

@@ -27,12 +27,13 @@ struct http_server {
 
 /* A connection, where there are strangers. */
 struct http_guest {
-    struct list link; /* in none: it is being ended */
+    struct list link;
     int fd;
     uint64_t came_ms;
     uint64_t group; /* a hash; 0: none */
     char group_name[HTTP_GROUP_MAX];
-    bool stranger;
+    const void *bearer;
+    bool stranger, vouched; /* neither: it is being ended */
 };
 
 enum { OWN_HEADERS_MAX = 4 };

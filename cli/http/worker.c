@@ -22,7 +22,6 @@ struct worker {
     uv_timer_t timer;
     struct bus *bus;
     struct orlop orlop;
-    struct http_server *server;
     struct err err; /* why it ends before its time */
     unsigned quiet_ms;
     bool lost;
@@ -120,16 +119,16 @@ static int connect_to_orlop(struct worker *w, const char *url, struct err *err) 
 
 static void on_look(uv_timer_t *t) {
     struct worker *w = t->data;
-    w->quiet_ms = http_server_connections(w->server) ? 0 : w->quiet_ms + LOOK_MS;
+    w->quiet_ms = http_server_connections(w->orlop.server) ? 0 : w->quiet_ms + LOOK_MS;
     (void) malloc_trim(0); /* what many clients needed, once they have left */
 }
 
 /* Who has asked hears that it is over. Who comes meanwhile is the next worker's. */
 static void say_farewell(struct worker *w) {
     int64_t deadline = clock_mono_ms() + FAREWELL_MS;
-    http_server_quiesce(w->server);
+    http_server_quiesce(w->orlop.server);
     (void) uv_timer_start(&w->timer, on_look, FAREWELL_LOOK_MS, FAREWELL_LOOK_MS);
-    while (http_server_connections(w->server) && clock_mono_ms() < deadline)
+    while (http_server_connections(w->orlop.server) && clock_mono_ms() < deadline)
         (void) uv_run(&w->loop, UV_RUN_ONCE);
 }
 
@@ -144,7 +143,7 @@ int worker_run(int listener, int door, const struct http_ops *ops, const char *u
     w.orlop.of_service = door < 0;
     r = connect_to_orlop(&w, url, err);
     if (r < 0) return r;
-    r = http_server_new(&w.loop, listener, ops, &w.orlop, &w.server, err);
+    r = http_server_new(&w.loop, listener, ops, &w.orlop, &w.orlop.server, err);
     if (r < 0) return r;
     (void) uv_timer_start(&w.timer, on_look, LOOK_MS, LOOK_MS);
     while (!w.lost && w.quiet_ms < WORKER_IDLE_S * 1000) (void) uv_run(&w.loop, UV_RUN_ONCE);

@@ -275,6 +275,17 @@ def check_revocation():
     assert b"ENOKEY" in brief.read(), "a token that runs out"
 
 
+def check_places_of_the_removed():
+    orlop("tenant", "create", "left", "--isolation", "any")
+    former, present = (with_token("--tenant", "left", "--role", "admin") for _ in range(2))
+    name, silent = former("whoami")["id"], []
+    while (ws := WebSocket(former, "exec")).status == 101:
+        silent.append(ws)
+    refused("all places are taken", 429, "too many", present.ask("version"))
+    orlop("token", "rm", name)
+    soon("they are free again", lambda: all(answer.status == 200 for answer in [present.send("version") for _ in range(8)]))
+
+
 def check_other_sites():
     for header, value in ("Origin", "https://example.org"), ("Origin", "http://127.0.0.1:1"), ("Origin", "null"), ("Sec-Fetch-Site", "same-site"):
         refused(value, 403, "other sites", admin.ask("app-list", {}, **{header: value}))

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <sys/socket.h>
 
+#include "bearers.h"
 #include "cli/cli.h"
 #include "cli/compose/zone_file.h"
 #include "cli/docker/dump.h"
@@ -173,11 +174,13 @@ static void give_place(struct call *c) {
     unsigned most = admin          ? HTTP_CONNECTIONS_MAX
                     : *who->tenant ? SERVE_OF_TENANT
                                    : SERVE_OF_VIEWERS;
-    if (http_vouch(c->http, admin ? "" : *who->tenant ? who->tenant : "@viewers", most))
-        call_handler(c);
-    else
+    if (!http_vouch(c->http, admin ? "" : *who->tenant ? who->tenant : "@viewers", most)) {
         call_fail(c, &(struct err){.code = -EMFILE,
                                    .text = "too many connections are open with such tokens"});
+        return;
+    }
+    bearers_add(c);
+    call_handler(c);
 }
 
 static void admit(struct call *c, const struct gate_headers *h, const struct api_call *what,

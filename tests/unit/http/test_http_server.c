@@ -316,7 +316,6 @@ static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
     static const char *const headers[][2] = {{NULL, NULL}};
     static const struct http_ops ops = {
         .request = on_request, .headers = headers, .strangers = true};
-    static struct http_server *server;
     static char much[2 * EACH];
     int fds[VIEWERS + 1];
     char line[64];
@@ -325,7 +324,7 @@ static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
     assert_int_equal(unlink(w.at.sun_path), 0);
     assert_int_equal(bind(listener, (struct sockaddr *) &w.at, sizeof w.at), 0);
     assert_int_equal(listen(listener, 64), 0);
-    assert_int_equal(http_server_new(&w.loop, listener, &ops, NULL, &server, NULL), 0);
+    assert_int_equal(http_server_new(&w.loop, listener, &ops, NULL, &w.server, NULL), 0);
     struct http_request *r[VIEWERS + 1];
     for (size_t i = 0; i <= VIEWERS; i++) {
         int64_t deadline = clock_mono_ms() + DEADLINE_MS;
@@ -377,6 +376,20 @@ static void test_the_group_that_keeps_most_makes_room(void **state) {
     assert_in_range(open, VIEWERS / 2, VIEWERS - 1);
 }
 
+static void test_who_has_made_room_is_not_vouched_for(void **state) {
+    int fds[HTTP_STRANGERS_MAX];
+    int64_t deadline = clock_mono_ms() + DEADLINE_MS;
+    (void) state;
+    while (http_server_connections(w.server)) turn(deadline);
+    auto_fd int oldest = hold(NULL, 0);
+    for (size_t i = 0; i < array_len(fds) || w.held; i++) {
+        if (i < array_len(fds)) fds[i] = client();
+        turn(deadline);
+        assert_false(w.held && http_is_vouched(w.held));
+    }
+    for (size_t i = 0; i < array_len(fds); i++) fd_close(&fds[i]);
+}
+
 static void wait_for_input(const char *text) {
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     while (!str_eq(buf_str(&w.input), text)) turn(deadline);
@@ -422,6 +435,7 @@ int main(void) {
         cmocka_unit_test(test_an_upgraded_connection_closes_by_half),
         cmocka_unit_test(test_many_small_ones_have_no_large_one_cut_off),
         cmocka_unit_test(test_the_group_that_keeps_most_makes_room),
+        cmocka_unit_test(test_who_has_made_room_is_not_vouched_for),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
