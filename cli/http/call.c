@@ -167,7 +167,10 @@ static void on_not_sent(uv_timer_t *t) {
 static void send_ask(struct ask *a) {
     int r =
         bus_request(a->orlop->conn, a->method, a->request, a->request_len, &ask_ops, a, &a->stream);
-    if (r < 0) (void) uv_timer_start(&a->timer, on_not_sent, 0, 0); /* never within call_ask */
+    if (r == -ENOBUFS && clock_mono_ms() < a->deadline_ms) /* others' requests wait to be sent */
+        (void) uv_timer_start(&a->timer, on_again, AGAIN_MS, 0);
+    else if (r < 0)
+        (void) uv_timer_start(&a->timer, on_not_sent, 0, 0); /* never within call_ask */
 }
 
 /* It is never answered within this. */

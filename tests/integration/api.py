@@ -313,6 +313,21 @@ def check_strangers():
         each.close()
 
 
+def check_large_requests():
+    """While the scheduler is busy, they fill the way to it."""
+    links, body = [viewer.send("version") for _ in range(24)], json.dumps({"app": "x" * 1_000_000})
+    for link in links:
+        link.read()
+    os.kill(scheduler(), signal.SIGSTOP)
+    try:
+        for link in links:
+            link.connection.request("POST", "/api/v1/app-status", body, {"Authorization": f"Bearer {viewer.token}"})
+        nobody.send("openapi.json").read()
+    finally:
+        os.kill(scheduler(), signal.SIGCONT)
+    same("none is lost for the others", False, 503 in [link.connection.getresponse().status for link in links])
+
+
 def check_tls():
     orlop("init", "--address", "127.0.0.1")
     tls = ssl.create_default_context(cafile=os.environ["ORLOP_STATE_DIR"] + "/cluster/ca.pem")
