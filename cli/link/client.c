@@ -126,6 +126,10 @@ void client_act_for(struct client *c, const char *tenant) {
     c->tenant = need(mem_strdup(tenant));
 }
 
+bool client_acts_for_tenant(const struct client *c) {
+    return *c->tenant;
+}
+
 static void on_bus_closed(void *ctx) {
     struct client *c = ctx;
     c->gone = true;

@@ -32,6 +32,7 @@ must_use int client_dial(const char *url, const struct identity *id, unsigned wa
 void client_close(struct client *c); /* NULL allowed */
 /* Requests from now on are for TENANT; "": for none. */
 void client_act_for(struct client *c, const char *tenant);
+bool client_acts_for_tenant(const struct client *c);
 
 uv_loop_t *client_loop(struct client *c);
 struct bus_conn *client_conn(struct client *c);

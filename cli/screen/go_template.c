@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/cli.h"
 #include "go_template_functions.h"
@@ -302,9 +303,18 @@ static bool range(struct run *r, bool live) {
     return done;
 }
 
+/* A value may be of a tenant or of an image: it does not drive a terminal. */
+static void print_tamed(const json_t *v, struct buf *out) {
+    size_t from = out->len;
+    go_print(v, out);
+    if (out->len == from || !isatty(STDOUT_FILENO)) return;
+    str_make_printable(out->data + from, "\r\n\t");
+    out->len = from + strlen(out->data + from);
+}
+
 static bool print(struct run *r, bool live) {
     json_t *v = pipeline(r, live);
-    if (v && live) go_print(v, r->out);
+    if (v && live) print_tamed(v, r->out);
     json_decref(v);
     return v && close_action(r);
 }

@@ -30,7 +30,8 @@ struct view {
     struct sink sink;
     struct logview how;
     bool color;
-    size_t width;       /* of the longest name so far */
+    bool tamed;   /* a tenant's lines on an administrator's terminal, which they must not drive */
+    size_t width; /* of the longest name so far */
     struct map partial; /* "task/stream" -> struct partial */
     char open[KEY_MAX]; /* whose line the output stands in; "" = at the begin of a line */
     struct map colors;  /* service -> its escape sequence */
@@ -119,11 +120,18 @@ static void write_json(struct view *l, const char *key, const Orlop__LogLine *li
                                str_eq(slash, "/2") ? "stderr" : "stdout", "text",
                                json_text((const char *) line->text.data, n - end)));
     if (!whole) ensure(json_object_set_new(j, "partial", json_true()) == 0);
-    char *text = need(json_dumps(j, JSON_COMPACT));
+    char *text = need(json_dumps(j, JSON_COMPACT | (l->tamed ? JSON_ENSURE_ASCII : 0)));
     sink_write(&l->sink, text, strlen(text));
     sink_write(&l->sink, "\n", 1);
     free(text);
     json_decref(j);
+}
+
+static void write_tamed(struct view *l, const ProtobufCBinaryData *text) {
+    auto_free char *copy = need(mem_zalloc(text->len + 1));
+    for (size_t i = 0; i < text->len; i++) copy[i] = text->data[i] ? (char) text->data[i] : '?';
+    str_make_printable(copy, "\r\n\t");
+    sink_write(&l->sink, copy, strlen(copy));
 }
 
 /* LINE's text, or a part of it when it is not WHOLE with this. */
@@ -134,7 +142,10 @@ static void write_text(struct view *l, const char *key, const Orlop__LogLine *li
         return;
     }
     if (!str_eq(l->open, key)) begin_line(l, line);
-    sink_write(&l->sink, text->data, text->len);
+    if (l->tamed)
+        write_tamed(l, text);
+    else
+        sink_write(&l->sink, text->data, text->len);
     l->open[0] = 0;
     if (!whole)
         snprintf(l->open, sizeof l->open, "%s", key);
@@ -325,6 +336,7 @@ int logview_run(struct cli *cli, struct logview how, const Orlop__LogsRequest *q
     if (q->tail == 0 && !q->since_unix_ns) l.rest.since_unix_ns = clock_unix_ns();
     l.color = !how.no_color && !how.no_prefix &&
               looks_colored(how.to_stderr ? STDERR_FILENO : STDOUT_FILENO);
+    l.tamed = client_acts_for_tenant(c) && isatty(how.to_stderr ? STDERR_FILENO : STDOUT_FILENO);
     if (!how.no_prefix) measure(&l, c, q);
     r = sink_run(&l.sink, cli, c, ORLOP__METHOD__LOGS, &q->base,
                  how.beside      ? &attached

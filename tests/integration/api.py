@@ -4,6 +4,7 @@ import io
 import json
 import os
 import pathlib
+import pty
 import re
 import signal
 import socket
@@ -79,7 +80,7 @@ with open(sys.argv[1], "rb") as archive:
 orlop("tenant", "create", "acme", "--isolation", "any", "--requests", "0")
 acme = with_token("--tenant", "acme", "--role", "admin")
 orlop("-p", "ours", "-f", "-", "up", "--wait", text=BOX)
-orlop("--tenant", "acme", "-p", "theirs", "-f", "-", "up", "--wait", text=BOX)
+orlop("--tenant", "acme", "-p", "theirs", "-f", "-", "up", "--wait", text=BOX.replace("<b>", r"\e[2J"))
 
 
 def check_login():
@@ -259,6 +260,14 @@ def check_share_of_time():
             ws.rest()
     same("a WebSocket's messages take the tenant's time", 503, uses_it_up())
     same("and nobody else's", 200, acme.ask("version")[0])
+
+
+def check_the_terminal_of_an_admin():
+    for words in ["logs"], ["ps", "--no-trunc", "--format", "{{.Command}}"]:
+        words, (ours, its) = ["--tenant", "acme", "-p", "theirs", *words], pty.openpty()
+        assert b"\x1b[2J" in subprocess.check_output(["orlop", *words]), "a pipe gets the bytes"
+        subprocess.run(["orlop", *words], stdout=its, check=True)
+        assert b"?[2J" in os.read(ours, 4096), words
 
 
 def check_revocation():
