@@ -106,6 +106,14 @@ static bool is_cheap_rsa(const EVP_PKEY *key) {
     return !bits_in_key(key, OSSL_PKEY_PARAM_RSA_FACTOR3);
 }
 
+/* Those that browsers know. The proxy refuses some others, and would have a fault for good. */
+static bool is_of_usual_curve(const EVP_PKEY *key) {
+    char name[32];
+    if (EVP_PKEY_get_group_name(key, name, sizeof name, NULL) != 1) return false;
+    return str_eq(name, SN_X9_62_prime256v1) || str_eq(name, SN_secp384r1) ||
+           str_eq(name, SN_secp521r1);
+}
+
 /* *RET is the caller's, whatever is returned. */
 static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
     uint8_t *der = NULL;
@@ -115,13 +123,14 @@ static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
         PEM_bytes_read_bio(&der, &len, &kind, PEM_STRING_EVP_PKEY, in, no_passphrase, NULL) == 1 &&
         !str_eq(kind, PEM_STRING_PKCS8);
     if (open) *ret = decode_site_key("RSA", der, (size_t) len);
-    bool cheap = !*ret || is_cheap_rsa(*ret);
-    if (open && !*ret) *ret = decode_site_key("EC", der, (size_t) len);
+    bool rsa = *ret != NULL;
+    if (open && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
     OPENSSL_clear_free(der, (size_t) len);
     OPENSSL_free(kind);
     if (!open) return err_say(err, -EINVAL, "there is no key in PEM, or it has a passphrase");
     if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
-    if (cheap) return 0;
+    if (rsa ? is_cheap_rsa(*ret) : is_of_usual_curve(*ret)) return 0;
+    if (!rsa) return err_say(err, -EINVAL, "an ECDSA key is of P-256, P-384 or P-521");
     return err_say(err, -EINVAL, "an RSA key has two primes, and at most %d bits", MOST_RSA_BITS);
 }
 

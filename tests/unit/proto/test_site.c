@@ -100,10 +100,22 @@ static void test_no_number_of_a_key_is_large(void **state) {
     }
 }
 
+static void test_only_the_curves_of_the_web_are_taken(void **state) {
+    static const char *const others[] = {"secp256k1", "brainpoolP256r1"};
+    (void) state;
+    expect_key(EVP_EC_gen("P-384"), FORM_PKCS8, "");
+    expect_key(EVP_EC_gen("P-521"), FORM_PKCS8, "");
+    for (size_t i = 0; i < array_len(others); i++) {
+        EVP_PKEY *key = EVP_EC_gen(others[i]); /* not every OpenSSL has them */
+        if (key) expect_key(key, FORM_PKCS8, "an ECDSA key is of P-256, P-384 or P-521");
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_usual_keys_are_read_in_both_forms),
         cmocka_unit_test(test_no_number_of_a_key_is_large),
+        cmocka_unit_test(test_only_the_curves_of_the_web_are_taken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
