@@ -332,6 +332,16 @@ int check_app_stored(const Orlop__App *a, struct err *err) {
     return check(a, STORED, &service, err);
 }
 
+int check_app_work(const Orlop__App *a, struct err *err) {
+    struct check_refs refs = {.app = a};
+    int r = check__tenants_definitions(a, err);
+    if (!r) r = check_app_targets(a, err);
+    if (!r) r = check__refs_init(&refs, err);
+    if (!r) r = check__tenants_uses(&refs, err);
+    check__refs_fini(&refs);
+    return r;
+}
+
 /* --- what agents say ------------------------------------------------------------------------- */
 
 static int check_status_ports(const char *task, const uint32_t *v, size_t n, struct err *err) {

@@ -31,6 +31,8 @@ must_use int check_logins(Orlop__RegistryLogin *const *v, size_t n, struct err *
 
 /* Part of check_app: what takes the nodes of the cluster longest. */
 must_use int check_app_targets(const Orlop__App *a, struct err *err);
+/* Part of check_app, after check_app_kept: how much work a tenant's app may be. */
+must_use int check_app_work(const Orlop__App *a, struct err *err);
 
 /* Of one task of TENANT ("": of none), all secrets and configs: as the file has them, and again when templates
  * are filled in. They lie in the node's memory. */

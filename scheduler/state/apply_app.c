@@ -206,7 +206,8 @@ static int check_whose(const struct state *s, const Orlop__AppApplyRequest *r, s
 /* ASKED: it is not in the log yet, so the newest rules count. */
 static int check_merged(const struct state *s, const Orlop__App *app, bool asked, struct err *why) {
     int e = asked ? check_app(app, why) : check_app_kept(app, why);
-    return !e && asked ? check_tenants_subnets(s, app, why) : e;
+    if (e < 0) return e;
+    return asked ? check_tenants_subnets(s, app, why) : apply__check_work(s, app, why);
 }
 
 static int make_spec(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
@@ -380,6 +381,7 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     if (e < 0) return e;
     e = set_replicas(a->spec, p->app, r, why);
     if (!e) e = check_app_kept(p->app, why);
+    if (!e && apply__check_work(s, a->spec->app, NULL) == 0) e = apply__check_work(s, p->app, why);
     if (!e) e = quota_check(s, a, p->app, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = apply__check_start(s, a, why);

@@ -145,6 +145,8 @@ struct quota_nodes;
 must_use int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool same,
                                struct err *why);
 must_use int apply__check_room(const struct state *s, const struct quota_nodes *q, struct err *why);
+/* Before it is sealed: what was admitted may have been merged with more since, or name a larger secret. */
+must_use int apply__check_work(const struct state *s, const Orlop__App *app, struct err *why);
 /* After apply__may_rename, before the log has it. */
 must_use int apply__admits_rename(const struct state *s, const struct app *a,
                                   const Orlop__AppLifeRequest *r, struct err *why);

@@ -52,6 +52,10 @@ int apply__check_room(const struct state *s, const struct quota_nodes *q, struct
     return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD ? check(s, q, why) : 0;
 }
 
+int apply__check_work(const struct state *s, const Orlop__App *app, struct err *why) {
+    return *app->tenant && s->rules >= RULES_SHARES_HOLD ? check_app_work(app, why) : 0;
+}
+
 void apply__note_room(const struct app *a) {
     quota_bytes_note(a);
     quota_nodes_note(a);

@@ -60,6 +60,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     struct spec *p = NULL;
     int e = contents_fill(s, &arena, &app, why);
     if (!e) e = check_app_kept(&app, why);
+    if (!e) e = apply__check_work(s, &app, why);
     if (!e) e = spec_copy(&app, 0, &p);
     arena_fini(&arena);
     if (!e) keep_own_ports(p->app, def->name);

@@ -151,12 +151,41 @@ static void test_placeholders_are_not_filled_in_for_each_name(void **state) {
     }
 }
 
+/* Each was admitted beside a state without the other. */
+static void test_two_changes_together_are_no_more_work_than_one_may_be(void **state) {
+    static uint8_t data[CHECK_CONTENT_BYTES];
+    struct fixture *f = *state;
+    Orlop__Content config = ORLOP__CONTENT__INIT, *configs = &config;
+    Orlop__ContentUse uses[4], *list[4];
+    const Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    make_big(f);
+    config.name = "conf";
+    for (size_t i = 0; i < array_len(uses); i++) {
+        orlop__content_use__init(list[i] = &uses[i]);
+        uses[i].source = config.name;
+        uses[i].target = word("/conf", i);
+    }
+    for (size_t i = 0; i < SERVICES; i++) {
+        big.services[i].configs = list;
+        big.services[i].n_configs = array_len(uses);
+    }
+    big.shop.app.configs = &configs;
+    big.shop.app.n_configs = 1;
+    assert_int_equal(apply_unasked(f, r).code, 0);
+    config.data = (ProtobufCBinaryData){sizeof data, data};
+    big.shop.app.n_services = 1;
+    struct err why = apply_unasked(f, r);
+    assert_int_equal(why.code, -EINVAL);
+    assert_non_null(strstr(why.text, "each counted for every service"));
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_logins_times_images_hold_up_nobody),
         TEST(test_a_clone_does_not_hold_each_mount_against_each_volume),
         TEST(test_placeholders_are_not_filled_in_for_each_name),
+        TEST(test_two_changes_together_are_no_more_work_than_one_may_be),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
