@@ -154,7 +154,7 @@ static bool is_access(const char *s) {
 /* Mounts are made after the devices. */
 static const Orlop__Mount *mount_over(const Orlop__Service *s, const char *target) {
     for (size_t i = 0; i < s->n_mounts; i++) {
-        size_t n = strlen(s->mounts[i]->target);
+        size_t n = strnlen(s->mounts[i]->target, CHECK_TEXT_MAX); /* it is checked later */
         if (strncmp(s->mounts[i]->target, target, n) == 0 && (!target[n] || target[n] == '/'))
             return s->mounts[i];
     }

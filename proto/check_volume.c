@@ -19,9 +19,9 @@ static bool uses(const Orlop__Service *s, const char *volume) {
 /* Each task would have one of its own. */
 static int check_tmpfs(const Orlop__App *a, const Orlop__Volume *v, struct err *err) {
     uint64_t tasks = 0;
+    bool by_slot = template_has(v->name, TEMPLATE_TASK_SLOT);
     for (size_t i = 0; i < a->n_services; i++)
-        if (uses(a->services[i], v->key))
-            tasks += template_has(v->name, TEMPLATE_TASK_SLOT) ? 1 : a->services[i]->replicas;
+        if (uses(a->services[i], v->key)) tasks += by_slot ? 1 : a->services[i]->replicas;
     return tasks <= 1
                ? 0
                : err_say(err, -EINVAL, "a tmpfs is of one task, and %llu tasks use this volume",

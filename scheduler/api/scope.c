@@ -7,6 +7,8 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "method.h"
+#include "proto/check_bounds.h"
+#include "proto/limits.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/tenants.h"
@@ -77,13 +79,29 @@ static bool is_nobodys(const ProtobufCMessage *m) {
     return m->descriptor == &orlop__empty__descriptor;
 }
 
+/* Before check_app has seen them, its services are held against the names of the request, and its mounts against each other. */
+static int check_counts(const Orlop__App *app, struct err *why) {
+    size_t all = 0, most = 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        all += app->services[i]->n_mounts;
+        if (app->services[i]->n_mounts > most) most = app->services[i]->n_mounts;
+    }
+    if (app->n_services <= CHECK_SERVICES_MAX && most <= LIMIT_SERVICE_MOUNTS &&
+        all <= CHECK_TENANT_MENTIONS)
+        return 0;
+    return err_say(why, -EINVAL,
+                   "an app of tenant %s has at most %d services, with %d mounts each and %d in all",
+                   app->tenant, CHECK_SERVICES_MAX, LIMIT_SERVICE_MOUNTS, CHECK_TENANT_MENTIONS);
+}
+
 static int fill_manifest(const char *tenant, Orlop__App *app, struct arena *a, struct err *why) {
     if (!app) return 0; /* whoever has it says so */
     if (*app->tenant && !str_eq(app->tenant, tenant))
         return err_say(why, -EPERM, "the app names tenant %.64s, and you do not act for it",
                        app->tenant);
     app->tenant = arena_strdup(a, tenant);
-    return app->tenant ? 0 : -ENOMEM;
+    if (!app->tenant) return -ENOMEM;
+    return *tenant ? check_counts(app, why) : 0;
 }
 
 /* Its service is named in full, too: an earlier version among the schedulers finds none by that name, where it

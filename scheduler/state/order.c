@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "order.h"
 
+#include <errno.h>
 #include <string.h>
 
+#include "runtime/base/map.h"
+#include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
 /* A repeated field of messages. */
@@ -34,17 +37,32 @@ static const char *text(const ProtobufCMessage *m, const ProtobufCFieldDescripto
     return s;
 }
 
-/* What OLD lacks follows, in its own order. */
+/* What OLD lacks follows, in its own order. Without memory all stays as it is. */
 static void order(struct list l, struct list old, const ProtobufCFieldDescriptor *key) {
     size_t done = 0;
-    for (size_t i = 0; i < old.n; i++) {
-        size_t k = done;
-        while (k < l.n && !str_eq(text(l.v[k], key), text(old.v[i], key))) k++;
-        if (k == l.n) continue;
-        const ProtobufCMessage *found = l.v[k];
-        memmove(&l.v[done + 1], &l.v[done], (k - done) * sizeof *l.v);
-        l.v[done++] = found;
+    while (done < l.n && done < old.n && str_eq(text(l.v[done], key), text(old.v[done], key)))
+        done++;
+    if (done == l.n || done == old.n) return;
+    struct entry {
+        const ProtobufCMessage *m; /* NULL: it has its place */
+        struct entry *next;        /* of the same key */
+    };
+    auto_free struct entry *all = mem_array(l.n, sizeof *all);
+    struct map first = {0};
+    int r = all ? 0 : -ENOMEM;
+    for (size_t k = l.n; !r && k-- > done;) {
+        all[k] = (struct entry){l.v[k], map_get(&first, text(l.v[k], key))};
+        r = map_set(&first, text(l.v[k], key), &all[k]);
     }
+    for (size_t i = done; !r && i < old.n; i++) {
+        struct entry *e = map_get(&first, text(old.v[i], key));
+        if (!e || !e->m) continue;
+        l.v[done++] = steal_ptr(&e->m);
+        if (e->next) (void) !map_set(&first, text(old.v[i], key), e->next); /* its key is there */
+    }
+    for (size_t k = 0; !r && k < l.n; k++)
+        if (all[k].m) l.v[done++] = all[k].m;
+    map_fini(&first);
 }
 
 static void align(const ProtobufCMessage *m, const ProtobufCMessage *old, bool ranked) {
@@ -60,22 +78,33 @@ static void align(const ProtobufCMessage *m, const ProtobufCMessage *old, bool r
     }
 }
 
+/* M is made like the one of OLD that has its name, unless another of that name was. */
+static void align_once(struct map *old, const char *name, const ProtobufCMessage *m, bool ranked) {
+    const ProtobufCMessage *before = map_del(old, name);
+    if (before) align(m, before, ranked);
+}
+
 void order_as_before(const Orlop__AppApplyRequest *r, const Orlop__App *old) {
     const Orlop__App *app = r->app;
-    for (size_t i = 0; i < app->n_services; i++) {
+    struct map services = {0}, networks = {0}, volumes = {0}, ranked = {0};
+    int e = 0;
+    for (size_t i = 0; !e && i < old->n_services; i++)
+        e = map_set(&services, old->services[i]->name, old->services[i]);
+    for (size_t i = 0; !e && i < old->n_networks; i++)
+        e = map_set(&networks, old->networks[i]->key, old->networks[i]);
+    for (size_t i = 0; !e && i < old->n_volumes; i++)
+        e = map_set(&volumes, old->volumes[i]->key, old->volumes[i]);
+    for (size_t i = 0; !e && i < r->n_ranked; i++) e = map_set(&ranked, r->ranked[i], &ranked);
+    for (size_t i = 0; !e && i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
-        bool ranked = false;
-        for (size_t k = 0; k < r->n_ranked; k++) ranked |= str_eq(r->ranked[k], s->name);
-        for (size_t k = 0; k < old->n_services; k++)
-            if (str_eq(old->services[k]->name, s->name))
-                align(&s->base, &old->services[k]->base, ranked);
+        align_once(&services, s->name, &s->base, map_get(&ranked, s->name) != NULL);
     }
-    for (size_t i = 0; i < app->n_networks; i++)
-        for (size_t k = 0; k < old->n_networks; k++)
-            if (str_eq(old->networks[k]->key, app->networks[i]->key))
-                align(&app->networks[i]->base, &old->networks[k]->base, false);
-    for (size_t i = 0; i < app->n_volumes; i++)
-        for (size_t k = 0; k < old->n_volumes; k++)
-            if (str_eq(old->volumes[k]->key, app->volumes[i]->key))
-                align(&app->volumes[i]->base, &old->volumes[k]->base, false);
+    for (size_t i = 0; !e && i < app->n_networks; i++)
+        align_once(&networks, app->networks[i]->key, &app->networks[i]->base, false);
+    for (size_t i = 0; !e && i < app->n_volumes; i++)
+        align_once(&volumes, app->volumes[i]->key, &app->volumes[i]->base, false);
+    map_fini(&services);
+    map_fini(&networks);
+    map_fini(&volumes);
+    map_fini(&ranked);
 }

@@ -5,6 +5,7 @@
  *          manifest: written in another order they would be another spec, and containers would be replaced for
  *          nothing. They are put in order before the log has them: hashes stay what they are.
  * Thread   [any]. Pure.
+ * Limits   the app has not been checked yet: the work is that of reading both once.
  */
 #ifndef ORLOP_SCHEDULER_STATE_ORDER_H
 #define ORLOP_SCHEDULER_STATE_ORDER_H
