@@ -71,7 +71,9 @@ static void trouble_of_end(const struct task *t, struct err *ret) {
 static void waiting_of(struct describe *d, const struct task *t, struct err *ret) {
     if (d->waiting_def != t->def || t->more->preemption) {
         d->waiting = (struct err){0};
-        int r = plan_waiting(d->s, t, d->acked_idx, &d->waiting);
+        enum gate g = gate_check_with(&d->gates, d->s, t->service, t->def, &d->waiting);
+        int r =
+            g == GATE_OPEN ? plan_waiting_behind_gate(d->s, t, d->acked_idx, &d->waiting) : -EAGAIN;
         if (r == -ENOMEM) err_set(&d->waiting, r, "look");
         d->waiting_def = r == -EBUSY || r == -ENODATA ? NULL : t->def; /* of this slot alone */
     }
@@ -314,7 +316,7 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
     const struct spec_service *wanted = rule_wanted(svc);
     if (wanted && c->ready < rule_active(svc)) {
         bool asked = c->unplaced || c->outdated; /* what has started waits for nobody */
-        enum gate g = asked ? gate_check(d->s, svc, wanted, &why) : GATE_OPEN;
+        enum gate g = asked ? gate_check_with(&d->gates, d->s, svc, wanted, &why) : GATE_OPEN;
         if (g == GATE_NEVER) c->hopeless = c->blocked = true;
         if (g == GATE_OPEN && c->troubled) describe_trouble(d, c->troubled, &why);
         if (why.code == -ENOSPC && !update_is_under_way(svc))

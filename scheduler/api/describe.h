@@ -13,6 +13,7 @@
 
 #include "api.pb-c.h"
 #include "proto/bus/bus.h"
+#include "scheduler/plan/gate.h"
 #include "scheduler/state/state.h"
 
 struct describe {
@@ -26,6 +27,7 @@ struct describe {
     const struct spec_service
         *waiting_def; /* what the last PENDING task was told is for all of its spec */
     struct err waiting;
+    struct gate_memo gates;
     size_t repeated_bytes; /* describe_repeats */
 };
 

@@ -43,6 +43,7 @@ struct why {
     Orlop__WhyLog *logs[LOGS_MAX];
     size_t n_logs;
     struct map seen; /* services that were explained */
+    struct map away; /* service -> what is_away has found */
 };
 
 static void say(struct why *w, char *line) {
@@ -69,6 +70,7 @@ static void explain_restarts(struct why *w, const struct task *t, const char *na
     char text[TOLD_TEXT_MAX];
     if (!told_restarts(t, w->d.now_ms, text)) return;
     char *line = describe_printf(&w->d, "%s: %s", name, text);
+    if (!line) return;
     if (!w->n || !str_eq(w->lines[w->n - 1], line)) say(w, line); /* it may be its trouble */
     add_log(w, t, t->more->last_ended_unix_ms);
 }
@@ -181,7 +183,8 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
 static void explain_dependencies(struct why *w, const struct service *svc,
                                  const struct spec_service *wanted, unsigned depth) {
     struct err why;
-    if (gate_check(w->d.s, svc, wanted, &why) == GATE_OPEN || depth >= DEPTH_MAX) return;
+    if (gate_check_with(&w->d.gates, w->d.s, svc, wanted, &why) == GATE_OPEN || depth >= DEPTH_MAX)
+        return;
     for (size_t i = 0; i < wanted->def->n_depends_on; i++) {
         const struct service *d = map_get(&svc->app->services, wanted->def->depends_on[i]->service);
         if (d) explain_service(w, d, depth + 1);
@@ -192,14 +195,21 @@ static void explain_dependencies(struct why *w, const struct service *svc,
 
 /* Nothing of it runs, though something should. What has completed, or ended with 0, has done its part. */
 static bool is_away(struct why *w, const struct service *svc) {
+    static char yes, no;
+    char *is = map_get(&w->away, svc->name); /* a thousand may depend on it */
+    if (is) return is == &yes;
     const Orlop__ServiceStatus *st = describe_service(&w->d, svc, false);
-    return st && st->replicas && !st->running && !st->ready && !st->ended && !st->oneshot_done;
+    bool away = st && st->replicas && !st->running && !st->ready && !st->ended && !st->oneshot_done;
+    (void) !map_set(&w->away, svc->name, away ? &yes : &no); /* else it is found again */
+    return away;
 }
 
 /* SVC could start, and what it needs has gone since. */
 static void explain_lost(struct why *w, const struct service *svc, unsigned depth) {
     const struct spec_service *wanted = rule_wanted(svc);
-    if (!wanted || depth >= DEPTH_MAX || gate_check(w->d.s, svc, wanted, NULL) != GATE_OPEN) return;
+    if (!wanted || depth >= DEPTH_MAX ||
+        gate_check_with(&w->d.gates, w->d.s, svc, wanted, NULL) != GATE_OPEN)
+        return;
     for (size_t i = 0; i < wanted->def->n_depends_on; i++) {
         const struct service *d = map_get(&svc->app->services, wanted->def->depends_on[i]->service);
         if (!d || !is_away(w, d)) continue;
@@ -238,6 +248,7 @@ static void explain_replicas(struct why *w, const struct service *svc) {
     size_t first = w->n;
     unsigned alike = 0, untold = 0;
     const struct task *left = NULL;
+    bool gated = gate_check_with(&w->d.gates, w->d.s, svc, rule_wanted(svc), NULL) != GATE_OPEN;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         struct err trouble;
@@ -250,9 +261,7 @@ static void explain_replicas(struct why *w, const struct service *svc) {
             explain_preempted(w, t, state_task_name(t, name));
             explain_restarts(w, t, name);
         }
-        if (!trouble.code || (t->status.state == ORLOP__TASK_STATE__PENDING &&
-                              gate_check(w->d.s, svc, t->def, NULL) != GATE_OPEN))
-            continue;
+        if (!trouble.code || (gated && t->status.state == ORLOP__TASK_STATE__PENDING)) continue;
         alike = str_eq(trouble.text, last.text) ? alike + 1 : 1;
         last = trouble;
         if (has_room && alike <= ALIKE_MAX) {
@@ -472,5 +481,6 @@ void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage
         bus_fail(stream, -ENOENT, "%s", why.text);
     }
     map_fini(&w.seen);
+    map_fini(&w.away);
     arena_fini(&w.d.arena);
 }

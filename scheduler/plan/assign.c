@@ -292,8 +292,13 @@ size_t plan__make(struct plan *p, const struct service *svc, const uint32_t *slo
 }
 
 int plan_waiting(const struct state *s, const struct task *t, uint64_t acked_idx, struct err *why) {
-    const struct task *old = predecessor(t);
     if (gate_check(s, t->service, t->def, why) != GATE_OPEN) return -EAGAIN;
+    return plan_waiting_behind_gate(s, t, acked_idx, why);
+}
+
+int plan_waiting_behind_gate(const struct state *s, const struct task *t, uint64_t acked_idx,
+                             struct err *why) {
+    const struct task *old = predecessor(t);
     if (old)
         return err_say(why, -EBUSY, "waits until the container that it replaces is gone (it is %s)",
                        gate_state_name(old->status.state));

@@ -20,16 +20,14 @@ const char *gate_state_name(Orlop__TaskState state) {
     return (size_t) state < array_len(names) ? names[state] : names[0];
 }
 
-/* What the current tasks of a dependency amount to. */
-struct seen {
-    bool started, healthy, serving, failed;
-    const struct task *newest;
-};
-
-static struct seen look(const struct state *s, const struct service *d) {
-    struct seen v = {.failed = true};
+static struct gate_seen look(struct gate_memo *m, const struct state *s, const struct service *d) {
+    for (size_t i = 0; m && i < m->n && i < GATE_MEMO_MAX; i++)
+        if (m->of[i] == d) return m->seen[i];
+    size_t n = 0;
+    struct gate_seen v = {.failed = true};
     list_each (it, &d->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
+        n++;
         if (!rule_current(t) || (rule_final(t) && t->want == ORLOP__WANT__WANT_STOP)) continue;
         v.newest = t;
         v.started |= rule_started(t);
@@ -40,10 +38,14 @@ static struct seen look(const struct state *s, const struct service *d) {
         if (!rule_final(t) || rule_replaceable(t)) v.failed = false;
     }
     v.failed &= v.newest != NULL;
+    if (m && n >= GATE_MEMO_TASKS) {
+        m->of[m->n % GATE_MEMO_MAX] = d;
+        m->seen[m->n++ % GATE_MEMO_MAX] = v;
+    }
     return v;
 }
 
-static const char *doing(const struct seen *v, char buf[static 200]) {
+static const char *doing(const struct gate_seen *v, char buf[static 200]) {
     const struct task *t = v->newest;
     if (!t) return "it has no task yet";
     if (rule_paused(t)) return "it is paused";
@@ -63,17 +65,17 @@ static const char *doing(const struct seen *v, char buf[static 200]) {
     return buf;
 }
 
-static enum gate shut(const struct seen *v, const char *service, const char *what,
+static enum gate shut(const struct gate_seen *v, const char *service, const char *what,
                       struct err *why) {
     char buf[200];
     err_say(why, -EAGAIN, "waits for %s to %s: %s", service, what, doing(v, buf));
     return v->failed ? GATE_NEVER : GATE_WAITS;
 }
 
-static enum gate check_one(const struct state *s, const struct service *d,
+static enum gate check_one(struct gate_memo *m, const struct state *s, const struct service *d,
                            const struct spec_service *wanted, const Orlop__Dependency *dep,
                            struct err *why) {
-    struct seen v = look(s, d);
+    struct gate_seen v = look(m, s, d);
     if (dep->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED) {
         if (state__has_fact(d, wanted->hash)) return GATE_OPEN;
         return shut(&v, d->name, "complete", why);
@@ -103,6 +105,11 @@ static bool restarts(const struct service *svc, const struct spec_service *def) 
 
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why) {
+    return gate_check_with(NULL, s, svc, def, why);
+}
+
+enum gate gate_check_with(struct gate_memo *m, const struct state *s, const struct service *svc,
+                          const struct spec_service *def, struct err *why) {
     const Orlop__Swap *swap = svc->oneoff ? snaps_swap(s, svc->app->name) : NULL;
     if (snaps_swap_holds(swap)) {
         err_say(why, -EAGAIN, "waits for the %s of its app", snaps_swap_word(swap));
@@ -115,7 +122,7 @@ enum gate gate_check(const struct state *s, const struct service *svc,
         const struct spec_service *wanted = d ? rule_wanted(d) : NULL;
         struct err one = {0};
         enum gate g = GATE_OPEN;
-        if (wanted && rule_active(d)) g = check_one(s, d, wanted, dep, &one);
+        if (wanted && rule_active(d)) g = check_one(m, s, d, wanted, dep, &one);
         if (dep->optional && g == GATE_NEVER) g = GATE_OPEN;
         if (g <= worst) continue;
         /* What stays as it is holds up no restart, whatever state it is in. */

@@ -15,10 +15,28 @@ enum gate {
     GATE_NEVER, /* it cannot open by itself any more; WHY says why */
 };
 
+/* What the current tasks of a dependency amount to. */
+struct gate_seen {
+    bool started, healthy, serving, failed;
+    const struct task *newest;
+};
+
+/* A thousand services may depend on one with ten thousand tasks. So who asks often of a state that stands still keeps
+ * what was seen of the large ones: there is room for all of an app. It begins zeroed. */
+enum { GATE_MEMO_TASKS = 512, GATE_MEMO_MAX = 64 };
+struct gate_memo {
+    size_t n; /* that were noted; the last ones are there */
+    const struct service *of[GATE_MEMO_MAX];
+    struct gate_seen seen[GATE_MEMO_MAX];
+};
+
 /* By what DEF says (a revision of SVC), on the state of now. A restart of what ran so already waits
  * only for what restarts with it. WHY (may be NULL) is set unless open. */
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why);
+/* The same with M, which may be NULL. */
+enum gate gate_check_with(struct gate_memo *m, const struct state *s, const struct service *svc,
+                          const struct spec_service *def, struct err *why);
 
 /* "pending", "running", ... */
 const char *gate_state_name(Orlop__TaskState state);

@@ -11,6 +11,7 @@
 #ifndef ORLOP_SCHEDULER_PLAN_PLAN_H
 #define ORLOP_SCHEDULER_PLAN_PLAN_H
 
+#include "gate.h"
 #include "place.h"
 
 enum {
@@ -51,6 +52,7 @@ struct plan {
     bool full;       /* plan again at once after these are applied */
     int64_t wake_ms; /* plan again then, though nothing has changed; INT64_MAX = never */
     struct loads loads;
+    struct gate_memo gates;
     struct preempting preempting;
     struct index moving; /* containers that change their node, by tenant; empty: not counted yet */
     struct index networks, picked, given; /* address.h */
@@ -82,6 +84,9 @@ must_use int plan_successor(const struct state *s, const struct task *t, struct 
 /* Why is T not assigned yet? 0 = it could be. For `why` and task lists. */
 must_use int plan_waiting(const struct state *s, const struct task *t, uint64_t acked_idx,
                           struct err *why);
+/* The same, for who has found its gate open. */
+must_use int plan_waiting_behind_gate(const struct state *s, const struct task *t,
+                                      uint64_t acked_idx, struct err *why);
 
 /* For the planner's own files: the entries of a plan. */
 

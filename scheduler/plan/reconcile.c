@@ -205,7 +205,7 @@ static void finish_older(struct work *w) {
 
 static void look(struct work *w, bool may_leave) {
     const struct spec_service *wanted = rule_wanted(w->svc);
-    if (wanted) w->gate = gate_check(w->p->s, w->svc, wanted, NULL);
+    if (wanted) w->gate = gate_check_with(&w->p->gates, w->p->s, w->svc, wanted, NULL);
     if (wanted && plan__update_step(w)) return; /* the rest follows from what that changes */
     finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
