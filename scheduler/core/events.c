@@ -218,6 +218,21 @@ static bool is_inner(const struct change *c) {
     return !t->node;
 }
 
+/* Those that fit. They may be megabytes, and one entry has thousands of events: so not all are looked at. */
+static void add_labels(struct buf *b, const Orlop__Service *def) {
+    enum { LOOK_BYTES = 16 * EVENTS_LABELS_MAX };
+    for (size_t i = 0, seen = 0; i < def->n_labels && seen < LOOK_BYTES; i++) {
+        const Orlop__KeyValue *l = def->labels[i];
+        size_t key = strnlen(l->key, EVENTS_LABELS_MAX);
+        size_t value = strnlen(l->value, EVENTS_LABELS_MAX);
+        seen += key + value;
+        if (b->len + key + value + 2 > EVENTS_LABELS_MAX) continue;
+        buf_add(b, l->key, key);
+        buf_putc(b, '=');
+        buf_add(b, l->value, value + 1);
+    }
+}
+
 /* Steps on the way are told without. Without memory all are. */
 static void note_labels(struct event *ev, const struct change *c) {
     const Orlop__Service *def = c->task->def->def;
@@ -228,11 +243,7 @@ static void note_labels(struct event *ev, const struct change *c) {
         (c->kind == CHANGE_TASK_STATE && state < ORLOP__TASK_STATE__RUNNING))
         return;
     buf_init(&b, EVENTS_LABELS_MAX + 2 * EVENTS_TEXT_MAX);
-    for (size_t i = 0; i < def->n_labels; i++) {
-        const Orlop__KeyValue *l = def->labels[i];
-        if (b.len + strlen(l->key) + strlen(l->value) + 2 <= EVENTS_LABELS_MAX)
-            (void) buf_printf(&b, "%s=%s%c", l->key, l->value, 0);
-    }
+    add_labels(&b, def);
     size_t len = b.len;
     for (size_t i = 0; ev->by_itself && i < def->n_networks; i++) {
         const Orlop__Network *n = spec_network(c->task->spec, def->networks[i]->network);
