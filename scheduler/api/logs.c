@@ -294,6 +294,13 @@ static void end_if_done(struct logs *l) {
 
 static void on_timer(uv_timer_t *t);
 
+static void free_what_is_read(struct logs *l) {
+    list_each_safe (it, &l->sources) {
+        struct source *done = list_entry(it, struct source, link);
+        if (!done->stream && list_empty(&done->batches)) free_source(done);
+    }
+}
+
 static void merge(struct logs *l, bool force) {
     bool wait = false;
     struct source *src;
@@ -308,10 +315,7 @@ static void merge(struct logs *l, bool force) {
     if (!l->client) return;
     if (wait && l->req->follow && !uv_is_active((uv_handle_t *) &l->timer))
         ensure(uv_timer_start(&l->timer, on_timer, MERGE_MS, 0) == 0);
-    list_each_safe (it, &l->sources) { /* what has ended and is read */
-        struct source *done = list_entry(it, struct source, link);
-        if (!done->stream && list_empty(&done->batches)) free_source(done);
-    }
+    free_what_is_read(l);
     end_if_done(l);
 }
 
@@ -396,12 +400,17 @@ static bool was_read(struct known *k, int64_t time_ns) {
 }
 
 /* A node has lines of the tasks that it was asked for, and of no others. */
-static void name_lines(const struct source *src, Orlop__LogBatch *m) {
+static void name_lines(const struct source *src, struct batch *b) {
+    Orlop__LogBatch *m = b->m;
+    const struct known *last = NULL;
+    char *name = NULL; /* the batch may outlive what is known of its tasks */
     size_t n = 0;
     for (size_t i = 0; i < m->n_lines; i++) {
         struct known *k = map_get(&src->logs->tasks, m->lines[i]->task);
         if (!k || k->source != src || was_read(k, m->lines[i]->time_unix_ns)) continue;
-        m->lines[i]->name = k->name;
+        if (k != last) name = arena_strdup(&b->arena, k->name);
+        last = k;
+        m->lines[i]->name = name ? name : m->lines[i]->task;
         m->lines[n++] = m->lines[i];
     }
     m->n_lines = n;
@@ -425,8 +434,8 @@ static void source_data(void *ctx, struct bus_stream *stream, const uint8_t *bod
     }
     bus_stream_hold(stream);
     list_add_tail(&src->batches, &b->link);
+    name_lines(src, b);
     count_bytes(l, (ssize_t) b->arena.used); /* short lines take three times their bytes */
-    name_lines(src, b->m);
     if (!b->m->n_lines) free_batch(src, b);
     merge(l, false);
     keep_bounded(l->sched);
@@ -577,6 +586,16 @@ static int open_sources(struct logs *l) {
     return r;
 }
 
+/* Who follows for weeks, or takes nothing, would keep something of each task that there ever was. */
+static void forget_gone(struct logs *l) {
+    const char *id;
+    void *k;
+    free_what_is_read(l);
+    for (size_t i = 0; map_next(&l->tasks, &i, &id, &k);)
+        if (!((struct known *) k)->source && !state_task(&l->sched->state, id))
+            mem_free(map_del(&l->tasks, id));
+}
+
 static void turn(struct sched_waiter *w) {
     struct logs *l = container_of(w, struct logs, waiter);
     if (!l->client) return;
@@ -585,6 +604,7 @@ static void turn(struct sched_waiter *w) {
         return;
     }
     if (!api__leads(l->sched, l->client)) return; /* nodes that come are the next leader's */
+    forget_gone(l);
     int r = open_sources(l);
     if (r < 0)
         bus_fail(l->client, r, "no memory for the logs of new tasks");
@@ -627,6 +647,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
         bus_fail(stream, -ENOMEM, "no memory");
         return;
     }
+    if (tenant_len(r->app)) pb_forget_unknown(&l->req->base); /* they would go to each node */
     l->timer.data = l;
     l->sched = s;
     l->client = stream;

@@ -197,12 +197,22 @@ static int send_rows(struct overview_reader *r) {
     return 0;
 }
 
+static void reader_closed(void *ctx, struct bus_stream *stream, const struct err *err);
+
+/* Its client need not end the stream, and the board would keep for it all that goes. */
+static void dismiss(struct overview_reader *r) {
+    static const struct bus_stream_ops nobody = {0};
+    bus_end(r->stream);
+    bus_stream_accept(r->stream, &nobody, NULL);
+    reader_closed(r, NULL, NULL);
+}
+
 static void serve_reader(void *ctx, struct bus_stream *stream) {
     struct overview_reader *r = ctx;
     const struct board *b = &r->of->board;
     int e = 0;
     while (!e && (!r->greeted || r->read != b->last)) e = send_rows(r);
-    if (!e && !r->follow) bus_end(stream);
+    if (!e && !r->follow) dismiss(r);
     if (e == -EAGAIN && b->last - r->read > OVERVIEW_GONE_MAX && b->n_gone > OVERVIEW_GONE_MAX)
         bus_fail(stream, -EAGAIN, "the overview is read too slowly: ask again");
     if (e < 0 && e != -EAGAIN && e != -EPIPE) bus_fail(stream, e, "the overview cannot be sent");
@@ -222,13 +232,14 @@ static void on_rested(uv_timer_t *t) {
 static void refresh(struct overview *o) {
     int64_t began_ns = times_cpu_ns();
     int e = o->sched->ready ? make_pass(o) : 0;
-    list_each (it, &o->readers) {
+    list_each_safe (it, &o->readers) {
         struct overview_reader *r = list_entry(it, struct overview_reader, link);
         if (e < 0)
             bus_fail(r->stream, e, "no memory for the overview");
         else if (api__leads(o->sched, r->stream))
             serve_reader(r, r->stream);
     }
+    if (list_empty(&o->readers)) return; /* it is being closed */
     int64_t rest_ms = (times_cpu_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
     if (rest_ms < OVERVIEW_REST_MS) rest_ms = OVERVIEW_REST_MS;
     o->rests_until_ms = clock_mono_ms() + rest_ms;

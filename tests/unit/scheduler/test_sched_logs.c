@@ -181,8 +181,8 @@ static void give_image(struct rig *r, char *tenant, struct arena *a) {
     mem_free(q.body.data);
 }
 
-/* With an app "shop" of one service, of which nothing runs. */
-static void make_tenant(struct rig *r, char *name) {
+/* With an app "shop" of one service. */
+static void make_tenant(struct rig *r, char *name, uint32_t replicas) {
     struct arena a;
     struct err err = {0};
     struct manifest_text m;
@@ -205,7 +205,7 @@ static void make_tenant(struct rig *r, char *name) {
     up.request = &id;
     up.app = manifest_text_app(&m, "shop");
     up.app->services[0]->image_digest = r->image;
-    up.app->services[0]->replicas = 0;
+    up.app->services[0]->replicas = replicas;
     give_image(r, name, &a);
     for_tenant(&q, name, ORLOP__METHOD__APP_APPLY, &up.base);
     if (!rig_call(r, ORLOP__METHOD__FOR_TENANT, &q.base, &orlop__app_apply_answer__descriptor, &a,
@@ -225,7 +225,7 @@ static void test_readers_of_tenants_leave_room(void **state) {
     enum { EACH = API_LOGS_MAX / 8 };
     r->image = "sha256:0000000000000000000000000000000000000000000000000000000000000001";
     rig_dial_agent(r);
-    for (size_t i = 0; i < array_len(names); i++) make_tenant(r, names[i]);
+    for (size_t i = 0; i < array_len(names); i++) make_tenant(r, names[i], 0);
     shop_apply(r, "1", 0, &err, &revision);
     memset(&readers, 0, sizeof readers);
     for (int i = 0; i < EACH; i++) follow_tenant(r, names[0]);
@@ -248,6 +248,37 @@ static void test_readers_of_tenants_leave_room(void **state) {
     for (int i = 0; i < API_LOGS_MAX / 4; i++) (void) follow_shop(r);
     ask_for_nodes(r);
     assert_int_equal(readers.ended, 0);
+}
+
+static bool has_a_task(struct rig *r) {
+    return map_len(&r->tasks) > 0;
+}
+
+static bool is_asked_for_logs(struct rig *r) {
+    return r->asked_logs > 0;
+}
+
+static void test_nodes_get_no_unknown_fields_of_a_tenant(void **state) {
+    static uint8_t field[101] = {sizeof field - 1};
+    ProtobufCMessageUnknownField unknown = {999, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, sizeof field,
+                                            field};
+    struct rig *r = *state;
+    Orlop__LogsRequest l = ORLOP__LOGS_REQUEST__INIT;
+    Orlop__ForTenant q;
+    struct bus_stream *s;
+    r->image = "sha256:0000000000000000000000000000000000000000000000000000000000000001";
+    rig_dial_agent(r);
+    make_tenant(r, "a", 1);
+    assert_true(rig_until(r, has_a_task));
+    l.app = "shop";
+    l.base.unknown_fields = &unknown;
+    l.base.n_unknown_fields = 1;
+    for_tenant(&q, "a", ORLOP__METHOD__LOGS, &l.base);
+    assert_int_equal(
+        bus_request_pb(r->client, ORLOP__METHOD__FOR_TENANT, &q.base, &reader_ops, r, &s), 0);
+    mem_free(q.body.data);
+    assert_true(rig_until(r, is_asked_for_logs));
+    assert_in_range(r->logs_bytes, 1, sizeof field);
 }
 
 /* Three lines of one moment; the first stream breaks off behind the first of them. The task that is read
@@ -329,6 +360,7 @@ int main(void) {
         T(test_a_node_has_no_lines_of_tasks_elsewhere),
         T(test_one_reader_of_logs_too_many_is_refused),
         T(test_readers_of_tenants_leave_room),
+        T(test_nodes_get_no_unknown_fields_of_a_tenant),
         T(test_logs_go_on_where_a_node_broke_off),
         T(test_logs_of_a_node_that_is_away_are_said_to_be_missing),
         T(test_a_tail_holds_for_a_node_that_comes_later),

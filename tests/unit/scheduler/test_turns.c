@@ -8,12 +8,19 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "bus.pb-c.h"
+#include "http.pb-c.h"
+#include "proto/check_bounds.h"
+#include "proto/limits.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/api/handlers.h"
 #include "scheduler/api/methods.h"
 #include "scheduler/api/requests.h"
 #include "scheduler/core/events.h"
@@ -21,9 +28,11 @@
 #include "scheduler/loop.h"
 #include "scheduler/periodic.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/state/order.h"
 #include "scheduler/state/quota_bytes.h"
 #include "scheduler/state/quota_counts.h"
 #include "scheduler/state/snapshot.h"
+#include "scheduler/state/tables.h"
 #include "scheduler/state/tenants.h"
 #include "tenancy.h"
 
@@ -279,6 +288,240 @@ static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **sta
     assert_int_equal(runs_for("jobs"), QUOTA_PERIODIC_MAX);
 }
 
+/* --- one piece of work, which nothing interrupts ----------------------------------------------- */
+
+/* The one client is played, and what is dear is counted. */
+static struct {
+    const struct bus_stream_ops *ops;
+    void *ctx;
+    unsigned answers, looks;
+} seen;
+
+static struct bus_stream *const client = (void *) &seen;
+
+void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx);
+int __wrap_bus_send(struct bus_stream *s, const void *body, size_t len);
+void __wrap_bus_end(struct bus_stream *s);
+void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m);
+bool __wrap_rule_current(const struct task *t);
+bool __real_rule_current(const struct task *t);
+
+void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
+    (void) s;
+    seen.ops = ops;
+    seen.ctx = ctx;
+}
+
+int __wrap_bus_send(struct bus_stream *s, const void *body, size_t len) {
+    (void) s, (void) body, (void) len;
+    return 0;
+}
+
+void __wrap_bus_end(struct bus_stream *s) {
+    (void) s;
+    seen.answers++;
+}
+
+void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
+    (void) m;
+    __wrap_bus_end(s);
+}
+
+bool __wrap_rule_current(const struct task *t) {
+    seen.looks++;
+    return __real_rule_current(t);
+}
+
+static struct task *add_task(struct service *svc, uint32_t slot) {
+    struct task *t;
+    char id[32];
+    snprintf(id, sizeof id, "1.9.%zu", map_len(&sched.state.tasks));
+    assert_int_equal(state__add_task(&sched.state, svc, id, slot, state_newest_spec(svc), &t), 0);
+    t->status.state = ORLOP__TASK_STATE__PENDING;
+    t->want = ORLOP__WANT__WANT_RUN;
+    return t;
+}
+
+static struct node *add_node(void) {
+    struct node *n;
+    assert_int_equal(state__add_node(&sched.state, "node", &n), 0);
+    assert_int_equal(state__take_inventory(n, NULL), 0);
+    n->up = true;
+    return n;
+}
+
+static int door_for(Orlop__App *app, const char *tenant, bool dry) {
+    Orlop__AppApplyRequest apply = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__DryRunRequest dry_run = ORLOP__DRY_RUN_REQUEST__INIT;
+    struct arena a;
+    apply.app = app;
+    app->tenant = "";
+    dry_run.apply = &apply;
+    arena_init(&a, 1 << 20);
+    int r = scope_fill(tenant, dry ? &dry_run.base : &apply.base, &a, NULL);
+    arena_fini(&a);
+    return r;
+}
+
+/* Each docker.sock is held against all other mounts, and each service against all names, before check_app has its turn. */
+static void test_long_lists_of_a_tenants_app_end_at_the_door(void **state) {
+    static Orlop__Mount *mounts[LIMIT_SERVICE_MOUNTS + 1];
+    static Orlop__Service *services[CHECK_SERVICES_MAX + 1];
+    struct shop s;
+    (void) state;
+    tenancy_shop_init(&s, "");
+    for (size_t i = 0; i < array_len(mounts); i++) mounts[i] = &s.mount;
+    for (size_t i = 0; i < array_len(services); i++) services[i] = &s.web;
+    s.web.mounts = mounts;
+    s.app.services = services;
+    for (int dry = 0; dry < 2; dry++) {
+        s.app.n_services = 1;
+        s.web.n_mounts = LIMIT_SERVICE_MOUNTS + 1;
+        assert_int_equal(door_for(&s.app, "acme", dry), -EINVAL);
+        s.web.n_mounts--;
+        assert_int_equal(door_for(&s.app, "acme", dry), 0);
+        s.app.n_services = CHECK_SERVICES_MAX;
+        assert_int_equal(door_for(&s.app, "acme", dry), -EINVAL);
+        s.web.n_mounts = 0;
+        assert_int_equal(door_for(&s.app, "acme", dry), 0);
+        s.app.n_services++;
+        assert_int_equal(door_for(&s.app, "acme", dry), -EINVAL);
+    }
+}
+
+/* Held each against each they take a hundred times as long. Two have each key. */
+static void test_long_mappings_are_put_in_order_at_once(void **state) {
+    enum { N = 60000 };
+    static Orlop__KeyValue labels[N], *rising[N], *falling[N];
+    static char keys[N][8];
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    struct shop old, new;
+    (void) state;
+    for (int i = 0; i < N; i++) {
+        snprintf(keys[i], sizeof *keys, "%d", i / 2);
+        labels[i] = (Orlop__KeyValue) ORLOP__KEY_VALUE__INIT;
+        labels[i].key = keys[i];
+        rising[i] = falling[N - 1 - i] = &labels[i];
+    }
+    tenancy_shop_init(&old, "acme");
+    tenancy_shop_init(&new, "acme");
+    old.volume.labels = rising;
+    new.volume.labels = falling;
+    old.volume.n_labels = new.volume.n_labels = N;
+    r.app = &new.app;
+    int64_t began_ns = times_cpu_ns();
+    order_as_before(&r, &old.app);
+    assert_in_range((times_cpu_ns() - began_ns) / 1000000, 0, 2000);
+    for (int i = 0; i < N; i++) assert_ptr_equal(falling[i], &labels[i ^ 1]);
+}
+
+static void test_a_service_that_many_need_is_looked_at_few_times(void **state) {
+    enum { N = 50, REPLICAS = 600, FEW = 20 };
+    static Orlop__Service all[N], *list[N];
+    static char names[N][8];
+    Orlop__Dependency on = ORLOP__DEPENDENCY__INIT, *ons[] = {&on};
+    Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
+    struct shop s;
+    tenancy_shop_init(&s, "");
+    s.app.name = q.app = s.network.name = s.volume.name = "deep";
+    on.service = "web";
+    on.condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+    for (int i = 0; i < N; i++) {
+        snprintf(names[i], sizeof *names, "s%d", i);
+        all[i] = s.web;
+        all[i].name = i ? names[i] : "web";
+        all[i].replicas = i ? 1 : REPLICAS;
+        all[i].depends_on = ons;
+        all[i].n_depends_on = i > 0;
+        list[N - 1 - i] = &all[i]; /* web fills a plan */
+    }
+    s.app.services = list;
+    s.app.n_services = N;
+    assert_int_equal(tenancy_up(*state, &s).code, 0);
+    start(*state, 2);
+    struct service *web = state_service(&sched.state, "deep", "web");
+    struct task *first = add_task(web, 1);
+    first->status.state = ORLOP__TASK_STATE__RUNNING;
+    first->status.started_unix_ms = 1;
+    state__place(first, add_node(), true);
+    for (uint32_t slot = 2; slot <= REPLICAS; slot++) add_task(web, slot);
+    for (int i = 1; i < N; i++) add_task(state_service(&sched.state, "deep", names[i]), 1);
+    memset(&seen, 0, sizeof seen);
+    api__why(&sched, client, &q.base);
+    assert_int_equal(seen.answers, 1);
+    assert_in_range(seen.looks, REPLICAS, FEW * REPLICAS);
+
+    static struct plan p;
+    seen.looks = 0;
+    plan_init(&p, &sched.state, sched.state.now_ms, UINT64_MAX);
+    assert_int_equal(plan_app(&p, web->app), 0);
+    plan_fini(&p);
+    assert_in_range(seen.looks, REPLICAS, FEW * REPLICAS);
+}
+
+/* They have no end, but for a page that nobody may read. */
+static void test_an_event_does_not_measure_all_labels(void **state) {
+    enum { N = 32 };
+    size_t page = (size_t) getpagesize();
+    char *text = mmap(NULL, 3 * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    Orlop__KeyValue labels[N], *list[N];
+    Orlop__Event e;
+    assert_int_equal(mprotect(text + 2 * page, page, PROT_NONE), 0);
+    memset(text, 'x', 2 * page);
+    for (size_t i = 0; i < N; i++) {
+        labels[i] = (Orlop__KeyValue){.key = "k", .value = i == 1 ? "v" : text};
+        list[i] = &labels[i];
+    }
+    labels[N - 1].value = text + 2 * page;
+    start(*state, 2);
+    const struct task *t = add_task(state_service(&sched.state, "acme@shop", "web"), 1);
+    Orlop__Service *def = (void *) (uintptr_t) t->def->def;
+    def->labels = list;
+    def->n_labels = N;
+    uint64_t at = events_next(sched.events);
+    events_note(sched.events, &(struct change){.kind = CHANGE_TASK_CREATED, .task = t});
+    def->n_labels = 0;
+    assert_true(events_get(sched.events, &at, &e));
+    assert_int_equal(e.labels.len, sizeof "k=v");
+    assert_memory_equal(e.labels.data, "k=v", e.labels.len);
+    munmap(text, 3 * page);
+}
+
+static void test_an_overview_that_was_given_keeps_nothing(void **state) {
+    Orlop__OverviewRequest q = ORLOP__OVERVIEW_REQUEST__INIT;
+    start(*state, 2);
+    memset(&seen, 0, sizeof seen);
+    q.tenant = "acme";
+    api__overview(&sched, client, &q.base);
+    assert_int_equal(seen.answers, 1); /* and its client does not end the stream */
+    size_t boards = map_len(&sched.boards);
+    if (seen.ops->closed) seen.ops->closed(seen.ctx, client, &(struct err){0});
+    assert_int_equal(boards, 0);
+}
+
+static void test_who_follows_logs_forgets_tasks_that_are_gone(void **state) {
+    enum { N = 100 };
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    struct task *tasks[N];
+    start(*state, N);
+    struct node *n = add_node();
+    for (uint32_t i = 0; i < N; i++) {
+        tasks[i] = add_task(state_service(&sched.state, "acme@shop", "web"), i + 1);
+        state__place(tasks[i], n, true);
+    }
+    q.app = "acme@shop";
+    q.follow = true;
+    q.tail = 1;
+    api__logs(&sched, client, &q.base);
+    for (size_t i = 0; i < N; i++) assert_int_equal(state__delete_task(&sched.state, tasks[i]), 0);
+    size_t before = mallinfo2().uordblks;
+    turns_look(&sched);
+    size_t after = mallinfo2().uordblks;
+    seen.ops->closed(seen.ctx, client, &(struct err){0});
+    if (before)
+        assert_true(after + N / 2 * STATE_NAME_MAX < before); /* else a sanitizer has the heap */
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -292,6 +535,12 @@ int main(void) {
         T(test_an_app_that_fills_plans_keeps_nobody_waiting),
         T(test_plans_are_put_off),
         T(test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do),
+        cmocka_unit_test(test_long_lists_of_a_tenants_app_end_at_the_door),
+        cmocka_unit_test(test_long_mappings_are_put_in_order_at_once),
+        T(test_a_service_that_many_need_is_looked_at_few_times),
+        T(test_an_overview_that_was_given_keeps_nothing),
+        T(test_who_follows_logs_forgets_tasks_that_are_gone),
+        T(test_an_event_does_not_measure_all_labels),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
