@@ -28,6 +28,9 @@
 
 enum { HEARD_BYTES = 16 << 20 }; /* an image's config is in it */
 enum { ID_DIGITS = 12 };
+enum {
+    PLAIN_NAMES_MAX = 64
+}; /* of an image that came to a plain node: each is an entry of the log */
 
 /* NULL: no name, or one with a digest, which needs no help. */
 static char *full_name(const char *text) {
@@ -66,6 +69,7 @@ static void note_given(struct sched *s, const char *tenant, const char *digest, 
 struct arrival {
     struct sched *sched;
     uint32_t method;
+    bool arrived;                 /* a node says so once */
     char *full;                   /* NULL: those that came with it */
     char tenant[TENANT_NAME_MAX]; /* it gives no name, there or here */
 };
@@ -82,11 +86,13 @@ static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, con
                       : m->digest,
          m->digest);
     if (!file && !w->full && !route_trusts(w->sched, node)) return; /* pulled by its digest */
-    for (size_t i = 0; i < m->n_names; i++) {
+    size_t left = w->full ? 1 : route_trusts(w->sched, node) ? SIZE_MAX : PLAIN_NAMES_MAX;
+    for (size_t i = 0; left && i < m->n_names; i++) {
         auto_free char *full = full_name(m->names[i]);
-        if (full && (!w->full || str_eq(full, w->full)))
-            keep(w->sched, full, m->digest, node,
-                 file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
+        if (!full || (w->full && !str_eq(full, w->full))) continue;
+        keep(w->sched, full, m->digest, node,
+             file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
+        left--;
     }
 }
 
@@ -98,6 +104,7 @@ static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t le
         mem_free(w);
         return;
     }
+    if (w->arrived) return;
     arena_init(&a, HEARD_BYTES);
     const Orlop__ImageInfo *m = NULL;
     if (w->method != ORLOP__METHOD__IMAGE_PULL) {
@@ -108,6 +115,7 @@ static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t le
         if (p && p->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) m = p->image;
     }
     if (m) keep_arrived(w, m, node);
+    w->arrived = m != NULL;
     arena_fini(&a);
 }
 

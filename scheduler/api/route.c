@@ -454,7 +454,12 @@ static void ask(struct round *r, struct ask *a) {
     struct bus_conn *c = agents_conn(r->sched->agents, node);
     *a = (struct ask){.round = r, .node = node, .since_ms = clock_mono_ms()};
     a->plain = r->all && !route_trusts(r->sched, node);
-    if (c && bus_request_pb(c, r->method, r->req, &ops, a, &a->stream) == 0) r->open++;
+    int e = c ? bus_request_pb(c, r->method, r->req, &ops, a, &a->stream) : -ENOTCONN;
+    if (e == 0)
+        r->open++;
+    else if (e != -ENOTCONN)
+        note_error_of(a, &(struct err){.code = e == -EFBIG ? e : -EAGAIN,
+                                       .text = "the request cannot be sent to the node"});
 }
 
 /* Where one answer is enough, the first node is asked alone. */
@@ -505,6 +510,19 @@ static int prepare(struct round *r, const ProtobufCMessage *req, const char *onl
     return list_nodes(r, only, here);
 }
 
+/* For the tenant OF. False: STREAM was told why not. */
+static bool admits(const struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
+                   const char *of, bool is_list) {
+    size_t most = is_list ? ROUTE_TENANT_LIST_BYTES : ROUTE_TENANT_BYTES;
+    if (protobuf_c_message_get_packed_size(req) > most)
+        bus_fail(stream, -E2BIG, "what a tenant asks of all nodes has at most %zu KiB", most >> 10);
+    else if (is_list && !share_is_free(&s->rounds, of, ROUTE_LISTS_MAX, ROUTE_LISTS_OF_ONE))
+        bus_fail(stream, -EAGAIN, "too many lists of all nodes are asked for at once: ask again");
+    else
+        return true;
+    return false;
+}
+
 /* HOW: all that the round begins with. ONLY: one node; else HERE, if it is connected, is asked first. */
 static void begin(const struct round *how, struct bus_stream *stream, const ProtobufCMessage *req,
                   const char *only, const char *here) {
@@ -512,8 +530,8 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     char **tenant = text_of(req, "tenant"), of[TENANT_NAME_MAX + 1] = "";
     if (tenant && **tenant) snprintf(of, sizeof of, "%.*s@", TENANT_NAME_MAX - 1, *tenant);
     bool counts = *of && how->kind->merge; /* it keeps what all have said until the last one has */
-    if (counts && !share_is_free(&how->sched->rounds, of, ROUTE_LISTS_MAX, ROUTE_LISTS_OF_ONE)) {
-        bus_fail(stream, -EAGAIN, "too many lists of all nodes are asked for at once: ask again");
+    if (*of && !admits(how->sched, stream, req, of, counts)) {
+        if (how->then) how->then(how->ctx, NULL, &(struct route_result){0});
         return;
     }
     if (!here || !agents_conn(how->sched->agents, here)) here = route_here(how->sched, stream);

@@ -49,15 +49,21 @@ static int add_text(struct arena *a, char ***list, size_t *n, char *text) {
 
 /* The same image on another node is one image. */
 static int same_image(struct arena *a, Orlop__ImageInfo *into, const Orlop__ImageInfo *one) {
-    const struct strv before = {.v = into->names, .n = into->n_names};
+    struct map had = {0}; /* a plain node may say a million */
+    size_t n = into->n_names;
+    int r = 0;
     into->in_use |= one->in_use;
-    for (size_t i = 0; i < one->n_names; i++) {
-        if (strv_has(&before, one->names[i])) continue;
-        if (into->n_names == before.n) into->names = longer(a, before.v, before.n, one->n_names);
-        if (!into->names) return -ENOMEM;
-        into->names[into->n_names++] = one->names[i];
+    for (size_t i = 0; !r && i < n; i++) r = map_set(&had, into->names[i], into);
+    for (size_t i = 0; !r && i < one->n_names; i++) {
+        if (map_get(&had, one->names[i])) continue;
+        if (into->n_names == n) into->names = longer(a, into->names, n, one->n_names);
+        if (into->names)
+            into->names[into->n_names++] = one->names[i];
+        else
+            r = -ENOMEM;
     }
-    return 0;
+    map_fini(&had);
+    return r;
 }
 
 static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *into,
@@ -139,10 +145,12 @@ void api__image_resolve(struct sched *s, struct bus_stream *stream, const Protob
     /* What somebody's login has brought here is not everybody's: a tenant asks the registry itself, once. */
     r.imported = *r.tenant && !(at && image_given_has(s, r.tenant, at + 1));
     if (*r.tenant && r.ask != ORLOP__IMAGE_REF__ASK__NEVER) r.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
-    if (r.ask == ORLOP__IMAGE_REF__ASK__NEVER)
-        image_names_resolve(s, stream, &r);
-    else
+    if (r.ask != ORLOP__IMAGE_REF__ASK__NEVER) {
         image_names_ask_registry(s, stream, &r);
+        return;
+    }
+    r.login = NULL; /* all nodes are asked, and no registry */
+    image_names_resolve(s, stream, &r);
 }
 
 void api__image_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -24,6 +24,7 @@
 #include "metrics.pb-c.h"
 #include "proto/bus/bus.h"
 #include "proto/series.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
@@ -78,7 +79,7 @@ static const char *resolve(struct members *w, struct client *ada, Orlop__ImageRe
     login.password = secret;
     q.name = image;
     q.ask = how;
-    if (how != ORLOP__IMAGE_REF__ASK__NEVER) q.login = &login;
+    q.login = &login;
     int r = members_ask(w, ada, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
                         &orlop__image_info__descriptor, &m, &err);
     if (r < 0 && r != -ENOENT) fail_msg("resolve: %s", err.text);
@@ -991,6 +992,99 @@ static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
     members_forget(&mallory, false);
 }
 
+static bool says_imported_often(struct bus_stream *s, uint32_t method) {
+    enum { N = 100 };
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
+    char texts[N][16], *names[N];
+    m.digest = evil;
+    m.names = names;
+    m.n_names = N;
+    for (int round = 0; method == ORLOP__METHOD__IMAGE_IMPORT && round < 2; round++) {
+        for (int i = 0; i < N; i++)
+            snprintf(names[i] = texts[i], sizeof *texts, "a%d:%d", i, round);
+        if (round)
+            bus_answer_pb(s, &m.base);
+        else
+            (void) !bus_send_pb(s, &m.base);
+    }
+    return method == ORLOP__METHOD__IMAGE_IMPORT;
+}
+
+static void test_taken_node_fills_no_log_by_an_import(void **state) {
+    struct members *w = *state;
+    Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
+    const void *answer;
+    two.taken.says = says_imported_often;
+    q.node = two.taken.name;
+    members_must(w, ORLOP__METHOD__IMAGE_IMPORT, &q.base, &orlop__image_info__descriptor, &answer);
+    (void) members_token(w, "node"); /* behind them in the log */
+    assert_int_equal(names_kept(w)->n_images, 64);
+}
+
+static void test_a_tenant_sends_all_nodes_nothing_large(void **state) {
+    static char text[(256 << 10) + 1];
+    struct members *w = *state;
+    struct who mallory = members_join(w, "tenant", "mallory");
+    struct client *c = members_dial(&mallory);
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    Orlop__VolumeListRequest list = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    const void *answer;
+    struct err err;
+    list.of_app = memset(text, 'x', sizeof text - 1);
+    ref.name = text + sizeof text - 5000;
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     -E2BIG);
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__VOLUME_LIST, &list.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     -E2BIG);
+    client_close(c);
+    members_forget(&mallory, false);
+}
+
+/* It fits into a message until the scheduler has added its word. */
+static void test_what_no_node_was_asked_is_not_answered(void **state) {
+    static char name[BUS_FRAME_MAX - 5];
+    struct members *w = *state;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    const void *answer;
+    struct err err;
+    ref.name = memset(name, 'x', sizeof name - 1);
+    assert_int_equal(members_ask(w, w->root, ORLOP__METHOD__IMAGE_INSPECT, &ref.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     -EFBIG);
+    assert_string_equal(err.text, "the request cannot be sent to the node");
+}
+
+static bool says_many_names(struct bus_stream *s, uint32_t method) {
+    enum { N = 40000 };
+    static _Thread_local char texts[N][8], *names[N];
+    Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
+    Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    for (int i = 0; i < N; i++) snprintf(names[i] = texts[i], sizeof *texts, "%d", i);
+    one.digest = good;
+    one.names = names;
+    one.n_names = N;
+    m.images = all;
+    m.n_images = method == ORLOP__METHOD__IMAGE_LIST;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+/* Held each against each they take a hundred times as long. */
+static void test_taken_nodes_keep_no_scheduler_busy_with_names(void **state) {
+    struct members *w = *state;
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__ImageListAnswer *m;
+    clockid_t cpu;
+    assert_int_equal(clock_getcpuclockid(w->pid, &cpu), 0);
+    two.own.says = two.taken.says = says_many_names;
+    int64_t began_ns = clock__ns(cpu);
+    members_must(w, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor, &m);
+    assert_in_range((clock__ns(cpu) - began_ns) / 1000000, 0, 1500);
+    assert_int_equal(m->images[0]->n_names, 40000);
+}
+
 static char *_Atomic said_task;
 
 static bool says_usage_of_its_own(struct bus_stream *s, uint32_t method) {
@@ -1089,6 +1183,10 @@ int main(void) {
         TEST(test_taken_node_piles_up_no_sessions),
         TWO(test_taken_node_has_one_place_for_an_image),
         TWO(test_a_tenant_has_few_lists_of_all_nodes_at_once),
+        TWO(test_taken_node_fills_no_log_by_an_import),
+        TWO(test_a_tenant_sends_all_nodes_nothing_large),
+        TWO(test_what_no_node_was_asked_is_not_answered),
+        TWO(test_taken_nodes_keep_no_scheduler_busy_with_names),
         TWO(test_taken_node_adds_no_row_that_nobody_asked_for),
         TEST(test_a_list_of_tasks_ends_where_it_is_too_large),
         TEST(test_silent_node_holds_nobody_up),
