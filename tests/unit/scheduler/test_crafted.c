@@ -326,7 +326,8 @@ static void test_a_oneoff_does_not_follow_whose_namespace_it_had(void **state) {
     tenancy_shop_init(&once, "acme");
     assert_int_equal(tenancy_up(f, &s).code, 0);
     make_oneoff(&once, &of);
-    once.web.pid_of = on.service = "web";
+    once.web.network_of = on.service = "web";
+    once.web.n_networks = 0;
     on.condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
     once.web.depends_on = list;
     once.web.n_depends_on = 1;
