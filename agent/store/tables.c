@@ -10,8 +10,11 @@
 #include "runtime/base/storelog.h"
 #include "store.pb-c.h"
 
-/* An 8 MiB message may need several times that as structs; hostile amplification ends here. */
-enum { BATCH_BUDGET = 256 << 20, TASK_BUDGET = 64 << 20, OBJECT_BUDGET = 16 << 20, KEY_MAX = 160 };
+enum { KEY_MAX = 160 };
+
+/* What comes here is on the disk already: a budget would refuse this start and each later one. It may take twenty
+ * times its bytes as structs, and the session has bounded those. */
+#define NO_BUDGET SIZE_MAX
 
 static void task_free(struct astore_task *t) {
     if (!t) return;
@@ -58,7 +61,7 @@ void store_tables_fini(struct store_tables *t) {
 static int put_object(struct map *m, const char *key, const ProtobufCMessage *msg) {
     struct astore_object *o = mem_zalloc(sizeof *o);
     if (!o) return -ENOMEM;
-    arena_init(&o->arena, OBJECT_BUDGET);
+    arena_init(&o->arena, NO_BUDGET);
     o->message = arena_copy(&o->arena, msg);
     struct astore_object *old = map_get(m, key);
     int r = o->message ? map_set(m, key, o) : -ENOMEM;
@@ -84,11 +87,9 @@ static void *copy_all(struct arena *a, void *list, size_t n) {
     return to;
 }
 
-/* AppApplyRequest.in_place. Jobs may have the spec of before, so what is new is put beside it.
- * Only administrators ask for it, and it is on the disk already: a budget would refuse this start and each later one. */
+/* AppApplyRequest.in_place. Jobs may have the spec of before, so what is new is put beside it. */
 static int amend(struct store_tables *t, struct astore_task *k, const Orlop__TaskSpec *to) {
     struct arena *a = &k->arena;
-    a->budget = a->used + TASK_BUDGET;
     Orlop__TaskSpec *spec = arena_alloc(a, sizeof *spec);
     Orlop__Service *s = arena_alloc(a, sizeof *s);
     if (!spec || !s) return -ENOMEM;
@@ -124,8 +125,8 @@ static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_
     }
     struct astore_task *new = mem_zalloc(sizeof *new);
     if (!new) return -ENOMEM;
-    arena_init(&new->arena, TASK_BUDGET);
-    arena_init(&new->end_arena, OBJECT_BUDGET);
+    arena_init(&new->arena, NO_BUDGET);
+    arena_init(&new->end_arena, NO_BUDGET);
     new->spec = arena_copy(&new->arena, &spec->base);
     new->want = spec->want;
     take_orders(new, spec);
@@ -163,7 +164,7 @@ static int put_service(struct store_tables *t, const char *key, const Orlop__Vie
     if (o) store_changes_service(&t->changes, o->message);
     Orlop__ViewService whole;
     struct arena a;
-    arena_init(&a, BATCH_BUDGET);
+    arena_init(&a, NO_BUDGET);
     int r = endpoints_apply(o ? o->message : NULL, s, &a, &whole);
     if (r == 0) r = put_object(&t->services, key, &whole.base);
     arena_fini(&a);
@@ -257,7 +258,7 @@ static int put_end(struct store_tables *t, const char *id, const Orlop__TaskStat
     struct astore_task *k = map_get(&t->tasks, id);
     if (!k) return 0;
     struct arena a;
-    arena_init(&a, OBJECT_BUDGET);
+    arena_init(&a, NO_BUDGET);
     if (!arena_copy(&a, &end->base)) { /* look before the old one is given up */
         arena_fini(&a);
         return -ENOMEM;
@@ -266,7 +267,7 @@ static int put_end(struct store_tables *t, const char *id, const Orlop__TaskStat
     bool was_gone = is_gone(k);
     k->end = NULL;
     arena_fini(&k->end_arena);
-    arena_init(&k->end_arena, OBJECT_BUDGET);
+    arena_init(&k->end_arena, NO_BUDGET);
     k->end = arena_copy(&k->end_arena, &end->base);
     if (!k->end) return -ENOMEM;
     if (is_gone(k) && !was_gone) store_changes_task(&t->changes, k->spec);
@@ -342,7 +343,7 @@ static int put_item(struct store_tables *t, const Orlop__StoreItem *item) {
 
 int store_tables_apply(struct store_tables *t, const uint8_t *data, size_t len) {
     struct arena a;
-    arena_init(&a, BATCH_BUDGET);
+    arena_init(&a, NO_BUDGET);
     Orlop__StoreBatch *b = arena_unpack(&a, &orlop__store_batch__descriptor, data, len);
     int r = b ? 0 : a.exhausted ? -ENOMEM : -EBADMSG;
     for (size_t i = 0; r == 0 && i < b->n_items; i++) r = put_item(t, b->items[i]);

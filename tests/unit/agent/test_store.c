@@ -473,6 +473,26 @@ static void test_store_nth_allocation_fails_cleanly(void **state) {
     }
 }
 
+/* Few bytes, and more than 256 MiB as structs. Refused once it is on the disk, it would be at every start. */
+static void test_store_takes_a_set_of_many_small_things(void **state) {
+    (void) state;
+    enum { MOUNTS = 1024, TIMES = (257 << 20) / (MOUNTS * sizeof(Orlop__Mount)) + 1 };
+    static Orlop__TaskSpec *tasks[TIMES];
+    Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[MOUNTS];
+    struct astore *s = open_store("boot-a");
+    struct wanted m;
+    set_inc(s, 1);
+    make_wanted(&m, s, 0, 5);
+    for (size_t i = 0; i < MOUNTS; i++) mounts[i] = &mount;
+    m.service.mounts = mounts;
+    m.service.n_mounts = MOUNTS;
+    for (size_t i = 0; i < TIMES; i++) tasks[i] = &m.spec[0];
+    m.w.tasks = tasks;
+    m.w.n_tasks = TIMES;
+    take(s, &m);
+    astore_free(s);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -488,6 +508,7 @@ int main(void) {
         T(test_store_takes_any_number_of_changes_in_place),
         T(test_store_failed_write_is_staged_again),
         T(test_store_nth_allocation_fails_cleanly),
+        T(test_store_takes_a_set_of_many_small_things),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
