@@ -13,6 +13,7 @@
 #include "agent/dns/kept.h"
 #include "agent/dns/table.h"
 #include "agent/dns/upstream.h"
+#include "proto/tenant.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/list.h"
 #include "runtime/base/mem.h"
@@ -42,7 +43,7 @@ struct listener {
     uint32_t network, gateway;
     uv_udp_t udp;
     uv_tcp_t tcp;
-    uv_timer_t again;      /* somebody has connected, and there was no memory for him */
+    uv_timer_t again;      /* somebody has connected, and is not accepted yet */
     unsigned open_handles; /* 3 to 0 = freed */
     bool closing;
     struct list jobs; /* of UDP askers */
@@ -54,6 +55,7 @@ struct client {
     struct list node;
     struct listener *listener;
     uint32_t address;
+    uint64_t party; /* see party_of */
     uv_tcp_t tcp;
     uv_timer_t idle;
     unsigned open_handles;
@@ -358,13 +360,22 @@ static void gather(const struct agent_dns *d, const struct listener *only, struc
     }
 }
 
-/* Of whoever has the most the one that asked longest ago: no task keeps the others from asking. */
-static struct client *choose_victim(const struct crowd *all) {
+/* A tenant has as many addresses as it likes: among all networks its tasks count as one. */
+static uint64_t party_of(const struct agent_dns *d, uint32_t address) {
+    struct agent_dns_task t = {.app = ""};
+    if (d->task_at) d->task_at(d->tasks_arg, address, &t);
+    return tenant_len(t.app) ? str_hash(t.app, tenant_len(t.app)) : address;
+}
+
+/* Of whoever has the most the one that asked longest ago: nobody keeps the others from asking. */
+static struct client *choose_victim(const struct crowd *all, bool by_party) {
     struct client *victim = NULL;
     size_t most = 0;
     for (size_t i = 0; i < all->n; i++) {
         size_t same = 0;
-        for (size_t k = 0; k < all->n; k++) same += all->v[k]->address == all->v[i]->address;
+        for (size_t k = 0; k < all->n; k++)
+            same += by_party ? all->v[k]->party == all->v[i]->party
+                             : all->v[k]->address == all->v[i]->address;
         if (same < most || (same == most && all->v[i]->asked >= victim->asked)) continue;
         most = same;
         victim = all->v[i];
@@ -375,20 +386,12 @@ static struct client *choose_victim(const struct crowd *all) {
 static void make_room(const struct agent_dns *d, const struct listener *only, size_t most) {
     struct crowd all = {.n = 0};
     gather(d, only, &all);
-    if (all.n > most) client_close(choose_victim(&all));
+    if (all.n > most) client_close(choose_victim(&all, !only));
 }
-
-static void on_connection(uv_stream_t *s, int status);
 
 static void on_again(uv_timer_t *timer) {
     struct listener *l = timer->data;
-    on_connection((uv_stream_t *) &l->tcp, 0);
-}
-
-/* Who is not accepted is kept by libuv, which takes nobody else until he is. */
-static void on_connection(uv_stream_t *s, int status) {
-    struct listener *l = s->data;
-    if (status < 0 || l->closing) return;
+    uv_stream_t *s = (uv_stream_t *) &l->tcp;
     struct client *c = mem_zalloc(sizeof *c);
     if (!c || client_init(l, c) < 0) {
         mem_free(c);
@@ -401,9 +404,17 @@ static void on_connection(uv_stream_t *s, int status) {
         return;
     }
     c->asked = ++l->dns->asked;
+    c->party = party_of(l->dns, c->address);
     make_room(l->dns, l, DNS_CLIENTS_PER_NETWORK_MAX);
     make_room(l->dns, NULL, DNS_CLIENTS_MAX);
     if (!c->closing) client_next(c);
+}
+
+/* Who is not accepted is kept by libuv, which takes nobody else until he is. So it is one in each turn of the loop:
+ * before 1.45 libuv goes on while somebody waits, which may be for ever. */
+static void on_connection(uv_stream_t *s, int status) {
+    struct listener *l = s->data;
+    if (status == 0 && !l->closing) (void) uv_timer_start(&l->again, on_again, 0, 0);
 }
 
 /* --- listeners --- */

@@ -8,7 +8,7 @@
  *          asked meanwhile waits, and the next agent answers it.
  * Thread   [loop]
  * Limits   DNS_CLIENTS_MAX TCP connections, DNS_CLIENTS_PER_NETWORK_MAX of one network: above that one of
- *          the asker with the most is closed, the one that was quiet for longest; answers live 5 s.
+ *          the asker or tenant with the most is closed, the one that was quiet for longest; answers live 5 s.
  * See      tests/unit/net/test_dns.c
  */
 #ifndef ORLOP_AGENT_DNS_DNS_H

@@ -26,6 +26,7 @@ enum {
     RESOLV_MAX = 64 * 1024,
     RESOLV_AGE_MS = 5000,
     TRIES_MIN = 2, /* a single server is asked twice: one packet may be lost */
+    TENANTS = 1024,
 };
 
 struct servers {
@@ -41,6 +42,8 @@ struct dns_upstream {
     struct servers host;
     int64_t read_mono_ms; /* resolv.conf; 0 = never */
     struct list asks;
+    int64_t
+        paid_ms[TENANTS]; /* by a hash of the tenant: its tries have used up the time until then */
     unsigned open_handles;
     bool closing;
     void (*closed)(void *arg);
@@ -215,6 +218,15 @@ void dns_upstream_cancel(struct dns_ask *a) {
 
 /* --- tries --- */
 
+/* Each try is a connection of the host's own, which the kernel remembers for half a minute, or two by TCP, and which
+ * counts for no tenant. So each costs its tenant a millisecond, or more. NULL: APP is of none. */
+static int64_t *paid_ms(struct dns_upstream *u, const char *app) {
+    if (!tenant_len(app)) return NULL;
+    int64_t *paid = &u->paid_ms[str_hash(app, tenant_len(app)) % TENANTS], now = clock_mono_ms();
+    if (*paid < now) *paid = now;
+    return paid;
+}
+
 static void next_try(struct dns_ask *a);
 
 static void on_timeout(uv_timer_t *timer) {
@@ -323,6 +335,8 @@ static int try_tcp(struct try *t, const struct sockaddr *server) {
 
 static int try_start(struct dns_ask *a, const struct sockaddr *server) {
     struct dns_upstream *u = a->u;
+    int64_t *paid = paid_ms(u, a->place.app);
+    if (paid) *paid += a->by_tcp ? DNS_TCP_TRIES : 1;
     struct try *t = mem_zalloc(sizeof *t);
     if (!t) return -ENOMEM;
     int r = a->by_tcp ? uv_tcp_init(u->loop, &t->tcp) : uv_udp_init(u->loop, &t->udp);
@@ -388,6 +402,8 @@ int dns_upstream_ask(struct dns_upstream *u, const struct dns_query *query,
     if (!share_is_free(&u->asks, asker->app, ASKS_MAX, ASKS_PER_TENANT_MAX) ||
         asks_of(u, asker->address) >= ASKS_PER_ASKER_MAX)
         return -EBUSY;
+    const int64_t *paid = paid_ms(u, asker->app);
+    if (paid && *paid - clock_mono_ms() >= DNS_TENANT_TRIES) return -EBUSY;
     struct dns_ask *a = mem_zalloc(sizeof *a);
     if (!a) return -ENOMEM;
     *a = (struct dns_ask){.u = u,

@@ -7,7 +7,8 @@
  *          some seconds old.
  * Thread   [loop]
  * Limits   ASKS_MAX in flight, and as many of tenants, of which one has ASKS_PER_TENANT_MAX; ASKS_PER_ASKER_MAX of one
- *          address; DNS_SERVERS_MAX servers.
+ *          address; DNS_SERVERS_MAX servers. A tenant has 1,000 tries a second and DNS_TENANT_TRIES at once; one by TCP
+ *          counts for DNS_TCP_TRIES.
  * Note     never calls back from within dns_upstream_ask().
  */
 #ifndef ORLOP_AGENT_DNS_UPSTREAM_H
@@ -19,6 +20,7 @@
 #include "agent/dns/message.h"
 
 enum { DNS_SERVERS_MAX = 3, DNS_TRY_MS = 1500 };
+enum { DNS_TENANT_TRIES = 1000, DNS_TCP_TRIES = 10 };
 
 struct dns_upstream;
 struct dns_ask;
@@ -42,7 +44,7 @@ struct dns_asker {
     size_t n_servers;
 };
 
-/* -ENOENT: the host has no nameserver; -EBUSY: too many questions are in flight; -ENOMEM. */
+/* -ENOENT: the host has no nameserver; -EBUSY: too many questions; -ENOMEM. */
 must_use int dns_upstream_ask(struct dns_upstream *u, const struct dns_query *query,
                               const struct dns_asker *asker, dns_answer_cb cb, void *arg,
                               struct dns_ask **ret);

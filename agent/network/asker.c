@@ -52,14 +52,22 @@ static bool ipv4_of(const char *server, uint32_t *ret) {
     return true;
 }
 
+/* Itself, or on the internet: what is nearer only the host reaches, as tasks have no IPv6. */
+static bool reaches_by_ipv6(const char *server) {
+    struct in6_addr a;
+    return inet_pton(AF_INET6, server, &a) == 1 &&
+           (IN6_IS_ADDR_LOOPBACK(&a) || a.s6_addr[0] >> 5 == 1 /* 2000::/3 */);
+}
+
 size_t asker_servers(const Orlop__TaskSpec *task, const struct map *networks,
                      const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]) {
     const Orlop__Service *s = task->spec;
     uint32_t address;
     size_t n = 0;
     for (size_t i = 0; i < s->n_dns && n < CHECK_NAMESERVERS_MAX; i++)
-        if (!tenant_len(task->app) || !ipv4_of(s->dns[i], &address) ||
-            reaches(task, networks, pools, address))
+        if (!tenant_len(task->app) ||
+            (ipv4_of(s->dns[i], &address) ? reaches(task, networks, pools, address)
+                                          : reaches_by_ipv6(s->dns[i])))
             ret[n++] = s->dns[i];
     return n;
 }

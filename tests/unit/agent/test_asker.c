@@ -26,6 +26,9 @@ static void test_a_tenants_nameserver_is_one_that_it_reaches(void **state) {
         {"acme@shop", "10.90.0.9", 0},        /* of no network that this machine has */
         {"acme@shop", "10.96.0.9", 0},
         {"acme@shop", "169.254.169.254", 0},
+        {"acme@shop", "::1", 1},
+        {"acme@shop", "fd00::53", 0}, /* only the host has IPv6 */
+        {"acme@shop", "fe80::1", 0},
         {"shop", "10.80.4.9", 1},
     };
     struct map networks = {0};

@@ -19,6 +19,7 @@
 
 #include "agent/dns/dns.h"
 #include "agent/dns/message.h"
+#include "agent/dns/upstream.h"
 #include "dns_wire.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
@@ -276,7 +277,7 @@ static void test_a_lack_of_memory_ends_no_tcp(void **state) {
     (void) state;
     auto_fd int fd = socket_of(SOCK_STREAM, WEB_1, GW_A);
     mem_fail_after(1);
-    uv_run(&w.loop, UV_RUN_NOWAIT);
+    for (int i = 0; i < 2; i++) uv_run(&w.loop, UV_RUN_NOWAIT);
     auto_free void *next = mem_alloc(1);
     assert_non_null(next); /* it has failed already */
     mem_fail_after(0);
@@ -585,6 +586,58 @@ static void test_apply_out_of_memory_keeps_the_old_names(void **state) {
     }
 }
 
+/* Else who connects without end keeps the loop from all else. */
+static void test_one_is_accepted_in_a_turn(void **state) {
+    (void) state;
+    int fds[8];
+    unsigned before = w.loop.active_handles;
+    for (size_t i = 0; i < array_len(fds); i++) fds[i] = socket_of(SOCK_STREAM, WEB_1, GW_A);
+    uv_run(&w.loop, UV_RUN_NOWAIT);
+    assert_in_range(w.loop.active_handles - before, 0, 3); /* a client has two */
+    assert_int_equal(ask_tcp(BLOG_1, GW_A, "www")->addresses[0], VIP_WEB);
+    for (size_t i = 0; i < array_len(fds); i++) close(fds[i]);
+}
+
+/* Each of its addresses has one connection, as the other's has. */
+static void test_a_tenants_many_addresses_leave_room_by_tcp(void **state) {
+    (void) state;
+    enum { EACH = DNS_CLIENTS_PER_NETWORK_MAX, NETWORKS = DNS_CLIENTS_MAX / EACH };
+    int fds[DNS_CLIENTS_MAX];
+    char c;
+    agent_dns_set_tasks(w.dns, of_one_tenant, NULL);
+    for (uint32_t i = 0; i < NETWORKS; i++)
+        view_network(w.view, NET_I + 1 + i, IP(127, 1, 4 * i, 0), IP(127, 1, 4 * i, 1), true);
+    assert_int_equal(apply(NULL), 0);
+    auto_fd int quiet = socket_of(SOCK_STREAM, BLOG_1, GW_A);
+    assert_int_equal(ask(BLOG_1, GW_A, "www", DNS_A)->rcode, OK);
+    for (uint32_t i = 0; i < array_len(fds); i++) {
+        uint32_t gateway = IP(127, 1, 4 * (i / EACH), 1);
+        fds[i] = socket_of(SOCK_STREAM, gateway + 1 + i % EACH, gateway);
+        for (int k = 0; k < 2; k++) uv_run(&w.loop, UV_RUN_NOWAIT);
+    }
+    assert_int_equal(recv(quiet, &c, 1, MSG_DONTWAIT), -1);
+    for (size_t i = 0; i < array_len(fds); i++) close(fds[i]);
+}
+
+/* Each is a connection of the host's. */
+static void test_a_tenant_has_a_rate_of_questions(void **state) {
+    (void) state;
+    uint8_t question[512], answer[512];
+    size_t n = wire_query(question, 0x4711, "example.org", DNS_A, 0);
+    auto_fd int fd = socket_of(SOCK_DGRAM, WEB_1, GW_A);
+    int64_t began_ms = clock_mono_ms();
+    agent_dns_set_tasks(w.dns, of_one_tenant, NULL);
+    for (int i = 0; i < 2 * DNS_TENANT_TRIES; i++) {
+        assert_int_equal(send(fd, question, n, 0), n);
+        while (recv(fd, answer, sizeof answer, MSG_DONTWAIT) < 0) {
+            uv_run(&w.loop, UV_RUN_NOWAIT);
+            serve(w.upstream, &w.asked);
+        }
+    }
+    assert_in_range(w.asked, DNS_TENANT_TRIES, DNS_TENANT_TRIES + 1 + clock_mono_ms() - began_ms);
+    assert_int_equal(ask(BLOG_1, GW_A, "example.org", DNS_A)->rcode, OK);
+}
+
 int main(void) {
     if (geteuid() != 0) {
         printf("skipped: network namespaces need root\n");
@@ -614,6 +667,9 @@ int main(void) {
         T(test_network_gone_closes_its_port),
         T(test_gateway_address_may_come_later),
         T(test_apply_out_of_memory_keeps_the_old_names),
+        T(test_one_is_accepted_in_a_turn),
+        T(test_a_tenants_many_addresses_leave_room_by_tcp),
+        T(test_a_tenant_has_a_rate_of_questions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
