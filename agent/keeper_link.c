@@ -22,7 +22,16 @@
 #include "runtime/base/str.h"
 #include "runtime/keeper/client.h"
 
-enum request_kind { R_START, R_LIST, R_CLOSE, R_EXEC, R_ATTACH, R_DONE, R_IGNORED };
+enum request_kind { R_START, R_LIST, R_CLOSE, R_EXEC, R_ATTACH, R_DONE, R_PASSED, R_IGNORED };
+
+enum { SIGNALS = 64 };
+
+/* A client's signal that is under way, and those that came behind it: each once, in their order. */
+struct passed {
+    uint64_t exec, boot; /* EXEC 0: for the task's own process */
+    uint8_t more[SIGNALS];
+    size_t n_more;
+};
 
 struct request {
     struct list node;
@@ -34,6 +43,7 @@ struct request {
     const struct klink_exec_ops *exec;
     void *ctx;
     bool started, abandoned;
+    struct passed passed;
 };
 
 struct packet { /* waits for room in the socket */
@@ -114,7 +124,10 @@ static void want_events(struct klink *k) {
 static int send_or_queue(struct klink *k, const Orlop__KeeperRequest *m, const int *fds,
                          size_t n_fds) {
     if (!k->conn) return -ENOTCONN;
-    if (n_fds > LIMIT_PACKET_FDS || k->n_queue >= KLINK_QUEUE_MAX) return -EAGAIN;
+    /* The others are a few of each task, and nobody would ask for them again. */
+    bool may_fail = m->what_case == ORLOP__KEEPER_REQUEST__WHAT_EXEC ||
+                    m->what_case == ORLOP__KEEPER_REQUEST__WHAT_ATTACH;
+    if (n_fds > LIMIT_PACKET_FDS || (may_fail && k->n_queue >= KLINK_QUEUE_MAX)) return -EAGAIN;
     if (list_empty(&k->queue)) {
         int r = keeper_client_send(k->conn->client, m, fds, n_fds, NULL);
         if (r != -EAGAIN) return r == -EPIPE || r == -ECONNRESET ? -ENOTCONN : r;
@@ -158,6 +171,51 @@ static int submit(struct klink *k, struct request *q, Orlop__KeeperRequest *m, c
     }
     list_add_tail(&k->requests, &q->node);
     return 0;
+}
+
+/* TO is copied. */
+static int send_signal(struct klink *k, const struct request *to, int signal) {
+    struct request *q = mem_dup(to, sizeof *to);
+    if (!q) return -ENOMEM;
+    q->id = ++k->next_id;
+    Orlop__KeeperRequest m = ORLOP__KEEPER_REQUEST__INIT;
+    Orlop__KeeperSignal s = ORLOP__KEEPER_SIGNAL__INIT;
+    s.task = q->task;
+    s.boot = q->passed.boot;
+    s.attempt = q->attempt;
+    s.exec = q->passed.exec;
+    s.signal = signal;
+    m.what_case = ORLOP__KEEPER_REQUEST__WHAT_SIGNAL;
+    m.signal = &s;
+    return submit(k, q, &m, NULL, 0);
+}
+
+static void passed_drop(struct passed *p, size_t i) {
+    memmove(&p->more[i], &p->more[i + 1], --p->n_more - i);
+}
+
+/* A client sends as many as it likes, faster than the keeper reads. */
+static int pass_signal(struct klink *k, const struct request *to, int signal) {
+    if (signal < 1 || signal > SIGNALS) return -EINVAL;
+    for (struct list *it = k->requests.prev; it != &k->requests; it = it->prev) {
+        struct request *q = list_entry(it, struct request, node);
+        struct passed *p = &q->passed;
+        if (q->kind != R_PASSED || p->exec != to->passed.exec || q->attempt != to->attempt ||
+            !str_eq(q->task, to->task))
+            continue;
+        const uint8_t *same = memchr(p->more, signal, p->n_more);
+        if (same) passed_drop(p, (size_t) (same - p->more));
+        p->more[p->n_more++] = (uint8_t) signal;
+        return 0;
+    }
+    return send_signal(k, to, signal);
+}
+
+/* Q was answered. */
+static void pass_next(struct klink *k, struct request *q) {
+    int signal = q->passed.more[0];
+    passed_drop(&q->passed, 0);
+    (void) send_signal(k, q, signal); /* a keeper that is gone: its client hears so */
 }
 
 /* ---- receiving ---- */
@@ -289,6 +347,7 @@ static int on_message(struct klink *k, Orlop__KeeperMessage *m, int *fd) {
         return 0;
     }
     struct request *q = request_find(k, m->id);
+    if (q && q->passed.n_more) pass_next(k, q);
     return q ? on_answer(k, q, m, fd) : 0;
 }
 
@@ -470,19 +529,22 @@ static char *copy_id(const char *id, char buf[static 64]) {
     return buf;
 }
 
+static struct request to_task(enum request_kind kind, const char *task, uint64_t boot,
+                              uint32_t attempt) {
+    struct request q = {.kind = kind, .attempt = attempt, .passed.boot = boot};
+    snprintf(q.task, sizeof q.task, "%s", task);
+    return q;
+}
+
 int klink_signal(struct klink *k, const char *task, uint64_t boot, uint32_t attempt, int signal) {
-    struct request *q = request_new(k, R_IGNORED);
-    if (!q) return -ENOMEM;
-    char id[64];
-    Orlop__KeeperRequest m = ORLOP__KEEPER_REQUEST__INIT;
-    Orlop__KeeperSignal s = ORLOP__KEEPER_SIGNAL__INIT;
-    s.task = copy_id(task, id);
-    s.boot = boot;
-    s.attempt = attempt;
-    s.signal = signal;
-    m.what_case = ORLOP__KEEPER_REQUEST__WHAT_SIGNAL;
-    m.signal = &s;
-    return submit(k, q, &m, NULL, 0);
+    const struct request to = to_task(R_IGNORED, task, boot, attempt);
+    return send_signal(k, &to, signal);
+}
+
+int klink_pass_signal(struct klink *k, const char *task, uint64_t boot, uint32_t attempt,
+                      int signal) {
+    const struct request to = to_task(R_PASSED, task, boot, attempt);
+    return pass_signal(k, &to, signal);
 }
 
 int klink_close_task(struct klink *k, const char *task) {
@@ -560,15 +622,7 @@ int klink_attach(struct klink *k, Orlop__KeeperAttach *e, const int *fds, size_t
 }
 
 int klink_exec_signal(struct klink *k, uint64_t exec, int signal) {
-    struct request *q = request_new(k, R_IGNORED);
-    if (!q) return -ENOMEM;
-    Orlop__KeeperRequest m = ORLOP__KEEPER_REQUEST__INIT;
-    Orlop__KeeperSignal s = ORLOP__KEEPER_SIGNAL__INIT;
-    s.exec = exec;
-    s.signal = signal;
-    m.what_case = ORLOP__KEEPER_REQUEST__WHAT_SIGNAL;
-    m.signal = &s;
-    return submit(k, q, &m, NULL, 0);
+    return pass_signal(k, &(struct request){.kind = R_PASSED, .passed.exec = exec}, signal);
 }
 
 void klink_exec_abandon(struct klink *k, uint64_t exec) {
@@ -576,7 +630,7 @@ void klink_exec_abandon(struct klink *k, uint64_t exec) {
     if (!q || (q->kind != R_EXEC && q->kind != R_ATTACH)) return;
     q->abandoned = true;
     if (q->kind == R_ATTACH) return; /* its pipes are closed */
-    int r = klink_exec_signal(k, exec, SIGKILL);
+    int r = send_signal(k, &(struct request){.kind = R_IGNORED, .passed.exec = exec}, SIGKILL);
     (void) r; /* a connection that is gone has killed it */
 }
 

@@ -7,7 +7,7 @@
  * Thread   [loop]; callbacks never run inside a call of this header.
  * Owns     the socket, requests in flight, packets that did not fit into the socket (with
  *          duplicates of their descriptors).
- * Limits   KLINK_QUEUE_MAX packets waiting (-EAGAIN above).
+ * Limits   no exec or attach while KLINK_QUEUE_MAX packets wait (-EAGAIN).
  */
 #ifndef ORLOP_AGENT_KEEPER_LINK_H
 #define ORLOP_AGENT_KEEPER_LINK_H
@@ -90,7 +90,11 @@ must_use int klink_exec(struct klink *k, Orlop__KeeperExec *e, const int *fds, s
  * end of the pipe that it reads (-1: neither), or closed: it was refused. */
 must_use int klink_attach(struct klink *k, Orlop__KeeperAttach *e, const int *fds, size_t n_fds,
                           const struct klink_exec_ops *ops, void *ctx, uint64_t *ret_attach);
+/* A client's signals, to an exec and to a task's own process. One is under way at a time; of those that wait the same
+ * ones become one, as in the kernel. */
 must_use int klink_exec_signal(struct klink *k, uint64_t exec, int signal);
+must_use int klink_pass_signal(struct klink *k, const char *task, uint64_t boot, uint32_t attempt,
+                               int signal);
 /* The caller is no longer interested: the process is killed, no callback comes. */
 void klink_exec_abandon(struct klink *k, uint64_t exec);
 /* The same, but the process goes on. */

@@ -331,7 +331,7 @@ static void client_came(void *ctx, const char *id) {
 static void send_signal(void *ctx, const char *id, int signal) {
     struct agent *a = ctx;
     const struct task *t = rec_task(&a->core.rec, id);
-    int r = t ? klink_signal(a->klink, id, t->boot, t->attempt, signal) : 0;
+    int r = t ? klink_pass_signal(a->klink, id, t->boot, t->attempt, signal) : 0;
     (void) r; /* a keeper that is gone: its client hears so */
 }
 

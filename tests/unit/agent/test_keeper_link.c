@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,7 @@ static struct {
     uv_timer_t turn;
     struct klink *link;
     int listener, keeper;
+    int signal;      /* of the last request; 0: it was none */
     char listed[64]; /* tasks of each list that came: "a b. " */
 } t;
 
@@ -87,6 +89,7 @@ static uint64_t asked(void) {
     Orlop__KeeperRequest *m = orlop__keeper_request__unpack(NULL, (size_t) n, packet);
     assert_non_null(m);
     uint64_t id = m->id;
+    t.signal = m->what_case == ORLOP__KEEPER_REQUEST__WHAT_SIGNAL ? m->signal->signal : 0;
     orlop__keeper_request__free_unpacked(m, NULL);
     return id;
 }
@@ -122,10 +125,61 @@ static void test_a_list_is_whole_whoever_asks_meanwhile(void **state) {
     assert_string_equal(t.listed, "ab.");
 }
 
+static void done(uint64_t id) {
+    Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
+    Orlop__KeeperEmpty empty = ORLOP__KEEPER_EMPTY__INIT;
+    size_t n;
+    m.id = id;
+    m.what_case = ORLOP__KEEPER_MESSAGE__WHAT_DONE;
+    m.done = &empty;
+    auto_free uint8_t *packet = pb_pack(&m.base, &n);
+    assert_int_equal(send(t.keeper, packet, n, 0), n);
+}
+
+static void test_a_clients_signals_keep_nobody_waiting(void **state) {
+    (void) state;
+    static const int come[] = {SIGUSR1, SIGUSR1, SIGSTOP, SIGCONT};
+    (void) asked();
+    for (int i = 0; i < 2 * KLINK_QUEUE_MAX; i++)
+        assert_int_equal(klink_exec_signal(t.link, 7, i % 2 ? SIGCONT : SIGUSR1), 0);
+    assert_int_equal(klink_exec_signal(t.link, 7, SIGSTOP), 0);
+    assert_int_equal(klink_exec_signal(t.link, 7, SIGCONT), 0);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(klink_pass_signal(t.link, "1.1.1", 1, 1, SIGINT), 0);
+    assert_int_equal(klink_signal(t.link, "1.1.2", 1, 1, SIGTERM), 0);
+    uint64_t id = asked();
+    assert_int_equal(t.signal, come[0]);
+    (void) asked();
+    assert_int_equal(t.signal, SIGINT);
+    (void) asked();
+    assert_int_equal(t.signal, SIGTERM);
+    for (size_t i = 1; i < array_len(come); i++) {
+        done(id);
+        id = asked();
+        assert_int_equal(t.signal, come[i]);
+    }
+}
+
+/* Nobody would ask again. */
+static void test_a_task_is_closed_however_many_wait(void **state) {
+    (void) state;
+    static const struct klink_exec_ops nobody = {0};
+    Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
+    uint64_t id;
+    answer(asked(), "a", false);
+    UNTIL(*t.listed);
+    while (klink_exec(t.link, &e, NULL, 0, &nobody, NULL, &id) == 0) continue;
+    assert_int_equal(klink_signal(t.link, "1.1.2", 1, 1, SIGTERM), 0);
+    assert_int_equal(klink_close_task(t.link, "1.1.2"), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_list_is_whole_whoever_asks_meanwhile, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_a_clients_signals_keep_nobody_waiting, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_task_is_closed_however_many_wait, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
