@@ -434,7 +434,7 @@ static Orlop__Client client_of(const struct task *t) {
 static bool add_client(struct agent *a, const struct task *t, struct prepared *p) {
     Orlop__Client client = client_of(t);
     int fds[3];
-    if (client == ORLOP__CLIENT__CLIENT_NONE || p->n_fds == 0) return true;
+    if (client == ORLOP__CLIENT__CLIENT_NONE || p->n_fds == 0 || p->spec.attached) return true;
     bool writes = client == ORLOP__CLIENT__CLIENT_WRITES;
     if (attach_take(a->execs, t->id, writes && !p->spec.tty, fds) < 0) return false;
     Orlop__SandboxStreams *s = core_must(arena_alloc(&p->arena, sizeof *s));

@@ -74,6 +74,10 @@ int attach_take(struct execs *e, const char *task, bool with_stdin, int ret[stat
     struct session *x = e ? waiting(e, task) : NULL;
     struct pipes p = {{-1, -1, -1}};
     if (!x) return -EAGAIN;
+    if (x->handles) { /* its pipes went with a START that came to nothing */
+        session__fail(x, -ECHILD, "its container did not start");
+        return -EAGAIN;
+    }
     int r = pipes__make(x, with_stdin, &p);
     if (r < 0) {
         pipes__close(&p);

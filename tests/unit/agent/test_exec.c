@@ -474,6 +474,25 @@ static void test_copy_without_a_thread_fails_alone(void **state) {
     assert_non_null(strstr(streams.err.text, "a thread for the copy"));
 }
 
+static int ends[3];
+
+static bool pipes_are_taken(void) {
+    return ends[1] >= 0 || attach_take(t.execs, "1.1.1", true, ends) == 0;
+}
+
+/* Its first ones went with a start that was not sent. */
+static void test_a_client_gets_pipes_once(void **state) {
+    (void) state;
+    ends[1] = -1;
+    t.attaches = true;
+    attach_with_input((char[]){"1.1.1"}, 1, &exec_client, &streams.stream);
+    streams_run_until(pipes_are_taken);
+    for (size_t i = 0; i < array_len(ends); i++) fd_close(&ends[i]);
+    assert_int_equal(attach_take(t.execs, "1.1.1", true, ends), -EAGAIN);
+    streams_run_until(streams_closed);
+    assert_int_equal(streams.err.code, -ECHILD);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     signal(SIGPIPE, SIG_IGN);
@@ -490,6 +509,7 @@ int main(void) {
         T(test_clients_of_a_tenant_leave_places_to_others),
         T(test_input_that_a_tenant_leaves_unread_ends_nobody_else),
         T(test_copy_without_a_thread_fails_alone),
+        T(test_a_client_gets_pipes_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
