@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "agent/reconcile/internal.h"
+#include "proto/tenant.h"
 #include "runtime/base/str.h"
 
 static int64_t deadline_of(const struct rec *r, const struct task *t) {
@@ -40,7 +41,9 @@ uint32_t rec__links(const struct task *t) {
 
 uint32_t *rec__crowd(struct rec *r, const struct task *t) {
     const char *app = t->st->spec->app;
-    return &r->starting[str_hash(app, strlen(app)) % REC_CROWDS];
+    size_t tenant = tenant_len(app); /* it chooses the names of its apps, and so their hashes */
+    return tenant ? &r->starting[REC_CROWDS + str_hash(app, tenant) % REC_TENANTS]
+                  : &r->starting[str_hash(app, strlen(app)) % REC_CROWDS];
 }
 
 void rec__move(struct rec *r, struct task *t, enum task_state to, const char *why) {
@@ -49,8 +52,9 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
     int from = t->state;
     sm_move(task_states, &t->state, (int) to);
     if (r->trace) r->trace(r->trace_ctx, t, task_states[from].name, task_states[to].name, why);
-    if (from == TASK_STARTING) *rec__crowd(r, t) -= rec__links(t);
-    if (to == TASK_STARTING) *rec__crowd(r, t) += rec__links(t);
+    if (from == TASK_STARTING) *rec__crowd(r, t) -= t->links;
+    t->links = to == TASK_STARTING ? rec__links(t) : 0;
+    if (to == TASK_STARTING) *rec__crowd(r, t) += t->links;
     t->state_since_ms = r->now_ms;
     t->deadline_ms = deadline_of(r, t);
     bool bounded = to == TASK_PREPARING || to == TASK_STARTING || to == TASK_DRAINING ||

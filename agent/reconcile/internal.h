@@ -17,7 +17,7 @@ void rec__act(struct rec *r, enum rec_action_kind kind, struct task *t, int arg)
 void rec__move(struct rec *r, struct task *t, enum task_state to, const char *why);
 uint32_t rec__links(const struct task *t); /* 1 where it has none */
 uint32_t *rec__crowd(struct rec *r,
-                     const struct task *t); /* those of its app's that are STARTING */
+                     const struct task *t); /* those of its app or tenant that are STARTING */
 void rec__say(struct task *t, const char *fmt, ...) printf_like(2, 3); /* the reason */
 
 /* Its end is decided: END with the reason that was said; to SAVING, or to CLOSING when something

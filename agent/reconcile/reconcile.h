@@ -23,7 +23,7 @@ enum {
     REC_DEPENDS_MS = 30000,
     REC_PREPARE_MS = 600000,
     REC_START_MS = 30000,
-    /* Links of an app that are made at a time. More wait for each other in the kernel, and so do all apps. */
+    /* Links of an app, or of a tenant, that are made at a time. More wait for each other in the kernel, and so do all apps. */
     REC_STARTS = 32,
     REC_CROWDS = 256,
     /* What the waiting tasks of one tenant may compare with others: about a tenth of the loop's time. */
@@ -160,7 +160,7 @@ struct rec {
     bool leased; /* no other machine runs what `on_partition: stop` says must not run twice */
     uint64_t view_idx;
     int64_t now_ms;
-    uint32_t starting[REC_CROWDS]; /* by a hash of the app */
+    uint32_t starting[REC_CROWDS + REC_TENANTS]; /* by a hash of the app, or of its tenant */
     int64_t looked[REC_TENANTS]; /* by a hash of the tenant: its turns are given out up to there */
     struct rec_actions *out;
     rec_trace_cb trace;

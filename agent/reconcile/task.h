@@ -152,6 +152,7 @@ struct task {
     bool leaving;     /* conntrack was told that it drains */
     bool was_healthy; /* when its node went down, and not yet again */
     uint32_t restarts, failures;
+    uint32_t links;       /* as it counts among those that are STARTING */
     uint32_t signals;     /* of its orders: as many were passed on, or came before the attempt */
     Orlop__TaskState end; /* once it is decided */
     char reason[ERR_TEXT_MAX];

@@ -56,6 +56,23 @@ static void test_a_crowd_starts_one_after_the_other(void **state) {
     world_forget(&w);
 }
 
+static void test_a_tenant_takes_no_starts_of_others_by_a_name(void **state) {
+    (void) state;
+    char id[16], app[32];
+    unsigned n = 0;
+    do snprintf(app, sizeof app, "acme@a%u", n++);
+    while (str_hash(app, strlen(app)) % REC_CROWDS != str_hash("shop", 4) % REC_CROWDS);
+    world_list(&w, NULL, 0);
+    for (unsigned i = 0; i <= REC_STARTS; i++) {
+        snprintf(id, sizeof id, "1.1.%u", i);
+        world_want(&w, &(struct world_task){
+                           .id = id, .service = "web", .app = i == REC_STARTS ? "shop" : app});
+        world_simple(&w, REC_EV_PREPARED, id);
+    }
+    assert_int_equal(count("shop", TASK_STARTING), 1);
+    world_forget(&w);
+}
+
 static void test_task_stop_drains_signals_closes_and_is_gone(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -617,6 +634,7 @@ int main(void) {
         T(test_join_of_what_has_ended_waits_again),
         T(test_task_wanted_is_started),
         T(test_a_crowd_starts_one_after_the_other),
+        T(test_a_tenant_takes_no_starts_of_others_by_a_name),
         T(test_task_stop_drains_signals_closes_and_is_gone),
         T(test_task_stop_every_wait_has_its_bound),
         T(test_task_stopped_before_its_start_is_closed_first),
