@@ -58,7 +58,9 @@ static void go_on(struct threads *t) {
 
 int threads_admit(const struct threads *t, const char *of, struct err *why) {
     size_t n = threads_waiting(t, of);
-    if (n < THREADS_WAITING_MAX || !tenant_len(of)) return 0;
+    if (n < (tenant_len(of) ? THREADS_WAITING_MAX : THREADS_OTHERS_WAITING_MAX)) return 0;
+    if (!tenant_len(of))
+        return err_say(why, -EAGAIN, "%zu requests wait on this node already: ask again", n);
     return err_say(why, -EAGAIN, "%zu requests of tenant %.*s wait on this node already: ask again",
                    n, (int) tenant_len(of) - 1, of);
 }

@@ -29,7 +29,8 @@ enum {
                        THREADS_LOOKS + THREADS_WALKS + THREADS_SNAPSHOTS + THREADS_MOMENTS)
 };
 
-enum { THREADS_WAITING_MAX = 128 }; /* of one tenant in one kind, for threads_admit */
+/* In one kind, for threads_admit: of one tenant; of all who are of none, as viewers. */
+enum { THREADS_WAITING_MAX = 128, THREADS_OTHERS_WAITING_MAX = 2048 };
 
 /* Those of one kind of work. */
 struct threads {
@@ -53,7 +54,7 @@ void threads_make(void);
 
 void threads_init(struct threads *t, uv_loop_t *loop, size_t most);
 
-/* Before work that a request of OF's tenant would add. -EAGAIN: too much of that tenant waits already. */
+/* Before work that a request would add. -EAGAIN: too much of OF's tenant, or of none, waits already. */
 must_use int threads_admit(const struct threads *t, const char *of, struct err *why);
 
 /* OF: a full name (proto/tenant.h) of what is worked on; "": of nobody's. W's `data` is taken: it is J. */

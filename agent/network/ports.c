@@ -268,7 +268,8 @@ static void on_reply(struct ports *p, const Orlop__ProxyReply *r) {
     take_answer(p);
     if (p->n_found || p->unsaved) {
         p->searching = true;
-        core_queue(p->core, CORE_LOOKS, "", &p->search, search, search_done);
+        /* Starts wait for it: by a name of its own it is not behind what viewers ask. */
+        core_queue(p->core, CORE_LOOKS, "(ports)", &p->search, search, search_done);
         again_in(p, PORTS_RETRY_MS);
     }
     p->answered(p->ctx);
@@ -610,6 +611,7 @@ enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,
             struct port x = look_up(p, s, s->ports[k]);
             if (x.answer <= worst) continue;
             worst = x.answer;
+            if (tenant_len(task->app)) *x.holder = 0; /* what runs here is none of its business */
             if (worst == PORTS_REFUSED) say_refused(&x, p->n, text);
         }
     }

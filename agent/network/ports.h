@@ -40,7 +40,7 @@ bool ports_asking(const struct ports *p);
 /* Those that programs of this machine have: how many, at most PORTS_TOLD. */
 enum { PORTS_TOLD = 32 };
 size_t ports_taken(const struct ports *p, Orlop__TakenPort ret[static PORTS_TOLD]);
-/* Of all ports that lead to TASK. REFUSED: the sentence names port and holder. */
+/* Of all ports that lead to TASK. REFUSED: the sentence names the port, and to who is no tenant its holder. */
 enum ports_answer ports_ask(const struct ports *p, const Orlop__TaskSpec *task,
                             char text[static ERR_TEXT_MAX]);
 

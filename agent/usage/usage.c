@@ -169,7 +169,7 @@ static void run(uv_work_t *w) {
         text = NULL;
     j->passwd = text ? text : nobody;
     j->boot_unix_ms = clock_unix_ms() - clock_boot_ms();
-    for (size_t i = 0; i < j->answer.n_tasks; i++)
+    for (size_t i = 0; i < j->answer.n_tasks && !j->unwanted; i++)
         read_one(j, j->core->paths.cgroup, &j->sandboxes[i], j->answer.tasks[i]);
     mem_free(text);
 }
@@ -267,7 +267,8 @@ static const char *whose(const struct job *j) {
 
 bool usage_has_room(const struct core *c, const char *app, bool files) {
     size_t waiting = threads_waiting(&c->threads[files ? CORE_WALKS : CORE_LOOKS], app);
-    if (!tenant_len(app)) return !files || waiting < THREADS_WAITING_MAX;
+    if (!tenant_len(app))
+        return waiting < (files ? THREADS_WAITING_MAX : THREADS_OTHERS_WAITING_MAX);
     return waiting < (files ? USAGE_FILES_WAITING_MAX : USAGE_WAITING_MAX);
 }
 

@@ -12,7 +12,10 @@
 #include "agent/core/core.h"
 #include "agent/usage/usage.h"
 
-enum { PATIENCE_MS = 120000, /* so that a failure ends */ HUNG_MAX = 2 * THREADS_WAITING_MAX };
+enum {
+    PATIENCE_MS = 120000,
+    /* so that a failure ends */ HUNG_MAX = 2 * THREADS_OTHERS_WAITING_MAX
+};
 
 static struct {
     struct core core;
@@ -133,12 +136,24 @@ static void test_walks_do_not_pile_up(void **state) {
     assert_quick();
 }
 
+static void test_looks_do_not_pile_up(void **state) {
+    (void) state;
+    queue_hung(CORE_LOOKS, "", THREADS_LOOKS + THREADS_OTHERS_WAITING_MAX);
+    bool has_room = usage_has_room(&w.core, "shop", false);
+    int admitted = threads_admit(&w.core.threads[CORE_LOOKS], "", NULL);
+    queue_quick(CORE_LOOKS, "acme@shop");
+    assert_quick();
+    assert_false(has_room);
+    assert_true(admitted < 0);
+}
+
 #define T(t) cmocka_unit_test_setup_teardown(t, begin, end)
 
 int main(void) {
     threads_make();
-    const struct CMUnitTest tests[] = {
-        T(test_no_kind_of_work_waits_for_another), T(test_a_tenant_leaves_room),
-        T(test_a_tenants_questions_do_not_pile_up), T(test_walks_do_not_pile_up)};
+    const struct CMUnitTest tests[] = {T(test_no_kind_of_work_waits_for_another),
+                                       T(test_a_tenant_leaves_room),
+                                       T(test_a_tenants_questions_do_not_pile_up),
+                                       T(test_walks_do_not_pile_up), T(test_looks_do_not_pile_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

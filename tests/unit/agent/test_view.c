@@ -516,10 +516,10 @@ static void test_a_program_that_restarts_loses_no_port_to_a_tenant(void **state)
     proxy_begin();
     proxy.error = EADDRINUSE;
     while (ports_ask(ports, &s.task, why) != PORTS_REFUSED) turn();
-    assert_true(str_starts(why, "port 9001/udp is taken by test_agent_view"));
+    assert_string_equal(why, "port 9001/udp is taken"); /* by whom is not for tenants */
     fd_close(&own);
     proxy.error = 0;
-    while (!strstr(why, "9001/udp belonged to test_agent_view")) {
+    while (!strstr(why, "9001/udp belonged to a program")) {
         turn();
         assert_int_equal(ports_ask(ports, &s.task, why), PORTS_REFUSED);
     }
@@ -536,6 +536,47 @@ static void test_a_program_that_restarts_loses_no_port_to_a_tenant(void **state)
     while (ports_ask(ports, &s.task, why) != PORTS_HELD) turn();
     assert_true(ports_forwards(ports, s.web.ports[0]));
     proxy_end();
+}
+
+static uv_sem_t may_end;
+
+static void look_long(uv_work_t *w) {
+    (void) w;
+    uv_sem_wait(&may_end);
+}
+
+static void looked(uv_work_t *w, int status) {
+    (void) w, (void) status;
+    core.jobs--;
+}
+
+/* No port is answered for meanwhile. */
+static void test_the_search_for_a_holder_is_not_behind_viewers(void **state) {
+    (void) state;
+    static uv_work_t looks[THREADS_LOOKS + 1];
+    const struct threads *threads = &core.threads[CORE_LOOKS];
+    struct set s;
+    assert_int_equal(uv_sem_init(&may_end, 0), 0);
+    begin(&s, false);
+    make_web(&s, 1);
+    make_task(&s);
+    publish(&s, 9002, "", 1);
+    take(&s);
+    for (size_t i = 0; i < array_len(looks); i++)
+        core_queue(&core, CORE_LOOKS, "", &looks[i], look_long, looked);
+    proxy_begin();
+    proxy.error = EADDRINUSE;
+    while (threads_waiting(threads, "") < 2) turn();
+    uv_sem_post(&may_end);
+    while (threads_waiting(threads, "") == 2) turn();
+    bool is_behind = !list_empty(&threads->waiting) &&
+                     list_entry(threads->waiting.next, struct threads_job, node)->run != look_long;
+    for (size_t i = 1; i < array_len(looks); i++) uv_sem_post(&may_end);
+    proxy.error = 0;
+    while (core.jobs) turn();
+    proxy_end();
+    uv_sem_destroy(&may_end);
+    assert_false(is_behind);
 }
 
 static void test_a_port_is_kept_until_it_was_free_for_long(void **state) {
@@ -628,6 +669,7 @@ int main(void) {
         cmocka_unit_test(test_a_port_too_many_is_refused),
         cmocka_unit_test(test_a_port_is_forwarded_while_no_program_has_it),
         cmocka_unit_test(test_a_program_that_restarts_loses_no_port_to_a_tenant),
+        cmocka_unit_test(test_the_search_for_a_holder_is_not_behind_viewers),
         cmocka_unit_test(test_a_port_is_kept_until_it_was_free_for_long)};
     return cmocka_run_group_tests(tests, setup, teardown);
 }
