@@ -210,6 +210,12 @@ static int drop_remote(struct change *c, const struct net__remote *p) {
 
 /* --- from one state to the next --- */
 
+/* A machine says its own address, and the kernel takes no route by one that is this machine's, too. So what fails
+ * for one is done for the others. */
+static void keep_first(int *first, int r) {
+    if (*first == 0) *first = r;
+}
+
 static int by_words(const void *a, const void *b) {
     const uint32_t *x = a, *y = b;
     int r = (x[0] > y[0]) - (x[0] < y[0]);
@@ -233,14 +239,14 @@ int overlay_change(struct netlink *rt, struct wireguard *wireguard, const struct
     if (!old->own.number && !want->own.number) return 0;
     struct change c = begin(rt, wireguard, want);
     int r = 0;
-    for (size_t i = 0; r == 0 && i < old->n_remotes; i++)
-        if (!has_remote(want, &old->remotes[i])) r = drop_remote(&c, &old->remotes[i]);
-    for (size_t i = 0; r == 0 && i < old->n_peers; i++)
-        if (!has_peer(want, &old->peers[i])) r = drop_peer(&c, &old->peers[i]);
-    for (size_t i = 0; r == 0 && i < want->n_peers; i++)
-        if (!has_peer(old, &want->peers[i])) r = put_peer(&c, &want->peers[i]);
-    for (size_t i = 0; r == 0 && i < want->n_remotes; i++)
-        if (!has_remote(old, &want->remotes[i])) r = put_remote(&c, &want->remotes[i]);
+    for (size_t i = 0; i < old->n_remotes; i++)
+        if (!has_remote(want, &old->remotes[i])) keep_first(&r, drop_remote(&c, &old->remotes[i]));
+    for (size_t i = 0; i < old->n_peers; i++)
+        if (!has_peer(want, &old->peers[i])) keep_first(&r, drop_peer(&c, &old->peers[i]));
+    for (size_t i = 0; i < want->n_peers; i++)
+        if (!has_peer(old, &want->peers[i])) keep_first(&r, put_peer(&c, &want->peers[i]));
+    for (size_t i = 0; i < want->n_remotes; i++)
+        if (!has_remote(old, &want->remotes[i])) keep_first(&r, put_remote(&c, &want->remotes[i]));
     return r < 0 ? err_set(err, r, "change the routes to other machines") : 0;
 }
 
@@ -331,8 +337,8 @@ static int put_all(struct change *c, const struct net__state *want) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < array_len(frame_rules); i++)
         r = made(c, overlay__rule(c->rt, true, &frame_rules[i]));
-    for (size_t i = 0; r == 0 && i < want->n_peers; i++) r = put_peer(c, &want->peers[i]);
-    for (size_t i = 0; r == 0 && i < want->n_remotes; i++) r = put_remote(c, &want->remotes[i]);
+    for (size_t i = 0; i < want->n_peers; i++) keep_first(&r, put_peer(c, &want->peers[i]));
+    for (size_t i = 0; i < want->n_remotes; i++) keep_first(&r, put_remote(c, &want->remotes[i]));
     return r;
 }
 

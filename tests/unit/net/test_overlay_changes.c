@@ -194,6 +194,23 @@ static void test_what_others_remove_is_restored(void **state) {
     assert_restored("routes to other machines");
 }
 
+/* Two says that its address is a gateway's, by which the kernel takes no route. */
+static void test_a_machine_with_a_useless_address_cuts_off_no_other(void **state) {
+    (void) state;
+    for (int known = 1; known >= 0; known--) { /* as a change, and after one that has failed */
+        view_free(f.view[0]);
+        f.view[0] = far_view(0, 1 << 2 | (unsigned) known << 1);
+        if (!known) f.view[0]->peers[0]->address = IP(10, 80, 0, 1);
+        far_apply(0);
+        view_free(f.view[0]);
+        f.view[0] = far_view(0, 0);
+        f.view[0]->peers[0]->address = IP(10, 80, 0, 1);
+        far_apply(0);
+        struct far_seen s = far_ask(f.task[ASK1], SOCK_STREAM, far_tasks[WEB3].address, 80, 1);
+        assert_int_equal(s.count[WEB3], 1);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         FAR(test_nothing_leads_to_a_machine_that_is_down),
@@ -202,6 +219,7 @@ int main(void) {
         FAR(test_connections_outlive_the_agents_restart),
         FAR(test_alone_there_is_nothing_of_it),
         FAR(test_what_others_remove_is_restored),
+        FAR(test_a_machine_with_a_useless_address_cuts_off_no_other),
     };
     return far_run(tests, array_len(tests));
 }
