@@ -290,6 +290,12 @@ static void to_host(struct buf *out, const struct net_own *own, const char *refu
         "  }\n",
         refuse, far(own, "    iifgroup " OVERLAY " drop\n    " NO_FRAMES));
 }
+/* An ICMP error is `related` to whatever connection it quotes, and passes with that. A tenant's must quote one with an
+ * end in its own network. */
+#define NO_ERRORS_OF_OTHERS                                                                        \
+    "    ct state related iifgroup @tenants ip saddr . ct original ip saddr != @samenet "          \
+    "ip saddr . ct reply ip saddr != @samenet drop\n"
+
 #define TO_HOST "    iifgroup @ours fib daddr type != unicast goto to_host\n"
 
 static const char refusal[] = "    meta l4proto tcp reject with tcp reset\n"
@@ -404,8 +410,13 @@ static void nat(struct buf *out, const struct net_own *own, const char *vips) {
                   "    snat ip to ip saddr . ip daddr map @self\n"
                   "    snat ip to ip saddr . meta oifgroup map @cross\n");
     if (*far(own, "x")) nat_far(out, own);
-    buf_puts(out, "    oifgroup != @ours oifname != \"lo\" " SOURCE_IS_OURS " masquerade\n"
-                  "  }\n");
+    /* Who chose the port that he leaves by would speak as the host's program there, or as a published one, and get
+     * what is sent to that. */
+    buf_puts(out,
+             "    iifgroup @tenants oifgroup != @ours meta l4proto { tcp, udp } " SOURCE_IS_OURS
+             " masquerade to :32768-65535 fully-random\n"
+             "    oifgroup != @ours oifname != \"lo\" " SOURCE_IS_OURS " masquerade\n"
+             "  }\n");
 }
 
 /* A VIP that nothing serves is refused before routing, which has nowhere to send it. The reset is
@@ -427,7 +438,7 @@ static void vip_refused(struct buf *out, const struct net_own *own, const char *
         out,
         "  chain after_dnat { type filter hook prerouting priority -99; policy accept;\n"
         "%s"
-        "    ct state %s accept\n"
+        "    ct state %s accept\n" NO_ERRORS_OF_OTHERS
         "    meta iifgroup & 0xffff0000 == 0x%x iifgroup != " ADMITTED " iifgroup != @ours drop\n"
         "%s"
         "    ct state new ct status dnat fib daddr oifname != \"ol*\" " TARGET_IS_OURS " drop\n"
@@ -465,7 +476,8 @@ void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct
     buf_printf(out,
                "  chain after_dnat { type filter hook prerouting priority -98; policy accept;\n"
                "    meta iifgroup & 0xffff0000 != 0x4f520000 accept\n"
-               "    ct state established,related accept\n"
+               "    ct state established accept\n" NO_ERRORS_OF_OTHERS
+               "    ct state related accept\n"
                "    ip daddr %s iifgroup @ours drop\n" TO_HOST "  }\n",
                vips);
     buf_puts(out,

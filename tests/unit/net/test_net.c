@@ -8,6 +8,8 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <netinet/ip.h>
+#include <netinet/ip_icmp.h>
+#include <netinet/udp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -453,6 +455,88 @@ static void test_a_tenants_ended_connections_are_soon_forgotten(void **state) {
     fd_close(&ends[1]);
 }
 
+static void make_a_tenants(void) {
+    static char acme[] = "acme";
+    char *none = w.view->networks.v[0]->tenant;
+    w.view->networks.v[0]->tenant = acme;
+    apply(w.view);
+    w.view->networks.v[0]->tenant = none;
+}
+
+/* By the port of a program of the host's it would get what that one is sent. */
+static void test_a_tenant_does_not_choose_the_port_that_it_leaves_by(void **state) {
+    (void) state;
+    const struct sockaddr_in to = {
+        .sin_family = AF_INET, .sin_port = htons(9000), .sin_addr.s_addr = htonl(OUTSIDE)};
+    const int tasks[] = {A1, B1};
+    make_a_tenants();
+    auto_fd int outside = world_listen(w.outside, SOCK_DGRAM, 9000);
+    for (size_t i = 0; i < array_len(tasks); i++) {
+        struct sockaddr_in from = {0};
+        socklen_t len = sizeof from;
+        char c;
+        auto_fd int fd = world_listen(w.task[tasks[i]], SOCK_DGRAM, 514);
+        assert_int_equal(sendto(fd, "x", 1, 0, (const struct sockaddr *) &to, sizeof to), 1);
+        assert_true(world_await(outside));
+        assert_int_equal(recvfrom(outside, &c, 1, 0, (struct sockaddr *) &from, &len), 1);
+        assert_int_equal(ntohl(from.sin_addr.s_addr), HOST);
+        assert_int_equal(ntohs(from.sin_port) == 514, tasks[i] == B1);
+    }
+}
+
+/* A1 tells the owner of FD that nobody listens where that has sent to. */
+static void say_unreachable(int fd) {
+    struct sockaddr_in own, peer;
+    socklen_t len = sizeof own;
+    assert_int_equal(getsockname(fd, (struct sockaddr *) &own, &len), 0);
+    assert_int_equal(getpeername(fd, (struct sockaddr *) &peer, &len), 0);
+    union {
+        struct {
+            struct icmphdr icmp;
+            struct iphdr ip;
+            struct udphdr udp;
+        };
+        uint16_t words[18];
+    } p = {.icmp = {.type = ICMP_DEST_UNREACH, .code = ICMP_PORT_UNREACH},
+           .ip = {.version = 4,
+                  .ihl = 5,
+                  .protocol = IPPROTO_UDP,
+                  .saddr = own.sin_addr.s_addr,
+                  .daddr = peer.sin_addr.s_addr},
+           .udp = {.source = own.sin_port, .dest = peer.sin_port}};
+    uint32_t sum = 0;
+    for (size_t i = 0; i < array_len(p.words); i++) sum += p.words[i];
+    while (sum >> 16) sum = (sum & 0xffff) + (sum >> 16);
+    p.icmp.checksum = (uint16_t) ~sum;
+    world_enter(w.task[A1]);
+    auto_fd int raw = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_ICMP);
+    assert_int_equal(sendto(raw, &p, sizeof p, 0, (struct sockaddr *) &own, len), sizeof p);
+}
+
+static int error_of(int fd) {
+    int error = 0;
+    assert_int_equal(getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error}), 0);
+    return error;
+}
+
+static void test_a_tenants_errors_are_about_its_own_connections(void **state) {
+    (void) state;
+    make_a_tenants();
+    auto_fd int outside = world_listen(w.outside, SOCK_DGRAM, 9000);
+    auto_fd int of_other = world_connect(w.task[B1], SOCK_DGRAM, addresses[M_B], 80);
+    auto_fd int of_host = world_connect(w.host, SOCK_DGRAM, OUTSIDE, 9000);
+    auto_fd int own = world_connect(w.task[A2], SOCK_DGRAM, addresses[A1], 80);
+    assert_true(world_await(w.udp[M_A]));
+    assert_true(world_await(outside) && world_await(w.udp[A1]));
+    say_unreachable(of_other);
+    say_unreachable(of_host);
+    say_unreachable(own); /* behind the others */
+    assert_true(world_await(own));
+    assert_int_equal(error_of(own), ECONNREFUSED);
+    assert_int_equal(error_of(of_other), 0);
+    assert_int_equal(error_of(of_host), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_vip_spreads_over_all_serving_tasks),
@@ -475,6 +559,8 @@ int main(void) {
         T(test_a_tenants_networks_share_what_they_may_hold),
         T(test_a_tenants_pieces_are_its_own_and_few),
         T(test_a_tenants_ended_connections_are_soon_forgotten),
+        T(test_a_tenant_does_not_choose_the_port_that_it_leaves_by),
+        T(test_a_tenants_errors_are_about_its_own_connections),
     };
     return run_net_tests(tests, array_len(tests));
 }
