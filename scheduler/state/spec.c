@@ -218,11 +218,15 @@ static size_t size_of_uses(const struct spec *p, const Orlop__Service *s) {
     return n;
 }
 
-/* As view.c has it: once for each network. */
+/* As view.c has it: once for each network. Every node sorts all aliases and links while nothing else goes on, so the
+ * shortest of a tenant's counts as a long one. */
 static size_t size_of_view(const struct spec *p, const Orlop__Service *s) {
+    size_t each = *p->app->tenant ? 128 : 0;
     size_t names = 2 * (strlen(p->app->name) + strlen(s->name)) + VIEW_HEAD_BYTES, n = 0;
-    for (size_t i = 0; i < s->n_external_links; i++) names += size_of(&s->external_links[i]->base);
-    for (size_t i = 0; i < s->n_networks; i++) n += names + size_of(&s->networks[i]->base);
+    for (size_t i = 0; i < s->n_external_links; i++)
+        names += each + size_of(&s->external_links[i]->base);
+    for (size_t i = 0; i < s->n_networks; i++)
+        n += names + size_of(&s->networks[i]->base) + each * s->networks[i]->n_aliases;
     for (size_t i = 0; i < s->n_ports; i++) n += size_of(&s->ports[i]->base);
     return n;
 }

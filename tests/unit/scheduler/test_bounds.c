@@ -421,6 +421,28 @@ static void test_a_tenant_does_not_use_up_all_virtual_addresses(void **unused) {
     assert_int_equal(admit(&a, &why), 0);
 }
 
+static void test_a_tenant_has_no_millions_of_short_names(void **unused) {
+    static struct large a;
+    static char *aliases[LIMIT_LIST];
+    struct err why;
+    (void) unused;
+    make_tenant("acme");
+    make_large(&a, "a", 1, 0);
+    add_links(&a, NETWORKS, "a");
+    a.web.image_digest = "sha256:0123456789012345678901234567890123456789012345678901234567890123";
+    a.app.tenant = "acme";
+    assert_int_equal(admit(&a, &why), 0);
+    for (size_t i = 0; i < LIMIT_LIST; i++) aliases[i] = "a";
+    for (size_t i = 0; i < NETWORKS; i++) {
+        a.joined[i].aliases = aliases;
+        a.joined[i].n_aliases = LIMIT_LIST;
+    }
+    assert_int_equal(admit(&a, &why), -EDQUOT);
+    assert_non_null(strstr(why.text, "names, links and addresses"));
+    a.app.tenant = "";
+    assert_int_equal(admit(&a, &why), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_secret_with_too_many_labels_is_refused, setup,
@@ -437,6 +459,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_view_larger_than_nodes_take_is_refused, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_pushes_out_no_volumes_of_others, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_tenant_has_no_millions_of_short_names, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_subnets, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_virtual_addresses, setup,
