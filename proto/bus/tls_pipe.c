@@ -4,6 +4,7 @@
 #include "tls_pipe.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -23,6 +24,7 @@ struct tls_pipe {
     void *ctx;
     struct tls *tls;
     struct side outer, inner;
+    uint64_t sender;
     size_t shake_bytes;
     bool shut; /* nothing more goes to inner */
     unsigned handles;
@@ -136,6 +138,33 @@ static void pipe_free(struct tls_pipe *p) {
     mem_free(p);
 }
 
+/* Of IPv6 a /64 is one. 0: it is not known. */
+static uint64_t sender_of(int fd) {
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } a = {.v6 = {0}};
+    socklen_t len = sizeof a;
+    uint64_t halves[2];
+    if (getpeername(fd, &a.any, &len) < 0) return 0;
+    if (a.any.sa_family != AF_INET6) return a.v4.sin_addr.s_addr;
+    memcpy(halves, &a.v6.sin6_addr, sizeof halves);
+    return halves[0] ? halves[0] : halves[1]; /* IPv4, at a socket for both */
+}
+
+void *tls_pipe_to_go(struct tls_pipe *const *pipes, size_t n) {
+    size_t first = 0, most = 0;
+    for (size_t i = 0; n - i > most; i++) {
+        size_t its = 0;
+        for (size_t k = i; k < n; k++) its += pipes[k]->sender == pipes[i]->sender;
+        if (its <= most) continue;
+        first = i;
+        most = its;
+    }
+    return pipes[first]->ctx;
+}
+
 struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int fd,
                               const struct tls_pipe_ops *ops, void *ctx) {
     struct tls_pipe *p = mem_zalloc(sizeof *p);
@@ -146,6 +175,7 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
     p->ops = ops;
     p->ctx = ctx;
     p->outer.fd = fd;
+    p->sender = sender_of(fd);
     p->inner.fd = -1;
     p->up = (struct wire_bytes){.p = p->up_bytes, .cap = sizeof p->up_bytes};
     p->tls = tls_new(c, true);

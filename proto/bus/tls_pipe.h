@@ -26,6 +26,8 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
                               const struct tls_pipe_ops *ops, void *ctx);
 /* The inner socket was hung up, and the pipe is there only as the client does not read. */
 bool tls_pipe_is_left(const struct tls_pipe *p);
+/* Which of N handshakes, the oldest first, makes room: the oldest of the address that has most. Returns its CTX. */
+void *tls_pipe_to_go(struct tls_pipe *const *pipes, size_t n);
 void tls_pipe_close(struct tls_pipe *p); /* no callback follows */
 
 #endif

@@ -164,16 +164,14 @@ static void end_client(void *ctx) {
 
 static void on_coming(uv_poll_t *h, int status, int events);
 
-/* Strangers that are late or too many, seats that nobody has any more; and a listener that was out of descriptors. */
+/* Strangers that are late, seats that nobody has any more; and a listener that was out of descriptors. */
 static void on_look(uv_timer_t *timer) {
     struct docker_port *p = timer->data;
     bool busy = false;
     list_each_safe (it, &p->clients) {
         struct client_of_port *k = list_entry(it, struct client_of_port, link);
         bool late = clock_mono_ms() - k->came_ms > DOCKER_PORT_SHAKE_MS;
-        if (k->seat ? !roles_is_member(p->sched, &k->seat->who)
-                    : late || p->strangers > DOCKER_PORT_STRANGERS)
-            end_client(k);
+        if (k->seat ? !roles_is_member(p->sched, &k->seat->who) : late) end_client(k);
     }
     for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++) {
         if (t->desk && !t->clients && !desk_has_worker(t->desk))
@@ -182,6 +180,16 @@ static void on_look(uv_timer_t *timer) {
     }
     (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
     if (!busy && list_empty(&p->clients)) uv_timer_stop(timer);
+}
+
+static void end_a_stranger(struct docker_port *p) {
+    struct tls_pipe *pipes[DOCKER_PORT_STRANGERS + 1];
+    size_t n = 0;
+    list_each (it, &p->clients) {
+        const struct client_of_port *k = list_entry(it, struct client_of_port, link);
+        if (!k->seat) pipes[n++] = k->pipe;
+    }
+    end_client(tls_pipe_to_go(pipes, n));
 }
 
 static int add_client(struct docker_port *p, int accepted, struct err *err) {
@@ -199,7 +207,7 @@ static int add_client(struct docker_port *p, int accepted, struct err *err) {
     k->port = p;
     k->came_ms = clock_mono_ms();
     list_add_tail(&p->clients, &steal_ptr(&k)->link);
-    if (++p->strangers > DOCKER_PORT_STRANGERS) on_look(&p->look);
+    if (++p->strangers > DOCKER_PORT_STRANGERS) end_a_stranger(p);
     return 0;
 }
 

@@ -4,7 +4,7 @@
  * Role     TLS ends here, HTTP is not read here: each certificate has a desk (proto/bus/desk.h), whose worker asks as that
  *          member. So role, tenant and removal hold as on the cluster's own port.
  * Thread   [loop].
- * Limits   DOCKER_PORT_STRANGERS handshakes, of which the oldest makes room, each for DOCKER_PORT_SHAKE_MS;
+ * Limits   DOCKER_PORT_STRANGERS handshakes, shared by address, each for DOCKER_PORT_SHAKE_MS;
  *          DOCKER_PORT_MEMBERS certificates at a time, half of them tenants' and DOCKER_PORT_OF_TENANT one tenant's;
  *          DOCKER_PORT_CLIENTS connections of each.
  */

@@ -275,12 +275,18 @@ static void end_left_clients(struct http_port *p) {
     }
 }
 
+static void end_a_handshake(struct http_port *p) {
+    struct tls_pipe *pipes[HTTP_PORT_SHAKES];
+    size_t n = 0;
+    list_each (it, &p->shaking) pipes[n++] = list_entry(it, struct tls_client, link)->pipe;
+    end_tls_client(tls_pipe_to_go(pipes, n));
+}
+
 static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
     static const struct tls_pipe_ops ops = {.shaken = on_handshake, .over = end_tls_client};
     static const int on = 1;
     auto_fd int fd = accepted;
-    if (p->n_shaking >= HTTP_PORT_SHAKES)
-        end_tls_client(list_entry(p->shaking.next, struct tls_client, link));
+    if (p->n_shaking >= HTTP_PORT_SHAKES) end_a_handshake(p);
     if (p->n_clients >= HTTP_PORT_CLIENTS) end_left_clients(p);
     if (p->n_clients >= HTTP_PORT_CLIENTS) return 0;
     int r = p->cert_file ? update_given(p, err)

@@ -8,7 +8,7 @@
  *            ORLOP_HTTPS   PORT[,NAME...]; with the cluster's CA, or the files ORLOP_HTTPS_CERT and ORLOP_HTTPS_KEY
  *          A port that cannot be had is logged, and told to who asks; the scheduler goes on.
  * Thread   [loop].
- * Limits   HTTP_PORT_SHAKES handshakes, of which the oldest makes room, each for HTTP_PORT_SHAKE_MS; HTTP_PORT_CLIENTS
+ * Limits   HTTP_PORT_SHAKES handshakes, shared by address, each for HTTP_PORT_SHAKE_MS; HTTP_PORT_CLIENTS
  *          connections with TLS. The worker ends those that show no token.
  */
 #ifndef ORLOP_SCHEDULER_API_HTTP_PORT_H

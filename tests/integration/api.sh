@@ -10,6 +10,7 @@ export -f holder
 expect_match "what scripts read of a start" '^orlop is running: [^#]*$' "$(node_start | xargs)"
 expect "plain ports while there is no token" "" "$(ss -Hltn 'src 127.0.0.1')"
 python3 "$test_root/tests/integration/api.py" "$images/busybox.tar" "$@" || fail "api.py"
+python3 "$test_root/tests/lib/crowd.py" 7443 || fail "one address ends the handshakes of others"
 node_stop
 
 # On a terminal the start has a link.

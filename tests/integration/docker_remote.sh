@@ -85,6 +85,8 @@ fi
 orlop context import acme --as back >/dev/null || fail "import"
 expect "there and back" theirs-box-1 "$(orlop --context back -p theirs ps --format '{{.Name}}')"
 
+python3 "$test_root/tests/lib/crowd.py" 2376 || fail "one address ends the handshakes of others"
+
 # Who is revoked is cut off, and stays out.
 ask viewer '/events?since=1h' -N >heard &
 listener=$!

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <openssl/ssl.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -169,6 +170,40 @@ static void test_a_pipe_whose_client_does_not_read_is_seen_to_be_left(void **sta
     close(outer[1]);
 }
 
+static void test_the_address_with_most_handshakes_makes_room(void **state) {
+    static const struct tls_pipe_ops ops = {give_inner, is_not_over};
+    static const uint32_t senders[] = {1, 2, 0, 2, 0, 0};
+    struct ends *e = *state;
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof at;
+    struct tls_pipe *pipes[array_len(senders)];
+    int clients[array_len(senders)], listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    uv_loop_t loop;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(bind(listener, (struct sockaddr *) &at, len), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *) &at, &len), 0);
+    for (size_t i = 0; i < array_len(senders); i++) {
+        struct sockaddr_in from = {.sin_family = AF_INET,
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK + senders[i])};
+        clients[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        assert_int_equal(bind(clients[i], (struct sockaddr *) &from, len), 0);
+        assert_int_equal(connect(clients[i], (struct sockaddr *) &at, len), 0);
+        int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        pipes[i] = tls_pipe_new(&loop, &e->there, fd, &ops, &clients[i]);
+    }
+    assert_ptr_equal(tls_pipe_to_go(pipes, 3), &clients[0]);
+    assert_ptr_equal(tls_pipe_to_go(pipes, 5), &clients[1]);
+    assert_ptr_equal(tls_pipe_to_go(pipes, 6), &clients[2]);
+    for (size_t i = 0; i < array_len(senders); i++) {
+        tls_pipe_close(pipes[i]);
+        close(clients[i]);
+    }
+    close(listener);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -176,6 +211,7 @@ int main(void) {
         T(test_who_demands_them_all_the_time_is_ended),
         T(test_a_little_data_buys_no_keys),
         T(test_a_pipe_whose_client_does_not_read_is_seen_to_be_left),
+        T(test_the_address_with_most_handshakes_makes_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
