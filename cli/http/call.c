@@ -15,7 +15,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-enum { AGAIN_MS = 200, PATIENCE_MS = 10000, OWING_LOOK_MS = 50 };
+enum { AGAIN_MS = 200, PATIENCE_MS = 10000, WAITING_LOOK_MS = 50 };
 
 /* One question. It outlives its call until the stream and the timer are closed. */
 struct ask {
@@ -254,35 +254,46 @@ bool call_removal_is_whole(const struct call *c) {
 /* --- streams ----------------------------------------------------------------------------------- */
 
 struct feed {
-    struct call *call; /* NULL: stopped */
-    struct bus_stream *stream;
-    size_t held; /* bytes for which Orlop has no credit yet */
+    struct call *call;         /* NULL: stopped */
+    struct bus_stream *stream; /* NULL: it has not begun, as others' requests wait to be sent */
+    uint32_t method;
+    ProtobufCBinaryData request; /* until then */
+    int64_t deadline_ms;
+    bool said_all; /* call_send_end came before that */
+    size_t held;   /* bytes for which Orlop has no credit yet */
     void (*message)(struct call *c, const uint8_t *body, size_t len);
     void (*over)(struct call *c, const struct err *err);
 };
 
-static struct list owing = {&owing, &owing};
+static struct list waiting = {&waiting, &waiting}; /* calls: for their group's time, or to begin */
 
-static void look_at_owing(uv_timer_t *t) {
+static bool begin_feed(struct call *c);
+
+static void look_at_waiting(uv_timer_t *t) {
     struct list due;
     (void) t;
     list_init(&due);
-    list_move_all(&due, &owing);
+    list_move_all(&due, &waiting);
     while (!list_empty(&due)) {
-        struct call *c = list_entry(due.next, struct call, owing);
-        list_del(&c->owing);
+        struct call *c = list_entry(due.next, struct call, waits);
+        list_del(&c->waits);
+        if (c->feed && !c->feed->stream && !begin_feed(c)) continue;
         if (http_waiting(c->http) <= CALL_AHEAD) call_drained(c);
         if (c->writable) c->writable(c);
     }
 }
 
-bool call_owes(struct call *c) {
+static void look_again_at(struct call *c) {
     static uv_timer_t timer;
-    if (!*c->group || !pace_owes(c->group, clock_mono_ns())) return false;
     if (!timer.loop) ensure(uv_timer_init(c->orlop->loop, &timer) == 0);
     if (!uv_is_active((uv_handle_t *) &timer))
-        (void) uv_timer_start(&timer, look_at_owing, OWING_LOOK_MS, 0);
-    if (list_empty(&c->owing)) list_add_tail(&owing, &c->owing);
+        (void) uv_timer_start(&timer, look_at_waiting, WAITING_LOOK_MS, 0);
+    if (list_empty(&c->waits)) list_add_tail(&waiting, &c->waits);
+}
+
+bool call_owes(struct call *c) {
+    if (!*c->group || !pace_owes(c->group, clock_mono_ns())) return false;
+    look_again_at(c);
     return true;
 }
 
@@ -308,6 +319,7 @@ static void on_feed_closed(void *ctx, struct bus_stream *s, const struct err *er
         c->feed = NULL;
         f->over(c, err);
     }
+    mem_free(f->request.data);
     mem_free(f);
 }
 
@@ -318,36 +330,54 @@ static void on_feed_writable(void *ctx, struct bus_stream *s) {
 }
 
 int call_send(struct call *c, const ProtobufCMessage *m) {
-    return c->feed ? bus_send_pb(c->feed->stream, m) : -EPIPE;
+    if (!c->feed) return -EPIPE;
+    return c->feed->stream ? bus_send_pb(c->feed->stream, m) : -EAGAIN;
 }
 
 int call_send_bytes(struct call *c, const void *data, size_t n) {
-    return c->feed ? bus_send(c->feed->stream, data, n) : -EPIPE;
+    if (!c->feed) return -EPIPE;
+    return c->feed->stream ? bus_send(c->feed->stream, data, n) : -EAGAIN;
 }
 
 void call_send_end(struct call *c) {
-    if (c->feed) bus_end(c->feed->stream);
+    if (!c->feed) return;
+    c->feed->said_all = true;
+    if (c->feed->stream) bus_end(c->feed->stream);
+}
+
+/* False: it waits, or is over. */
+static bool begin_feed(struct call *c) {
+    static const struct bus_stream_ops ops = {on_feed, NULL, on_feed_writable, on_feed_closed};
+    struct feed *f = c->feed;
+    struct err err = {0};
+    int r = bus_request(c->orlop->conn, f->method, f->request.data, f->request.len, &ops, f,
+                        &f->stream);
+    if (r == 0) {
+        mem_free(f->request.data);
+        f->request.data = NULL;
+        if (f->said_all) bus_end(f->stream);
+    } else if (r == -ENOBUFS && clock_mono_ms() < f->deadline_ms) {
+        look_again_at(c);
+    } else {
+        (void) err_set(&err, r, "ask Orlop");
+        on_feed_closed(f, NULL, &err);
+    }
+    return r == 0;
 }
 
 void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
                void (*message)(struct call *c, const uint8_t *body, size_t len),
                void (*over)(struct call *c, const struct err *err)) {
-    static const struct bus_stream_ops ops = {on_feed, NULL, on_feed_writable, on_feed_closed};
     struct feed *f = need(mem_zalloc(sizeof *f));
     ensure(!c->feed);
     f->call = c;
     f->message = message;
     f->over = over;
     c->feed = f;
-    ProtobufCBinaryData sent = wrapped(c, &method, request);
-    int r = bus_request(c->orlop->conn, method, sent.data, sent.len, &ops, f, &f->stream);
-    mem_free(sent.data);
-    if (r == 0) return;
-    struct err err = {0};
-    (void) err_set(&err, r, "ask Orlop");
-    c->feed = NULL;
-    mem_free(f);
-    over(c, &err);
+    f->request = wrapped(c, &method, request);
+    f->method = method;
+    f->deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    (void) begin_feed(c);
 }
 
 void call_feed_stop(struct call *c) {
@@ -355,7 +385,10 @@ void call_feed_stop(struct call *c) {
     if (!f) return;
     c->feed = NULL;
     f->call = NULL;
-    bus_cancel(f->stream);
+    if (f->stream)
+        bus_cancel(f->stream);
+    else
+        on_feed_closed(f, NULL, NULL);
 }
 
 void call_drained(void *ctx) {
@@ -462,7 +495,7 @@ static void on_gone(void *ctx) {
             uv_close((uv_handle_t *) &a->timer, on_timer_closed);
     }
     call_feed_stop(c);
-    list_del(&c->owing);
+    list_del(&c->waits);
     if (c->fini) c->fini(c);
     if (c->writer) *c->writer = false;
     json_decref(c->body);
@@ -485,7 +518,7 @@ void call_begin(struct orlop *o, struct http_request *http, const char *name,
     snprintf(c->name, sizeof c->name, "%s", name);
     arena_init(&c->arena, CALL_ARENA_MAX);
     list_init(&c->asks);
-    list_init(&c->owing);
+    list_init(&c->waits);
     http_on_gone(http, on_gone, c);
     handler(c);
 }

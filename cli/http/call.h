@@ -61,7 +61,7 @@ struct call {
     struct arena arena; /* of the answers */
     struct list asks;
     char group[HTTP_GROUP_MAX];       /* who pays for its time: pace.h */
-    struct list owing;                /* call_owes */
+    struct list waits;                /* for its group's time, or for its feed to begin */
     struct feed *feed;                /* NULL: none */
     void (*writable)(struct call *c); /* call_send would take more; NULL allowed */
     struct {

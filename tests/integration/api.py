@@ -329,12 +329,14 @@ def check_large_requests():
         link.read()
     os.kill(scheduler(), signal.SIGSTOP)
     try:
-        for link in links:
-            link.connection.request("POST", "/api/v1/app-status", body, {"Authorization": f"Bearer {viewer.token}"})
+        for link, name in zip(links, ["app-status", "logs"] * 12):
+            link.connection.request("POST", f"/api/v1/{name}", body, {"Authorization": f"Bearer {viewer.token}"})
         nobody.send("openapi.json").read()
     finally:
         os.kill(scheduler(), signal.SIGCONT)
-    same("none is lost for the others", False, 503 in [link.connection.getresponse().status for link in links])
+    for link in links:
+        answer = link.connection.getresponse()
+        assert answer.status != 503 and b"ENOBUFS" not in answer.read(), "one is lost for the others"
 
 
 def check_tls():
