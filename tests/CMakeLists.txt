@@ -21,7 +21,7 @@ function(orlop_unit_test name)
   set_target_properties(${name} PROPERTIES ORLOP_TEST ON)
   add_test(NAME unit/${name} COMMAND ${name})
   set_tests_properties(unit/${name} PROPERTIES LABELS unit TIMEOUT 600)
-  if(name MATCHES "^test_(kill|overlay|agent_node|taken_node)$") # they wait for a minute: first, or a run ends with them alone
+  if(name MATCHES "^test_(kill|overlay|agent_node|taken_lists)$") # they wait for a minute: first, or a run ends with them alone
     set_tests_properties(unit/${name} PROPERTIES COST 60)
   endif()
 endfunction()

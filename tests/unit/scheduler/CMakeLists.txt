@@ -62,14 +62,15 @@ endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
 set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_snaps.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_crafted.c test_alike.c test_work.c test_turns.c rig.c test_identities.c
-  shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+  shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_taken_images.c test_taken_lists.c two_nodes.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)
-foreach(name test_lockout test_taken_node)
-  orlop_unit_test(${name} SOURCES ${name}.c members.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)
+add_library(orlop_test_members STATIC members.c fake_node.c two_nodes.c)
+target_link_libraries(orlop_test_members PUBLIC orlop_test_options orlop_cli orlop_identity orlop_bus PkgConfig::libuv PkgConfig::cmocka PRIVATE orlop_unit_options)
+foreach(name test_lockout test_taken_node test_taken_images test_taken_lists)
+  orlop_unit_test(${name} SOURCES ${name}.c LIBS orlop_test_members)
 endforeach()
-target_sources(test_taken_node PRIVATE fake_node.c)
-foreach(name test_cluster test_lockout test_taken_node)
+foreach(name test_cluster orlop_test_members)
   target_compile_definitions(${name} PRIVATE SCHEDULER_PROGRAM="$<TARGET_FILE:orlop_scheduler_program>")
   add_dependencies(${name} orlop_scheduler_program)
 endforeach()

@@ -1,0 +1,384 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What is asked of all nodes, when one of them was taken over: it fails, bursts and holds up nobody's answer. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "metrics.pb-c.h"
+#include "proto/series.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+#include "two_nodes.h"
+
+static bool says_error(struct bus_stream *s, uint32_t method) {
+    bus_fail(s, -EIO, "method %s", method == ORLOP__METHOD__IMAGE_PRUNE ? "prune" : "other");
+    return true;
+}
+
+/* A list of a million empty things: small on the wire, and more than the scheduler has room for. */
+static bool says_too_much(struct bus_stream *s, uint32_t method) {
+    static uint8_t list[2 << 20];
+    (void) method;
+    for (size_t i = 0; i < sizeof list; i += 2) list[i] = 1 << 3 | 2;
+    (void) !bus_send(s, list, sizeof list);
+    bus_end(s);
+    return true;
+}
+
+static bool says_usage(struct bus_stream *s, uint32_t method) {
+    Orlop__TaskUsage usage = ORLOP__TASK_USAGE__INIT, *all[] = {&usage};
+    Orlop__TaskUsageAnswer m = ORLOP__TASK_USAGE_ANSWER__INIT;
+    usage.task = "1.2.3";
+    m.tasks = all;
+    m.n_tasks = 1;
+    bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__TASK_USAGE;
+}
+
+static void test_taken_node_fails_nobody_who_reads(void **state) {
+    struct members *w = *state;
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    const Orlop__TaskUsageAnswer *usage;
+    const void *answer;
+    struct err err;
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_error;
+    members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &answer);
+    ref.name = image;
+    assert_int_equal(members_ask(w, w->root, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base,
+                                 &orlop__image_info__descriptor, &answer, &err),
+                     -ENOENT);
+    assert_string_equal(err.text, "there is no such image; node aaa: method other");
+    assert_int_equal(members_ask(w, w->root, ORLOP__METHOD__IMAGE_PRUNE, &q.base,
+                                 &orlop__image_remove_answer__descriptor, &answer, &err),
+                     -EIO);
+    assert_string_equal(err.text, "node aaa: method prune"); /* it was not done everywhere */
+
+    two.taken.says = says_too_much;
+    members_must(w, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &answer);
+    two.taken.says = says_usage;
+    members_must(w, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                 &usage);
+    assert_int_equal(usage->n_tasks, 0); /* that one is not there */
+}
+
+/* It fits into a message, but not beside anything else. */
+static bool says_long_name(struct bus_stream *s, uint32_t method) {
+    static char name[BUS_FRAME_MAX - 16];
+    Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *all[] = {&v};
+    Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    (void) method;
+    v.name = memset(name, 'x', sizeof name - 1);
+    m.volumes = all;
+    m.n_volumes = 1;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+static bool says_unnamed_volume(struct bus_stream *s, uint32_t method) {
+    Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *all[] = {&v};
+    Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    v.name = "data";
+    v.unnamed = true;
+    m.volumes = all;
+    m.n_volumes = method == ORLOP__METHOD__VOLUME_LIST;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+static void test_taken_node_bursts_no_list(void **state) {
+    struct members *w = *state;
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__VolumeListAnswer *m;
+    two.own.says = says_unnamed_volume;
+    two.taken.says = says_long_name;
+    members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &m);
+    assert_int_equal(m->n_volumes, 1);
+    assert_string_equal(m->left_out, "node aaa: its part is too large for one list");
+    two.taken.says = says_unnamed_volume;
+    members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                 &m);
+    assert_int_equal(m->n_volumes, 2);
+    assert_string_equal(m->left_out, "");
+}
+
+static atomic_uint said_step_ms;
+
+static bool says_history(struct bus_stream *s, uint32_t method) {
+    static Orlop__UsageSeries series[SERIES_MAX], *all[SERIES_MAX];
+    Orlop__UsageHistoryAnswer m = ORLOP__USAGE_HISTORY_ANSWER__INIT;
+    for (uint32_t i = 0; i < SERIES_MAX; i++) {
+        orlop__usage_series__init(all[i] = &series[i]);
+        series[i].slot = i;
+    }
+    m.step_ms = said_step_ms;
+    m.series = all;
+    m.n_series = SERIES_MAX;
+    if (method == ORLOP__METHOD__USAGE_HISTORY) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__USAGE_HISTORY;
+}
+
+/* The other node is silent, so this one is heard first. */
+static void test_taken_node_leaves_room_for_the_figures_of_others(void **state) {
+    struct members *w = *state;
+    Orlop__UsageHistoryRequest q = ORLOP__USAGE_HISTORY_REQUEST__INIT;
+    const Orlop__UsageHistoryAnswer *m;
+    q.by = ORLOP__USAGE_HISTORY_REQUEST__BY__CONTAINERS;
+    two.taken.says = says_history;
+    for (int i = 0; i < 2; i++) {
+        said_step_ms = i ? SERIES_STEP_MS : 1;
+        members_must(w, ORLOP__METHOD__USAGE_HISTORY, &q.base,
+                     &orlop__usage_history_answer__descriptor, &m);
+        assert_int_equal(m->step_ms, SERIES_STEP_MS);
+        assert_true(m->n_series <= SERIES_MAX / 4);
+    }
+}
+
+/* It says that a volume of another machine has no name, and nobody's data. */
+static void test_taken_node_has_no_volume_of_another_pruned(void **state) {
+    struct members *w = *state;
+    char *argv[] = {"volume", "prune", "-f", NULL};
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_unnamed_volume;
+    assert_int_equal(cmd_volume(&w->cli, 3, argv), 0);
+    assert_int_equal(two.taken.asked, 2);
+    assert_int_equal(two.own.asked, 1); /* for its list */
+}
+
+static bool says_escape(struct bus_stream *s, uint32_t method) {
+    static char *names[] = {"a\033[2Jb"};
+    Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
+    m.untagged = m.deleted = names;
+    m.n_untagged = m.n_deleted = method == ORLOP__METHOD__IMAGE_REMOVE;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+static void test_taken_node_writes_no_escape_to_a_terminal(void **state) {
+    struct members *w = *state;
+    char *argv[] = {"image", "rm", "shop", NULL}, out[256] = "";
+    int file = memfd_create("out", MFD_CLOEXEC), before = dup(STDOUT_FILENO);
+    two.taken.says = says_escape;
+    fflush(stdout);
+    assert_true(dup2(file, STDOUT_FILENO) >= 0);
+    int r = cmd_image(&w->cli, 3, argv);
+    fflush(stdout);
+    assert_true(dup2(before, STDOUT_FILENO) >= 0);
+    assert_int_equal(r, 0);
+    assert_true(pread(file, out, sizeof out - 1, 0) > 0);
+    assert_non_null(strstr(out, "deleted a"));
+    assert_null(strchr(out, '\033'));
+    close(file);
+    close(before);
+}
+
+/* Whoever asks for an image that is not on his own machine asks all of them. */
+static void test_silent_node_holds_nobody_up(void **state) {
+    struct members *w = *state;
+    struct who ada = members_join(w, "admin", "ada"), node = members_join(w, "node", "aaa");
+    static struct fake_node silent, own;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    const void *answer;
+    struct err err;
+    silent = (struct fake_node){.name = node.name, .mute = true, .id = members_identity(&node)};
+    own = (struct fake_node){.name = w->cluster->members[0]->node};
+    snprintf(silent.url, sizeof silent.url, "%s", members_url);
+    snprintf(own.url, sizeof own.url, "ipc://%s/api.sock", w->run);
+    struct client *c = members_dial(&ada);
+    node_start(&silent);
+    node_start(&own);
+    wait_until_synced(w, &silent);
+    wait_until_synced(w, &own);
+    q.name = image;
+    q.ask = ORLOP__IMAGE_REF__ASK__NEVER;
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
+                                 &orlop__image_info__descriptor, &answer, &err),
+                     -ENOENT);
+    assert_string_equal(err.text, "there is no such image; node aaa does not answer");
+    own.digest = good;
+    assert_string_equal(resolve(w, c, ORLOP__IMAGE_REF__ASK__NEVER), good);
+    client_close(c);
+    node_stop(&silent);
+    node_stop(&own);
+    members_forget(&ada, false);
+    members_forget(&node, false);
+}
+
+static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
+    static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_flood_closed};
+    static int heard;
+    struct members *w = *state;
+    struct who mallory = members_join(w, "tenant", "mallory");
+    struct client *c = members_dial(&mallory);
+    struct bus_stream *s;
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_nothing;
+    flood.refused.code = 0;
+    for (flood.open = 0; flood.open < 32; flood.open++)
+        assert_int_equal(
+            bus_request(client_conn(c), ORLOP__METHOD__VOLUME_LIST, NULL, 0, &ops, &heard, &s), 0);
+    while (flood.open == 32) client_turn(c);
+    assert_int_equal(flood.refused.code, -EAGAIN);
+    assert_non_null(strstr(flood.refused.text, "lists"));
+    client_close(c);
+    members_forget(&mallory, false);
+}
+
+static char *_Atomic said_task;
+
+static bool says_usage_of_its_own(struct bus_stream *s, uint32_t method) {
+    Orlop__TaskUsage usage = ORLOP__TASK_USAGE__INIT, *all[] = {&usage};
+    Orlop__TaskUsageAnswer m = ORLOP__TASK_USAGE_ANSWER__INIT;
+    usage.task = said_task;
+    m.tasks = all;
+    m.n_tasks = 1;
+    if (method == ORLOP__METHOD__TASK_USAGE) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__TASK_USAGE;
+}
+
+static void test_taken_node_adds_no_row_that_nobody_asked_for(void **state) {
+    struct members *w = *state;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    const Orlop__TaskUsageAnswer *m;
+    char *tasks[] = {"1.2.3",
+                     run_on(w, "its", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT)};
+    said_task = tasks[1];
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_usage_of_its_own;
+    q.tasks = tasks;
+    for (q.n_tasks = 0; q.n_tasks <= 2; q.n_tasks++) {
+        members_must(w, ORLOP__METHOD__TASK_USAGE, &q.base, &orlop__task_usage_answer__descriptor,
+                     &m);
+        assert_int_equal(m->n_tasks, q.n_tasks != 1);
+    }
+}
+
+/* Each replica repeats the labels: to measure all of that would take long. */
+static void test_a_list_of_tasks_ends_where_it_is_too_large(void **state) {
+    enum { LABELS = 64, REPLICAS = 100 };
+    static char value[2048], keys[LABELS][8];
+    struct members *w = *state;
+    Orlop__KeyValue pairs[LABELS], *labels[LABELS];
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__App app = ORLOP__APP__INIT;
+    Orlop__Service service = ORLOP__SERVICE__INIT, *services[] = {&service};
+    Orlop__TaskListRequest list = ORLOP__TASK_LIST_REQUEST__INIT;
+    Orlop__RequestId id;
+    const void *answer;
+    struct err err;
+    int r = 0;
+    for (size_t i = 0; i < LABELS; i++) {
+        snprintf(keys[i], sizeof keys[i], "k%zu", i);
+        orlop__key_value__init(labels[i] = &pairs[i]);
+        pairs[i].key = keys[i];
+        pairs[i].value = memset(value, 'x', sizeof value - 1);
+    }
+    service.name = app.name = "shop";
+    service.image = image;
+    service.image_digest = good;
+    service.replicas = REPLICAS;
+    service.labels = labels;
+    service.n_labels = LABELS;
+    app.services = services;
+    app.n_services = 1;
+    client_request_id(w->root, &id);
+    q.request = &id;
+    q.app = &app;
+    members_must(w, ORLOP__METHOD__APP_APPLY, &q.base, &orlop__empty__descriptor, &answer);
+    for (int64_t left = MEMBERS_PATIENCE_MS; r == 0 && left > 0; left -= 100) {
+        (void) client_wait(w->root, 100);
+        r = members_ask(w, w->root, ORLOP__METHOD__TASK_LIST, &list.base, &orlop__empty__descriptor,
+                        &answer, &err);
+    }
+    assert_int_equal(r, -EFBIG);
+    assert_non_null(strstr(err.text, "labels"));
+}
+
+static void test_a_tenant_sends_all_nodes_nothing_large(void **state) {
+    static char text[(256 << 10) + 1];
+    struct members *w = *state;
+    struct who mallory = members_join(w, "tenant", "mallory");
+    struct client *c = members_dial(&mallory);
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    Orlop__VolumeListRequest list = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    const void *answer;
+    struct err err;
+    list.of_app = memset(text, 'x', sizeof text - 1);
+    ref.name = text + sizeof text - 5000;
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     -E2BIG);
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__VOLUME_LIST, &list.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     -E2BIG);
+    client_close(c);
+    members_forget(&mallory, false);
+}
+
+/* It fits into a message until the scheduler has added its word. */
+static void test_what_no_node_was_asked_is_not_answered(void **state) {
+    static char name[BUS_FRAME_MAX - 5];
+    struct members *w = *state;
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    const void *answer;
+    struct err err;
+    ref.name = memset(name, 'x', sizeof name - 1);
+    assert_int_equal(members_ask(w, w->root, ORLOP__METHOD__IMAGE_INSPECT, &ref.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     -EFBIG);
+    assert_string_equal(err.text, "the request cannot be sent to the node");
+}
+
+static bool says_many_names(struct bus_stream *s, uint32_t method) {
+    enum { N = 40000 };
+    static _Thread_local char texts[N][8], *names[N];
+    Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
+    Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    for (int i = 0; i < N; i++) snprintf(names[i] = texts[i], sizeof *texts, "%d", i);
+    one.digest = good;
+    one.names = names;
+    one.n_names = N;
+    m.images = all;
+    m.n_images = method == ORLOP__METHOD__IMAGE_LIST;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+/* Held each against each they take a hundred times as long. */
+static void test_taken_nodes_keep_no_scheduler_busy_with_names(void **state) {
+    struct members *w = *state;
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__ImageListAnswer *m;
+    clockid_t cpu;
+    assert_int_equal(clock_getcpuclockid(w->pid, &cpu), 0);
+    two.own.says = two.taken.says = says_many_names;
+    int64_t began_ns = clock__ns(cpu);
+    members_must(w, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor, &m);
+    assert_in_range((clock__ns(cpu) - began_ns) / 1000000, 0, 1500);
+    assert_int_equal(m->images[0]->n_names, 40000);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TWO(test_taken_node_fails_nobody_who_reads),
+        TWO(test_taken_node_bursts_no_list),
+        TWO(test_taken_node_leaves_room_for_the_figures_of_others),
+        TWO(test_taken_node_has_no_volume_of_another_pruned),
+        TWO(test_taken_node_writes_no_escape_to_a_terminal),
+        TEST(test_silent_node_holds_nobody_up),
+        TWO(test_a_tenant_has_few_lists_of_all_nodes_at_once),
+        TWO(test_taken_node_adds_no_row_that_nobody_asked_for),
+        TEST(test_a_list_of_tasks_ends_where_it_is_too_large),
+        TWO(test_a_tenant_sends_all_nodes_nothing_large),
+        TWO(test_what_no_node_was_asked_is_not_answered),
+        TWO(test_taken_nodes_keep_no_scheduler_busy_with_names),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
