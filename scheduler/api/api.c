@@ -7,7 +7,9 @@
 #include "asker.h"
 #include "bearer.h"
 #include "blank.h"
+#include "gather.h"
 #include "method.h"
+#include "proto/share.h"
 #include "requests.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -62,6 +64,10 @@ static int check_places(const struct sched *s, const struct scope *q, struct err
     if (q->method == ORLOP__METHOD__LOGS) {
         taken = s->n_log_readers;
         most = API_LOGS_MAX;
+    }
+    if (q->method == ORLOP__METHOD__METRICS || q->method == ORLOP__METHOD__USAGE_HISTORY) {
+        taken = share_count(&s->gatherings, "").group;
+        most = GATHERINGS_MAX / 2;
     }
     if (taken < most - shares_one(most)) return 0;
     return err_say(

@@ -15,6 +15,7 @@
 #include "proto/identity/token.h"
 #include "runtime/base/mem.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/gather.h"
 #include "scheduler/core/times.h"
 #include "shop.h"
 
@@ -176,6 +177,33 @@ static bool an_eighth_is_refused(struct rig *r) {
     return n_refused == API_LOGS_MAX / 8;
 }
 
+static unsigned n_given;
+
+static void leave_open(void *ctx, struct bus_stream *s) {
+    (void) ctx;
+    (void) s;
+    n_given++;
+}
+
+static bool figures_are_answered(struct rig *r) {
+    (void) r;
+    return n_given + n_refused == GATHERINGS_MAX / 2;
+}
+
+static void check_places_for_figures(struct rig *r, char *task) {
+    static const struct bus_stream_ops ops = {.end = leave_open, .closed = count_refusal};
+    Orlop__ForTask wrapped = ORLOP__FOR_TASK__INIT;
+    struct bus_stream *s;
+    wrapped.task = task;
+    wrapped.method = ORLOP__METHOD__USAGE_HISTORY;
+    n_refused = 0;
+    for (int i = 0; i < GATHERINGS_MAX / 2; i++)
+        assert_int_equal(
+            bus_request_pb(r->client, ORLOP__METHOD__FOR_TASK, &wrapped.base, &ops, NULL, &s), 0);
+    assert_true(rig_until(r, figures_are_answered));
+    assert_int_equal(n_refused, GATHERINGS_MAX / 2 / 8);
+}
+
 static void test_a_container_leaves_places_to_read_logs(void **state) {
     static const struct bus_stream_ops ops = {.closed = count_refusal};
     struct rig *r = *state;
@@ -210,6 +238,7 @@ static void test_a_container_leaves_places_to_read_logs(void **state) {
     (void) rig_call(r, ORLOP__METHOD__LOGS, &q.base, &orlop__log_batch__descriptor, &a, &err);
     assert_int_equal(err.code, 0);
     arena_fini(&a);
+    check_places_for_figures(r, wrapped.task);
 }
 
 static int call(struct rig *r, uint32_t method, const ProtobufCMessage *q) {
