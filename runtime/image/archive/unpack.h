@@ -12,9 +12,9 @@
  *          and FIFOs are made as the archive says: the store is 0700, and in a container the device
  *          cgroup decides (a container may mknod anyway). A device 0/0 is refused: it would be a
  *          whiteout in disguise. Extended attributes: security.capability, user.*,
- *          system.posix_acl_* are kept; security.selinux, .ima and .evm are labels of the machine
- *          that built the image and are left out; all others are refused, above all
- *          trusted.overlay.* and user.overlay.*, which would steer overlayfs. Set-user-id bits are
+ *          system.posix_acl_* are kept; notes of the machine that built the image are left out
+ *          (security.selinux, .ima, .evm, com.apple.*, overlayfs's origin and impure); all others
+ *          are refused, above all those that would steer overlayfs. Set-user-id bits are
  *          kept: nobody but root reaches them outside a container.
  * Limits   see limits.h; the depth is that of the real directory, not of the name.
  * Thread   [pool]; needs root. The directory is private: nobody else changes it meanwhile.

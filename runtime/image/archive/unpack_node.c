@@ -46,6 +46,10 @@ static enum xattr_policy xattr_policy(const char *name) {
         enum xattr_policy policy;
     } rules[] = {
         {"security.capability", true, XATTR_KEEP},
+        {"user.overlay.impure", true, XATTR_LEAVE_OUT}, /* buildah leaves these in layers */
+        {"user.overlay.origin", true, XATTR_LEAVE_OUT},
+        {"trusted.overlay.impure", true, XATTR_LEAVE_OUT},
+        {"trusted.overlay.origin", true, XATTR_LEAVE_OUT},
         {"user.overlay.", false, XATTR_REFUSE},
         {"user.", false, XATTR_KEEP},
         {"system.posix_acl_access", true, XATTR_KEEP},
@@ -53,6 +57,7 @@ static enum xattr_policy xattr_policy(const char *name) {
         {"security.selinux", true, XATTR_LEAVE_OUT},
         {"security.ima", true, XATTR_LEAVE_OUT},
         {"security.evm", true, XATTR_LEAVE_OUT},
+        {"com.apple.", false, XATTR_LEAVE_OUT},
     };
     for (size_t i = 0; i < array_len(rules); i++)
         if (rules[i].whole ? str_eq(name, rules[i].prefix) : str_starts(name, rules[i].prefix))

@@ -310,6 +310,11 @@ static void test_unpack_xattrs_follow_the_policy(void **state) {
     } cases[] = {
         {"SCHILY.xattr.security.capability", 0},
         {"SCHILY.xattr.security.selinux", 0},
+        {"SCHILY.xattr.user.overlay.impure", 0},
+        {"SCHILY.xattr.user.overlay.origin", 0},
+        {"SCHILY.xattr.trusted.overlay.impure", 0},
+        {"SCHILY.xattr.trusted.overlay.origin", 0},
+        {"SCHILY.xattr.com.apple.provenance", 0},
         {"SCHILY.xattr.trusted.overlay.redirect", -EINVAL},
         {"SCHILY.xattr.trusted.overlay.opaque", -EINVAL},
         {"SCHILY.xattr.user.overlay.opaque", -EINVAL},
@@ -326,6 +331,9 @@ static void test_unpack_xattrs_follow_the_policy(void **state) {
         buf_fini(&tar);
         if (r != cases[i].code) fail_msg("%s: %d (%s)", cases[i].key, r, b->err.text);
         if (r < 0) assert_non_null(strstr(b->err.text, "is not allowed"));
+        auto_fd int fd = openat(b->root, "f", O_RDONLY | O_CLOEXEC);
+        if (strstr(cases[i].key, ".overlay."))
+            assert_int_equal(fgetxattr(fd, cases[i].key + strlen("SCHILY.xattr."), NULL, 0), -1);
     }
 }
 
