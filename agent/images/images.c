@@ -161,7 +161,8 @@ static int inspect(struct job *j, bool with_config) {
     int r = image_inspect(s, j->name, &j->info, &j->call.err);
     if (r == 0 && j->imported && j->info.pulled) {
         image_info_fini(&j->info);
-        return err_say(&j->call.err, -ENOENT, "there is no image %s", j->name);
+        /* In the store's words for one that is missing: others would tell what is here. */
+        return err_say(&j->call.err, -ENOENT, "no image \"%.100s\" on this node", j->name);
     }
     if (r == 0 && with_config && j->with_manifest)
         r = image_read_manifest(s, j->info.digest, &j->manifest, &j->manifest_len, &j->call.err);

@@ -45,9 +45,14 @@ static int mark_index(struct image_store *s, const char *hex, struct map *blobs,
     return r < 0 ? err_set(err, r, "collect garbage") : 0;
 }
 
-/* Bytes on the disk of FD and all below it. A file with two names counts twice: good enough to tell
- * a person what came free. */
-uint64_t image__tree_bytes(int fd, int depth) {
+/* Each name of a file has its part: all of them are in one layer. */
+static uint64_t entry_bytes(const struct stat *st, uint64_t least) {
+    uint64_t bytes = (uint64_t) st->st_blocks * 512;
+    uint64_t names = S_ISDIR(st->st_mode) || !st->st_nlink ? 1 : st->st_nlink;
+    return ((bytes > least ? bytes : least) + names - 1) / names;
+}
+
+static uint64_t tree_bytes(int fd, uint64_t least, int depth) {
     uint64_t sum = 0;
     DIR *d = fdopendir(fd); /* takes FD */
     if (!d) {
@@ -58,13 +63,17 @@ uint64_t image__tree_bytes(int fd, int depth) {
         struct stat st;
         if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..")) continue;
         if (fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0) continue;
-        sum += (uint64_t) st.st_blocks * 512;
+        sum += entry_bytes(&st, least);
         if (!S_ISDIR(st.st_mode) || depth > IMAGE_DEPTH_MAX) continue;
         int sub = openat(dirfd(d), e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        if (sub >= 0) sum += image__tree_bytes(sub, depth + 1);
+        if (sub >= 0) sum += tree_bytes(sub, least, depth + 1);
     }
     closedir(d);
     return sum;
+}
+
+uint64_t image__tree_bytes(int fd, uint64_t least) {
+    return tree_bytes(fd, least, 0);
 }
 
 static int delete_file(int dir, const char *name, uint64_t *freed) {

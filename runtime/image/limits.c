@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <sys/statvfs.h>
 
-enum { LOOK_BYTES = 16 << 20, ENTRY_COST = 4096 };
+enum { LOOK_BYTES = 16 << 20 };
 
 const struct image_limits image__limits_default = {
     .bytes = UINT64_C(64) << 30,
@@ -19,7 +19,7 @@ const struct image_limits image__limits_default = {
 void image__limits_narrow(struct image_limits *l, uint64_t room) {
     if (room >= l->bytes) return;
     l->bytes = room;
-    if (room / ENTRY_COST < l->entries) l->entries = room / ENTRY_COST;
+    if (room / IMAGE_ENTRY_BYTES < l->entries) l->entries = room / IMAGE_ENTRY_BYTES;
     l->of_share = true;
 }
 
@@ -64,5 +64,5 @@ int image__budget_entry(struct image_budget *b, struct err *err) {
     if (b->left.entries == 0)
         return err_say(err, too_much(b), "the image has more files than the limit for one import");
     b->left.entries--;
-    return look(b, ENTRY_COST, err);
+    return look(b, IMAGE_ENTRY_BYTES, err);
 }

@@ -28,6 +28,7 @@ enum {
     IMAGE_DEPTH_MAX = 128,
     IMAGE_XATTR_BYTES_MAX = 64 << 10, /* one value */
     IMAGE_XATTRS_MAX = 64,            /* of one entry */
+    IMAGE_ENTRY_BYTES = 4096, /* what a file costs at least: also an empty one takes an inode */
 };
 
 struct image_limits {

@@ -147,7 +147,7 @@ static int weigh_folder(struct scale *w, int dir, const char *hex) {
                    *known = w->known && !noted ? map_get(w->known, hex) : noted;
     int folder = known ? -1 : openat(dir, hex, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (!known && folder < 0) return 0;
-    uint64_t bytes = known ? *known : image__tree_bytes(folder, 0);
+    uint64_t bytes = known ? *known : image__tree_bytes(folder, IMAGE_ENTRY_BYTES);
     w->bytes += bytes;
     return w->known && !noted ? note_size(w->noted, hex, bytes) : 0;
 }
@@ -255,7 +255,7 @@ int image__share_room(struct image_store *s, const struct image_share *share, ui
 }
 
 int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret) {
-    enum { SLACK_BYTES = 64 << 20 }; /* empty files take no block here, and count for one there */
+    enum { SLACK_BYTES = 64 << 20 }; /* for the file system's own records */
     struct own o = {0};
     struct scale w = {0};
     bool is_tenants = false;

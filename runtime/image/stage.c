@@ -112,7 +112,7 @@ uint64_t image__stage_layer_bytes(struct image_stage *g, const char *hex) {
     char name[STAGED_NAME_MAX];
     int fd =
         openat(g->dir, staged('l', hex, name), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return fd < 0 ? 0 : image__tree_bytes(fd, 0);
+    return fd < 0 ? 0 : image__tree_bytes(fd, IMAGE_ENTRY_BYTES);
 }
 
 int image__stage_layer(struct image_stage *g, const char *hex, struct err *err) {

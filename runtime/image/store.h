@@ -65,7 +65,7 @@ must_use int image__store_swap(struct image_store *s, struct image_index *x, str
  * all is out of their sight. */
 must_use int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err);
 
-/* Bytes on the disk of the directory FD (TAKEN) and all below it; DEPTH 0. */
-uint64_t image__tree_bytes(int fd, int depth);
+/* Bytes on the disk of the directory FD (TAKEN) and all below it. No file counts for less than LEAST. */
+uint64_t image__tree_bytes(int fd, uint64_t least);
 
 #endif

@@ -82,6 +82,8 @@ static void test_what_a_tenant_pulls_is_not_everybodys(void **state) {
     ref.tenant = q.tenant;
     ref.imported = true; /* as the scheduler asks for a tenant */
     assert_int_equal(call(r, &hidden, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, NULL), -ENOENT);
+    auto_free char *as_if_missing = mem_printf("no image \"%s\" on this node", g->digest);
+    assert_string_equal(hidden.err.text, as_if_missing);
     assert_int_equal(image_tag(r->store.store, g->digest, "for-all", false, NULL), 0);
     assert_int_equal(call(r, &shared, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, NULL), 0);
     struct arena a;
@@ -190,6 +192,50 @@ static void test_a_tenants_images_stay_within_its_share(void **state) {
     assert_int_equal(test_store_count(&r->store, "tmp"), 0);
     assert_int_equal(pull_for(r, no_tenant, g[BOMB]->name, 0, &why), 0);
     registries_end(g, array_len(g));
+}
+
+/* One whose image has a file of BYTES, and N more entries of TYPE: empty files, or hard links to it. */
+static struct registry *registry_of_many(const struct rig *r, size_t bytes, char type, size_t n) {
+    struct registry *g = mem_zalloc(sizeof *g);
+    auto_free struct tar_entry *entries = mem_array(n + 1, sizeof *entries);
+    char(*names)[24] = mem_array(n, sizeof *names);
+    auto_free char *data = mem_printf("%*s", (int) bytes, "");
+    entries[0] = (struct tar_entry){'0', "file", .data = data};
+    for (size_t i = 0; i < n; i++) {
+        (void) snprintf(names[i], sizeof names[i], "%zu", i);
+        entries[i + 1] = (struct tar_entry){type, names[i], .link = type == '1' ? "file" : NULL};
+    }
+    archive_image_init(&g->image, entries, n + 1);
+    archive_compress(&g->image.layer, ARCHIVE_FILTER_GZIP);
+    archive_image_describe(&g->image, NULL);
+    registry_serve(g);
+    admit_registry(r, g->server.host);
+    mem_free(names);
+    return g;
+}
+
+/* As busybox has its programs. */
+static void test_a_file_with_many_names_counts_once(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of_many(r, MIB, '1', 20);
+    struct err why;
+    int code = pull_for(r, acme, g->name, 5 * MIB, &why);
+    registries_end(&g, 1);
+    assert_int_equal(code, 0);
+    assert_int_equal(told_mib(r, "acme"), 1);
+}
+
+/* They take no block, but the inodes that all share. */
+static void test_empty_files_count(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g[] = {registry_of_many(r, 1, '0', 150), registry_of_many(r, 2, '0', 150)};
+    struct err why;
+    assert_int_equal(pull_for(r, acme, g[0]->name, MIB, &why), 0);
+    memcpy(r->used, g[0]->digest, sizeof r->used);
+    int code = pull_for(r, acme, g[1]->name, MIB, &why);
+    registries_end(g, array_len(g));
+    assert_int_equal(fd_remove_tree(r->store.store->tmp, "parts"), 0);
+    assert_int_equal(code, -EDQUOT);
 }
 
 static void test_what_comes_from_another_machine_counts_for_the_tenant(void **state) {
@@ -577,6 +623,8 @@ int main(void) {
         T(test_pulls_of_tenants_are_in_nobodys_way),
         T(test_what_a_tenant_pulls_is_not_everybodys),
         T(test_a_tenants_images_stay_within_its_share),
+        T(test_a_file_with_many_names_counts_once),
+        T(test_empty_files_count),
         T(test_what_comes_from_another_machine_counts_for_the_tenant),
         T(test_what_tenants_fetch_is_in_nobodys_way),
         T(test_what_is_fetched_is_unpacked_beside_others),
