@@ -3,10 +3,14 @@
 
 #include "runtime/base/mem.h"
 
-/* Who has all of its share again is as one who never asked. */
+enum { LOOK_NS = 100000000 };
+
+/* Who has all of its share again is as one who never asked. A crowd that finds no row does not have all rows looked at for each. */
 static void forget_rested(struct pace *p, int64_t now_ns) {
     const char *who;
     void *row;
+    if (now_ns < p->look_ns) return;
+    p->look_ns = now_ns + LOOK_NS;
     for (size_t i = 0; map_next(&p->rows, &i, &who, &row);)
         if (((struct shares_requests *) row)->paid_ns <=
             now_ns - SHARES_SAVED_S * INT64_C(1000000000))

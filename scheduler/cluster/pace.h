@@ -18,6 +18,7 @@ enum { PACE_ALL = 50, PACE_ONE = 2, PACE_ROWS_MAX = 4096 };
 struct pace {
     struct shares_requests all;
     struct map rows; /* who -> struct shares_requests, as long as it counts */
+    int64_t look_ns; /* no sooner are rows looked for that count no longer */
 };
 
 /* WHO gets one now; false: later. */
