@@ -2,11 +2,21 @@
 #include "rig.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
+enum { PERIOD = 256 }; /* of the counter. A sanitizer is quick with ranges, and slow with bytes */
+
 static void count_bytes(struct rec *r, const uint8_t *body, size_t len) {
-    for (size_t i = 0; i < len; i++)
-        if (body[i] != r->next_in++) r->torn = true;
+    for (size_t i = 0; i < len && i < PERIOD; i++)
+        if (body[i] != (uint8_t) (r->next_in + i)) r->torn = true;
+    if (len > PERIOD && memcmp(body, body + PERIOD, len - PERIOD) != 0) r->torn = true;
+    r->next_in = (uint8_t) (r->next_in + len);
+}
+
+static void make_bytes(uint8_t *body, size_t len, uint8_t first) {
+    for (size_t i = 0; i < len && i < PERIOD; i++) body[i] = (uint8_t) (first + i);
+    for (size_t n = PERIOD; n < len; n *= 2) memcpy(body + n, body, n < len - n ? n : len - n);
 }
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -33,15 +43,14 @@ static void on_end(void *ctx, struct bus_stream *s) {
 void rec_pump(struct rec *r) {
     static unsigned char body[BUS_FRAME_MAX]; /* off the heap: allocations are made to fail */
     while (r->to_send > 0) {
-        unsigned char next = r->next_out;
-        for (size_t i = 0; i < r->size; i++) body[i] = next++;
+        make_bytes(body, r->size, r->next_out);
         int e = bus_send(r->s, body, r->size);
         if (e == -EAGAIN) return;
         if (e < 0) {
             bus_fail(r->s, e, "cannot send");
             return;
         }
-        r->next_out = next;
+        r->next_out = (uint8_t) (r->next_out + r->size);
         r->to_send--;
     }
     if (r->end_after) bus_end(r->s);
