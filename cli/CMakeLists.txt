@@ -22,6 +22,10 @@ add_subdirectory(page)
 # The daemons' mains and the planner for `orlop sim`: all of scheduler/ and agent/ that cli/ knows (main.c).
 add_executable(orlop main.c)
 target_link_libraries(orlop PRIVATE orlop_cli orlop_scheduler orlop_agent)
+# At each start the loader looks for 7,000 symbols, library by library. Most are in these two. A sanitizer's library must be the first.
+if(ORLOP_SANITIZE STREQUAL "")
+  target_link_options(orlop PRIVATE -Wl,--push-state,--no-as-needed,-lcrypto,-lc,--pop-state)
+endif()
 install(TARGETS orlop RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 # What completes commands in shells, and the manual pages: the executable writes them from its tables.
