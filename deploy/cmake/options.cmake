@@ -46,7 +46,7 @@ if(ORLOP_SANITIZE STREQUAL "")
   # Relocations as bitmaps: every process reads them at its start, and they are 3 KiB instead of 200.
   target_link_options(orlop_generated_options INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack
     -Wl,--gc-sections -Wl,--as-needed
-    $<${quick_link}:-fuse-ld=gold> $<$<NOT:${quick_link}>:-Wl,-z,pack-relative-relocs>)
+    $<${quick_link}:-fuse-ld=gold> $<${quick_link}:-Wl,--build-id=none> $<$<NOT:${quick_link}>:-Wl,-z,pack-relative-relocs>)
 elseif(ORLOP_SANITIZE STREQUAL "thread")
   target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer -fsanitize=thread)
   target_link_options(orlop_generated_options INTERFACE -fsanitize=thread)
@@ -55,7 +55,10 @@ elseif(ORLOP_SANITIZE STREQUAL "address")
   if(NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
     message(FATAL_ERROR "ORLOP_SANITIZE=address needs clang: use the preset 'asan'")
   endif()
-  target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer
+  # To optimise doubles the compiler's time. That pays only where tests and fuzzers spend theirs.
+  set(hot orlop_agent_dns orlop_arena orlop_base orlop_bus orlop_compose orlop_fetch_core orlop_proto orlop_scheduler_core orlop_test_state)
+  list(JOIN hot "$<SEMICOLON>" hot)
+  target_compile_options(orlop_generated_options INTERFACE $<$<IN_LIST:$<TARGET_PROPERTY:NAME>,${hot}>:-O1> -fno-omit-frame-pointer
     -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
   # Compared numbers and the depth of the stack have addresses in them, which differ from run to run.
   target_compile_options(orlop_generated_options INTERFACE
@@ -67,7 +70,7 @@ else()
 endif()
 if(NOT ORLOP_SANITIZE STREQUAL "")
   target_compile_options(orlop_generated_options INTERFACE -g1) # a report names functions and lines
-  target_link_options(orlop_generated_options INTERFACE $<$<BOOL:${ORLOP_GOLD}>:-fuse-ld=gold>)
+  target_link_options(orlop_generated_options INTERFACE $<$<BOOL:${ORLOP_GOLD}>:-fuse-ld=gold> -Wl,--build-id=none)
 endif()
 
 add_library(orlop_options INTERFACE)
@@ -81,8 +84,8 @@ target_compile_options(orlop_options INTERFACE
   $<$<C_COMPILER_ID:GNU>:-Wduplicated-branches>
   $<$<C_COMPILER_ID:Clang>:-Wno-cast-qual> # GCC exempts macros of system headers: protobuf-c's __INIT
   $<$<BOOL:${ORLOP_WERROR}>:-Werror>)
-# GCC's flow analysis gives false positives once sanitizers have rewritten the code.
+# GCC's flow analysis gives false positives once sanitizers have rewritten the code, and frames have their red zones.
 if(NOT ORLOP_SANITIZE STREQUAL "")
-  target_compile_options(orlop_options INTERFACE -Wno-null-dereference
+  target_compile_options(orlop_options INTERFACE -Wno-null-dereference -Wno-frame-larger-than
     $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endif()
