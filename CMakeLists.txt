@@ -13,6 +13,7 @@ add_subdirectory(agent)
 add_subdirectory(scheduler)
 add_subdirectory(cli)
 add_subdirectory(deploy)
+include(precompiled)
 
 option(ORLOP_TESTS "Build the tests" ON)
 if(ORLOP_TESTS)

@@ -10,7 +10,7 @@ const struct shape create_health_shape[] = {
 const struct shape create_ulimit_shape[] = {
     {"Name", SHAPE_TEXT, NULL}, {"Soft Hard", SHAPE_INTEGER, NULL}, {0}};
 
-static const struct shape bind[] = {
+static const struct shape bind_options[] = {
     {"Propagation", SHAPE_TEXT, NULL},
     {"NonRecursive CreateMountpoint ReadOnlyNonRecursive ReadOnlyForceRecursive", SHAPE_FLAG, NULL},
     {0}};
@@ -28,7 +28,7 @@ static const struct shape tmpfs[] = {{"SizeBytes Mode", SHAPE_COUNT, NULL}, {0}}
 
 const struct shape create_mount_shape[] = {{"Type Source Target Consistency", SHAPE_TEXT, NULL},
                                            {"ReadOnly", SHAPE_FLAG, NULL},
-                                           {"BindOptions", SHAPE_OBJECT, bind},
+                                           {"BindOptions", SHAPE_OBJECT, bind_options},
                                            {"VolumeOptions", SHAPE_OBJECT, volume},
                                            {"TmpfsOptions", SHAPE_OBJECT, tmpfs},
                                            {0}};

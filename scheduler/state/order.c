@@ -9,13 +9,13 @@
 #include "runtime/base/str.h"
 
 /* A repeated field of messages. */
-struct list {
+struct repeated {
     const ProtobufCMessage **v;
     size_t n;
 };
 
-static struct list list_of(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f) {
-    struct list l;
+static struct repeated list_of(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f) {
+    struct repeated l;
     memcpy(&l.n, (const char *) m + f->quantifier_offset, sizeof l.n);
     memcpy(&l.v, (const char *) m + f->offset, sizeof l.v);
     return l;
@@ -38,7 +38,7 @@ static const char *text(const ProtobufCMessage *m, const ProtobufCFieldDescripto
 }
 
 /* What OLD lacks follows, in its own order. Without memory all stays as it is. */
-static void order(struct list l, struct list old, const ProtobufCFieldDescriptor *key) {
+static void order(struct repeated l, struct repeated old, const ProtobufCFieldDescriptor *key) {
     size_t done = 0;
     while (done < l.n && done < old.n && str_eq(text(l.v[done], key), text(old.v[done], key)))
         done++;
@@ -70,7 +70,7 @@ static void align(const ProtobufCMessage *m, const ProtobufCMessage *old, bool r
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         if (f->label != PROTOBUF_C_LABEL_REPEATED || f->type != PROTOBUF_C_TYPE_MESSAGE) continue;
         if (ranked && f->descriptor == &orlop__service_network__descriptor) continue;
-        struct list l = list_of(m, f), before = list_of(old, f);
+        struct repeated l = list_of(m, f), before = list_of(old, f);
         const ProtobufCFieldDescriptor *key = key_of(f->descriptor);
         if (key) order(l, before, key);
         /* Hooks have variables, too. */
