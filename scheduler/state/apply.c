@@ -271,6 +271,7 @@ static int rules(struct state *s, const Orlop__EntryRules *e, struct err *why) {
     if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
         net_forget_who_had(s);
     if (e->rules > s->rules) s->rules = e->rules;
+    derived_forget(s); /* they say who is a manager */
     return 0;
 }
 

@@ -13,6 +13,7 @@
  *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free] [arch=NAME]    down NODE    up NODE    wipe NODE (an agent with a new store)
  *   found VOLUME NODE    give-up VOLUME     the node has shown that it has it; `volume rm` of one that is lost
  *   admit NODE scheduler|node       it gets a certificate of that role, before `node`
+ *   demote NODE                     that is one of a plain node from now on
  *   tenant NAME [tasks=N] [cpu=MILLIS] [memory=MIB] [volumes=N] [ports=N]
  *   mode NODE active|cordoned|draining
  *   away NODE [force]               it is removed

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The commands about who is in the cluster: tenants, and the roles that machines have joined with. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "runtime/base/mem.h"
@@ -70,11 +71,17 @@ static void admit(struct scenario *sc, char *name, char *role) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_PRINCIPAL, &e);
 }
 
+static void demote(struct scenario *sc, const char *name) {
+    ensure(identities_demote(&sc->s, name) == 0);
+}
+
 bool scenario__who(struct scenario *sc, char **w, size_t n) {
     if (str_eq(w[0], "tenant"))
         set_tenant(sc, w, n);
     else if (str_eq(w[0], "admit") && n == 3)
         admit(sc, w[1], w[2]);
+    else if (str_eq(w[0], "demote") && n == 2)
+        demote(sc, w[1]);
     else
         return false;
     return true;
