@@ -302,7 +302,7 @@ static int get_fact(struct state *s, const Orlop__ViewFact *m, struct err *err) 
 static int get_home(struct state *s, const Orlop__SnapshotHome *m, struct err *err) {
     if (!*m->volume || !check_is_name(m->node, CHECK_NAME_MAX))
         return BAD(err, "the home of a volume is damaged");
-    int r = stay_remember(s, m->volume, m->node, m->size_bytes);
+    int r = stay_restore(s, m->volume, m->node, m->size_bytes);
     if (!r && m->lost) stay_set_lost(s, m->volume, true);
     return r;
 }

@@ -178,12 +178,16 @@ static const char *to_forget(const struct state *s, const char *volume) {
 }
 
 int stay_remember(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+    const char *old = stay_node(s, volume) ? NULL : to_forget(s, volume);
+    if (old) stay_forget(s, old);
+    return stay_restore(s, volume, node, size_bytes);
+}
+
+int stay_restore(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
     size_t len = strlen(node) + 1;
     struct home *h = map_get(&s->homes, volume);
     if (h && size_bytes) h->size_bytes = size_bytes; /* it may have grown */
     if (h) return 0;
-    const char *old = to_forget(s, volume);
-    if (old) stay_forget(s, old);
     h = mem_zalloc(sizeof *h + len);
     if (h) {
         h->size_bytes = size_bytes;

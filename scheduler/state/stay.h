@@ -55,6 +55,9 @@ const char *stay_named_on(const struct state *s, const struct node *n);
 must_use int stay_settle(struct state *s, const struct task *t);
 must_use int stay_remember(struct state *s, const char *volume, const char *node,
                            uint64_t size_bytes);
+/* The same out of a snapshot: no other one is forgotten for it. */
+must_use int stay_restore(struct state *s, const char *volume, const char *node,
+                          uint64_t size_bytes);
 const char *stay_copy(const char *volume, const char *node, char buf[static STAY_COPY_MAX]);
 void stay_forget(struct state *s, const char *volume); /* or one copy, by its key */
 void stay_forget_everywhere(struct state *s, const char *volume);
