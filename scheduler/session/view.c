@@ -16,7 +16,7 @@
 #include "serving.h"
 #include "view_routes.h"
 
-enum { PART_BUDGET = 64 << 20, PART_ITEMS = 4096 };
+enum { PART_BUDGET = 64 << 20, PART_ITEMS = 4096, LEFT_OVER_BYTES = 512 };
 enum { FEW_SLOTS = 2 }; /* with slot 0: one replica is not worth a log of its changes */
 
 /* One message under way. Objects are borrowed from the state until it is packed. */
@@ -341,10 +341,17 @@ static void add_ports(struct build *b, Orlop__ViewService *out, const struct ser
             out->ports[out->n_ports++] = d->ports[i];
 }
 
+/* What only old containers keep in a network counts for no quota (state/quota_nodes.h). */
+static void shorten_left_over(Orlop__ViewService *out) {
+    if (tenant_len(out->app) && orlop__view_service__get_packed_size(out) > LEFT_OVER_BYTES)
+        out->n_links = out->n_aliases = 0;
+}
+
 static void add_on_network(struct build *b, const struct service *svc, const struct vip *v) {
     const struct state *s = b->r->s;
     const struct spec *spec;
     const struct spec_service *def = speaker(svc, &spec);
+    bool joins = false;
     make_room(b);
     Orlop__ViewService *out = fresh(b, &orlop__view_service__descriptor);
     if (!out) return;
@@ -357,12 +364,14 @@ static void add_on_network(struct build *b, const struct service *svc, const str
         const Orlop__ServiceNetwork *sn = def->def->networks[i];
         const struct network *n = state_network_of(s, spec, sn->network);
         if (!n || n->id != v->network) continue;
+        joins = true;
         out->aliases = sn->aliases;
         out->n_aliases = sn->n_aliases;
         out->no_service_name = sn->no_service_name;
     }
     out->links = def ? def->def->external_links : NULL;
     out->n_links = def ? def->def->n_external_links : 0;
+    if (!joins || (svc->removed && !svc->oneoff)) shorten_left_over(out);
     const struct spec_service *wanted = rule_wanted(svc);
     if (wanted && !rule_oneoff_over(svc) && rule_has_ports(svc) &&
         is_outer(s, spec, wanted, v->network))
