@@ -43,7 +43,7 @@ struct fit {
     struct leanings leanings;
     const struct fit_answers *answers[FIT_QUESTIONS];
     uint32_t most; /* on a node; 0: any number */
-    bool joined, has_ports, may_have_home;
+    bool joined, has_ports, may_have_home, of_tenant;
     const struct mates *avoided[2 * LIMIT_LEANINGS]; /* those of them that are looked up */
     size_t n_avoided;
     bool is_new;     /* there is nothing to look up: it is on no node, nor are those */
@@ -242,6 +242,7 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     f->one = load_of(p->def);
     f->most = def->placement ? def->placement->max_replicas_per_node : 0;
     f->joined = joined;
+    f->of_tenant = tenant_len(p->svc->app->name);
     f->has_ports = has_host_port(def);
     f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests;
     f->surprises = 0;
@@ -486,6 +487,7 @@ static void catch_up(struct fit *f, struct state *s, const struct place *p) {
 
 /* The rules that look at a node's tasks. Fewer count towards its most than are mates, never more. */
 static bool belongs(const struct fit *f, const struct place *p, uint32_t row) {
+    if (f->of_tenant && place__has_share(p, f->nodes.rows[row].node, NULL) < 0) return false;
     if (!f->most && !f->has_ports && !f->joined) return true;
     const struct local l = local_of(f, row);
     bool full = f->most && l.mates >= (int64_t) f->most;

@@ -5,12 +5,16 @@
 
 #include "runtime/base/mem.h"
 #include "scheduler/state/rules_place.h"
+#include "scheduler/state/tenants.h"
 
 enum { MATES_ZERO = 1 << 20 }; /* of what an index holds: fewer are negative */
 
 void loads_fini(struct loads *l) {
     void *load;
     for (size_t i = 0; (load = index_next(&l->nodes, &i));) mem_free(load);
+    for (size_t i = 0; (load = index_next(&l->told, &i));) mem_free(load);
+    index_fini(&l->told);
+    index_fini(&l->logins);
     index_fini(&l->nodes);
     index_fini(&l->mates);
     index_fini(&l->last);
@@ -102,4 +106,44 @@ struct load loads_on(const struct loads *l, const struct node *n) {
 uint32_t loads_mates(const struct loads *l, const struct node *n, const struct service *svc) {
     ensure(!l || l->summed == l->n);
     return l ? mates_of(l, n, svc) : 0;
+}
+
+/* --- by tenant ------------------------------------------------------------------------------- */
+
+struct told {
+    struct quota_told sum;
+    uint32_t steps; /* that are in it */
+};
+
+/* Not what was taken for a try, and is put back. */
+static bool comes_to(const struct loads *l, uint32_t i, const struct node *n) {
+    const struct load_step *s = &l->steps[i], *before = i ? s - 1 : s;
+    return s->node == n && s->svc && s->by > 0 &&
+           !(before->by < 0 && before->node == n && before->svc == s->svc);
+}
+
+/* NULL: it is not kept, and is counted anew each time. */
+static struct told *kept_told(struct loads *l, const struct node *n, const struct app *a) {
+    uint64_t key =
+        (uint64_t) (uintptr_t) tenants_find(a->state, a->spec->app->tenant) << 16 | n->number;
+    struct told *t = index_get(&l->told, key);
+    if (t || !(t = mem_zalloc(sizeof *t))) return t;
+    t->sum = quota_nodes_told(n, a, &l->logins);
+    if (index_set(&l->told, key, t) == 0) return t;
+    mem_free(t);
+    return NULL;
+}
+
+struct quota_told loads_told(struct loads *l, const struct node *n, const struct app *a,
+                             const struct spec_service *def) {
+    struct index *logins = l ? &l->logins : NULL;
+    struct told anew = {0}, *t = l ? kept_told(l, n, a) : NULL;
+    if (!t) (t = &anew)->sum = quota_nodes_told(n, a, logins);
+    for (; l && t->steps < l->n; t->steps++) {
+        const struct load_step *s = &l->steps[t->steps];
+        if (comes_to(l, t->steps, n)) quota_nodes_add(&t->sum, a, s->svc->app, s->def, logins);
+    }
+    struct quota_told sum = t->sum;
+    quota_nodes_add(&sum, a, a, def, logins);
+    return sum;
 }

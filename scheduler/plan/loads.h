@@ -7,6 +7,7 @@
 #ifndef ORLOP_SCHEDULER_PLAN_LOADS_H
 #define ORLOP_SCHEDULER_PLAN_LOADS_H
 
+#include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/state.h"
 
 struct load_step {
@@ -21,11 +22,13 @@ struct load_step {
 struct loads {
     struct load_step *steps;
     uint32_t n, cap;
-    struct index last;  /* service -> 1 + its last step, when another's has followed */
-    uint64_t plan;      /* its number for the index; 0: none yet */
-    uint32_t summed;    /* steps that are in the next two */
-    struct index nodes; /* number -> struct load */
-    struct index mates; /* (node's number, service) -> how many */
+    struct index last;   /* service -> 1 + its last step, when another's has followed */
+    uint64_t plan;       /* its number for the index; 0: none yet */
+    uint32_t summed;     /* steps that are in the next two */
+    struct index nodes;  /* number -> struct load */
+    struct index mates;  /* (node's number, service) -> how many */
+    struct index told;   /* (tenant, node's number) -> loads_told(), as of some step */
+    struct index logins; /* for that: quota_nodes_told() */
 };
 
 /* These wrap below 0, and back when they are added. */
@@ -41,6 +44,10 @@ must_use int loads_take(struct loads *l, const struct node *n, const struct serv
                         const struct spec_service *def); /* it leaves N */
 /* 1 + the last step of SVC; 0: it has none. */
 uint32_t loads_last(const struct loads *l, const struct service *svc);
+
+/* What N is told of the tenant of A and of all, with the steps and a task of DEF. What leaves still counts. L may be NULL. */
+struct quota_told loads_told(struct loads *l, const struct node *n, const struct app *a,
+                             const struct spec_service *def);
 
 /* What one task of DEF is. */
 struct load load_of(const struct spec_service *def);

@@ -156,9 +156,19 @@ const struct node *place__home(const struct place *p, bool joined) {
     return home;
 }
 
+int place__has_share(const struct place *p, const struct node *n, struct err *why) {
+    const struct app *a = p->svc->app;
+    if (!tenant_len(a->name) || quota_nodes_has_room(loads_told(p->loads, n, a, p->def))) return 0;
+    return err_say(why, -ENOSPC,
+                   "node %s has no more room for what containers of tenant %s are made of: fewer "
+                   "or smaller ones make room, and `orlop rm` of those that have ended",
+                   n->name, a->spec->app->tenant);
+}
+
 int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
                    struct err *why) {
     int r = rule_belongs(n, p->svc, p->def, more, why);
+    if (!r) r = place__has_share(p, n, why);
     return !r && joined ? mates_belong(p, n, why) : r;
 }
 
@@ -168,6 +178,7 @@ int place__takes(const struct place *p, const struct node *n, bool joined, struc
     int r = rule_belongs(n, p->svc, p->def, loads_mates(p->loads, n, p->svc), why);
     if (!r) r = rule_fits(&shadow, p->def, why);
     if (!r) r = rule_hears(&shadow, p->def, why);
+    if (!r) r = place__has_share(p, n, why);
     return !r && joined ? mates_belong(p, n, why) : r;
 }
 

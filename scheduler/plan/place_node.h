@@ -90,6 +90,8 @@ bool place__lacks_limits(const struct node *n, const struct spec_service *def);
 bool place__is_joined(const struct place *p);
 /* The one node that has what the task needs, or those that share with it. NULL: there is none. */
 const struct node *place__home(const struct place *p, bool joined);
+/* Of a tenant: N may be told one more of its tasks (state/quota_nodes.h). */
+must_use int place__has_share(const struct place *p, const struct node *n, struct err *why);
 /* Every rule but for room. MORE: replicas that N gets by the plan. WHY may be NULL. */
 must_use int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
                             struct err *why);

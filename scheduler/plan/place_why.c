@@ -47,7 +47,7 @@ int place__refuse(const struct place *p, const struct node *home, const char *wh
 
 /* --- many nodes ------------------------------------------------------------------------------ */
 
-enum barrier { DOWN, MODE, OTHER_KIND, TAKEN, MEMORY, CPU, JOINED, BARRIERS };
+enum barrier { DOWN, MODE, OTHER_KIND, TAKEN, MEMORY, CPU, TOLD, JOINED, BARRIERS };
 
 /* What a node has less than the task needs. */
 struct gap {
@@ -74,7 +74,8 @@ static enum barrier barrier_of(const struct place *p, const struct node *n, cons
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) return MODE;
     if (rule_allows(n, p->def, NULL) < 0) return OTHER_KIND;
     if (rule_belongs(n, p->svc, p->def, loads_mates(p->loads, n, p->svc), NULL) < 0) return TAKEN;
-    return gap->memory_bytes ? MEMORY : gap->cpu_millis ? CPU : JOINED;
+    if (gap->memory_bytes || gap->cpu_millis) return gap->memory_bytes ? MEMORY : CPU;
+    return place__has_share(p, n, NULL) < 0 ? TOLD : JOINED;
 }
 
 /* Whether a node that takes nothing now would take it, cannot be said from its numbers alone. */
@@ -136,6 +137,7 @@ static void add_barriers(const struct place *p, const struct tally *t, struct bu
         [TAKEN] = most ? "with as many replicas as they may have" : "with its port taken",
         [MEMORY] = "short of memory",
         [CPU] = "short of CPU",
+        [TOLD] = "without room for more definitions, secrets and configs of its tenant",
         [JOINED] = "where those that share with it cannot be",
     };
     const char *between = ": ";

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "rules.h"
+#include "rules_place.h"
 #include "runtime/base/str.h"
 
 enum {
@@ -29,18 +30,22 @@ static uint64_t bytes_of_logins(const Orlop__Service *def, Orlop__RegistryLogin 
     return bytes;
 }
 
+/* That a task of DEF gets, when Q has come. */
+static uint64_t logins_of(const struct quota_nodes *q, const Orlop__Service *def) {
+    uint64_t bytes = bytes_of_logins(def, q->logins, q->n_logins, NULL, 0);
+    if (!q->app) return bytes;
+    return bytes + bytes_of_logins(def, q->app->logins.v, q->app->logins.n, q->logins, q->n_logins);
+}
+
 /* As many replicas as WANTED says, each as SVC does. */
 static struct told told_as(const struct state *s, const struct quota_nodes *q,
                            const struct spec_service *wanted, const struct spec_service *svc) {
-    const struct logins *old = q->app ? &q->app->logins : NULL;
     uint64_t n = wanted->def->replicas;
     if (!n) return (struct told){.view = svc->view_bytes};
     if (spec_is_global(wanted)) n = map_len(&s->nodes);
-    uint64_t logins = bytes_of_logins(svc->def, q->logins, q->n_logins, NULL, 0);
-    if (old) logins += bytes_of_logins(svc->def, old->v, old->n, q->logins, q->n_logins);
     return (struct told){
         .view = svc->view_bytes + n * svc->def->n_networks * WAY_BYTES,
-        .tasks = n * (svc->task_bytes + logins + TASK_BYTES),
+        .tasks = n * (svc->task_bytes + logins_of(q, svc->def) + TASK_BYTES),
     };
 }
 
@@ -170,8 +175,89 @@ static int check_beside(const struct state *s, const struct quota_nodes *q, stru
     return r ? r : check(s, &all, *tenant ? 3 : 4, "", why);
 }
 
+/* --- on one node ----------------------------------------------------------------------------- */
+
+static void count(struct quota_told *to, const struct app *app, const struct app *of,
+                  uint64_t bytes) {
+    to->tenants += bytes + TASK_BYTES;
+    if (tenant_same(app->name, of->name)) to->own += bytes + TASK_BYTES;
+}
+
+/* Each of its images is read for that, and its tasks may be on thousands of nodes. */
+static uint64_t logins_once(const struct quota_nodes *q, const struct spec_service *def,
+                            struct index *known) {
+    if (!q->n_logins && !q->app->logins.n) return 0;
+    uintptr_t more = known ? (uintptr_t) index_get(known, (uintptr_t) def) : 0;
+    if (more) return more - 1;
+    more = logins_of(q, def->def) + 1;
+    if (known) (void) !index_set(known, (uintptr_t) def, (void *) more);
+    return more - 1;
+}
+
+/* When the logins of Q have come. */
+static struct quota_told told_to(const struct node *n, const struct quota_nodes *q,
+                                 struct index *logins) {
+    struct quota_told told = {0};
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const struct quota_nodes present = {.app = t->service->app};
+        if (!tenant_len(present.app->name) || rule_forgotten(t)) continue;
+        uint64_t bytes = rule_final(t) ? t->def->ended_bytes : t->def->task_bytes;
+        bytes += logins_once(present.app == q->app ? q : &present, t->def, logins);
+        count(&told, q->app, present.app, bytes);
+    }
+    return told;
+}
+
+struct quota_told quota_nodes_told(const struct node *n, const struct app *app,
+                                   struct index *logins) {
+    return told_to(n, &(struct quota_nodes){.app = app}, logins);
+}
+
+void quota_nodes_add(struct quota_told *to, const struct app *app, const struct app *of,
+                     const struct spec_service *def, struct index *logins) {
+    if (!tenant_len(of->name)) return;
+    count(to, app, of,
+          def->task_bytes + logins_once(&(struct quota_nodes){.app = of}, def, logins));
+}
+
+bool quota_nodes_has_room(struct quota_told told) {
+    return told.own <= RULE_HEARS_BYTES / 2 && told.tenants <= RULE_HEARS_BYTES / 4 * 3;
+}
+
+static int check_logins_on(const struct node *n, const struct quota_nodes *q, struct index *before,
+                           struct index *after, struct err *why) {
+    const struct quota_told then = told_to(n, q, after);
+    if (quota_nodes_has_room(then) || then.own <= quota_nodes_told(n, q->app, before).own) return 0;
+    return err_say(why, -EDQUOT,
+                   "a node has no room for the logins that each container of app %s would get: "
+                   "fewer replicas make room",
+                   tenant_bare(q->app->name));
+}
+
+/* The tasks that are there get them, too. */
+static int check_logins_of(const struct quota_nodes *q, struct err *why) {
+    struct index seen = {0}, before = {0}, after = {0};
+    void *svc;
+    int r = 0;
+    for (size_t i = 0; map_next(&q->app->services, &i, NULL, &svc);)
+        list_each (it, &((const struct service *) svc)->tasks) {
+            struct node *n = list_entry(it, struct task, service_link)->node;
+            if (r < 0 || !n || index_get(&seen, n->number)) continue;
+            r = index_set(&seen, n->number, n);
+            if (!r) r = check_logins_on(n, q, &before, &after, why);
+        }
+    index_fini(&seen);
+    index_fini(&before);
+    index_fini(&after);
+    return r;
+}
+
+/* --- a change -------------------------------------------------------------------------------- */
+
 int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    return check_beside(s, q, sum_spec(s, q), why);
+    int r = check_beside(s, q, sum_spec(s, q), why);
+    return !r && q->n_logins && q->app && tenant_len(q->app->name) ? check_logins_of(q, why) : r;
 }
 
 int quota_nodes_check_back(const struct service *svc, struct err *why) {

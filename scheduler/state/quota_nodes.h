@@ -26,6 +26,19 @@ must_use int quota_nodes_check(const struct state *s, const struct quota_nodes *
 /* The same of SVC as the revision has it that its update goes back to. */
 must_use int quota_nodes_check_back(const struct service *svc, struct err *why);
 
+/* What one node is told of the tasks of a tenant, and of all tenants. The sums above bound that for no single node: replicas
+ * may all be on one, take a day to end, and are kept when they have ended. */
+struct quota_told {
+    uint64_t own, tenants;
+};
+/* APP: any of that tenant. LOGINS (may be NULL) begins empty, and saves work while the state stays as it is. */
+struct quota_told quota_nodes_told(const struct node *n, const struct app *app,
+                                   struct index *logins);
+/* One more task of DEF of the app OF. */
+void quota_nodes_add(struct quota_told *to, const struct app *app, const struct app *of,
+                     const struct spec_service *def, struct index *logins);
+/* A tenant has half of what a node takes, all of them three quarters. */
+bool quota_nodes_has_room(struct quota_told told);
 /* After A has got a revision, a one-off or a login. */
 void quota_nodes_note(const struct app *a);
 /* What all apps take, of what each node is told, and in tasks. */

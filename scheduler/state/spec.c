@@ -201,12 +201,17 @@ static size_t size_of(const ProtobufCMessage *m) {
     return protobuf_c_message_get_packed_size(m);
 }
 
-static size_t size_of_uses(const struct spec *p, const Orlop__Service *s) {
+static size_t size_of_volumes(const struct spec *p, const Orlop__Service *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Volume *v = spec_volume(p, s->mounts[i]->source);
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && v) n += size_of(&v->base);
     }
+    return n;
+}
+
+static size_t size_of_contents(const struct spec *p, const Orlop__Service *s) {
+    size_t n = 0;
     for (size_t i = 0; i < s->n_secrets; i++) {
         const Orlop__Content *c = spec_secret(p, s->secrets[i]->source);
         if (c) n += size_of(&c->base);
@@ -311,7 +316,8 @@ int spec_seal(struct spec *p) {
         struct spec_service *s = &p->services[i];
         *s = (struct spec_service){.def = p->app->services[i]};
         s->once = s->def->oneoff || s->def->mode >= ORLOP__SERVICE__MODE__REPLICATED_JOB;
-        s->task_bytes = size_of(&s->def->base) + size_of_uses(p, s->def);
+        s->ended_bytes = size_of(&s->def->base) + size_of_volumes(p, s->def);
+        s->task_bytes = s->ended_bytes + size_of_contents(p, s->def);
         s->for_managers = docker_socket_needs_manager(p->app, s->def);
         p->has_jobs |= s->def->schedule != NULL;
         p->takes_snapshots |= s->def->snapshot != NULL;

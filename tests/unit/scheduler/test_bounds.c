@@ -12,14 +12,20 @@
 #include <string.h>
 
 #include "proto/check.h"
+#include "proto/defaults.h"
 #include "runtime/base/mem.h"
+#include "scheduler/plan/foresee.h"
+#include "scheduler/plan/plan.h"
+#include "scheduler/session/view.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/contents.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/logins_apart.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
+#include "scheduler/state/snapshot.h"
 #include "scheduler/state/stay.h"
+#include "scheduler/state/tables.h"
 
 enum { MANY = 200000 };
 
@@ -443,6 +449,180 @@ static void test_a_tenant_has_no_millions_of_short_names(void **unused) {
     assert_int_equal(admit(&a, &why), 0);
 }
 
+/* A scheduler that reads its snapshot has what the others have. */
+static void test_a_snapshot_pushes_out_no_volumes(void **unused) {
+    enum { VOLUMES = STATE_HOMES_MAX / 8 + 1 };
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    char name[32];
+    (void) unused;
+    for (int i = 0; i < VOLUMES; i++) {
+        snprintf(name, sizeof name, "acme@v%d", i);
+        assert_int_equal(stay_remember(&state, name, "n1", 0), 0);
+    }
+    state.rules = RULES_NEWEST;
+    assert_int_equal(snapshot_encode(&state, &data, &len), 0);
+    state_fini(&state);
+    assert_int_equal(snapshot_decode(&state, data, len, NULL), 0);
+    assert_int_equal(map_len(&state.homes), VOLUMES);
+}
+
+/* --- what a tenant has one node told ---------------------------------------------------------- */
+
+/* The tenants acme and globex, and so many nodes. Returns the first one, n0. */
+static struct node *make_cluster(int nodes) {
+    char name[16];
+    state.rules = RULES_NEWEST;
+    make_tenant("acme");
+    make_tenant("globex");
+    for (int i = 0; i < nodes; i++) {
+        struct node *n;
+        snprintf(name, sizeof name, "n%d", i);
+        assert_int_equal(state__add_node(&state, name, &n), 0);
+        assert_int_equal(state__take_inventory(n, NULL), 0);
+        n->up = true;
+    }
+    return state_node(&state, "n0");
+}
+
+static void make_on_n0(struct large *l, char *tenant, char *name, uint32_t replicas,
+                       size_t configs) {
+    static Orlop__Placement placement = ORLOP__PLACEMENT__INIT;
+    static char *constraint = "node.id == n0";
+    placement.constraints = &constraint;
+    placement.n_constraints = 1;
+    make_large(l, name, replicas, configs);
+    l->web.placement = &placement;
+    l->app.tenant = tenant;
+}
+
+/* `orlop up`, and what follows from it. OBEYS: the containers start and end as they are told. */
+static int up_with(struct large *l, Orlop__RegistryLogin *login, bool obeys) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id = request();
+    char app[TENANT_FULL_MAX];
+    struct map apps = {0};
+    r.app = &l->app;
+    r.tenant = l->app.tenant;
+    r.request = &id;
+    r.remove_orphans = true;
+    r.logins = &login;
+    r.n_logins = login != NULL;
+    int e = apply_admits_app(&state, &r, NULL);
+    if (e < 0) return e;
+    assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_APP_APPLY, &r).code, 0);
+    tenant_full(r.tenant, l->app.name, app);
+    for (int quiet = 0; quiet < 2;) {
+        int planned = foresee_plan(&state, app, state.now_ms + DEFAULT_MONITOR_MS, &apps, NULL);
+        int said = obeys ? foresee_report(&state, app, state.now_ms) : 0;
+        assert_true(planned >= 0 && said >= 0);
+        quiet = planned || said ? 0 : quiet + 1;
+    }
+    map_fini(&apps);
+    return 0;
+}
+
+/* Of the set that N gets when it connects. */
+static size_t bytes_told(const struct node *n) {
+    struct view_sent sent = {0};
+    struct view_shared shared = {0};
+    const struct view_request r = {
+        .s = &state, .node = n, .full = true, .sent = &sent, .shared = &shared};
+    struct list parts;
+    size_t bytes = 0;
+    bool any;
+    list_init(&parts);
+    assert_int_equal(view_build(&r, &parts, &any), 0);
+    list_each (it, &parts) bytes += list_entry(it, struct view_part, link)->len;
+    view_free_parts(&parts);
+    view_sent_fini(&sent);
+    view_shared_fini(&shared);
+    return bytes;
+}
+
+static struct task *web_of(const char *app, uint32_t slot) {
+    return state_newest(state_service(&state, app, "web"), slot);
+}
+
+static void test_tenants_leave_room_on_each_node(void **unused) {
+    static struct large a;
+    struct err why = {0};
+    (void) unused;
+    make_cluster(5);
+    make_on_n0(&a, "acme", "a", 41, CONFIGS);
+    assert_int_equal(up_with(&a, NULL, true), 0);
+    assert_non_null(web_of("acme@a", 20)->node);
+    assert_null(web_of("acme@a", 21)->node);
+    assert_int_equal(plan_waiting(&state, web_of("acme@a", 21), UINT64_MAX, &why), -ENOSPC);
+    assert_non_null(strstr(why.text, "1 without room for more definitions"));
+    make_on_n0(&a, "globex", "a", 11, CONFIGS);
+    assert_int_equal(up_with(&a, NULL, true), 0);
+    assert_non_null(web_of("globex@a", 10)->node);
+    assert_null(web_of("globex@a", 11)->node);
+    make_on_n0(&a, "", "a", 10, CONFIGS);
+    assert_int_equal(up_with(&a, NULL, true), 0);
+    assert_non_null(web_of("a", 10)->node);
+}
+
+/* They are kept for their logs, each with its definition. */
+static void test_a_tenants_ended_containers_do_not_overwhelm_a_node(void **unused) {
+    static struct large a;
+    static char *names[] = {"a", "b", "c", "d"}, *images[] = {"image:1", "image:2", "image:3"};
+    static char text[1000], keys[LINKS][16];
+    (void) unused;
+    const struct node *n = make_cluster(1);
+    memset(text, 'a', sizeof text - 1);
+    for (size_t i = 0; i < array_len(names) * array_len(images); i++) {
+        make_on_n0(&a, "acme", names[i / array_len(images)], 9, 0);
+        add_links(&a, 0, text);
+        for (size_t k = 0; k < LINKS; k++)
+            snprintf(a.links[k].key = keys[k], sizeof *keys, "l%zu", k);
+        a.web.image = images[i % array_len(images)];
+        a.web.labels = a.link_list;
+        a.web.n_labels = a.web.image == images[2] ? 0 : LINKS;
+        a.web.n_external_links = 0;
+        assert_int_equal(up_with(&a, NULL, true), 0);
+    }
+    assert_in_range(bytes_told(n), 16 << 20, LIMIT_NODE_TASKS_BYTES);
+}
+
+/* Each container is told the newest ones. */
+static void test_a_tenants_later_logins_do_not_overwhelm_a_node(void **unused) {
+    static struct large a;
+    static char token[CHECK_LOGIN_BYTES];
+    Orlop__RegistryLogin login = ORLOP__REGISTRY_LOGIN__INIT;
+    (void) unused;
+    make_cluster(5);
+    login.registry = "reg.example";
+    login.user = "me";
+    login.password = memset(token, 'a', sizeof token - 1);
+    make_on_n0(&a, "acme", "a", 1500, 0);
+    a.web.image = "reg.example/image:1";
+    assert_int_equal(up_with(&a, NULL, false), 0);
+    assert_int_equal(up_with(&a, &login, false), -EDQUOT);
+    login.password += sizeof token / 2;
+    assert_int_equal(up_with(&a, &login, false), 0);
+}
+
+/* While its containers take their time to end, nodes still know a service in their networks. */
+static void test_links_that_count_for_nothing_are_few(void **unused) {
+    static struct large a;
+    static char target[201];
+    (void) unused;
+    const struct node *n = make_cluster(1);
+    memset(target, 'a', sizeof target - 1);
+    make_on_n0(&a, "acme", "a", 1, 0);
+    add_links(&a, 8, target);
+    assert_int_equal(up_with(&a, NULL, false), 0);
+    assert_in_range(bytes_told(n), 3 << 20, 4 << 20);
+    a.web.name = "other";
+    assert_int_equal(up_with(&a, NULL, false), 0);
+    assert_in_range(bytes_told(n), 3 << 20, 5 << 20);
+    a.web.n_networks = 0;
+    assert_int_equal(up_with(&a, NULL, false), 0);
+    assert_in_range(bytes_told(n), 0, 2 << 20);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_secret_with_too_many_labels_is_refused, setup,
@@ -465,6 +645,13 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_subnets, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_virtual_addresses, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_a_snapshot_pushes_out_no_volumes, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_tenants_leave_room_on_each_node, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_tenants_ended_containers_do_not_overwhelm_a_node,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_tenants_later_logins_do_not_overwhelm_a_node, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_links_that_count_for_nothing_are_few, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
