@@ -134,7 +134,7 @@ void http_answer(struct http_request *r, unsigned status, const char *type, stru
     r->server->queued += body->len;
     *body = (struct buf){0};
     respond(r, status, type, r->out.len);
-    http__keep_to_limit(r->server);
+    http__keep_to_limit(r);
 }
 
 void http_stream(struct http_request *r, unsigned status, const char *type,
@@ -174,7 +174,7 @@ void http_write(struct http_request *r, const void *data, size_t n) {
     }
     r->server->queued += n;
     http__resume(r);
-    http__keep_to_limit(r->server);
+    http__keep_to_limit(r);
 }
 
 void http_end(struct http_request *r) {

@@ -5,9 +5,10 @@
  *          piece by piece.
  * Thread   [loop]. `gone` is the last callback of a request, exactly once, and never inside a call of this header.
  * Limits   HTTP_HEAD_MAX for line and headers (431), HTTP_BODY_MAX for a body (413), HTTP_CONNECTIONS_MAX at once,
- *          HTTP_IDLE_S without a byte of what is being asked. HTTP_QUEUE_BYTES wait for clients that do not read:
- *          above, one of the group for which most waits is cut off. Where anybody can connect (http_ops.strangers), a
- *          connection that nobody has vouched for lasts HTTP_STRANGER_S, and the oldest of HTTP_STRANGERS_MAX makes room;
+ *          HTTP_IDLE_S without a byte of what is being asked. HTTP_QUEUE_BYTES wait for clients that do not read,
+ *          each for strangers, for all groups, and for the rest: above, one of the group for which most waits is cut off.
+ *          Where anybody can connect (http_ops.strangers), a connection that nobody has vouched for lasts HTTP_STRANGER_S,
+ *          and the oldest of HTTP_STRANGERS_MAX makes room;
  *          requests keep HTTP_KEPT_BYTES, apart from those of no group: above, the same as for what waits.
  */
 #ifndef ORLOP_CLI_HTTP_SERVER_H

@@ -169,15 +169,27 @@ static struct loads weigh(struct http_server *s, size_t (*bytes_of)(const struct
     return all;
 }
 
-static size_t output_of(const struct http_request *r) {
-    return r->out.len;
+static size_t output_of_strangers(const struct http_request *r) {
+    return is_strangers(r) ? r->out.len : 0;
 }
 
-void http__keep_to_limit(struct http_server *s) {
+static size_t output_of_groups(const struct http_request *r) {
+    return *http_group(r) ? r->out.len : 0;
+}
+
+static size_t output_of_others(const struct http_request *r) {
+    return is_strangers(r) || *http_group(r) ? 0 : r->out.len;
+}
+
+/* Each kind by itself, or a tenant that does not read would keep everybody from loading the page and logging in. */
+void http__keep_to_limit(const struct http_request *r) {
+    struct http_server *s = r->server;
     while (s->queued > HTTP_QUEUE_BYTES) {
-        struct loads l = weigh(s, output_of);
-        if (l.requests < 2) return; /* nobody suffers from it */
-        http__cut_off(l.strangers.most ? l.strangers.most : l.worst.most);
+        struct loads l = weigh(s, is_strangers(r)  ? output_of_strangers
+                                  : *http_group(r) ? output_of_groups
+                                                   : output_of_others);
+        if (l.bytes <= HTTP_QUEUE_BYTES || l.requests < 2) return; /* nobody suffers from one */
+        http__cut_off(l.worst.most);
     }
 }
 

@@ -87,6 +87,6 @@ void http__pump(struct http_request *r);
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_ConnectionNotificationCode what);
 void http__cut_off(struct http_request *r);
-void http__keep_to_limit(struct http_server *s);
+void http__keep_to_limit(const struct http_request *r); /* more waits for it than before */
 
 #endif

@@ -310,6 +310,18 @@ static void test_who_never_reads_is_cut_off(void **state) {
     fd_close(&fds[1]);
 }
 
+static struct http_request *stream(const char *group, int *ret_fd) {
+    int64_t deadline = clock_mono_ms() + DEADLINE_MS;
+    char line[64];
+    snprintf(line, sizeof line, "GET /stream%s%s HTTP/1.1\r\nHost: d\r\n\r\n", group ? "?x=" : "",
+             group ? group : "");
+    *ret_fd = client();
+    w.held = NULL;
+    say(*ret_fd, line, strlen(line));
+    while (!w.held) turn(deadline);
+    return w.held;
+}
+
 /* From here on clients come to a server for strangers. */
 static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
     enum { VIEWERS = 15, EACH = HTTP_QUEUE_BYTES / (VIEWERS + 1) };
@@ -318,7 +330,6 @@ static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
         .request = on_request, .headers = headers, .strangers = true};
     static char much[2 * EACH];
     int fds[VIEWERS + 1];
-    char line[64];
     (void) state;
     int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     assert_int_equal(unlink(w.at.sun_path), 0);
@@ -326,22 +337,34 @@ static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
     assert_int_equal(listen(listener, 64), 0);
     assert_int_equal(http_server_new(&w.loop, listener, &ops, NULL, &w.server, NULL), 0);
     struct http_request *r[VIEWERS + 1];
-    for (size_t i = 0; i <= VIEWERS; i++) {
-        int64_t deadline = clock_mono_ms() + DEADLINE_MS;
-        snprintf(line, sizeof line, "GET /stream?x=%s HTTP/1.1\r\nHost: d\r\n\r\n",
-                 i < VIEWERS ? "viewers" : "admin");
-        fds[i] = client();
-        w.held = NULL;
-        say(fds[i], line, strlen(line));
-        while (!w.held) turn(deadline);
-        r[i] = w.held;
-    }
+    for (size_t i = 0; i <= VIEWERS; i++) r[i] = stream(i < VIEWERS ? "viewers" : "acme", &fds[i]);
     size_t all = 0;
     for (size_t i = 0; i <= VIEWERS; i++) http_write(r[i], much, i < VIEWERS ? EACH : sizeof much);
     for (size_t i = 0; i <= VIEWERS; i++) all += http_waiting(r[i]);
     assert_int_equal(http_waiting(r[VIEWERS]), sizeof much);
     assert_int_equal(all, HTTP_QUEUE_BYTES);
     for (size_t i = 0; i <= VIEWERS; i++) fd_close(&fds[i]);
+}
+
+/* A stranger may be loading the page, or logging in. */
+static void test_strangers_admins_and_groups_have_room_of_their_own(void **state) {
+    enum { MOST = HTTP_QUEUE_BYTES / 4 * 3 };
+    static const char *const groups[] = {"acme", NULL, "admin"};
+    static char much[MOST];
+    int64_t deadline = clock_mono_ms() + DEADLINE_MS;
+    struct http_request *r[2 * array_len(groups)];
+    int fds[array_len(r)];
+    (void) state;
+    while (http_server_connections(w.server)) turn(deadline);
+    for (size_t i = 0; i < array_len(r); i++) r[i] = stream(groups[i % array_len(groups)], &fds[i]);
+    for (size_t i = 0; i < array_len(groups); i++) http_write(r[i], much, MOST);
+    for (size_t i = 0; i < array_len(groups); i++) assert_int_equal(http_waiting(r[i]), MOST);
+    for (size_t i = 0; i < array_len(groups); i++) { /* and no more */
+        http_write(r[array_len(groups) + i], much, MOST / 2);
+        for (size_t k = 0; k < array_len(groups); k++)
+            assert_int_equal(http_waiting(r[k]), k <= i ? 0 : MOST);
+    }
+    for (size_t i = 0; i < array_len(r); i++) fd_close(&fds[i]);
 }
 
 static int hold(const char *group, size_t body) {
@@ -434,6 +457,7 @@ int main(void) {
         cmocka_unit_test(test_who_never_reads_is_cut_off),
         cmocka_unit_test(test_an_upgraded_connection_closes_by_half),
         cmocka_unit_test(test_many_small_ones_have_no_large_one_cut_off),
+        cmocka_unit_test(test_strangers_admins_and_groups_have_room_of_their_own),
         cmocka_unit_test(test_the_group_that_keeps_most_makes_room),
         cmocka_unit_test(test_who_has_made_room_is_not_vouched_for),
     };
