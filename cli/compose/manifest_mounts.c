@@ -237,6 +237,7 @@ static void docker_api(struct cf_manifest *m, Orlop__Service *s, const struct cf
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *v = s->mounts[i];
         if (v->kind != ORLOP__MOUNT__KIND__BIND || !docker_socket_is_path(v->source)) continue;
+        cf_tick(m->c); /* docker_socket_is looks at all mounts */
         mounted = true;
         if (docker_socket_is(s, v) && !v->read_only) writes = place_of(service, v);
         if (!docker_socket_is(s, v) && s->docker_api != ORLOP__SERVICE__DOCKER_API__NODE)

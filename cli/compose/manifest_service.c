@@ -94,6 +94,10 @@ static void add_network(struct cf_manifest *m, Orlop__Service *s, const char *ke
 /* In the order of the task's links: the first that leads outside has the default route. */
 static void networks(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *map) {
     size_t n = map ? map->n : 0;
+    if (n > LIMIT_NETWORKS) { /* here already: routes compare each with all of the app */
+        cf_issue(m->c, map, "range", "%zu networks; at most %d", n, LIMIT_NETWORKS);
+        n = LIMIT_NETWORKS;
+    }
     const struct cf_entry **order = cf_m_alloc(m, (n + 1) * sizeof(void *));
     for (size_t i = 0; i < n; i++) {
         size_t at = i;

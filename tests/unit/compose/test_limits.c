@@ -185,11 +185,15 @@ static void assert_sent_refused(char *text, char *other, unsigned time_ms, const
         .sent = sent, .n_sent = 2, .project_name = "t", .time_ms = time_ms};
     struct compose_project *p;
     const struct compose_issue *list;
+    struct arena a;
+    Orlop__App *app;
     int status;
+    arena_init(&a, MEMORY / 4);
     pid_t pid = fork();
     assert_true(pid >= 0);
     if (pid == 0 && !limit()) _exit(NO_LIMIT);
-    if (pid == 0 && compose_load(&o, &p) == 0) _exit(ACCEPTED);
+    if (pid == 0 && compose_load(&o, &p) == 0 && compose_to_manifest(p, &a, &app) == 0)
+        _exit(ACCEPTED);
     if (pid == 0) {
         size_t n = compose_issues(p, &list);
         _exit(n && str_eq(list[n - 1].kind, kind) ? REFUSED : OTHER_KIND);
@@ -238,6 +242,24 @@ static void test_what_was_sent_has_its_time(void **state) {
     assert_sent_refused(numbered("", "%TAG !", "! t\n", 65000, "--- {}\n"), NULL, TIME_MS, "time");
 }
 
+/* The manifest compares each of them with all others. */
+static void test_many_mounts_have_their_time(void **state) {
+    (void) state;
+    assert_sent_refused(numbered("services: {s: {image: i, volumes: [", "/run/docker.sock:/",
+                                 ":ro,", 12000, "]}}\n"),
+                        NULL, 300, "time");
+}
+
+static void test_too_many_networks_are_not_compared(void **state) {
+    enum { N = 20000 };
+    (void) state;
+    char *head =
+        numbered("networks: {", "n", ": {internal: y},", N,
+                 "}\nservices: {s: {image: i, x-orlop: {route: a.example.org}, networks: [");
+    assert_sent_refused(numbered(head, "n", ",", N, "]}}\n"), NULL, 0, "range");
+    free(head);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_billion_laughs_are_refused),
@@ -248,6 +270,8 @@ int main(void) {
         cmocka_unit_test(test_a_file_that_is_read_again_and_again_counts),
         cmocka_unit_test(test_aliases_of_a_long_text_count),
         cmocka_unit_test(test_what_was_sent_has_its_time),
+        cmocka_unit_test(test_many_mounts_have_their_time),
+        cmocka_unit_test(test_too_many_networks_are_not_compared),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
