@@ -106,13 +106,16 @@ class WebSocket:
         proof = base64.b64encode(hashlib.sha1(key + b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11").digest()).decode()
         assert self.status != 101 or (headers["Sec-WebSocket-Accept"], headers["Sec-WebSocket-Protocol"]) == (proof, "orlop")
 
-    def send(self, what):
+    @staticmethod
+    def frame(what):
         """A dict as text, bytes as they are."""
         data = json.dumps(what).encode() if isinstance(what, dict) else what
         mask = os.urandom(4)
         masked = int.from_bytes(data, "big") ^ int.from_bytes((mask * (len(data) // 4 + 1))[:len(data)], "big")
-        self.socket.sendall(struct.pack(">BBQ", 0x81 if isinstance(what, dict) else 0x82, 0xff, len(data)) + mask +
-                            masked.to_bytes(len(data), "big"))
+        return struct.pack(">BBQ", 0x81 if isinstance(what, dict) else 0x82, 0xff, len(data)) + mask + masked.to_bytes(len(data), "big")
+
+    def send(self, what):
+        self.socket.sendall(self.frame(what))
 
     def receive(self):
         """The same; None: it is closed."""
