@@ -100,32 +100,41 @@ int quota_limit(const char *upper, const char *work, uint64_t bytes, uint64_t fi
     return r < 0 ? err_set(err, r, "limit what is written to %s", upper) : 0;
 }
 
-/* Links and the like cannot be opened, and take next to nothing. */
-static int move_entry(int dir, const char *name, uint32_t project, int depth, uint64_t *bytes);
+struct found {
+    uint64_t bytes;
+    uint64_t left; /* links and the like: they cannot be opened, and so stay in their project */
+};
 
-static int move_folder(int dir, uint32_t project, int depth, uint64_t *bytes) {
+static int move_entry(int dir, const char *name, uint32_t project, int depth, struct found *has);
+
+static int move_folder(int dir, uint32_t project, int depth, struct found *has) {
     if (depth > DEPTH_MAX) return -ELOOP;
     DIR *d = fd_entries(dir);
     int r = d ? 0 : -errno;
     for (struct dirent *e; r == 0 && d && (e = readdir(d)) != NULL;)
         if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            r = move_entry(dir, e->d_name, project, depth, bytes);
+            r = move_entry(dir, e->d_name, project, depth, has);
     if (d) closedir(d);
     return r;
 }
 
-static int move_entry(int dir, const char *name, uint32_t project, int depth, uint64_t *bytes) {
+/* Another container may have the volume, and remove NAME at any moment. */
+static int move_entry(int dir, const char *name, uint32_t project, int depth, struct found *has) {
     struct stat st;
     struct fsxattr x;
     auto_fd int seen = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    if (seen < 0 || fstat(seen, &st) < 0) return -errno;
-    if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) return 0;
+    if (seen < 0 || fstat(seen, &st) < 0) return errno == ENOENT ? 0 : -errno;
+    uint64_t names = S_ISDIR(st.st_mode) || st.st_nlink == 0 ? 1 : st.st_nlink;
+    has->bytes += (uint64_t) st.st_blocks * 512 / names;
+    if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
+        has->left++;
+        return 0;
+    }
     auto_fd int fd = reopen_to_read(seen);
     if (fd < 0) return fd;
-    *bytes += (uint64_t) st.st_blocks * 512 / (S_ISDIR(st.st_mode) ? 1 : st.st_nlink);
     if (S_ISDIR(st.st_mode)) {
         int r = set_project(fd, project);
-        return r < 0 ? r : move_folder(fd, project, depth + 1, bytes);
+        return r < 0 ? r : move_folder(fd, project, depth + 1, has);
     }
     if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0) return -errno;
     x.fsx_projid = project;
@@ -136,7 +145,7 @@ static int move_entry(int dir, const char *name, uint32_t project, int depth, ui
  * itself is marked last, so that an agent that dies meanwhile begins again. */
 int quota_join(const char *path, const char *upper, uint64_t bytes, struct err *err) {
     struct fsxattr x = {0};
-    uint64_t has = 0;
+    struct found has = {0};
     auto_fd int u = open_dir(upper);
     auto_fd int dir = open_dir(path);
     uint32_t project = 0;
@@ -144,7 +153,7 @@ int quota_join(const char *path, const char *upper, uint64_t bytes, struct err *
     int r = project_of(u, &project);
     if (r == 0 && ioctl(dir, FS_IOC_FSGETXATTR, &x) < 0) r = -errno;
     if (r == 0 && x.fsx_projid && x.fsx_projid != project) r = move_folder(dir, project, 0, &has);
-    if (r == -EDQUOT || (r == 0 && has > bytes))
+    if (r == -EDQUOT || (r == 0 && (has.bytes > bytes || has.left > quota_files(bytes))))
         return err_say(err, -EFBIG,
                        "its anonymous volumes have more than the %llu MiB of its root: give it a "
                        "larger `storage_opt: size`, or new ones by `up -V`",

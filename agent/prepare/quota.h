@@ -27,7 +27,7 @@ must_use int quota_limit(const char *upper, const char *work, uint64_t bytes, ui
                          struct err *err);
 
 /* What is in DIR, and is made there from now on, takes of the room that UPPER has. -EFBIG: it comes from another root, and
- * has more than BYTES. */
+ * has more than BYTES, or more links than there may be files. */
 must_use int quota_join(const char *dir, const char *upper, uint64_t bytes, struct err *err);
 
 /* What is written to DIR from now on; 0: as much as the disk has. A task without a limit of its own could give its files

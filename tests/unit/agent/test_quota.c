@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -123,12 +124,72 @@ static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
     assert_memory_equal(answers, ((int[]){0, 0, 0, -EFBIG, 0}), sizeof answers);
 }
 
+/* --- a file system with project quotas, on which all is of another project --- */
+
+static char top[32];
+static const char *going; /* is removed when it has been opened */
+
+int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x);
+int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x) {
+    (void) fd;
+    if (request == FS_IOC_FSGETXATTR) *x = (struct fsxattr){.fsx_projid = 1};
+    return 0;
+}
+
+int __real_fstat(int fd, struct stat *st);
+int __wrap_fstat(int fd, struct stat *st);
+int __wrap_fstat(int fd, struct stat *st) {
+    if (going && __real_fstat(fd, st) == 0 && S_ISREG(st->st_mode)) (void) unlink(going);
+    return __real_fstat(fd, st);
+}
+
+static int make_top(void **state) {
+    (void) state;
+    going = NULL;
+    snprintf(top, sizeof top, "/dev/shm/orlop-quota-XXXXXX");
+    return mkdtemp(top) && chdir(top) == 0 && mkdir("anon", 0700) == 0 ? 0 : -1;
+}
+
+static int drop_top(void **state) {
+    (void) state;
+    return chdir("/") < 0 ? -1 : fd_remove_tree(AT_FDCWD, top);
+}
+
+/* By a container that has the volume by `volumes_from`. */
+static void test_a_file_may_be_removed_while_its_volume_gets_another_root(void **state) {
+    (void) state;
+    assert_int_equal(fd_replace_file(AT_FDCWD, "anon/file", "x", 1, 0600), 0);
+    going = "anon/file";
+    assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), 0);
+}
+
+/* They stay in the project of the last root: each update would give room for as many again. */
+static void test_links_in_anonymous_volumes_do_not_pile_up(void **state) {
+    char text[4000] = "", name[32];
+    (void) state;
+    memset(text, 'x', sizeof text - 1);
+    for (int i = 0; i < 100; i++) {
+        snprintf(name, sizeof name, "anon/%d", i);
+        assert_int_equal(symlink(text, name), 0);
+    }
+    assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), 0);
+    assert_int_equal(quota_join("anon", ".", 100 << 10, NULL), -EFBIG);
+    for (uint64_t i = 100; i <= quota_files(1 << 20); i++) { /* these take no room */
+        snprintf(name, sizeof name, "anon/%d", (int) i);
+        assert_int_equal(mkfifo(name, 0600), 0);
+    }
+    assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), -EFBIG);
+}
+
 int main(void) {
+#define T(f) cmocka_unit_test_setup_teardown(f, make_top, drop_top)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_files_of_a_tenant_are_as_many_as_its_part_of_the_disk_has),
         cmocka_unit_test(test_directories_of_a_large_xfs_have_projects_of_their_own),
         cmocka_unit_test(test_a_tenant_has_an_eighth_of_the_room_for_files),
         cmocka_unit_test(test_anonymous_disks_of_a_tenant_do_not_pile_up),
+        T(test_a_file_may_be_removed_while_its_volume_gets_another_root),
+        T(test_links_in_anonymous_volumes_do_not_pile_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
