@@ -231,6 +231,15 @@ int microvm_admit_anonymous(const struct microvm *vm, const char *parent, const 
                    "begins with new ones");
 }
 
+/* A tenant's quota counts a volume with the size that its own app has given it, which is not known here. */
+static bool is_of_another_app(const Orlop__TaskSpec *task, const Orlop__Mount *m, const char *dir) {
+    const Orlop__Resources *r = task->spec->resources;
+    bool external = false;
+    for (size_t i = 0; i < task->n_volumes; i++)
+        external |= task->volumes[i]->external && str_eq(task->volumes[i]->key, m->source);
+    return external && tenant_len(task->app) && r && r->root_bytes && !volumes_is_made(dir, ".");
+}
+
 int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *m,
                        struct err *err) {
     static char ext4[] = "ext4";
@@ -240,6 +249,11 @@ int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *
     d.file_system = ext4;
     int r = volumes_make_disk(dir, *m->source ? vm->in->task->app : "", path, err);
     if (r < 0) return r;
+    if (is_of_another_app(vm->in->task, m, dir) && access(path, F_OK) < 0)
+        return err_say(err, -EINVAL,
+                       "volume %s is external, and no disk yet: a micro-VM of its own app makes it "
+                       "one",
+                       m->source);
     int i = add_own(vm, path, size_of(vm, m), err);
     return i < 0 ? err_wrap(err, i, "volume %s", *m->source ? m->source : m->target)
                  : use(vm, i, &d, err);

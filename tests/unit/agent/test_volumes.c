@@ -21,6 +21,7 @@
 
 #include "agent/network/portholder.h"
 #include "agent/prepare/microvm.h"
+#include "agent/prepare/mounts.h"
 #include "agent/prepare/volume_lock.h"
 #include "agent/prepare/volumes.h"
 #include "manifest.pb-c.h"
@@ -165,6 +166,57 @@ static void test_a_new_disk_is_a_plain_file(void **state) {
     assert_int_equal(volumes_make_disk(in_dir(name), "", path, &err), 0);
     assert_int_equal(mkfifo(in_dir("odd/disk.new"), 0600), 0);
     assert_non_null(give_to_machine(name));
+}
+
+/* What a service of a tenant with a quota of disk gets for its external volume `data`. */
+static int mount_external(bool machine) {
+    static struct microvm_node node;
+    static const struct image_config image;
+    char name[] = "data";
+    struct paths paths;
+    Orlop__Resources limits = ORLOP__RESOURCES__INIT;
+    Orlop__Service s = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    Orlop__Mount m = ORLOP__MOUNT__INIT, *mounts[] = {&m};
+    Orlop__Volume v = ORLOP__VOLUME__INIT, *volumes[] = {&v};
+    m.kind = ORLOP__MOUNT__KIND__VOLUME;
+    m.target = (char[]){"/data"};
+    m.source = v.key = v.name = name;
+    v.external = true;
+    limits.root_bytes = 1 << 30;
+    s.resources = &limits;
+    s.mounts = mounts;
+    task.app = (char[]){"acme@shop"};
+    task.spec = &s;
+    task.volumes = volumes;
+    s.n_mounts = task.n_volumes = 1;
+    assert_int_equal(paths_init(&paths, dir, dir, NULL), 0);
+    const struct prepare_input in = {.task = &task, .microvm = &node, .paths = &paths};
+    struct microvm vm = {.in = &in, .out = prepared_new(), .private_dir = dir};
+    struct mounts all = {.in = &in, .out = vm.out, .image = &image, .vm = machine ? &vm : NULL};
+    int r = microvm_begin(&vm, NULL);
+    if (r == 0) r = mounts_add_service(&all, NULL);
+    prepared_free(vm.out);
+    return r < 0 ? r : 0;
+}
+
+/* The quota counts it with the size that its own app has given it, which is not known here. */
+static void test_a_tenants_external_volume_gets_no_disk_of_any_size(void **state) {
+    (void) state;
+    assert_int_equal(volumes_make(in_dir("volumes/data"), "acme@other", -1, "/", NULL), 0);
+    assert_int_equal(mount_external(true), -EINVAL);
+    make_file("volumes/data/disk", "ext4", 0600);
+    assert_int_equal(mount_external(true), 0);
+}
+
+/* The state directory may be the root of a disk, open to all; and a container may leave a setuid program. */
+static void test_users_of_the_node_reach_no_volume(void **state) {
+    struct stat st;
+    (void) state;
+    assert_int_equal(mkdir(in_dir("volumes"), 0711), 0);
+    assert_int_equal(mount_external(false), -ENOENT);
+    assert_int_equal(stat(in_dir("volumes"), &st), 0);
+    assert_int_equal(st.st_mode & 077, 0);
 }
 
 static void test_a_volume_is_a_folder_or_a_disk(void **state) {
@@ -396,6 +448,8 @@ int main(void) {
         T(test_a_disk_waits_for_no_other),
         T(test_holder_of_a_port_is_named),
         T(test_a_new_disk_is_a_plain_file),
+        T(test_a_tenants_external_volume_gets_no_disk_of_any_size),
+        T(test_users_of_the_node_reach_no_volume),
         T(test_holder_is_who_has_the_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
