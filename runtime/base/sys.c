@@ -36,10 +36,12 @@ int sys_pidfd_getfd(int pidfd, int fd) {
 }
 int sys_openat2(int dirfd, const char *path, uint64_t flags, uint64_t mode, uint64_t resolve) {
     struct open_how how = {.flags = flags | O_CLOEXEC, .mode = mode, .resolve = resolve};
-    for (;;) { /* EAGAIN: a rename raced with "..": the kernel asks to try again */
-        int r = CALL(SYS_openat2, dirfd, path, &how, sizeof how);
-        if (r != -EAGAIN) return r;
-    }
+    /* EAGAIN: a rename anywhere raced with "..". A container can go on renaming for ever. */
+    enum { TRIES = 4096 };
+    int r = -EAGAIN;
+    for (int i = 0; r == -EAGAIN && i < TRIES; i++)
+        r = CALL(SYS_openat2, dirfd, path, &how, sizeof how);
+    return r;
 }
 int sys_open_tree(int dirfd, const char *path, unsigned flags) {
     return CALL(SYS_open_tree, dirfd, path, flags | OPEN_TREE_CLOEXEC);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -347,6 +348,16 @@ static void test_sys_open_in_root_stays_inside(void **state) {
     }
 }
 
+/* A lease has the kernel answer as it does for ".." while somebody renames without a pause. */
+static void test_sys_open_in_root_does_not_try_for_ever(void **state) {
+    (void) state;
+    auto_fd int d = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int held = openat(d, "held", O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    (void) signal(SIGIO, SIG_IGN);
+    assert_int_equal(fcntl(held, F_SETLEASE, F_RDLCK), 0);
+    assert_int_equal(sys_open_in_root(d, "held", O_WRONLY | O_NONBLOCK, 0), -EAGAIN);
+}
+
 static void test_paths_init_checks_and_derives(void **state) {
     (void) state;
     struct paths p;
@@ -446,6 +457,7 @@ int main(void) {
         cmocka_unit_test(test_fd_remove_tree_of_any_depth),
         cmocka_unit_test(test_fd_lock_names_its_holder),
         cmocka_unit_test(test_sys_open_in_root_stays_inside),
+        cmocka_unit_test(test_sys_open_in_root_does_not_try_for_ever),
         cmocka_unit_test(test_paths_init_checks_and_derives),
         cmocka_unit_test(test_joined_words_are_cut_behind_a_character),
     };
