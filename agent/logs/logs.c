@@ -190,6 +190,7 @@ static void finish(struct request *q, int error) {
         bus_fail(q->stream, -error, "%s", q->err.code ? q->err.text : err_text(error));
     else
         bus_end(q->stream);
+    release(q); /* its stream closes later: until then its lines would count against the others */
 }
 
 /* ---- opening ---- */
@@ -391,16 +392,29 @@ static void rest(struct request *q) {
     for (size_t i = 0; i < q->n_sources; i++) rest_source(&q->sources[i]);
 }
 
+/* By the requests of APP's tenant, or by those of none. */
+static size_t held_by(const struct logs *l, const char *app) {
+    size_t sum = 0;
+    list_each (it, &l->requests) {
+        const struct request *q = list_entry(it, struct request, node);
+        if (q->held && tenant_same(app, q->job.share.app)) sum += q->held;
+    }
+    return sum;
+}
+
+/* The fullest of the tenant that holds most: many that hold a little less each would have the others' ended. */
 static void keep_bounded(struct logs *l) {
     struct request *most = NULL;
+    size_t most_of_all = 0;
     if (l->held <= LOGS_HELD_BYTES) return;
     list_each (it, &l->requests) {
         struct request *q = list_entry(it, struct request, node);
-        if (!q->finished && (!most || q->held > most->held)) most = q;
+        size_t all = q->held && !q->finished ? held_by(l, q->job.share.app) : 0;
+        if (!all || all < most_of_all) continue;
+        if (!most || all > most_of_all || q->held > most->held) most = q;
+        most_of_all = all;
     }
-    if (!most) return;
-    list_del(&most->in_ready);
-    finish(most, too_long(most));
+    if (most) finish(most, too_long(most));
 }
 
 static void one_batch(struct request *q) {

@@ -8,7 +8,7 @@
  * Owns     its streams, readers and handles.
  * Limits   LOGS_TASKS_MAX readers a request, LOGS_READERS_MAX in LOGS_STREAMS_MAX requests, of which a tenant has an eighth;
  *          LOGS_BATCH_LINES and LOGS_BATCH_BYTES a message; LOGS_HELD_BYTES of lines that are read
- *          but not sent, in all requests together: above, the one that has most of them is ended. A
+ *          but not sent, in all requests together: above, one of the tenant that has most is ended. A
  *          slow reader stops at its credit: it costs its own stream, and no container ever waits
  *          for it, because files are read, not pipes.
  */

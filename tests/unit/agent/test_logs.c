@@ -48,8 +48,7 @@ static uint64_t container(void *ctx, const char *task) {
 }
 static const char *app(void *ctx, const char *task) {
     (void) ctx;
-    (void) task;
-    return t.app;
+    return *task == '2' ? "acme@shop" : t.app;
 }
 static const struct logs_ops logs_ops = {task_state, container, app};
 
@@ -356,6 +355,55 @@ static void test_logs_with_long_unfinished_lines_share_a_limit(void **state) {
     assert_true(heap() - before < LOGS_HELD_BYTES + (16 << 20));
 }
 
+static void begin_long_lines(const char *task) {
+    static char text[60001];
+    memset(text, 'x', sizeof text - 1);
+    struct sink a = writer_of(task);
+    put(&a, LOG_STDOUT, text, 1);
+    put(&a, LOG_STDERR, text, 2);
+    sink_close(&a);
+}
+
+/* Somebody follows four logs with long unfinished lines; a tenant follows more of such than there is room for. */
+static void follow_beside_a_tenant(size_t requests, size_t tasks) {
+    char name[] = "2.1.1", *list[LOGS_TASKS_MAX];
+    Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
+    struct bus_stream *s;
+    memset(&many, 0, sizeof many);
+    t.state = LOGS_TASK_LIVE;
+    struct sink a = writer_of("1.1.1");
+    put(&a, LOG_STDOUT, "a line\n", 1);
+    sink_close(&a);
+    begin_long_lines("1.1.1");
+    begin_long_lines(name);
+    ask_logs((const char *[]){"1.1.1", "1.1.1", "1.1.1", "1.1.1"}, 4, true, -1);
+    streams_run_until(streams_have_output);
+    for (size_t i = 0; i < tasks; i++) list[i] = name;
+    r.tasks = list;
+    r.n_tasks = tasks;
+    r.follow = true;
+    r.tail = -1;
+    for (size_t i = 0; i < requests; i++)
+        assert_int_equal(
+            bus_request_pb(streams.conn, ORLOP__METHOD__LOGS, &r.base, &many_ops, NULL, &s), 0);
+    streams_run_until(one_refused);
+    assert_non_null(strstr(many.err.text, "ask for fewer tasks"));
+    t.state = LOGS_TASK_ENDED;
+    logs_task_changed(t.logs, "1.1.1");
+    streams_run_until(streams_closed);
+    assert_int_equal(streams.err.code, 0);
+}
+
+static void test_logs_that_are_refused_end_no_others(void **state) {
+    (void) state;
+    follow_beside_a_tenant(1, 150);
+}
+
+static void test_logs_of_the_tenant_that_holds_most_are_ended(void **state) {
+    (void) state;
+    follow_beside_a_tenant(50, 3);
+}
+
 static void test_logs_cancelled_or_closed_leave_nothing(void **state) {
     (void) state;
     t.state = LOGS_TASK_LIVE;
@@ -389,6 +437,8 @@ int main(void) {
         T(test_logs_that_are_waited_for_cost_little),
         T(test_logs_of_a_tenant_leave_readers_to_others),
         T(test_logs_with_long_unfinished_lines_share_a_limit),
+        T(test_logs_that_are_refused_end_no_others),
+        T(test_logs_of_the_tenant_that_holds_most_are_ended),
         T(test_logs_cancelled_or_closed_leave_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
