@@ -62,7 +62,7 @@ bool machines_hold(struct core *core, struct task *t, const struct rec_entry *e)
 
 /* Those by which the keeper speaks of itself mean nothing when a guest says them. */
 static int of_guest(int error) {
-    static const int keepers[] = {EEXIST, EALREADY, ESHUTDOWN, EBUSY, ESRCH};
+    static const int keepers[] = {EALREADY, ESHUTDOWN, EBUSY, ESRCH};
     for (size_t i = 0; i < array_len(keepers); i++)
         if (error == keepers[i]) return EIO;
     return error;

@@ -132,8 +132,7 @@ static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_ev
 
 static void on_start_failed(struct rec *r, struct task *t, const struct rec_event *ev) {
     if (t->state != TASK_STARTING) return;
-    if (ev->error == -EEXIST ||
-        ev->error == -EALREADY) { /* an earlier request of the same attempt */
+    if (ev->error == -EALREADY) { /* an earlier request of the same attempt */
         rec__act(r, REC_RELIST, NULL, 0);
         return;
     }

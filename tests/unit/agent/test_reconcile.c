@@ -389,6 +389,22 @@ static void test_command_that_does_not_exist_fails_at_once(void **state) {
     assert_string_equal(t->reason, "exec: /bin/nope: No such file");
 }
 
+/* A new list would repeat the stop signals and the starts of all others. */
+static void test_name_that_is_taken_is_a_failed_start_as_any(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_want(&w, &(struct world_task){.id = "1.1.0", .service = "web", .restart = ALWAYS});
+    world_simple(&w, REC_EV_PREPARED, "1.1.0");
+    world_event(&w, (struct rec_event){.kind = REC_EV_START_FAILED,
+                                       .task = "1.1.0",
+                                       .error = -EEXIST,
+                                       .phase = "network",
+                                       .text = "tunl0: File exists"});
+    const struct task *t = rec_task(&w.rec, "1.1.0");
+    assert_int_equal(t->state, TASK_WAITING);
+    assert_string_equal(t->run.last.how, "network: tunl0: File exists");
+}
+
 static void test_start_timeout_closes_before_it_fails(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -649,6 +665,7 @@ int main(void) {
         T(test_a_prepare_that_is_put_off_holds_up_no_stop),
         T(test_a_start_waits_for_its_client),
         T(test_command_that_does_not_exist_fails_at_once),
+        T(test_name_that_is_taken_is_a_failed_start_as_any),
         T(test_start_timeout_closes_before_it_fails),
         T(test_view_comes_before_the_start),
         T(test_interlock_waits_until_the_holder_is_gone),
