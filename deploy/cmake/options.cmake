@@ -25,6 +25,9 @@ else()
 endif()
 set(CMAKE_C_FLAGS_DEBUG "-O0 -g")
 
+if(CMAKE_C_COMPILER_AR)
+  set(CMAKE_AR ${CMAKE_C_COMPILER_AR}) # plain ar loads the plugin of each LLVM that is installed, which takes most of its time
+endif()
 set(CMAKE_C_ARCHIVE_FINISH "") # ar has made the index; ranlib would read and write it all again
 
 # A build has 200 programs, nearly all of them tests. GNU's gold links one in less than half the time, where it is installed.
