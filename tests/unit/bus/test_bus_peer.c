@@ -11,7 +11,7 @@
 
 #include "bus.pb-c.h"
 #include "proto/bus/desk.h"
-#include "proto/bus/frame.h"
+#include "proto/bus/internal.h"
 #include "runtime/base/fd.h"
 
 static bool accepted(struct rig *r, void *arg) {
@@ -175,43 +175,48 @@ static void test_silent_peer_is_closed(void **state) {
     assert_true(rig_until(r, gone, NULL));
 }
 
+struct flood {
+    int fd;
+    struct bus_conn *there;
+    struct wire_bytes requests;
+};
+
+/* Sends what the socket takes. True: too many refusals wait for it, or it was ended for its silence. */
+static bool is_held_up(struct rig *r, void *arg) {
+    struct flood *f = arg;
+    ssize_t n = send(f->fd, f->requests.p + f->requests.at, bytes_left(&f->requests), MSG_NOSIGNAL);
+    if (n > 0) f->requests.at += (size_t) n;
+    return r->accepted_downs || bus_conn_queued(f->there) > CONTROL_MAX;
+}
+
 /* Floods with requests and never reads: its connection waits, others are served. */
 static void test_flood_that_never_reads_costs_its_own_connection(void **state) {
+    enum { TURNS = 200 };
     struct rig *r = *state;
     rig_listen(r);
     auto_fd int fd = plain_connect(r);
-    struct frame open = {.kind = KIND(OPEN), .method = M_ECHO, .body = bulk, .len = sizeof bulk};
-    uint8_t head[FRAME_HEAD_MAX];
-    bool full = false;
-    for (uint64_t id = 1; id < 4001 && !full; id += 2) {
-        open.stream = id;
+    struct flood f = {.fd = fd, .there = r->accepted};
+    uint8_t head[FRAME_HEAD_MAX], name[ERR_TEXT_MAX];
+    struct frame open = {.kind = KIND(OPEN), .stream = 1, .method = M_REFUSE, .len = sizeof name};
+    memset(name, 'x', sizeof name); /* each refusal repeats it */
+    for (; f.requests.len < 8 * CONTROL_MAX; open.stream += 2) {
         size_t n = frame_head(&open, head);
-        struct iovec iov[2] = {{head, n}, {(void *) (uintptr_t) bulk, sizeof bulk}};
-        struct msghdr msg = {.msg_iov = iov, .msg_iovlen = 2};
-        size_t sent = 0;
-        for (int tries = 0; sent < n + sizeof bulk && tries < 200; tries++) {
-            ssize_t k = sendmsg(fd, &msg, MSG_NOSIGNAL | MSG_DONTWAIT);
-            if (k < 0) {
-                uv_run(&r->loop, UV_RUN_NOWAIT);
-                continue;
-            }
-            sent += (size_t) k;
-            for (size_t left = (size_t) k, i = 0; i < 2 && left; i++) {
-                size_t part = left < iov[i].iov_len ? left : iov[i].iov_len;
-                iov[i].iov_base = (char *) iov[i].iov_base + part;
-                iov[i].iov_len -= part;
-                left -= part;
-            }
-        }
-        full = sent < n + sizeof bulk;
+        uint8_t *p = bytes_append(&f.requests, n + sizeof name);
+        assert_non_null(p);
+        memcpy(mempcpy(p, head, n), name, sizeof name);
     }
-    r->accepted_ups = 0;
+    assert_true(rig_until(r, is_held_up, &f));
     rig_dial(r);
     static struct rec rec = {.next_in = 'x'};
     (void) rig_request(r, &rec, M_ECHO, "x");
     assert_true(rig_until_closed(r, &rec));
     assert_int_equal(rec.err.code, 0);
-    assert_true(full);
+    for (int i = 0; i < TURNS; i++) {
+        (void) is_held_up(r, &f);
+        uv_run(&r->loop, UV_RUN_NOWAIT);
+    }
+    assert_true(r->accepted_downs || bus_conn_queued(f.there) < CONTROL_MAX + 2 * FRAME_HEAD_MAX);
+    mem_free(f.requests.p);
 }
 
 /* Its last close waits until NOBODY, which listens and never reads, is closed. */
