@@ -12,7 +12,8 @@
  *          BUS_RELAY_BYTES kept by all relays together (above, the one that keeps most is ended),
  *          BUS_QUEUE_BYTES that wait for peers which dialed us (above, the connection that has read
  *          nothing for longest is ended; those that many share, which are schedulers', workers' and those with an
- *          urgent stream, count apart, have three times as much, and refuse large answers before that),
+ *          urgent stream, count apart, have three times as much, and refuse large answers before that; one node
+ *          has little more than a third of it),
  *          BUS_STREAMS_MAX open streams a connection (places.c: fewer of those whom nobody trusts), a connection that does not
  *          answer PING for BUS_DEAD_MS is closed (ten times that while it has no stream).
  * See      tests/unit/bus

@@ -89,6 +89,7 @@ enum conn_state { CONN_DOWN, CONN_DIALING, CONN_UP, CONN_BROKEN, CONN_GONE };
 struct table {
     struct bus_stream **buckets;
     size_t cap, n;
+    uint64_t salt;
 };
 
 struct bus_conn {

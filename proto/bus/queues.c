@@ -69,7 +69,21 @@ static bool goes_before(const struct bus_conn *c, const struct bus_conn *other) 
     return wire_queued(c->wire) > wire_queued(other->wire);
 }
 
+/* A node that gives credit for what it has not read could keep so much that others' answers are refused, and stay. Nothing
+ * that others send it makes a buffer larger than BUS_QUEUE_BYTES. */
+static void end_hoarders(struct bus *b) {
+    enum { MOST = BUS_QUEUE_BYTES + NAMESAKES_QUEUE };
+    if (b->pool.held <= MOST) return;
+    count_by_name(b);
+    list_each (at, &b->conns) {
+        struct bus_conn *c = list_entry(at, struct bus_conn, link);
+        if (waits(c) && is_shared(c) && !places__is_trusted(c) && c->group->held > MOST)
+            conn__break(c, -EBUSY, "does not read, and %d MiB wait for it", MOST >> 20);
+    }
+}
+
 void queues__keep_bounded(struct bus *b) {
+    end_hoarders(b);
     while (b->pool.held > BUS_QUEUE_BYTES) {
         size_t held = held_by_shared(b);
         bool shared = held > SHARED_BYTES;

@@ -25,9 +25,11 @@ static const size_t NOTHING = SIZE_MAX;
 /* --- table ---------------------------------------------------------------------------------- */
 
 /* Ids are dense and of our own or the peer's counting: every second one, so the low bit says
- * nothing. */
+ * nothing. A peer may skip as many as it likes, but does not know where those land that are far apart. */
 static size_t bucket_of(const struct table *t, uint64_t id) {
-    return (size_t) ((id >> 1) ^ (id << 7)) & (t->cap - 1);
+    int bits = __builtin_ctzll(t->cap);
+    uint64_t far = (id >> 1 >> bits) * t->salt >> (64 - bits);
+    return (size_t) ((id >> 1) ^ (id << 7) ^ far) & (t->cap - 1);
 }
 
 struct bus_stream *table_get(const struct table *t, uint64_t id) {
@@ -43,8 +45,8 @@ static void table_link(struct table *t, struct bus_stream *s) {
     *at = s;
 }
 
-static int table_grow(struct table *t) {
-    struct table bigger = {.cap = t->cap ? t->cap * 2 : TABLE_MIN, .n = t->n};
+static int table_grow(struct table *t, uint64_t salt) {
+    struct table bigger = {.cap = t->cap ? t->cap * 2 : TABLE_MIN, .n = t->n, .salt = salt | 1};
     bigger.buckets = mem_array(bigger.cap, sizeof *bigger.buckets);
     if (!bigger.buckets) return -ENOMEM;
     for (size_t i = 0; i < t->cap; i++)
@@ -58,7 +60,7 @@ static int table_grow(struct table *t) {
 }
 
 static int table_add(struct table *t, struct bus_stream *s) {
-    int r = t->n < t->cap ? 0 : table_grow(t);
+    int r = t->n < t->cap ? 0 : table_grow(t, s->conn->bus->mailbox.salt);
     if (r < 0) return r;
     table_link(t, s);
     t->n++;

@@ -506,6 +506,43 @@ static void test_who_fills_the_queues_by_many_connections_goes_first(void **stat
     identity_free(ann);
 }
 
+/* Who gives credit for what it has not read makes the queue of its session as long as it likes. */
+static void test_a_node_that_reads_nothing_has_no_answer_to_others_refused(void **state) {
+    struct rig *r = *state;
+    struct identity *gamma = authority_issue(&ours, ROLE_NODE, "gamma", 0);
+    rig_listen(r);
+    struct bus_conn *follower = dial_more(r, scheduler, NULL), *slow = dial_more(r, gamma, NULL);
+    struct bus_conn *taken = dial_more(r, node, NULL);
+    slow->urgent = taken->urgent = 1; /* as with a session */
+    assert_non_null(wire_reserve(slow->wire, QUEUE_HARD));
+    assert_non_null(wire_reserve(taken->wire, BUS_QUEUE_BYTES + 1));
+    queues__keep_bounded(r->server);
+    assert_true(queues__take_answer(follower, BUS_FRAME_MAX));
+    assert_true(queues__take_request(slow, BUS_WINDOW));
+    assert_true(bus_conn_is_up(slow));
+    bus_conn_close(slow); /* what was reserved is no frame */
+    identity_free(gamma);
+}
+
+/* The peer chooses them. */
+static void test_ids_of_streams_make_no_long_chain(void **state) {
+    enum { N = 256 };
+    static const struct bus_stream_ops nobody = {0};
+    struct rig *r = *state;
+    struct bus_stream *s;
+    rig_listen(r);
+    rig_dial(r);
+    r->client->mailbox.salt = UINT64_C(0x9e3779b97f4a7c15); /* no luck */
+    for (uint64_t i = 0; i < N; i++) {
+        r->dialed->next_id = i << 32 | 1;
+        assert_int_equal(bus_request(r->dialed, M_TAKE, "", 0, &nobody, NULL, &s), 0);
+    }
+    size_t used = 0;
+    for (size_t i = 0; i < r->dialed->streams.cap; i++)
+        used += r->dialed->streams.buckets[i] != NULL;
+    assert_true(used > N / 8);
+}
+
 static struct mail_lane *lane_of(const struct rig *r, uint32_t address) {
     return mailbox_lane_of_address(&r->server->mailbox, (struct host_ip){.v4 = address});
 }
@@ -641,6 +678,8 @@ int main(void) {
         T(test_who_speaks_no_tls_is_closed),
         T(test_connections_of_a_name_share_their_streams),
         T(test_who_fills_the_queues_by_many_connections_goes_first),
+        T(test_a_node_that_reads_nothing_has_no_answer_to_others_refused),
+        T(test_ids_of_streams_make_no_long_chain),
         T(test_strangers_of_one_address_end_no_other),
         T(test_handshakes_of_one_address_end_no_other),
         T(test_those_whom_nobody_trusts_take_turns),
