@@ -47,14 +47,16 @@ bool cluster_leader_hears_askers(const struct cluster *c) {
     return c->sched->state.rules >= RULES_ASKERS || peers_hears_askers(c, v.leader);
 }
 
-/* What needs no role counts for nobody's share, and the way to the leader is everybody's, and Raft's: so each address has a pace. */
+/* What needs no role counts for nobody's share, and the way to the leader is everybody's, and Raft's: so each address has a pace.
+ * The HTTP API's worker bounds its strangers itself: with one pace for all of them, each could keep the others out. */
 static bool may_pass(struct cluster *c, const struct bus_conn *from, uint32_t method,
                      const uint8_t *body, size_t len) {
     struct host_ip ip = bus_conn_peer_ip(from);
     char who[HOST_IP_MAX];
-    bool needs_role = method != ORLOP__METHOD__JOIN && method != ORLOP__METHOD__TOKEN_EXCHANGE &&
-                      method != ORLOP__METHOD__TOKEN_END;
-    if (needs_role || bus_conn_peer(from).uid != (uid_t) -1) return true;
+    const struct bus_peer peer = bus_conn_peer(from);
+    bool needs_role = method != ORLOP__METHOD__JOIN && method != ORLOP__METHOD__TOKEN_SHOW &&
+                      method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END;
+    if (needs_role || peer.bears || peer.uid != (uid_t) -1) return true;
     if (len > BUS_STRANGER_MAX) return false;
     if (method == ORLOP__METHOD__JOIN && join_is_invited(c->sched, body, len)) return true;
     memset(ip.v6 + sizeof ip.v6 / 2, 0, sizeof ip.v6 / 2);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Certificates are renewed a few at a time, and nobody takes all of them. */
+/* Certificates are renewed a few at a time, and nobody takes all of them. Nor do strangers take a follower's way to the
+ * leader; for that the bus and the log are played. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +9,12 @@
 #include <cmocka.h>
 #include <stdio.h>
 
+#include "bus.pb-c.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/internal.h"
+#include "scheduler/cluster/join.h"
 #include "scheduler/cluster/pace.h"
+#include "scheduler/cluster/peers.h"
 
 static const int64_t second = 1000000000, begin = 100 * second;
 
@@ -53,10 +59,97 @@ static void test_all_nodes_at_once_get_theirs_one_after_the_other(void **state) 
     pace_fini(&p);
 }
 
+/* --- a follower --- */
+
+struct bus_conn {
+    struct bus_peer peer;
+};
+struct bus_stream {
+    struct bus_conn conn;
+    int relayed;
+};
+
+struct bus_conn *bus_stream_conn(struct bus_stream *s) {
+    return &s->conn;
+}
+struct bus_peer bus_conn_peer(const struct bus_conn *c) {
+    return c->peer;
+}
+struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
+    return (struct host_ip){.v4 = !c->peer.bears};
+}
+int bus_request(struct bus_conn *c, uint32_t method, const void *body, size_t len,
+                const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
+    (void) c, (void) method, (void) body, (void) len, (void) ops, (void) ctx;
+    *ret = NULL;
+    return 0;
+}
+void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
+    (void) s, (void) ops, (void) ctx;
+}
+void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
+    (void) s, (void) code, (void) fmt;
+}
+void bus_relay(struct bus_stream *a, struct bus_stream *b) {
+    (void) b;
+    a->relayed++;
+}
+void store_look(struct store *s, struct store_view *ret) {
+    (void) s;
+    *ret = (struct store_view){.self = 1, .leader = 2};
+}
+int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx) {
+    (void) s, (void) cb, (void) ctx;
+    return 0;
+}
+bool cluster_is_headless(const struct store_view *v) {
+    return !v->leader;
+}
+struct bus_conn *peers_conn(const struct cluster *c, uint64_t id) {
+    static struct bus_conn leader;
+    (void) c, (void) id;
+    return &leader;
+}
+bool peers_hears_askers(const struct cluster *c, uint64_t id) {
+    return c && id;
+}
+bool join_is_invited(struct sched *s, const uint8_t *body, size_t len) {
+    return s && body && len;
+}
+
+enum { ASKED = 1000 };
+static const uint32_t without_role[] = {ORLOP__METHOD__JOIN, ORLOP__METHOD__TOKEN_SHOW,
+                                        ORLOP__METHOD__TOKEN_EXCHANGE, ORLOP__METHOD__TOKEN_END};
+
+/* How many of ASKED reach the leader. */
+static int passed_on(uint32_t method, bool by_worker) {
+    static struct sched s;
+    static struct cluster c;
+    struct bus_stream stream = {.conn.peer = {.uid = (uid_t) -1, .bears = by_worker}};
+    s.store = (void *) &s;
+    c = (struct cluster){.sched = &s};
+    for (int i = 0; i < ASKED; i++) cluster_forward(&c, &stream, method, NULL, 0);
+    pace_fini(&c.strangers);
+    return stream.relayed;
+}
+
+static void test_whatever_needs_no_role_goes_to_the_leader_at_a_pace(void **state) {
+    (void) state;
+    for (size_t i = 0; i < array_len(without_role); i++)
+        assert_in_range(passed_on(without_role[i], false), 1, ASKED / 2);
+}
+
+static void test_visitors_of_the_http_api_keep_no_other_from_logging_in(void **state) {
+    (void) state;
+    assert_int_equal(passed_on(ORLOP__METHOD__TOKEN_EXCHANGE, true), ASKED);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_member_leaves_room_to_the_others),
         cmocka_unit_test(test_all_nodes_at_once_get_theirs_one_after_the_other),
+        cmocka_unit_test(test_whatever_needs_no_role_goes_to_the_leader_at_a_pace),
+        cmocka_unit_test(test_visitors_of_the_http_api_keep_no_other_from_logging_in),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
