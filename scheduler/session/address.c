@@ -80,8 +80,8 @@ void address_claim(struct session *s) {
     for (size_t i = 0; map_next(&s->agents->sched->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
         struct session *o = session_of(s->agents, n);
-        if (!o || o == s) continue;
-        struct host_ip other = origin(o);
+        if (!o || o == s || !(same_v4(inv, n->inventory) || same_v6(inv, n->inventory))) continue;
+        struct host_ip other = origin(o); /* a system call: not for each of thousands */
         if ((is_from_v4(inv, &from) && same_v4(inv, n->inventory) &&
              !is_from_v4(n->inventory, &other)) ||
             (is_from_v6(inv, &from) && same_v6(inv, n->inventory) &&
