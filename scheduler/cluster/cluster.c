@@ -76,6 +76,7 @@ int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct clu
     uv_timer_init(s->loop, &c->minute);
     c->beat.data = c->minute.data = c;
     copies_init(&c->copies, s);
+    list_init(&c->searches);
     c->waiter.turn = on_turn;
     sched_add_waiter(s, &c->waiter);
     *ret = c;

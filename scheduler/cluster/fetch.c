@@ -14,6 +14,7 @@
 #include "bus.pb-c.h"
 #include "cluster.h"
 #include "find.h"
+#include "internal.h"
 #include "needs.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -21,9 +22,11 @@
 #include "scheduler/state/spec.h"
 
 struct search {
+    struct list link; /* cluster->searches */
     struct sched *sched;
     struct bus_stream *stream; /* who asked */
     struct find *find;
+    char node[CERT_NAME_MAX + 1]; /* who asked; "": on this machine */
     char digest[FIND_DIGEST_MAX];
 };
 
@@ -64,10 +67,22 @@ static struct bus_conn *runs_somewhere(const struct sched *s, const char *digest
 
 /* ---- the search ---- */
 
+static void search_free(struct search *q) {
+    list_del(&q->link);
+    mem_free(q);
+}
+
+static size_t count_searches(const struct sched *s, const char *node) {
+    size_t n = 0;
+    list_each (it, &s->cluster->searches)
+        n += str_eq(list_entry(it, struct search, link)->node, node);
+    return n;
+}
+
 static bool on_found(void *ctx, const char *node) {
     struct search *q = ctx;
     pass_on(q->stream, agents_conn(q->sched->agents, node), q->digest);
-    mem_free(q);
+    search_free(q);
     return true;
 }
 
@@ -79,7 +94,7 @@ static void fail(struct bus_stream *stream, const char *digest) {
 static void on_over(void *ctx) {
     struct search *q = ctx;
     fail(q->stream, q->digest);
-    mem_free(q);
+    search_free(q);
 }
 
 static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
@@ -87,7 +102,7 @@ static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err)
     (void) stream;
     (void) err;
     find_stop(q->find);
-    mem_free(q);
+    search_free(q);
 }
 
 void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -103,6 +118,11 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
         pass_on(stream, node, ref->name);
         return;
     }
+    const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
+    if (*peer.name && count_searches(s, peer.name) >= FIND_OF_ONE_MAX) {
+        bus_fail(stream, -EAGAIN, "%d images are looked for already: ask again", FIND_OF_ONE_MAX);
+        return;
+    }
     struct search *q = strlen(ref->name) < FIND_DIGEST_MAX ? mem_zalloc(sizeof *q) : NULL;
     if (!q) {
         bus_fail(stream, -EINVAL, "that is no digest of an image");
@@ -110,10 +130,12 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
     }
     q->sched = s;
     q->stream = stream;
+    memcpy(q->node, peer.name, sizeof q->node);
+    list_add_tail(&s->cluster->searches, &q->link);
     snprintf(q->digest, sizeof q->digest, "%s", ref->name);
     if (find_begin(s, q->digest, bus_stream_conn(stream), &find_ops, q, &q->find) < 0) {
         fail(stream, q->digest);
-        mem_free(q);
+        search_free(q);
         return;
     }
     bus_stream_accept(stream, &ops, q);

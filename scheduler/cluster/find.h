@@ -11,7 +11,12 @@
 
 #include "scheduler/core/sched.h"
 
-enum { FIND_AT_ONCE = 16, FIND_DIGEST_MAX = 72, FIND_SILENT_MS = BUS_DEAD_MS };
+enum {
+    FIND_AT_ONCE = 16,
+    FIND_OF_ONE_MAX = 8, /* searches that one node has under way (fetch.c) */
+    FIND_DIGEST_MAX = 72,
+    FIND_SILENT_MS = BUS_DEAD_MS,
+};
 
 struct find;
 

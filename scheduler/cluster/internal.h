@@ -51,6 +51,7 @@ struct cluster {
     uv_timer_t minute; /* ca_turn, in a cluster */
     struct sched_waiter waiter;
     struct copies copies;
+    struct list searches; /* fetch.c */
     struct map spreading; /* digest -> struct spread_image: of those that nodes have asked for */
     uint64_t leader;      /* as of the last look */
     bool closing, proposing, dropping;

@@ -8,15 +8,18 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <stdio.h>
 
 #include "bus.pb-c.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/find.h"
+#include "scheduler/cluster/internal.h"
 #include "scheduler/cluster/needs.h"
 #include "scheduler/session/agents.h"
 
-enum { STREAMS = 8 };
+enum { STREAMS = 32 };
 
 struct bus_conn {
     const char *node;
@@ -38,6 +41,7 @@ static struct {
     bool unneeded;
 } f;
 static uv_loop_t loop;
+static struct cluster cluster;
 
 /* --- the bus --- */
 
@@ -47,6 +51,11 @@ struct bus_conn *agents_conn(const struct agents *a, const char *node) {
 }
 struct bus_conn *bus_stream_conn(struct bus_stream *s) {
     return s->conn;
+}
+struct bus_peer bus_conn_peer(const struct bus_conn *c) {
+    struct bus_peer p = {.uid = (uid_t) -1};
+    snprintf(p.name, sizeof p.name, "%s", c->node);
+    return p;
 }
 void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     s->ops = ops;
@@ -100,6 +109,9 @@ static struct bus_stream *begin(struct sched *s, struct node nodes[static 2]) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     memset(&f, 0, sizeof f);
     s->loop = &loop;
+    s->cluster = &cluster;
+    list_init(&cluster.searches);
+    f.asker.node = asker;
     nodes[0].name = asker;
     nodes[1].name = owner;
     for (int i = 0; i < 2; i++)
@@ -158,6 +170,32 @@ static void test_a_node_that_is_silent_holds_no_search_for_ever(void **state) {
     map_fini(&s.state.nodes);
 }
 
+static int ask_again(struct sched *s) {
+    static char digest[] = "sha256:1";
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    struct bus_stream *stream = &f.streams[f.n++];
+    stream->conn = &f.asker;
+    ref.name = digest;
+    cluster_fetch_image(s, stream, &ref.base);
+    return stream->over;
+}
+
+/* Each is a question to all nodes. */
+static void test_a_node_has_few_searches_at_once(void **state) {
+    (void) state;
+    static struct sched s;
+    struct node nodes[2] = {0};
+    (void) begin(&s, nodes);
+    for (int i = 1; i < FIND_OF_ONE_MAX; i++) assert_int_equal(ask_again(&s), 0);
+    assert_int_equal(ask_again(&s), -EAGAIN);
+    f.asker.node = "another";
+    assert_int_equal(ask_again(&s), 0);
+    uv_walk(&loop, time_is_up, NULL);
+    tell_ends(false);
+    assert_true(list_empty(&cluster.searches));
+    map_fini(&s.state.nodes);
+}
+
 /* Whoever has the keys of a node does not collect the images of others. */
 static void test_a_node_gets_no_image_that_it_does_not_need(void **state) {
     static char digest[] = "sha256:1";
@@ -179,6 +217,7 @@ int main(void) {
         cmocka_unit_test(test_a_node_that_has_the_image_gets_the_request),
         cmocka_unit_test(test_a_node_that_takes_no_more_streams_ends_the_search_once),
         cmocka_unit_test(test_a_node_that_is_silent_holds_no_search_for_ever),
+        cmocka_unit_test(test_a_node_has_few_searches_at_once),
         cmocka_unit_test(test_a_node_gets_no_image_that_it_does_not_need),
     };
     if (uv_loop_init(&loop) < 0) return 1;
