@@ -43,6 +43,7 @@
  *          what needs a volume of a node's former disk waits; a node with an app's volume is removed by force alone
  *          a task that was told to stop is no failed attempt, and ends a row of them
  *          a tenant's one-offs count for its disk until they are removed; a tenant that is gone makes no secret or network
+ *          an app whose own subnets leave nothing of the pool for its other networks is refused
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -100,6 +101,7 @@ enum {
     RULES_STOP_IS_NO_TRY = 7,
     RULES_ENDED_COUNT = 7,
     RULES_GONE_MAKES_NOTHING = 7,
+    RULES_POOL_IS_LEFT = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -125,13 +125,17 @@ static int check_inside(const struct spec *p, struct err *why) {
 /* As if every network of the revision were new: the retired ones still hold their subnets. */
 static int check_pool(const struct state *s, const struct app *a, const struct spec *p,
                       struct err *why) {
-    size_t wanted = 0;
+    size_t wanted = 0, unnamed = 0;
     for (size_t i = 0; i < p->app->n_networks; i++) {
         const Orlop__Network *def = p->app->networks[i];
-        if (!def->external && !own_network(a, def->key)) wanted++;
-        if (own_network(a, def->key) && !net_goes_on(s, own_network(a, def->key), def)) wanted++;
+        const struct network *own = own_network(a, def->key);
+        bool is_new = own ? !net_goes_on(s, own, def) : !def->external;
+        wanted += is_new;
+        unnamed += is_new && !def->external && !*def->subnet;
     }
-    return wanted ? net_check_room(s, wanted + p->app->n_networks, why) : 0;
+    int r = wanted ? net_check_room(s, wanted + p->app->n_networks, why) : 0;
+    if (r < 0 || s->rules < RULES_POOL_IS_LEFT) return r;
+    return net_check_room_beside(s, p->app, unnamed, why); /* a named one may take many */
 }
 
 /* The names of a job's runs can be foreseen. */

@@ -283,12 +283,27 @@ static int say_used_up(const struct state *s, struct err *why) {
                    pools_cidr(s->pools.networks, s->pools.networks_len, pool));
 }
 
-int net_check_room(const struct state *s, size_t count, struct err *why) {
+static bool is_named_by(const Orlop__App *app, uint32_t subnet) {
+    uint32_t named, len;
+    for (size_t i = 0; app && i < app->n_networks; i++)
+        if (!app->networks[i]->external &&
+            str_to_cidr4(app->networks[i]->subnet, &named, &len) == 0 &&
+            value_subnets_meet(named, len, subnet, NET_SUBNET_PREFIX))
+            return true;
+    return false;
+}
+
+int net_check_room_beside(const struct state *s, const Orlop__App *app, size_t count,
+                          struct err *why) {
     uint32_t subnet;
     size_t free = 0;
     for (uint32_t i = 0; i < pool_count(s) && free < count; i++)
-        if (subnet_free(s, s->next_network + i, &subnet)) free++;
+        if (subnet_free(s, s->next_network + i, &subnet) && !is_named_by(app, subnet)) free++;
     return free >= count ? 0 : say_used_up(s, why);
+}
+
+int net_check_room(const struct state *s, size_t count, struct err *why) {
+    return net_check_room_beside(s, NULL, count, why);
 }
 
 bool net_node_meets(const struct state *s, const struct node *n, size_t i,

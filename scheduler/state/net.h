@@ -45,6 +45,9 @@ bool net_goes_on(const struct state *s, const struct network *n, const Orlop__Ne
 
 /* Are COUNT subnets of the pool free? -ENOSPC. */
 must_use int net_check_room(const struct state *s, size_t count, struct err *why);
+/* The same outside of the subnets that the networks of APP (may be NULL) name. */
+must_use int net_check_room_beside(const struct state *s, const Orlop__App *app, size_t count,
+                                   struct err *why);
 
 /* Does N reach somebody where the pools are, by the I-th of its `reaches`? Then a sentence, as pools_meet makes it. */
 bool net_node_meets(const struct state *s, const struct node *n, size_t i,
