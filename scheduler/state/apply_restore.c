@@ -64,9 +64,9 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     if (tenants_part_with(s, &tenants, parts) < 0) return -ENOMEM;
     s->next_member = next_member;
     s->members_idx = members_idx;
+    apply__swaps_forget(s); /* first: a service that one holds wants no container */
     if (old && restore_running(s, old, old_len) < 0) return -ENOMEM;
     apply__jobs_begin_anew(s);
-    apply__swaps_forget(s);
     state_observe(s, observer, ctx);
     state__emit(s, CHANGE_RESTORED, NULL, NULL, NULL, NULL);
     return 0;
