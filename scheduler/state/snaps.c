@@ -165,7 +165,7 @@ static bool is_place(const Orlop__SnapPlace *p, const char *app) {
     if (p && p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return *p->volume && !*p->service && tenant_same(p->volume, app);
     return p && p->kind > ORLOP__SNAP_PLACE__KIND__VOLUME &&
-           p->kind <= ORLOP__SNAP_PLACE__KIND__MEMORY &&
+           p->kind <= ORLOP__SNAP_PLACE__KIND__MEMORY && !*p->volume &&
            check_is_name(p->service, CHECK_NAME_MAX) && p->slot && p->slot <= SLOTS_MAX;
 }
 

@@ -193,6 +193,28 @@ static void test_a_tenant_has_only_its_own_files_decrypted(void **state) {
     arena_fini(&a);
 }
 
+/* A rollback would make its node the home of that volume, whoever has it. */
+static void test_the_files_of_a_container_name_no_volume(void **state) {
+    (void) state;
+    char tree[SNAPS_DIGEST_MAX];
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SnapPart part = ORLOP__SNAP_PART__INIT, *parts[] = {&part};
+    Orlop__Snap m = ORLOP__SNAP__INIT;
+    snprintf(tree, sizeof tree, "%064d", 1);
+    place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    place.service = "web";
+    place.slot = 1;
+    part.place = &place;
+    part.tree = tree;
+    m.name = "s";
+    m.app = "acme@shop";
+    m.parts = parts;
+    m.n_parts = 1;
+    assert_int_equal(snaps_check(&m, NULL), 0);
+    place.volume = "bank_data";
+    assert_int_equal(snaps_check(&m, NULL), -EINVAL);
+}
+
 static void test_clones_under_way_count_together(void **state) {
     struct fixture *f = *state;
     Orlop__Tenant acme = tenancy_tenant("acme");
@@ -360,6 +382,7 @@ int main(void) {
         TEST(test_a_tenant_has_its_share),
         TEST(test_a_tenant_begins_few_while_a_sweep_is_due),
         TEST(test_a_tenant_has_only_its_own_files_decrypted),
+        TEST(test_the_files_of_a_container_name_no_volume),
         TEST(test_clones_under_way_count_together),
         TEST(test_no_tenant_gets_the_port_of_the_api),
         TEST(test_a_volume_comes_back_with_the_largest_size_it_had),
