@@ -139,6 +139,7 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
                                    .task = spec,
                                    .boot = t->boot,
                                    .attempt = t->attempt,
+                                   .keeper_knows_groups = klink_knows_groups(a->klink),
                                    .ret_missing = j->missing};
     arena_init(&j->arena, 64 << 20);
     j->in.n_networks = aview_task_networks(a->view, spec, j->in.networks);

@@ -71,7 +71,7 @@ struct klink {
     uint64_t next_id;
     struct list requests, queue;
     size_t n_queue;
-    bool up, closing;
+    bool up, closing, knows_groups;
     /* The list as it comes in parts; an older request's is passed over. */
     uint64_t list_id;
     struct arena list_arena;
@@ -261,6 +261,7 @@ static int on_list(struct klink *k, struct request *q, const Orlop__SandboxList 
     request_drop(q);
     if (!newest) return 0;
     k->up = true;
+    k->knows_groups = part->knows_groups;
     k->retry_ms = KLINK_RETRY_MIN_MS;
     k->ops->listed(k->ctx, k->list, k->n_list);
     list_reset(k);
@@ -494,6 +495,10 @@ void klink_close(struct klink *k) {
     drop_requests(k);
     uv_timer_stop(&k->retry);
     uv_close((uv_handle_t *) &k->retry, on_timer_closed);
+}
+
+bool klink_knows_groups(const struct klink *k) {
+    return k->knows_groups;
 }
 
 /* ---- requests ---- */

@@ -5,9 +5,13 @@
 
 #include "agent/store/store.h"
 #include "proto/identity/container_id.h"
+#include "proto/microvm.h"
+#include "proto/tenant.h"
 #include "runtime/base/str.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/keeper/records.h"
+
+enum { GROUP_DIGITS = 12 };
 
 static void search(const struct paths *p, const char *sandbox, char buf[static CGROUP_NAME_MAX]) {
     struct strv all = {0};
@@ -19,17 +23,35 @@ static void search(const struct paths *p, const char *sandbox, char buf[static C
     strv_fini(&all);
 }
 
+/* The keeper's records have room for the whole id while a sandbox's numbers have 26 digits together; in a group, 13. */
+void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
+                     char buf[static CGROUP_NAME_MAX]) {
+    char id[CONTAINER_ID_MAX], hash[CONTAINER_ID_MAX], tenant[TENANT_FULL_MAX];
+    int room = RECORD_CGROUP_MAX - (int) sizeof "-" - (int) strlen(sandbox);
+    container_id_of(*task->root ? task->root : task->task, id);
+    if (groups && tenant_len(task->app) && !(task->spec && microvm_wanted(task->spec))) {
+        room -= 1 + GROUP_DIGITS;
+        container_id_of(tenant_beside(task->app, "", tenant), hash);
+        snprintf(buf, CGROUP_NAME_MAX, "%s-%.*s@%.*s", sandbox, room > 0 ? room : 0, id,
+                 GROUP_DIGITS, hash);
+    } else if (room >= (int) strlen(id)) {
+        snprintf(buf, CGROUP_NAME_MAX, "%s-%s", sandbox, id);
+    } else {
+        snprintf(buf, CGROUP_NAME_MAX, "%s", sandbox);
+    }
+}
+
 const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orlop__TaskSpec *task,
                            char buf[static CGROUP_NAME_MAX]) {
-    char id[CONTAINER_ID_MAX];
-    size_t len = (size_t) snprintf(buf, CGROUP_NAME_MAX, "%s", sandbox);
-    /* The keeper's records have room for both while a sandbox's numbers have 26 digits together. */
-    if (len + sizeof id >= RECORD_CGROUP_MAX || cgroup_exists(p->cgroup, sandbox)) return buf;
-    if (task)
-        snprintf(buf + len, CGROUP_NAME_MAX - len, "-%s",
-                 container_id_of(*task->root ? task->root : task->task, id));
-    else
+    snprintf(buf, CGROUP_NAME_MAX, "%s", sandbox);
+    if (cgroup_exists(p->cgroup, sandbox)) return buf;
+    if (!task) {
         search(p, sandbox, buf);
+        return buf;
+    }
+    cgroup_name_new(sandbox, task, false, buf);
+    if (tenant_len(task->app) && !cgroup_exists(p->cgroup, buf))
+        cgroup_name_new(sandbox, task, true, buf);
     return buf;
 }
 

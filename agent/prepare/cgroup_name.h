@@ -3,6 +3,8 @@
  *
  * Role     programs that watch a machine find containers by the id in that name. Releases up to 0.2 have called it by the
  *          sandbox alone, and their containers run on.
+ *          A tenant's containers are in a group of its own, "...@<hash of its name>", so that what they leave with each other
+ *          counts. Not its micro-VMs: they share nothing, and the template that one of them makes is the node's.
  * Thread   [any].
  */
 #ifndef ORLOP_AGENT_PREPARE_CGROUP_NAME_H
@@ -13,6 +15,9 @@
 
 enum { CGROUP_NAME_MAX = TASK_SANDBOX_MAX };
 
+/* What it is to be called. GROUPS: the keeper knows them. */
+void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
+                     char buf[static CGROUP_NAME_MAX]);
 /* The one that is there, else what it is to be called. TASK: NULL when it is not known; then all are looked at. Returns BUF. */
 const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orlop__TaskSpec *task,
                            char buf[static CGROUP_NAME_MAX]);

@@ -35,6 +35,7 @@ struct prepare_input {
     const Orlop__TaskSpec *task; /* stays until the task is deleted, which waits for this */
     uint64_t boot;
     uint32_t attempt;
+    bool keeper_knows_groups;
     struct prepare_network networks[LIMIT_NETWORKS]; /* in the order of task->addresses */
     size_t n_networks;
     /* Running tasks whose namespaces it shares: their ids, "" = none. */

@@ -111,6 +111,7 @@ static void count_group(const struct counters *c, struct counted *t) {
     Orlop__TaskSpec which = ORLOP__TASK_SPEC__INIT;
     which.task = t->task;
     which.root = t->root;
+    which.app = t->app;
     cgroup_read_counters(c->paths->cgroup, cgroup_name_of(c->paths, t->sandbox, &which, name),
                          c->all, t->values);
 }

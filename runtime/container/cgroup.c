@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -49,10 +50,41 @@ static bool has_v1(const struct cgroup_forest *f) {
 static int check(const struct cgroup_id *id, struct err *err) {
     if (id->forest->mode == CGROUP_MODE_NONE)
         return err_say(err, -ENODEV, "no cgroup file system is mounted on this machine");
-    if (!cgroup__name_ok(id->parent) || !cgroup__name_ok(id->name))
+    if (!cgroup__name_ok(id->parent) || !cgroup__member_ok(id->name))
         return err_say(err, -EINVAL, "\"%.64s\" in \"%.64s\" is no name for a cgroup", id->name,
                        id->parent);
     return 0;
+}
+
+static const struct cgroup_tree *tree_at(const struct cgroup_forest *f, size_t i) {
+    if (has_v1(f) && i < f->n_v1) return &f->v1[i];
+    if (f->has_v2 && i == (has_v1(f) ? f->n_v1 : 0)) return &f->v2;
+    return NULL;
+}
+
+/* --- groups --- */
+
+/* No group is removed or fitted while a member is half made. */
+static pthread_mutex_t groups_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static void lock_group(const struct cgroup_id *id) {
+    if (cgroup__group(id->name)) (void) pthread_mutex_lock(&groups_lock);
+}
+
+/* After a change of ID. MEMORY: not when it has gone, as what it has left may be for its next attempt. */
+static int fit_and_unlock_group(const struct cgroup_id *id, bool memory, struct err *err) {
+    const char *group = cgroup__group(id->name);
+    const struct cgroup_tree *t;
+    int r = 0;
+    if (!group) return 0;
+    for (size_t i = 0; r == 0 && (t = tree_at(id->forest, i)); i++) {
+        auto_fd int parent = cgroup__open(id->forest, t, id->parent, NULL);
+        if (parent == -ENOENT) continue;
+        r = parent < 0 ? err_set(err, parent, "open its parent")
+                       : cgroup__group_fit(parent, group, memory, err);
+    }
+    (void) pthread_mutex_unlock(&groups_lock);
+    return r;
 }
 
 /* --- the interface --- */
@@ -60,7 +92,9 @@ static int check(const struct cgroup_id *id, struct err *err) {
 static int remove_all(const struct cgroup_id *id, struct err *err) {
     int r = has_v1(id->forest) ? cgroup__v1_ops.remove(id, err) : 0;
     int r2 = id->forest->has_v2 ? cgroup__v2_ops.remove(id, r < 0 ? NULL : err) : 0;
-    return r < 0 ? r : r2;
+    if (r < 0 || r2 < 0) return r < 0 ? r : r2;
+    lock_group(id);
+    return fit_and_unlock_group(id, false, err);
 }
 
 int cgroup_make(const char *parent, const char *name, const struct cgroup_limits *limits,
@@ -68,9 +102,12 @@ int cgroup_make(const char *parent, const char *name, const struct cgroup_limits
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     int r = check(&id, err);
     if (r < 0) return r;
+    lock_group(&id);
     if (has_v1(id.forest)) r = cgroup__v1_ops.make(&id, limits, err);
     if (r == 0 && id.forest->has_v2)
         r = cgroup__v2_ops.make(&id, has_v1(id.forest) ? NULL : limits, err);
+    int fitted = fit_and_unlock_group(&id, r == 0, r < 0 ? NULL : err);
+    if (r == 0) r = fitted;
     if (r < 0 && r != -EBUSY)
         (void) remove_all(&id, NULL); /* the first failure is the one to tell */
     return r < 0 ? err_wrap(err, r, "cgroup %s", name) : 0;
@@ -81,7 +118,10 @@ int cgroup_limit(const char *parent, const char *name, const struct cgroup_limit
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     int r = check(&id, err);
     if (r < 0) return r;
-    return (has_v1(id.forest) ? &cgroup__v1_ops : &cgroup__v2_ops)->limit(&id, limits, err);
+    r = (has_v1(id.forest) ? &cgroup__v1_ops : &cgroup__v2_ops)->limit(&id, limits, err);
+    lock_group(&id);
+    int fitted = fit_and_unlock_group(&id, true, r < 0 ? NULL : err);
+    return r < 0 ? r : fitted;
 }
 
 int cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage *ret) {
@@ -133,17 +173,22 @@ int cgroup_remove(const char *parent, const char *name, struct err *err) {
     return r < 0 ? err_wrap(err, r, "remove cgroup %s", name) : 0;
 }
 
-static const struct cgroup_tree *tree_at(const struct cgroup_forest *f, size_t i) {
-    if (has_v1(f) && i < f->n_v1) return &f->v1[i];
-    if (f->has_v2 && i == (has_v1(f) ? f->n_v1 : 0)) return &f->v2;
-    return NULL;
-}
-
 bool cgroup_exists(const char *parent, const char *name) {
     const struct cgroup_forest *f = cgroup__forest();
     const struct cgroup_tree *t = tree_at(f, 0);
     auto_fd int dir = t ? cgroup__open(f, t, parent, name) : -ENOENT;
     return dir >= 0;
+}
+
+static int each_child(int dir, int (*visit)(int dir, const char *name, int depth, void *arg),
+                      int depth, void *arg);
+
+/* An agent that was killed may have left one without members. */
+static int remove_group(int dir, const char *name, int depth, void *arg) {
+    (void) depth;
+    (void) arg;
+    if (*name == '@') (void) unlinkat(dir, name, AT_REMOVEDIR);
+    return 0;
 }
 
 int cgroup_remove_parent(const char *parent, struct err *err) {
@@ -153,33 +198,39 @@ int cgroup_remove_parent(const char *parent, struct err *err) {
     for (size_t i = 0; (t = tree_at(f, i)); i++) {
         auto_fd int dir = cgroup__open(f, t, NULL, NULL);
         if (dir < 0) return err_set(err, dir, "open %s", t->path);
+        auto_fd int own = cgroup__open(f, t, parent, NULL);
+        if (own >= 0) (void) each_child(own, remove_group, 0, NULL);
         if (unlinkat(dir, parent, AT_REMOVEDIR) < 0 && errno != ENOENT)
             return err_set(err, -errno, "remove %s/%s", t->path, parent);
     }
     return 0;
 }
 
-static int list_tree(int dir, struct strv *ret) {
-    DIR *d = fdopendir(dir);
-    if (!d) {
-        (void) close(dir);
-        return -ENOMEM;
+struct listing {
+    struct strv *names;
+    const char *group; /* whose members these are; "" = none */
+};
+
+static int list_visit(int dir, const char *name, int depth, void *arg) {
+    const struct listing *l = arg;
+    char full[2 * CGROUP_PLACE_MAX];
+    if (*name == '@' && !*l->group) {
+        auto_fd int group = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+        if (group < 0) return errno == ENOENT ? 0 : -errno;
+        return each_child(group, list_visit, depth, &(struct listing){l->names, name});
     }
-    int r = 0;
-    for (struct dirent *e; r == 0 && (e = readdir(d));)
-        if (e->d_type == DT_DIR && cgroup__name_ok(e->d_name) && !strv_has(ret, e->d_name))
-            r = strv_add(ret, e->d_name);
-    (void) closedir(d);
-    return r;
+    if (!cgroup__name_ok(name)) return 0;
+    snprintf(full, sizeof full, "%s%s", name, l->group);
+    return cgroup__member_ok(full) && !strv_has(l->names, full) ? strv_add(l->names, full) : 0;
 }
 
 int cgroup_list(const char *parent, struct strv *ret) {
     const struct cgroup_forest *f = cgroup__forest();
     const struct cgroup_tree *t;
     for (size_t i = 0; (t = tree_at(f, i)); i++) {
-        int dir = cgroup__open(f, t, parent, NULL);
+        auto_fd int dir = cgroup__open(f, t, parent, NULL);
         if (dir == -ENOENT) continue;
-        int r = dir < 0 ? dir : list_tree(dir, ret);
+        int r = dir < 0 ? dir : each_child(dir, list_visit, 0, &(struct listing){ret, ""});
         if (r < 0) return r;
     }
     return 0;
@@ -194,12 +245,12 @@ int cgroup_open_v2(const char *parent, const char *name) {
 /* "0::/PARENT/NAME/some/where" in /proc/PID/cgroup -> "some/where", "" = NAME itself; NULL =
  * elsewhere. */
 static const char *path_below(char *text, const char *parent, const char *name) {
-    char want[160];
+    char want[2 * CGROUP_PLACE_MAX], place[CGROUP_PLACE_MAX];
     char *at = str_starts(text, "0::") ? text : strstr(text, "\n0::");
     if (!at) return NULL;
     at += *at == '\n' ? 4 : 3;
     at[strcspn(at, "\n")] = 0;
-    int n = snprintf(want, sizeof want, "/%s/%s", parent, name);
+    int n = snprintf(want, sizeof want, "/%s/%s", parent, cgroup__place(name, place));
     if (n < 0 || (size_t) n >= sizeof want || !str_starts(at, want)) return NULL;
     at += n;
     if (*at == '/') return at + 1;

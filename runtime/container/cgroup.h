@@ -4,6 +4,8 @@
  * Role     the agent makes, limits, reads and removes; the keeper only opens what clone and join
  *          need. Our parent (paths.cgroup) lies at the top of every hierarchy that is mounted; each
  *          mount's file-system magic is checked first, a plain tmpfs is never written to.
+ * Groups   the cgroup of the name "NAME@GROUP" is PARENT/@GROUP/NAME. A group comes with its first member and goes with its
+ *          last. It may have the memory of its members together, and that includes what former ones have left with them.
  * Thread   [any]; cgroup_remove may block (RCU, force_empty): the agent's pool only.
  * See      README.md; man 7 cgroups
  */

@@ -48,6 +48,11 @@ must_use int cgroup__v1_freeze(const struct cgroup_id *id, bool frozen, struct e
 must_use int cgroup__v2_freeze(const struct cgroup_id *id, bool frozen, struct err *err);
 void cgroup__v1_thaw(const struct cgroup_id *id);
 
+/* cgroup_group.c. NAME: "@GROUP", below the directory PARENT. */
+must_use int cgroup__group_open(int parent, const char *name, struct err *err); /* makes it, too */
+/* Its weight, and with MEMORY its limits, from those of its members. Without members it is removed. */
+must_use int cgroup__group_fit(int parent, const char *name, bool memory, struct err *err);
+
 /* cgroup_devices.c */
 must_use int cgroup__v1_devices(int dir, const struct cgroup_device *more, size_t n,
                                 struct err *err);

@@ -15,7 +15,7 @@
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
 
-enum { MOUNTINFO_MAX = 1 << 20, NAME_LEN_MAX = 128 };
+enum { MOUNTINFO_MAX = 1 << 20, NAME_LEN_MAX = CGROUP_PLACE_MAX - 2 };
 
 /* --- mountinfo: id parent maj:min root mountpoint options [tags...] - fstype source super --- */
 
@@ -158,14 +158,40 @@ bool cgroup__name_ok(const char *name) {
                        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")] == 0;
 }
 
+const char *cgroup__group(const char *name) {
+    return strchr(name, '@');
+}
+
+const char *cgroup__leaf(const char *name, char buf[static CGROUP_PLACE_MAX]) {
+    snprintf(buf, CGROUP_PLACE_MAX, "%.*s", (int) strcspn(name, "@"), name);
+    return buf;
+}
+
+const char *cgroup__place(const char *name, char buf[static CGROUP_PLACE_MAX]) {
+    const char *group = cgroup__group(name);
+    int len = (int) strcspn(name, "@");
+    snprintf(buf, CGROUP_PLACE_MAX, "%s%s%.*s", group ? group : "", group && len ? "/" : "", len,
+             name);
+    return buf;
+}
+
+bool cgroup__member_ok(const char *name) {
+    char leaf[CGROUP_PLACE_MAX];
+    if (!name || strlen(name) > NAME_LEN_MAX) return false;
+    const char *group = cgroup__group(name);
+    return cgroup__name_ok(cgroup__leaf(name, leaf)) && (!group || cgroup__name_ok(group + 1));
+}
+
 /* T's folder, PARENT in it, NAME in that (NULL: not so deep); FILE in the last of them, or itself. */
 static int open_in(const struct cgroup_tree *t, const char *parent, const char *name,
                    const char *file, int flags, unsigned long magic) {
-    char path[CGROUP_PATH_MAX + 2 * (NAME_LEN_MAX + 1) + sizeof "/tasks"];
+    char path[CGROUP_PATH_MAX + 2 * CGROUP_PLACE_MAX + sizeof "/tasks"], place[CGROUP_PLACE_MAX];
     struct statfs fs;
-    if ((parent && !cgroup__name_ok(parent)) || (name && !cgroup__name_ok(name))) return -EINVAL;
+    if (parent && !cgroup__name_ok(parent)) return -EINVAL;
+    if (name && !(*name == '@' ? cgroup__name_ok(name + 1) : cgroup__member_ok(name)))
+        return -EINVAL;
     snprintf(path, sizeof path, "%s%s%s%s%s%s", t->path, parent ? "/" : "", parent ? parent : "",
-             name ? "/" : "", name ? name : "", file);
+             name ? "/" : "", name ? cgroup__place(name, place) : "", file);
     auto_fd int fd = sys_openat2(AT_FDCWD, path, (uint64_t) flags, 0, RESOLVE_NO_SYMLINKS);
     if (fd < 0) return fd;
     if (fstatfs(fd, &fs) < 0) return -errno;

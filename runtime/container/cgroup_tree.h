@@ -14,7 +14,7 @@
 
 #include "cgroup.h"
 
-enum { CGROUP_PATH_MAX = 256, CGROUP_CONTROLLERS_MAX = 96 };
+enum { CGROUP_PATH_MAX = 256, CGROUP_CONTROLLERS_MAX = 96, CGROUP_PLACE_MAX = 130 };
 
 struct cgroup_tree {
     char path[CGROUP_PATH_MAX];
@@ -37,12 +37,18 @@ const struct cgroup_tree *cgroup__v1_with(const struct cgroup_forest *f, const c
 bool cgroup__tree_has(const struct cgroup_tree *t, const char *controller);
 
 /* The mount's own directory, its magic checked; or PARENT, or PARENT/NAME in it (NULL = not that
- * deep). -EINVAL for a name that could lead elsewhere. */
+ * deep; "@GROUP" = that group). -EINVAL for a name that could lead elsewhere. */
 must_use int cgroup__open(const struct cgroup_forest *f, const struct cgroup_tree *t,
                           const char *parent, const char *name);
 /* The file `tasks` of PARENT/NAME, for writing. */
 must_use int cgroup__open_tasks(const struct cgroup_tree *t, const char *parent, const char *name);
-bool cgroup__name_ok(const char *name);
+bool cgroup__name_ok(const char *name);      /* without a group */
+bool cgroup__member_ok(const char *name);    /* with or without */
+const char *cgroup__group(const char *name); /* "@GROUP"; NULL = none */
+/* The name of its directory. These two return BUF. */
+const char *cgroup__leaf(const char *name, char buf[static CGROUP_PLACE_MAX]);
+const char *cgroup__place(const char *name,
+                          char buf[static CGROUP_PLACE_MAX]); /* below the parent */
 
 /* For tests: the forest that this text of mountinfo describes. */
 void cgroup__parse_mountinfo(const char *text, struct cgroup_forest *ret);

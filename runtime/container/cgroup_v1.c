@@ -113,7 +113,14 @@ static int make_in(const struct cgroup_id *id, const struct cgroup_tree *t,
     int r = cpuset ? inherit_cpuset(top, parent, err) : 0;
     if (r == 0 && cgroup__tree_has(t, "pids")) r = cgroup__limit_all_pids(parent, err);
     if (r < 0) return r;
-    auto_fd int dir = cgroup__make_dir(parent, id->name, err);
+    const char *group = cgroup__group(id->name);
+    if (group) {
+        auto_fd int above = steal_fd(&parent);
+        if ((parent = cgroup__group_open(above, group, err)) < 0) return parent;
+        if (cpuset && (r = inherit_cpuset(above, parent, err)) < 0) return r;
+    }
+    char leaf[CGROUP_PLACE_MAX];
+    auto_fd int dir = cgroup__make_dir(parent, cgroup__leaf(id->name, leaf), err);
     if (dir < 0) return dir;
     r = cpuset ? inherit_cpuset(parent, dir, err) : 0;
     if (r == 0) r = set_limits(t, dir, l, err);
@@ -266,15 +273,16 @@ static void empty_memory(int dir) {
 }
 
 static int v1_remove(const struct cgroup_id *id, struct err *err) {
+    char leaf[CGROUP_PLACE_MAX];
     int first = 0;
     for (size_t i = 0; i < id->forest->n_v1; i++) {
         const struct cgroup_tree *t = &id->forest->v1[i];
-        auto_fd int parent = cgroup__open(id->forest, t, id->parent, NULL);
+        auto_fd int parent = cgroup__open(id->forest, t, id->parent, cgroup__group(id->name));
         if (parent == -ENOENT) continue;
         void (*empty)(int) = cgroup__tree_has(t, "memory") ? empty_memory : NULL;
         struct err e = {.code = 0};
         int r = parent < 0 ? err_set(&e, parent, "open its parent")
-                           : cgroup__remove_tree(parent, id->name, empty, &e);
+                           : cgroup__remove_tree(parent, cgroup__leaf(id->name, leaf), empty, &e);
         if (r < 0 && first == 0) first = err_say(err, r, "%s: %s", t->controllers, e.text);
     }
     return first;

@@ -56,7 +56,7 @@ static int enable(int dir, const char *available, const struct cgroup_limits *l,
     return 0;
 }
 
-/* LIMITS NULL: no controllers. */
+/* The directory right above it. LIMITS NULL: no controllers. */
 static int open_parent(const struct cgroup_id *id, const struct cgroup_limits *limits,
                        struct err *err) {
     const struct cgroup_tree *t = &id->forest->v2;
@@ -72,7 +72,10 @@ static int open_parent(const struct cgroup_id *id, const struct cgroup_limits *l
     if (parent < 0) return err_set(err, parent, "open %s/%s", t->path, id->parent);
     if (limits && (r = enable(parent, available, limits, err)) < 0) return r;
     if (limits && (r = cgroup__limit_all_pids(parent, err)) < 0) return r;
-    return steal_fd(&parent);
+    if (!cgroup__group(id->name)) return steal_fd(&parent);
+    auto_fd int group = cgroup__group_open(parent, cgroup__group(id->name), err);
+    if (group >= 0 && limits && (r = enable(group, available, limits, err)) < 0) return r;
+    return steal_fd(&group);
 }
 
 static int check_controllers(int parent, const struct cgroup_limits *l, struct err *err) {
@@ -144,7 +147,8 @@ static int v2_make(const struct cgroup_id *id, const struct cgroup_limits *limit
     if (parent < 0) return parent;
     int r = limits ? check_controllers(parent, limits, err) : 0;
     if (r < 0) return r;
-    auto_fd int dir = cgroup__make_dir(parent, id->name, err);
+    char leaf[CGROUP_PLACE_MAX];
+    auto_fd int dir = cgroup__make_dir(parent, cgroup__leaf(id->name, leaf), err);
     if (dir < 0) return dir;
     if (limits) r = set_limits(dir, limits, err);
     if (r == 0 && !cgroup__v1_with(id->forest, "devices"))
@@ -229,10 +233,12 @@ static void reclaim(int dir) {
 }
 
 static int v2_remove(const struct cgroup_id *id, struct err *err) {
-    auto_fd int parent = cgroup__open(id->forest, &id->forest->v2, id->parent, NULL);
+    char leaf[CGROUP_PLACE_MAX];
+    auto_fd int parent =
+        cgroup__open(id->forest, &id->forest->v2, id->parent, cgroup__group(id->name));
     if (parent == -ENOENT) return 0;
     if (parent < 0) return err_set(err, parent, "open its parent");
-    return cgroup__remove_tree(parent, id->name, reclaim, err);
+    return cgroup__remove_tree(parent, cgroup__leaf(id->name, leaf), reclaim, err);
 }
 
 const struct cgroup_ops cgroup__v2_ops = {

@@ -54,9 +54,9 @@ static bool name_chars(const char *s, const char *extra) {
     return true;
 }
 
-/* One level below our parent in every hierarchy: never "..", never a path. */
+/* Below our parent in every hierarchy, or in a group there (container/cgroup.h): never "..", never a path. */
 static bool cgroup_ok(const char *s) {
-    return *s && *s != '.' && strlen(s) < RECORD_CGROUP_MAX && name_chars(s, "._-");
+    return *s && *s != '.' && *s != '@' && strlen(s) < RECORD_CGROUP_MAX && name_chars(s, "._-@");
 }
 
 static bool ifname_ok(const char *s) {

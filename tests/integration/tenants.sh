@@ -79,6 +79,21 @@ as_tenant acme cp queue web:/dev/mqueue/ 2>/dev/null && fail "the agent has made
 # The modes of these files are the machine's.
 expect "a tenant's /proc/meminfo" 1 "$(as_tenant acme exec -T web grep -c ' /proc/meminfo ro,' /proc/self/mountinfo)"
 
+# What ended containers leave with another one counts on.
+cat >left.yaml <<'YAML'
+name: left
+services:
+  holds: {image: busybox, command: [sleep, "100000"], ipc: shareable, mem_limit: 8m, memswap_limit: 8m}
+  writes: {image: busybox, profiles: [run], ipc: "service:holds", mem_limit: 16m, memswap_limit: 16m}
+YAML
+on 1 orlop tenant create initech --isolation any --memory 24m >/dev/null || fail "tenant create"
+left() { on 1 orlop --tenant initech -f left.yaml "$@"; }
+leaves() { left run --rm -T --no-deps writes dd if=/dev/zero of="/dev/shm/$1" bs=1M count=12 >out 2>&1; }
+left up -d >out 2>&1 && leaves 1 || fail "memory that is left within the limits: $(cat out)"
+expect "what an ended container has left" 12582912 "$(left exec -T holds stat -c %s /dev/shm/1)"
+leaves 2 && leaves 3 && fail "a tenant holds 36 MiB with a quota of 24"
+left down -t 0 >out 2>&1 || fail "down of left: $(cat out)"
+
 # What is another's is not there: the same words as for what nobody has.
 id() { as_tenant "$1" task inspect shop-web-1 | sed -n 's/.*"task": *"\([0-9.]*\)".*/\1/p' | head -n 1; }
 other=$(id globex)

@@ -78,7 +78,8 @@ static void test_mountinfo_of_machines_gives_modes(void **state) {
 
 static void test_names_that_lead_elsewhere_are_refused_r11(void **state) {
     (void) state;
-    static const char *const bad[] = {"", ".", "..", "../x", "a/b", ".hidden", "a b", "a\n", "ä"};
+    static const char *const bad[] = {"",    ".", "..", "../x", "a/b",  ".hidden", "a b",
+                                      "a\n", "ä", "@g", "a@",   "..@g", "a@../b",  "a@g@h"};
     struct cgroup_limits none = {.pids = 0};
     for (size_t i = 0; i < array_len(bad); i++) {
         struct err e = {.code = 0};
@@ -298,6 +299,80 @@ static void test_memory_limit_kills_and_is_counted(void **state) {
     drop("oom");
 }
 
+static int memfd;
+
+static int leave_memory(void) {
+    struct stat st;
+    return fstat(memfd, &st) < 0 || fallocate(memfd, 0, st.st_size, 12 << 20) < 0;
+}
+
+/* A whole life of a container that leaves 12 MiB with us. */
+static bool leaves(const char *name) {
+    make(name, &(struct cgroup_limits){.memory_bytes = 16 << 20, .memory_swap_bytes = 16 << 20});
+    int status = status_of(inside(name, leave_memory));
+    drop(name);
+    return status == 0;
+}
+
+static uint64_t group_weight(void) {
+    const struct cgroup_forest *f = cgroup__forest();
+    const struct cgroup_tree *v1 = cgroup__v1_with(f, "cpu");
+    auto_fd int dir = cgroup__open(f, v1 ? v1 : &f->v2, parent, "@g");
+    uint64_t n;
+    assert_int_equal(cgroup__read_u64(dir, v1 ? "cpu.shares" : "cpu.weight", &n), 0);
+    return v1 ? cgroup__v2_weight(n) : n;
+}
+
+static uint64_t group_limit(void) {
+    struct cgroup_stats s;
+    assert_int_equal(cgroup_read_stats(parent, "@g", &s), 0);
+    return s.memory_limit_bytes;
+}
+
+static void test_group_counts_what_members_have_left(void **state) {
+    (void) state;
+    need_cgroups();
+    struct cgroup_limits l = {.memory_bytes = 8 << 20, .memory_swap_bytes = 8 << 20};
+    memfd = memfd_create("left", MFD_CLOEXEC);
+    make("holds@g", &l);
+    assert_true(leaves("1@g"));
+    assert_true(leaves("2@g"));
+    assert_false(leaves("3@g"));
+    make("small@g", &l); /* what is held is not taken away, and gives no room for more */
+    assert_in_range(group_limit(), 24 << 20, 28 << 20);
+    fd_close(&memfd);
+    drop("small@g");
+    drop("holds@g");
+    assert_false(cgroup_exists(parent, "@g"));
+}
+
+static void test_group_follows_its_members(void **state) {
+    (void) state;
+    need_cgroups();
+    struct cgroup_limits l = {.memory_bytes = 64 << 20, .cpu_shares = 512, .cpuset = "0"};
+    make("a@g", &l);
+    assert_int_equal(group_limit(), 68 << 20);
+    make("b@g", &(struct cgroup_limits){.pids = 0});
+    assert_int_equal(group_limit(), UINT64_MAX);
+    assert_int_equal(group_weight(), 150);
+    drop("b@g");
+    assert_int_equal(group_weight(), 50);
+    static const uint64_t mib[] = {32, 256, 16};
+    for (size_t i = 0; i < array_len(mib); i++) {
+        l.memory_bytes = mib[i] << 20;
+        assert_int_equal(cgroup_limit(parent, "a@g", &l, NULL), 0);
+        assert_int_equal(group_limit(), (mib[i] + 4) << 20);
+    }
+    struct strv names = {.v = NULL};
+    assert_int_equal(cgroup_list(parent, &names), 0);
+    assert_int_equal(names.n, 1);
+    assert_string_equal(names.v[0], "a@g");
+    strv_fini(&names);
+    drop("a@g");
+    auto_fd int v2 = cgroup_open_v2(parent, NULL);
+    if (v2 >= 0) assert_int_equal(mkdirat(v2, "@empty", 0755), 0); /* for tear_down */
+}
+
 static int open_devices(void) {
     static const struct {
         unsigned major, minor;
@@ -482,6 +557,8 @@ int main(void) {
         cmocka_unit_test(test_make_what_only_v1_has_has_no_effect_elsewhere),
         cmocka_unit_test(test_without_a_limit_processes_leave_the_machine_room),
         cmocka_unit_test(test_memory_limit_kills_and_is_counted),
+        cmocka_unit_test(test_group_counts_what_members_have_left),
+        cmocka_unit_test(test_group_follows_its_members),
         cmocka_unit_test(test_devices_only_the_harmless_ones_open),
         cmocka_unit_test(test_devices_rule_for_both_kinds_is_no_more_than_it_says),
         cmocka_unit_test(test_devices_bpf_program_loads_and_attaches),

@@ -147,6 +147,7 @@ static void test_start_bad_field_is_refused(void **state) {
     BAD(spec.fd_seccomp = -2);
     BAD(spec.cgroup = word(4, ".."));
     BAD(spec.cgroup = word(4, "a/b"));
+    BAD(spec.cgroup = word(4, "@group"));
     BAD(spec.cgroup = word(4, ""));
     BAD(mount.target = word(5, "data"));
     BAD(mount.fd = 7);

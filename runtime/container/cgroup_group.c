@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Groups (cgroup.h). The kernel charges a page to who has touched it first, for as long as anybody holds it. When that cgroup is
+ * removed, only those above it still count the page. All that a group needs to know is in its members' files. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cgroup_ops.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+
+/* A group pays for its members' bookkeeping, too: each must meet its own limit first. */
+enum { SPARE_BYTES = 4 << 20 };
+#define NO_LIMIT (UINT64_C(1) << 62) /* or more: v1 says it with the largest number of pages */
+
+/* v1 lets memory alone never be more than it is with swap: that is raised before it, and lowered after it. */
+static const struct {
+    const char *limit, *usage, *none;
+} memory_files[] = {
+    {"memory.memsw.limit_in_bytes", "memory.memsw.usage_in_bytes", "-1"},
+    {"memory.limit_in_bytes", "memory.usage_in_bytes", "-1"},
+    {"memory.memsw.limit_in_bytes", "memory.memsw.usage_in_bytes", "-1"},
+    {"memory.kmem.tcp.limit_in_bytes", "memory.kmem.tcp.usage_in_bytes", "-1"},
+    {"memory.max", "memory.current", "max"},
+    {"memory.swap.max", "memory.swap.current", "max"},
+};
+
+static const struct {
+    const char *name;
+    uint64_t most;
+} weight_files[] = {{"cpu.shares", 262144}, {"cpu.weight", 10000}};
+
+static uint64_t lesser(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+static int read_amount(int dir, const char *file, uint64_t *ret) {
+    *ret = NO_LIMIT;
+    int r = cgroup__read_u64(dir, file, ret);
+    *ret = lesser(*ret, NO_LIMIT);
+    return r == -EINVAL ? 0 : r; /* "max" */
+}
+
+static int sum_of_members(int group, const char *file, uint64_t *ret) {
+    DIR *d = fd_entries(group);
+    if (!d) return -errno;
+    int r = 0;
+    *ret = 0;
+    for (struct dirent *e; r == 0 && *ret < NO_LIMIT && (e = readdir(d));) {
+        if (e->d_type != DT_DIR || *e->d_name == '.') continue;
+        uint64_t own = 0;
+        auto_fd int member = openat(group, e->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        r = member < 0 ? -errno : read_amount(member, file, &own);
+        if (r == 0) *ret += own;
+        if (r == -ENOENT || r == -ENODEV) r = 0; /* it is being removed */
+    }
+    (void) closedir(d);
+    return r;
+}
+
+/* Never below what it holds: that was within the limits when it was taken, and v2 would kill for it. */
+static int fit_memory(int group, size_t i, struct err *err) {
+    const char *file = memory_files[i].limit;
+    uint64_t old, held = 0, sum = 0;
+    int r = read_amount(group, file, &old);
+    if (r == -ENOENT) return 0;
+    if (r == 0) r = sum_of_members(group, file, &sum);
+    if (r == 0) r = cgroup__read_u64(group, memory_files[i].usage, &held);
+    if (r < 0) return err_set(err, r, "read %s", file);
+    uint64_t limit = lesser(sum + SPARE_BYTES, NO_LIMIT);
+    if (limit < lesser(held, old)) limit = lesser(held, old);
+    if (limit == old) return 0;
+    r = limit == NO_LIMIT ? cgroup__write(group, file, err, "%s", memory_files[i].none)
+                          : cgroup__write(group, file, err, "%llu", (unsigned long long) limit);
+    /* v1: it has taken more meanwhile; or the limit without swap is still higher. */
+    return limit < old && (r == -EBUSY || r == -EINVAL) ? 0 : r;
+}
+
+/* Its members weigh against all others as they would without it. */
+static int fit_weight(int group, size_t i, struct err *err) {
+    const char *file = weight_files[i].name;
+    uint64_t sum = 0;
+    if (faccessat(group, file, F_OK, 0) < 0) return 0;
+    int r = sum_of_members(group, file, &sum);
+    if (r < 0) return err_set(err, r, "read %s", file);
+    sum = lesser(sum, weight_files[i].most);
+    return sum ? cgroup__write(group, file, err, "%llu", (unsigned long long) sum) : 0;
+}
+
+int cgroup__group_fit(int parent, const char *name, bool memory, struct err *err) {
+    if (unlinkat(parent, name, AT_REMOVEDIR) == 0 || errno == ENOENT) return 0;
+    auto_fd int group = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+    if (group < 0) return err_set(err, -errno, "open %s", name);
+    int r = 0;
+    for (size_t i = 0; r == 0 && memory && i < array_len(memory_files); i++)
+        r = fit_memory(group, i, err);
+    for (size_t i = 0; r == 0 && i < array_len(weight_files); i++) r = fit_weight(group, i, err);
+    return r;
+}
+
+int cgroup__group_open(int parent, const char *name, struct err *err) {
+    if (mkdirat(parent, name, 0755) < 0 && errno != EEXIST)
+        return err_set(err, -errno, "make %s", name);
+    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+    return fd < 0 ? err_set(err, -errno, "open %s", name) : fd;
+}
