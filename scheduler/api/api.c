@@ -92,10 +92,12 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0 && q->looks) blank_ask(req);
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
+    s->for_another = !q->own;
     if (r == 0)
         m->handler(s, stream, req);
     else
         bus_fail(stream, r, "%s", why.code ? why.text : "the request does not decode");
+    s->for_another = false;
     arena_fini(&arena);
     times_end(s, &work, TIMES_REQUESTS);
 }

@@ -170,6 +170,18 @@ static const ProtobufCMessage *write_of(const Orlop__Entry *e) {
     return (const void *) e->app_apply; /* all members of the union are pointers to messages */
 }
 
+static bool has_turn(const struct sched_dry_runs *d, const char *app, int64_t now_ns) {
+    return tenant_same(d->last, app) ? now_ns >= d->again_ns : shares_has_turn(&d->turns, now_ns);
+}
+
+/* APP's tenant waits twice as long as the others: else who asks most often would have each turn. */
+static void took_turn(struct sched_dry_runs *d, const char *app, int64_t began_ns) {
+    int64_t now_ns = clock_mono_ns();
+    shares_took_turn(&d->turns, began_ns, now_ns);
+    d->again_ns = d->turns.free_ns + (d->turns.free_ns - now_ns);
+    (void) tenant_beside(app, "", d->last);
+}
+
 /* It copies the whole state, and nobody is served meanwhile: tenants take turns. */
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__AppApplyRequest apply;
@@ -181,7 +193,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         return;
     }
     int64_t began_ns = clock_mono_ns();
-    if (tenant_len(app) && !shares_has_turn(&s->tenants_dry_runs, began_ns)) {
+    if (tenant_len(app) && !has_turn(&s->dry_runs, app, began_ns)) {
         bus_fail(stream, -EAGAIN, "there was a dry run just now: ask again");
         return;
     }
@@ -209,5 +221,5 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory for the answer" : why.text);
     arena_fini(&y.d.arena);
     state_fini(&copy);
-    if (tenant_len(app)) shares_took_turn(&s->tenants_dry_runs, began_ns, clock_mono_ns());
+    if (tenant_len(app)) took_turn(&s->dry_runs, app, began_ns);
 }

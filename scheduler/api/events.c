@@ -101,7 +101,7 @@ static int check_share(const struct sched *s, const char *app, struct err *why) 
     size_t own = 0, all = 0;
     if (!tenant_len(app)) return 0;
     list_each (it, &s->event_readers) {
-        const char *other = list_entry(it, struct follow, in_sched)->app;
+        const char *other = list_entry(it, struct follow, in_sched)->waiter.app;
         own += tenant_same(app, other);
         all += tenant_len(other) > 0;
     }
@@ -117,7 +117,7 @@ void api__events(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     static const struct bus_stream_ops ops = {.writable = writable, .closed = closed};
     const Orlop__EventsRequest *r = (const void *) req;
     struct err why = {0};
-    int e = check_share(s, r->app, &why);
+    int e = check_share(s, sched_payer(s, r->app), &why);
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
         return;
@@ -132,8 +132,8 @@ void api__events(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     f->came = events_next(s->events);
     list_add_tail(&s->event_readers, &f->in_sched);
     f->waiter.turn = turn;
-    f->waiter.app = f->app;
     snprintf(f->app, sizeof f->app, "%s", r->app);
+    f->waiter.app = sched_payer(s, f->app);
     sched_add_waiter(s, &f->waiter);
     bus_stream_accept(stream, &ops, f);
     pump(f);

@@ -162,6 +162,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
                            const struct gather_ops *ops) {
     static const struct bus_stream_ops client = {.writable = on_client_writable,
                                                  .closed = on_client_closed};
+    of = sched_payer(s, of);
     if (!share_is_free(&s->gatherings, of, GATHERINGS_MAX / 2, shares_one(GATHERINGS_MAX)) ||
         !has_bytes(s, of)) {
         bus_fail(stream, -EAGAIN, "too many figures are asked for at once: ask again");

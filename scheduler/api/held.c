@@ -8,7 +8,7 @@
 
 int held_enter(struct sched *s, struct held_place *p, const char *app, struct err *why) {
     size_t own = 0, tenants = 0, all = 0;
-    (void) tenant_beside(app, "", p->tenant);
+    (void) tenant_beside(sched_payer(s, app), "", p->tenant);
     list_each (it, &s->held) {
         const struct held_place *other = list_entry(it, struct held_place, link);
         all++;

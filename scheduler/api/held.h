@@ -13,7 +13,7 @@
 
 struct held_place {
     struct list link;
-    char tenant[TENANT_FULL_MAX]; /* "<tenant>@"; "": of none */
+    char tenant[TENANT_FULL_MAX]; /* "<tenant>@", whose place and time it takes; "": of none */
 };
 
 /* One that is about APP, by its full name. -EAGAIN: there are too many. */

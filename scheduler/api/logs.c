@@ -131,7 +131,7 @@ static size_t group_holds(const struct sched *s, const char *of, size_t *ret_n) 
     size_t bytes = 0, n = 0;
     list_each (it, &s->log_readers) {
         const struct logs *l = list_entry(it, struct logs, in_sched);
-        if (of ? !tenant_same(of, l->req->app) : !tenant_len(l->req->app)) continue;
+        if (of ? !tenant_same(of, l->waiter.app) : !tenant_len(l->waiter.app)) continue;
         bytes += l->held;
         n += l->client != NULL;
     }
@@ -146,8 +146,8 @@ static struct logs *slowest(const struct sched *s) {
     size_t most_of_all = 0;
     list_each (it, &s->log_readers) {
         struct logs *l = list_entry(it, struct logs, in_sched);
-        size_t all = tenants ? group_holds(s, l->req->app, NULL) : 0;
-        if (tenants != (tenant_len(l->req->app) > 0) || all < most_of_all) continue;
+        size_t all = tenants ? group_holds(s, l->waiter.app, NULL) : 0;
+        if (tenants != (tenant_len(l->waiter.app) > 0) || all < most_of_all) continue;
         if (!most || all > most_of_all || l->held > most->held) most = l;
         most_of_all = all;
     }
@@ -633,7 +633,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
         err_say(&why, -ENOENT, "there is no app %s", tenant_bare(r->app));
     for (size_t i = 0; i < r->n_services && !why.code; i++)
         (void) names_check(&s->state, r->app, r->services[i], &why);
-    if (!why.code) (void) !check_share(s, r->app, &why);
+    if (!why.code) (void) !check_share(s, sched_payer(s, r->app), &why);
     if (why.code) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
@@ -654,7 +654,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     l->first = true;
     l->began_ns = clock_unix_ns();
     l->waiter.turn = turn;
-    l->waiter.app = l->req->app;
+    l->waiter.app = sched_payer(s, l->req->app);
     list_init(&l->sources);
     list_add_tail(&s->log_readers, &l->in_sched);
     s->n_log_readers++;

@@ -528,7 +528,8 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
                   const char *only, const char *here) {
     static const struct bus_stream_ops ops = {.closed = client_gone};
     char **tenant = text_of(req, "tenant"), of[TENANT_NAME_MAX + 1] = "";
-    if (tenant && **tenant) snprintf(of, sizeof of, "%.*s@", TENANT_NAME_MAX - 1, *tenant);
+    if (tenant && *sched_payer(how->sched, *tenant))
+        snprintf(of, sizeof of, "%.*s@", TENANT_NAME_MAX - 1, *tenant);
     bool counts = *of && how->kind->merge; /* it keeps what all have said until the last one has */
     if (*of && !admits(how->sched, stream, req, of, counts)) {
         if (how->then) how->then(how->ctx, NULL, &(struct route_result){0});

@@ -114,7 +114,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskIn
     h->app = h->name + len;
     memcpy(h->app, r->app, app_len);
     h->waiter.turn = held_turn;
-    h->waiter.app = h->app;
+    h->waiter.app = h->place.tenant;
     ensure(uv_timer_init(s->loop, &h->timer) == 0);
     h->timer.data = h;
     uint32_t most = r->hold_ms < API_HOLD_MAX_MS ? r->hold_ms : API_HOLD_MAX_MS;

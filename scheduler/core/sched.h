@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "proto/bus/bus.h"
+#include "proto/tenant.h"
 #include "runtime/base/paths.h"
 #include "scheduler/raft/store.h"
 #include "scheduler/state/shares.h"
@@ -30,6 +31,13 @@ struct seal;
 enum { SCHED_PLAN_BUCKETS = 6, SCHED_PLAN_FIRST_US = 100 }; /* each ten times the one before */
 struct sched_plans {
     uint64_t n, cpu_us, within[SCHED_PLAN_BUCKETS];
+};
+
+/* Of tenants: api/dry_run.c. */
+struct sched_dry_runs {
+    struct shares_turns turns;
+    char last[TENANT_FULL_MAX]; /* "<tenant>@", who had the last turn */
+    int64_t again_ns;           /* when that one may have the next */
 };
 
 struct sched {
@@ -75,7 +83,8 @@ struct sched {
 
     struct list log_readers; /* requests for logs, api/logs.c */
     size_t n_log_readers;
-    struct shares_turns tenants_dry_runs;
+    bool for_another; /* the request at hand is of none of a tenant's own people: sched_payer */
+    struct sched_dry_runs dry_runs;
     struct map tenants_requests;     /* tenant -> what it has asked lately: api/requests.h */
     struct map tenants_times;        /* tenant -> what it has had of the loop's time: times.h */
     struct shares_time tenants_time; /* all of them together */
@@ -90,6 +99,12 @@ struct sched {
     unsigned listings;         /* api/listing.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */
 };
+
+/* For a handler: whose places and time its request about APP takes, as an app's name. Who looks at what a tenant has is not
+ * held to that one's rates, and would use up its shares. */
+static inline const char *sched_payer(const struct sched *s, const char *app) {
+    return s->for_another ? "" : app;
+}
 
 /* Told after entries were applied, once a turn. */
 struct sched_waiter {

@@ -154,13 +154,15 @@ static void for_tenant(Orlop__ForTenant *q, char *tenant, uint32_t method,
     assert_non_null(q->body.data);
 }
 
-static void follow_tenant(struct rig *r, char *tenant) {
+/* OWN: one of its people does. */
+static void follow_tenant(struct rig *r, char *tenant, bool own) {
     Orlop__LogsRequest l = ORLOP__LOGS_REQUEST__INIT;
     Orlop__ForTenant q;
     struct bus_stream *s = NULL;
     l.app = "shop";
     l.follow = true;
     for_tenant(&q, tenant, ORLOP__METHOD__LOGS, &l.base);
+    q.own = own;
     assert_int_equal(
         bus_request_pb(r->client, ORLOP__METHOD__FOR_TENANT, &q.base, &reader_ops, r, &s), 0);
     mem_free(q.body.data);
@@ -228,10 +230,10 @@ static void test_readers_of_tenants_leave_room(void **state) {
     for (size_t i = 0; i < array_len(names); i++) make_tenant(r, names[i], 0);
     shop_apply(r, "1", 0, &err, &revision);
     memset(&readers, 0, sizeof readers);
-    for (int i = 0; i < EACH; i++) follow_tenant(r, names[0]);
+    for (int i = 0; i < EACH; i++) follow_tenant(r, names[0], true);
     ask_for_nodes(r);
     assert_int_equal(readers.ended, 0);
-    follow_tenant(r, names[0]);
+    follow_tenant(r, names[0], true);
     assert_true(rig_until(r, reader_has_ended));
     assert_int_equal(readers.last.code, -EBUSY);
     assert_string_equal(
@@ -239,13 +241,14 @@ static void test_readers_of_tenants_leave_room(void **state) {
         "32 clients of tenant a read logs already; one has room for 32, all for 192");
     readers.ended = 0;
     for (size_t k = 1; k < array_len(names) - 1; k++)
-        for (int i = 0; i < EACH; i++) follow_tenant(r, names[k]);
+        for (int i = 0; i < EACH; i++) follow_tenant(r, names[k], true);
     ask_for_nodes(r);
     assert_int_equal(readers.ended, 0);
-    follow_tenant(r, names[array_len(names) - 1]);
+    follow_tenant(r, names[array_len(names) - 1], true);
     assert_true(rig_until(r, reader_has_ended));
     readers.ended = 0;
-    for (int i = 0; i < API_LOGS_MAX / 4; i++) (void) follow_shop(r);
+    for (int i = 1; i < API_LOGS_MAX / 4; i++) (void) follow_shop(r);
+    follow_tenant(r, names[0], false);
     ask_for_nodes(r);
     assert_int_equal(readers.ended, 0);
 }

@@ -11,6 +11,10 @@
 #include "proto/series.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+#include "scheduler/api/api.h"
+#include "scheduler/api/gather.h"
+#include "scheduler/api/route.h"
+#include "scheduler/state/shares.h"
 #include "two_nodes.h"
 
 static bool says_error(struct bus_stream *s, uint32_t method) {
@@ -231,6 +235,52 @@ static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
     members_forget(&mallory, false);
 }
 
+/* Whose place it takes, at that one's cost in time it is served. */
+static void test_a_viewer_takes_no_place_of_a_tenant(void **state) {
+    static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_flood_closed};
+    static int heard;
+    struct members *w = *state;
+    struct who ada = members_join(w, "tenant", "ada"), eve = members_join(w, "viewer", "eve");
+    struct client *tenant = members_dial(&ada), *viewer = members_dial(&eve);
+    const Orlop__Empty none = ORLOP__EMPTY__INIT;
+    Orlop__EventsRequest events = ORLOP__EVENTS_REQUEST__INIT;
+    Orlop__TaskInspectRequest held = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    const struct {
+        uint32_t method;
+        const ProtobufCMessage *q;
+        size_t share;
+    } kinds[] = {{ORLOP__METHOD__VOLUME_LIST, &none.base, ROUTE_LISTS_OF_ONE},
+                 {ORLOP__METHOD__USAGE_HISTORY, &none.base, shares_one(GATHERINGS_MAX)},
+                 {ORLOP__METHOD__EVENTS, &events.base, shares_one(API_EVENTS_MAX)},
+                 {ORLOP__METHOD__TASK_INSPECT, &held.base, shares_one(API_HELD_MAX)}};
+    struct bus_stream *s;
+    const void *answer;
+    struct err err;
+    events.follow = true;
+    held.task = "none";
+    held.seen_mark = 1; /* it is not there */
+    held.hold_ms = API_HOLD_MAX_MS;
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_nothing;
+    flood = (struct flood){0};
+    client_act_for(viewer, "acme");
+    for (size_t k = 0; k < array_len(kinds); k++) {
+        for (size_t i = 0; i <= kinds[k].share; i++, flood.open++) {
+            struct client *c = i < kinds[k].share ? viewer : tenant;
+            assert_int_equal(client_request(c, kinds[k].method, kinds[k].q, &ops, &heard, &s), 0);
+            if (i + 1 >= kinds[k].share) /* what was asked before it has been heard then */
+                assert_int_equal(members_ask(w, c, ORLOP__METHOD__APP_LIST, &none.base,
+                                             &orlop__empty__descriptor, &answer, &err),
+                                 0);
+        }
+        if (flood.refused.code) fail_msg("%s", flood.refused.text);
+    }
+    client_close(viewer);
+    client_close(tenant);
+    members_forget(&ada, false);
+    members_forget(&eve, false);
+}
+
 static char *_Atomic said_task;
 
 static bool says_usage_of_its_own(struct bus_stream *s, uint32_t method) {
@@ -336,13 +386,13 @@ static void test_what_no_node_was_asked_is_not_answered(void **state) {
     assert_string_equal(err.text, "the request cannot be sent to the node");
 }
 
-static bool says_many_names(struct bus_stream *s, uint32_t method) {
+static bool many_names(struct bus_stream *s, uint32_t method, char *digest) {
     enum { N = 40000 };
     static _Thread_local char texts[N][8], *names[N];
     Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
     Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
     for (int i = 0; i < N; i++) snprintf(names[i] = texts[i], sizeof *texts, "%d", i);
-    one.digest = good;
+    one.digest = digest;
     one.names = names;
     one.n_names = N;
     m.images = all;
@@ -351,18 +401,34 @@ static bool says_many_names(struct bus_stream *s, uint32_t method) {
     return true;
 }
 
-/* Held each against each they take a hundred times as long. */
-static void test_taken_nodes_keep_no_scheduler_busy_with_names(void **state) {
-    struct members *w = *state;
+static bool says_many_names(struct bus_stream *s, uint32_t method) {
+    return many_names(s, method, good);
+}
+
+static bool says_many_names_of_another(struct bus_stream *s, uint32_t method) {
+    return many_names(s, method, evil);
+}
+
+/* The scheduler's processor time for a list, which has N images. */
+static int64_t list_images_ns(struct members *w, size_t n) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
     const Orlop__ImageListAnswer *m;
     clockid_t cpu;
     assert_int_equal(clock_getcpuclockid(w->pid, &cpu), 0);
-    two.own.says = two.taken.says = says_many_names;
     int64_t began_ns = clock__ns(cpu);
     members_must(w, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor, &m);
-    assert_in_range((clock__ns(cpu) - began_ns) / 1000000, 0, 1500);
+    assert_int_equal(m->n_images, n);
     assert_int_equal(m->images[0]->n_names, 40000);
+    return clock__ns(cpu) - began_ns;
+}
+
+/* Held each against each, those of one image take hundreds of times as long as those of two. */
+static void test_taken_nodes_keep_no_scheduler_busy_with_names(void **state) {
+    two.own.says = says_many_names;
+    two.taken.says = says_many_names_of_another;
+    int64_t of_two_ns = list_images_ns(*state, 2);
+    two.taken.says = says_many_names;
+    assert_in_range(list_images_ns(*state, 1), 0, 30 * of_two_ns);
 }
 
 int main(void) {
@@ -374,6 +440,7 @@ int main(void) {
         TWO(test_taken_node_writes_no_escape_to_a_terminal),
         TEST(test_silent_node_holds_nobody_up),
         TWO(test_a_tenant_has_few_lists_of_all_nodes_at_once),
+        TWO(test_a_viewer_takes_no_place_of_a_tenant),
         TWO(test_taken_node_adds_no_row_that_nobody_asked_for),
         TEST(test_a_list_of_tasks_ends_where_it_is_too_large),
         TWO(test_a_tenant_sends_all_nodes_nothing_large),
