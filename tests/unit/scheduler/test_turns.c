@@ -294,7 +294,8 @@ static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **sta
 static struct {
     const struct bus_stream_ops *ops;
     void *ctx;
-    unsigned answers, looks;
+    unsigned answers, looks, compared;
+    int code; /* of the last failure */
 } seen;
 
 static struct bus_stream *const client = (void *) &seen;
@@ -305,6 +306,8 @@ void __wrap_bus_end(struct bus_stream *s);
 void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m);
 bool __wrap_rule_current(const struct task *t);
 bool __real_rule_current(const struct task *t);
+__typeof__(bus_fail) __wrap_bus_fail;
+__typeof__(strcmp) __real_strcmp, __wrap_strcmp;
 
 void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     (void) s;
@@ -325,6 +328,16 @@ void __wrap_bus_end(struct bus_stream *s) {
 void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     (void) m;
     __wrap_bus_end(s);
+}
+
+void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
+    (void) s, (void) fmt;
+    seen.code = code;
+}
+
+int __wrap_strcmp(const char *a, const char *b) {
+    seen.compared++;
+    return __real_strcmp(a, b);
 }
 
 bool __wrap_rule_current(const struct task *t) {
@@ -389,9 +402,9 @@ static void test_long_lists_of_a_tenants_app_end_at_the_door(void **state) {
     }
 }
 
-/* Held each against each they take a hundred times as long. Two have each key. */
+/* Two have each key. */
 static void test_long_mappings_are_put_in_order_at_once(void **state) {
-    enum { N = 60000 };
+    enum { N = 2000, FEW = 20 };
     static Orlop__KeyValue labels[N], *rising[N], *falling[N];
     static char keys[N][8];
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -409,9 +422,9 @@ static void test_long_mappings_are_put_in_order_at_once(void **state) {
     new.volume.labels = falling;
     old.volume.n_labels = new.volume.n_labels = N;
     r.app = &new.app;
-    int64_t began_ns = times_cpu_ns();
+    seen.compared = 0;
     order_as_before(&r, &old.app);
-    assert_in_range((times_cpu_ns() - began_ns) / 1000000, 0, 2000);
+    assert_in_range(seen.compared, 0, FEW * N);
     for (int i = 0; i < N; i++) assert_ptr_equal(falling[i], &labels[i ^ 1]);
 }
 
@@ -522,11 +535,36 @@ static void test_who_follows_logs_forgets_tasks_that_are_gone(void **state) {
         assert_true(after + N / 2 * STATE_NAME_MAX < before); /* else a sanitizer has the heap */
 }
 
+static int dry_down(char *app) {
+    Orlop__AppRemoveRequest down = ORLOP__APP_REMOVE_REQUEST__INIT;
+    Orlop__DryRunRequest q = ORLOP__DRY_RUN_REQUEST__INIT;
+    Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
+    id.client = (ProtobufCBinaryData){16, (uint8_t[16]){"a dry run"}};
+    id.number = 1;
+    down.request = &id;
+    down.app = app;
+    q.remove = &down;
+    seen.code = 0;
+    api__dry_run(&sched, client, &q.base);
+    return seen.code;
+}
+
+static void test_no_tenant_has_each_turn_of_dry_runs(void **state) {
+    start(*state, 2);
+    assert_int_equal(dry_down("acme@shop"), 0);
+    assert_true(sched.dry_runs.again_ns > sched.dry_runs.turns.free_ns);
+    sched.dry_runs.turns.free_ns = 0; /* now is between the two */
+    sched.dry_runs.again_ns = INT64_MAX;
+    assert_int_equal(dry_down("acme@shop"), -EAGAIN);
+    assert_int_equal(dry_down("globex@shop"), 0);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_time_is_paid_afterwards),
         T(test_a_viewer_asks_at_no_tenants_cost),
+        T(test_no_tenant_has_each_turn_of_dry_runs),
         T(test_requests_wait_when_their_time_is_used),
         T(test_a_large_request_counts_for_more),
         T(test_tenants_together_leave_time),
