@@ -123,23 +123,38 @@ static int make_machine_root(struct prepare *p, const char *scratch, struct err 
     return microvm_add_root(p->vm, fd, err);
 }
 
+static int mount_root(struct prepare *p, const struct writable *w, struct err *err) {
+    int fd = prepare_overlay((const char *const *) p->layers.v, p->layers.n, w->upper, w->work,
+                             w->scratch, err);
+    if (fd < 0) return err_wrap(err, fd, "root file system");
+    set_root(p, fd);
+    return 0;
+}
+
+/* The mount writes to `work`, and when it cannot, the root is read-only (xfs refuses root, too): a full one needs more
+ * room for that moment. A tenant's gets little, as others may write to its anonymous volumes meanwhile. */
+static int mount_limited(struct prepare *p, const struct writable *w, uint64_t bytes,
+                         struct err *err) {
+    enum { MORE_BYTES = 4 << 20, MORE_FILES = 256 };
+    uint64_t files = tenant_len(p->in->task->app) ? quota_files(bytes) : 0;
+    int r = files ? quota_limit(w->upper, w->work, bytes + MORE_BYTES, files + MORE_FILES, err)
+                  : quota_limit(w->upper, w->work, 0, 0, err);
+    if (r < 0) return r;
+    r = mount_root(p, w, err);
+    int limited = quota_limit(w->upper, w->work, bytes, files, r < 0 ? NULL : err);
+    return r < 0 ? r : limited;
+}
+
 static int make_root(struct prepare *p, struct err *err) {
     const Orlop__Resources *limits = p->in->task->spec->resources;
-    uint64_t bytes = limits && !p->vm ? limits->root_bytes : 0;
+    uint64_t bytes = limits ? limits->root_bytes : 0;
     struct writable w;
     name_writable(p->task_dir, &w);
     int r = make_writable(p->task_dir, &w, err);
-    if (r == 0 && bytes)
-        r = quota_limit(w.upper, w.work, 0, 0, err); /* a full one is mounted again */
     if (r == 0) r = image_layers(p->in->images, p->out->images.v[0], &p->layers, err);
     if (r < 0) return r;
     if (p->vm) return make_machine_root(p, w.scratch, err);
-    int fd = prepare_overlay((const char *const *) p->layers.v, p->layers.n, w.upper, w.work,
-                             w.scratch, err);
-    if (fd < 0) return err_wrap(err, fd, "root file system");
-    set_root(p, fd);
-    uint64_t files = tenant_len(p->in->task->app) ? quota_files(bytes) : 0;
-    return bytes ? quota_limit(w.upper, w.work, bytes, files, err) : 0;
+    return bytes ? mount_limited(p, &w, bytes, err) : mount_root(p, &w, err);
 }
 
 static int make_private(const struct prepare *p, struct err *err) {

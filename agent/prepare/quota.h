@@ -20,9 +20,7 @@
 uint64_t quota_files(uint64_t bytes);
 
 /* Both are of one task, and new or limited like this before. BYTES 0: what is made in them counts,
- * without a limit. That is for the time of the mount: overlayfs makes a directory in WORK, and when
- * it cannot, because the task has used up its room, the root is read-only (xfs refuses root, too).
- * FILES: 0 = any number. -EOPNOTSUPP: there are no project quotas; the sentence says what to mount. */
+ * without a limit. FILES: 0 = any number. -EOPNOTSUPP: there are no project quotas; the sentence says what to mount. */
 must_use int quota_limit(const char *upper, const char *work, uint64_t bytes, uint64_t files,
                          struct err *err);
 

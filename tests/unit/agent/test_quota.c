@@ -7,7 +7,9 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/dqblk_xfs.h>
 #include <linux/fs.h>
+#include <linux/quota.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +19,7 @@
 #include <unistd.h>
 
 #include "agent/prepare/microvm.h"
+#include "agent/prepare/prepare_task.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/room.h"
 #include "runtime/base/fd.h"
@@ -128,6 +131,8 @@ static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
 
 static char top[32];
 static const char *going; /* is removed when it has been opened */
+static struct if_dqblk limits_set[4];
+static size_t n_limits_set;
 
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x);
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x) {
@@ -141,6 +146,33 @@ int __wrap_fstat(int fd, struct stat *st);
 int __wrap_fstat(int fd, struct stat *st) {
     if (going && __real_fstat(fd, st) == 0 && S_ISREG(st->st_mode)) (void) unlink(going);
     return __real_fstat(fd, st);
+}
+
+int __wrap_sys_quotactl_fd(int fd, unsigned command, uint32_t id, void *data);
+int __wrap_sys_quotactl_fd(int fd, unsigned command, uint32_t id, void *data) {
+    (void) fd, (void) id;
+    if (command >> SUBCMDSHIFT == Q_XGETQSTAT)
+        ((struct fs_quota_stat *) data)->qs_flags = FS_QUOTA_PDQ_ENFD;
+    else if (n_limits_set < array_len(limits_set))
+        limits_set[n_limits_set++] = *(struct if_dqblk *) data;
+    return 0;
+}
+
+/* An image without layers: its mount fails. */
+int __wrap_image_resolve(void *store, const char *name, char *ret, struct err *err);
+int __wrap_image_resolve(void *store, const char *name, char *ret, struct err *err) {
+    (void) store, (void) name, (void) err;
+    return *ret = 0;
+}
+
+int __wrap_image_read_config(void);
+int __wrap_image_read_config(void) {
+    return 0;
+}
+
+int __wrap_image_layers(void);
+int __wrap_image_layers(void) {
+    return 0;
 }
 
 static int make_top(void **state) {
@@ -181,6 +213,37 @@ static void test_links_in_anonymous_volumes_do_not_pile_up(void **state) {
     assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), -EFBIG);
 }
 
+/* Its anonymous volumes are of the same project, and others may write to them meanwhile. */
+static void test_a_tenants_root_has_a_limit_while_it_is_mounted(void **state) {
+    char word[] = "x", *command[] = {word};
+    Orlop__Resources limits = ORLOP__RESOURCES__INIT;
+    Orlop__Service service = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    struct paths paths;
+    const struct prepare_input in = {.task = &task, .paths = &paths, .boot = 1, .attempt = 1};
+    struct prepared *out;
+    struct err err = {0};
+    bool retry;
+    (void) state;
+    limits.root_bytes = 1 << 30;
+    service.resources = &limits;
+    service.user = word;
+    service.command = command;
+    service.n_command = 1;
+    service.has_command = true;
+    task.spec = &service;
+    task.task = (char[]){"1.1.1"};
+    task.app = (char[]){"acme@shop"};
+    assert_int_equal(paths_init(&paths, top, top, &err), 0);
+    assert_int_equal(prepare_task_run(&in, &out, &retry, &err), -EINVAL);
+    assert_non_null(strstr(err.text, "layers"));
+    assert_in_range(limits_set[0].dqb_bhardlimit, (1 << 20) + 1, 2 << 20);
+    assert_in_range(limits_set[0].dqb_ihardlimit, 65536 + 1, 2 * 65536);
+    assert_int_equal(n_limits_set, 2);
+    assert_int_equal(limits_set[1].dqb_bhardlimit, 1 << 20);
+    assert_int_equal(limits_set[1].dqb_ihardlimit, 65536);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, make_top, drop_top)
     const struct CMUnitTest tests[] = {
@@ -190,6 +253,7 @@ int main(void) {
         cmocka_unit_test(test_anonymous_disks_of_a_tenant_do_not_pile_up),
         T(test_a_file_may_be_removed_while_its_volume_gets_another_root),
         T(test_links_in_anonymous_volumes_do_not_pile_up),
+        T(test_a_tenants_root_has_a_limit_while_it_is_mounted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
