@@ -6,7 +6,10 @@
  *                                       |-> refused: the peer is told why, and has time to read it
  *
  * Of handshakes under way a listener has WIRE_SHAKES_MAX; the oldest of the address that has most makes room. None takes
- * longer than WIRE_SHAKE_MS, nor more than SHAKE_BYTES, and a silent one costs a wire and no SSL. */
+ * longer than WIRE_SHAKE_MS, nor more than SHAKE_BYTES, and a silent one costs a wire and no SSL.
+ *
+ * When more come than the loop has time for, those that were answered go first, and those that have waited for long are
+ * not answered: else each would take its time, and run out before its end. */
 #include <errno.h>
 #include <nng/nng.h>
 #include <stdio.h>
@@ -28,6 +31,7 @@ enum {
     DIAL_MS = 10000,
     REST_MS = 30000, /* a name server's own patience */
     SHAKE_BYTES = 32 << 10,
+    SHAKE_PIECES = 4, /* so many overtake: one that drips does not hold up its lane */
     SOCKET_MODE = 0600,
     URL_MAX = 512,
 };
@@ -49,8 +53,8 @@ struct shake {
     struct list link;
     struct endpoint *of;
     struct wire *wire;
-    size_t bytes;
-    bool refused; /* the alert is on its way */
+    size_t bytes, pieces; /* that have come */
+    bool refused;         /* the alert is on its way */
 };
 
 static void shake_free(struct shake *h) {
@@ -73,6 +77,7 @@ static void shake_done(struct shake *h) {
     struct wire *w = h->wire;
     shake_free(h);
     w->deadline_ms = 0;
+    w->recv_mail.overtakes = false;
     e->made(e->owner, w, 0, "");
 }
 
@@ -102,9 +107,20 @@ static void shake_go_on(struct shake *h) {
     if (r < 0) shake_refuse(h, r, err.text[0] ? err.text : "no memory for TLS");
 }
 
+static bool is_too_late(const struct shake *h) {
+    const struct mail_lane *l = h->wire->recv_mail.lane;
+    return !h->pieces && l && l->first &&
+           h->wire->deadline_ms - clock_mono_ms() < WIRE_SHAKE_MS / 2;
+}
+
 static void on_received(void *owner) {
     struct shake *h = owner;
     struct wire_bytes *in = &h->wire->tls->in;
+    if (is_too_late(h)) {
+        shake_end(h);
+        return;
+    }
+    h->wire->recv_mail.overtakes = ++h->pieces <= SHAKE_PIECES;
     h->bytes += bytes_left(in);
     if (h->refused || h->bytes > SHAKE_BYTES) {
         in->at = in->len;

@@ -35,6 +35,11 @@ void mailbox_count(const struct mailbox *mb, struct mail_census *c, const struct
 
 static void line_up(struct mailbox *mb, struct mail *m) {
     struct mail_lane *l = m->lane;
+    if (m->overtakes && l->first) {
+        m->next = l->first;
+        l->first = m;
+        return;
+    }
     m->next = NULL;
     if (l->first) {
         l->last->next = m;

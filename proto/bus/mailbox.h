@@ -28,6 +28,7 @@ struct mail {
     struct mail *next;
     void (*deliver)(struct mail *m); /* [loop]; may free what M is in */
     struct mail_lane *lane;          /* [loop]; NULL: it waits for nobody */
+    bool overtakes;                  /* [loop]; those of its lane */
 };
 
 struct mail_lane {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Who may connect to whom over tls://, and what each side learns of the other. */
 #include <netinet/in.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -630,6 +631,68 @@ static void test_those_whom_nobody_trusts_take_turns(void **state) {
     identity_free(ann);
 }
 
+static void do_nothing(struct mail *m) {
+    (void) m;
+}
+
+static bool has_two(struct rig *r, void *arg) {
+    (void) r;
+    return ((struct mail_lane *) arg)->first->next != NULL;
+}
+
+static bool is_served(struct rig *r, void *arg) {
+    (void) r;
+    return !((struct mail_lane *) arg)->first;
+}
+
+/* OTHER waits in the lane of the loopback, whose turn does not come, until there is a second mail. */
+static struct mail_lane *hold_lane(struct rig *r, struct mail *other) {
+    struct mail_lane *l = lane_of(r, INADDR_LOOPBACK);
+    *other = (struct mail){.deliver = do_nothing};
+    l->first = l->last = other;
+    assert_true(rig_until(r, has_two, l));
+    return l;
+}
+
+static void serve_lane(struct rig *r, struct mail_lane *l) {
+    struct mailbox *mb = &r->server->mailbox;
+    list_add_tail(&mb->due, &l->link);
+    assert_int_equal(eventfd_write(mb->fd, 1), 0);
+    while (!is_served(r, l)) uv_run(&r->loop, UV_RUN_NOWAIT);
+}
+
+static void begin_to_dial(struct rig *r) {
+    struct err err = {0};
+    rig_listen(r);
+    assert_int_equal(bus_new(&r->loop, &r->client), 0);
+    assert_int_equal(bus_set_identity(r->client, r->client_id, &err), 0);
+    assert_true(rig_try_dial(r, &err));
+}
+
+static void test_a_handshake_that_was_answered_waits_behind_no_new_one(void **state) {
+    struct rig *r = *state;
+    struct mail other;
+    begin_to_dial(r);
+    serve_lane(r, hold_lane(r, &other));
+    struct mail_lane *l = hold_lane(r, &other);
+    bool is_first = l->first != &other;
+    serve_lane(r, l);
+    assert_true(is_first);
+}
+
+static void test_a_handshake_that_has_waited_too_long_is_not_begun(void **state) {
+    struct rig *r = *state;
+    struct mail before, behind = {.deliver = do_nothing};
+    begin_to_dial(r);
+    struct mail_lane *l = hold_lane(r, &before);
+    container_of(l->last, struct wire, recv_mail)->deadline_ms -= WIRE_SHAKE_MS / 2 + 1;
+    l->last->next = &behind;
+    l->last = &behind;
+    serve_lane(r, l);
+    while (!r->dial_failures && !r->ups) uv_run(&r->loop, UV_RUN_ONCE);
+    assert_int_equal(r->ups, 0);
+}
+
 static void test_no_memory_to_encrypt_ends_the_connection(void **state) {
     struct rig *r = *state;
     rig_listen(r);
@@ -683,6 +746,8 @@ int main(void) {
         T(test_strangers_of_one_address_end_no_other),
         T(test_handshakes_of_one_address_end_no_other),
         T(test_those_whom_nobody_trusts_take_turns),
+        T(test_a_handshake_that_was_answered_waits_behind_no_new_one),
+        T(test_a_handshake_that_has_waited_too_long_is_not_begun),
         T(test_no_memory_to_encrypt_ends_the_connection),
         T(test_tls_needs_an_identity),
     };
