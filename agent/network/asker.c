@@ -11,12 +11,14 @@
 enum { LINK_LOCAL_LEN = 16 };
 static const uint32_t link_local = 0xa9fe0000; /* 169.254.0.0 */
 
-/* A later task of its slot has another address. */
+/* A later task of its slot has another address. One that has ended has its own until it is gone: who shares its
+ * network asks by it. */
 const Orlop__TaskSpec *asker_find(const struct map *tasks, uint32_t address) {
     void *value;
     for (size_t i = 0; map_next(tasks, &i, NULL, &value);) {
         const struct astore_task *t = value;
-        for (size_t k = 0; !t->end && k < t->spec->n_addresses; k++)
+        bool gone = t->end && t->end->gone;
+        for (size_t k = 0; !gone && k < t->spec->n_addresses; k++)
             if (t->spec->addresses[k]->address == address) return t->spec;
     }
     return NULL;

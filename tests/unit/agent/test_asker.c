@@ -63,9 +63,28 @@ static void test_a_tenants_nameserver_is_one_that_it_reaches(void **state) {
     map_fini(&networks);
 }
 
+/* Who shares its network may run for a day longer, and is its tenant's all that time. */
+static void test_a_task_that_has_ended_has_its_address_until_it_is_gone(void **state) {
+    (void) state;
+    Orlop__TaskAddress own = ORLOP__TASK_ADDRESS__INIT, *addresses[] = {&own};
+    Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT;
+    Orlop__TaskStatus end = ORLOP__TASK_STATUS__INIT;
+    struct astore_task t = {.spec = &spec, .end = &end};
+    struct map tasks = {0};
+    own.address = 0x0a500009;
+    spec.addresses = addresses;
+    spec.n_addresses = 1;
+    assert_int_equal(map_set(&tasks, "1.1.0", &t), 0);
+    assert_ptr_equal(asker_find(&tasks, own.address), &spec);
+    end.gone = true;
+    assert_null(asker_find(&tasks, own.address));
+    map_fini(&tasks);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_tenants_nameserver_is_one_that_it_reaches),
+        cmocka_unit_test(test_a_task_that_has_ended_has_its_address_until_it_is_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
