@@ -393,6 +393,13 @@ static bool advance_saving(struct rec *r, struct task *t) {
     return true;
 }
 
+/* Its connections were forgotten when it ended, but who shared its network has made others since. A tenant could keep
+ * them alive from outside, and they would lead to whoever gets the address next. */
+static void forget_again(struct rec *r, struct task *t) {
+    if (has_address(t) && tenant_len(t->st->spec->app) && (t->ran || t->st->last.boot))
+        rec__act(r, REC_FORGET, t, 1);
+}
+
 static bool advance_final(struct rec *r, struct task *t) {
     if (!t->closed) {
         ask_close(r, t);
@@ -400,6 +407,7 @@ static bool advance_final(struct rec *r, struct task *t) {
     }
     if (t->pending & TASK_PENDING_PREPARE) return false;
     if (!clean(r, t)) return false;
+    forget_again(r, t);
     rec__move(r, t, TASK_RELEASING, "");
     return true;
 }

@@ -536,8 +536,25 @@ static void test_no_late_answer_brings_back_a_deleted_task(void **state) {
     world_expect(&w, "");
 }
 
+/* Who shares its network goes on using its address until the links are gone. */
+static void test_a_tenants_connections_are_forgotten_when_its_links_are_gone(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_run(&w, &(struct world_task){
+                      .id = "1.1.0", .app = "acme@shop", .service = "vpn", .address = 10});
+    world_exited(&w, "1.1.0", 1, EXIT_0);
+    world_simple(&w, REC_EV_SAVED, "1.1.0");
+    world_simple(&w, REC_EV_CLOSED, "1.1.0");
+    world_forget(&w);
+    world_simple(&w, REC_EV_CLEANED, "1.1.0");
+    world_expect(&w, "1.1.0 final>releasing\n"
+                     "1.1.0 ! forget 1\n"
+                     "1.1.0 ! save 1\n");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        T(test_a_tenants_connections_are_forgotten_when_its_links_are_gone),
         T(test_agent_restart_adopts_what_runs),
         T(test_an_adopted_task_is_described_until_its_health_can_be_checked),
         T(test_a_stop_signal_waits_for_the_description_and_for_pre_stop),
