@@ -228,7 +228,11 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
 const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
     char what[STAY_TEXT_MAX];
     if (t->service->oneoff || stay_is_bound(t->def->def, what)) return "";
-    snprintf(buf, MOVE_HINT_MAX, "; `orlop move -p %.64s %.64s NODE` takes it along",
-             tenant_bare(t->service->app->name), t->service->name);
+    const char *app = t->service->app->name;
+    size_t n =
+        tenant_len(app); /* without --tenant, an app of that name would be the reader's own */
+    snprintf(buf, MOVE_HINT_MAX, "; `orlop %s%.*s%smove -p %.64s %.64s NODE` takes it along",
+             n ? "--tenant " : "", n ? (int) n - 1 : 0, app, n ? " " : "", tenant_bare(app),
+             t->service->name);
     return buf;
 }

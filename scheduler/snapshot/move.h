@@ -12,7 +12,7 @@
 #include "scheduler/state/snaps.h"
 #include "snapshot_api.pb-c.h"
 
-enum { MOVE_HINT_MAX = 200 };
+enum { MOVE_HINT_MAX = 256 };
 
 /* `swap` of RET, without its id: in A, and borrowed from S. */
 must_use int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRequest *q,

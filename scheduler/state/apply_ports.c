@@ -157,12 +157,12 @@ static int say_taken(const struct ports *x, const Orlop__Port *port, const struc
                        port->host_ip, colon, port->published, protocol);
     const char *name =
         by->holder->container_name; /* a rename leaves service and app as they were */
-    if (*name && !str_eq(name, by->holder->name) && !by->holder->oneoff)
-        return err_say(why, -EADDRINUSE, "port %s%s%u/%s is published by container %s of app %s",
-                       port->host_ip, colon, port->published, protocol, name, by->app->name);
-    return err_say(why, -EADDRINUSE, "port %s%s%u/%s is published by service %s of app %s",
-                   port->host_ip, colon, port->published, protocol, by->holder->name,
-                   by->app->name);
+    bool renamed = *name && !str_eq(name, by->holder->name) && !by->holder->oneoff;
+    const char *tenant = *own->tenant ? "" : by->app->tenant;
+    return err_say(why, -EADDRINUSE, "port %s%s%u/%s is published by %s %s of app %s%s%s",
+                   port->host_ip, colon, port->published, protocol,
+                   renamed ? "container" : "service", renamed ? name : by->holder->name,
+                   by->app->name, *tenant ? " of tenant " : "", tenant);
 }
 
 static int check_ports(const struct state *s, const struct spec *p, bool of_strangers,

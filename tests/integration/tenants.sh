@@ -120,6 +120,14 @@ for verb in "node ls" "tenant rm acme" "image ls" "token create" "ca ls" "backup
     says "for the cluster's administrators" 7 as_tenant acme $verb
 done
 
+# An administrator sees a tenant's app only with --tenant, so it is told whose is in the way.
+printf 'name: held\nservices: {a: {image: busybox, scale: 0, ports: ["127.0.0.1:8003:80"]}}\n' >held.yaml
+as_tenant globex -f held.yaml up -d >out 2>&1 || fail "up of held: $(cat out)"
+says "by service a of app held of tenant globex" 1 on 1 orlop -f held.yaml up -d
+as_tenant globex -f held.yaml down >out 2>&1 || fail "down of held: $(cat out)"
+says '`orlop --tenant acme move -p shop web NODE`' 1 on 1 orlop node drain m1
+on 1 orlop node activate m1 || fail "activate"
+
 # By hand, within its own things.
 as_tenant acme cp web:/data/name copy || fail "cp"
 expect "a file of its own" acme "$(cat copy)"
