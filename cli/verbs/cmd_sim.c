@@ -145,8 +145,13 @@ static int take_step(struct run *r, const char *line, const char *where) {
         return cli_fail(EXIT_USAGE, "%s: %s", where, why.text);
     int code = s.what.what_case == ORLOP__SIM_STEP__WHAT_UP ? load_app(r, &s) : 0;
     if (code) return cli_fail((enum exit_code) code, "%s: its app cannot be read", where);
+    bool empty = line && !r->last.nodes;
     int e = r->cli->simulator->step(r->sim, &s.what, &r->arena, &r->last, &why);
-    if (e < 0) return cli_fail(cli_exit_of(e), "%s: %s", where, why.text);
+    if (e < 0)
+        return cli_fail(cli_exit_of(e), "%s: %s%s", where, why.text,
+                        e == -ENOENT && empty
+                            ? "; a simulation begins empty, unless you say --from-cluster"
+                            : "");
     keep_outcome(r, line ? line : "(as it is)");
     return 0;
 }

@@ -69,6 +69,8 @@ for wrong in nodes 'nodes 0' 'nodes 1 cpus=x' 'nodes 1 memory=32' 'nodes 1 rack=
     expect_code 2 orlop sim "$wrong"
 done
 for missing in 'lose node2' 'drain rack=1' 'down a' 'scale a x2'; do expect_code 5 orlop sim --nodes 1 "$missing"; done
+expect_code 5 orlop sim 'lose m2'
+expect_match "where the cluster's nodes are" "say --from-cluster" "$out"
 expect_code 3 orlop sim --nodes 1 'up none.yaml'
 
 orlop sim --format svg 'nodes 3' up 'run a' >picture.svg || fail "the picture"
