@@ -169,7 +169,8 @@ void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_
         bus_fail(s, -ENOMEM, "no memory");
     else if (!share_is_free(&e->copies, e->ops->app(e->ctx, c->request->task), COPIES_MAX,
                             COPIES_TENANT_MAX))
-        bus_fail(s, -EBUSY, "too many copies are made here already");
+        bus_fail(s, -EBUSY,
+                 "too many copies are under way on its node: try again when one has ended");
     else
         x = session__new(e, s, c->request->task, false);
     if (x) {
