@@ -142,7 +142,11 @@ static int add_image(struct microvm *vm, const char *digest, int root, Orlop__Gu
     struct stat st;
     d->file_system = erofs;
     d->read_only = true;
-    auto_fd int fd = image_disk(vm->in->images, digest, root, err);
+    const Orlop__TaskSpec *task = vm->in->task;
+    char tenant[TENANT_NAME_MAX + 2];
+    snprintf(tenant, sizeof tenant, "%.*s", (int) tenant_len(task->app), task->app);
+    const struct image_share share = {.tenant = tenant, .bytes = task->image_bytes};
+    auto_fd int fd = image_disk(vm->in->images, digest, root, *tenant ? &share : NULL, err);
     if (fd < 0) return fd;
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "the image's disk");
     uint32_t known = find(vm, &st);

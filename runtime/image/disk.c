@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,7 +23,10 @@ struct seal {
 
 static int open_disk(struct image_store *s, const char *hex) {
     int fd = openat(s->disks, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    return fd < 0 ? -errno : fd;
+    if (fd < 0) return -errno;
+    (void) flock(fd, LOCK_SH |
+                         LOCK_NB); /* in use (share.c); a machine that has it must hold up nobody */
+    return fd;
 }
 
 /* --- the seal --- */
@@ -77,12 +81,14 @@ static int check_seal(int fd) {
 /* --- the disk --- */
 
 /* Whole on the disk before it has its name. */
-static int make(struct image_store *s, const char *hex, int root, struct err *err) {
+static int make(struct image_store *s, const char *hex, int root, const struct image_share *share,
+                struct err *err) {
     struct image_stage g = {.dir = -1};
     int r = image__stage_open(s, &g, err);
     auto_fd int all =
         openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* ROOT may be a path */
     if (r == 0 && all < 0) r = err_set(err, -errno, "open the image's files");
+    if (r == 0 && share) r = image__share_shed_disks(s, share, hex, err);
     if (r == 0 && (r = image__share_disk_room(s, hex, &g.room)) < 0)
         (void) err_set(err, r, "measure the image");
     if (r == 0) r = image__make_disk(&g, all, err);
@@ -119,13 +125,14 @@ static int note_checked(struct image_store *s, const char *hex) {
 }
 
 /* There is one, and it is as it was written. */
-static int check_or_make(struct image_store *s, const char *hex, int root, struct err *err) {
+static int check_or_make(struct image_store *s, const char *hex, int root,
+                         const struct image_share *share, struct err *err) {
     auto_fd int fd = open_disk(s, hex);
     int r = fd < 0 ? fd : is_checked(s, hex) ? 0 : check_seal(fd);
     if (r == -EBADMSG)
         log_warn("image.disk", "image=%s err=\"it has changed on the disk\" next=\"made again\"",
                  hex);
-    if (r == -ENOENT || r == -EBADMSG) r = make(s, hex, root, err);
+    if (r == -ENOENT || r == -EBADMSG) r = make(s, hex, root, share, err);
     if (r == 0) r = note_checked(s, hex);
     return r < 0 && !err->code ? err_set(err, r, "check it") : r;
 }
@@ -142,13 +149,14 @@ static bool is_being_made(const struct image_store *s, const char *hex) {
     return false;
 }
 
-static int make_alone(struct image_store *s, const char *hex, int root, struct err *err) {
+static int make_alone(struct image_store *s, const char *hex, int root,
+                      const struct image_share *share, struct err *err) {
     struct image_maker self = {.hex = hex};
     pthread_mutex_lock(&s->mutex);
     while (is_being_made(s, hex)) pthread_cond_wait(&s->made, &s->mutex);
     list_add_tail(&s->makers, &self.node);
     pthread_mutex_unlock(&s->mutex);
-    int r = check_or_make(s, hex, root, err);
+    int r = check_or_make(s, hex, root, share, err);
     pthread_mutex_lock(&s->mutex);
     list_del(&self.node);
     pthread_cond_broadcast(&s->made);
@@ -156,7 +164,8 @@ static int make_alone(struct image_store *s, const char *hex, int root, struct e
     return r;
 }
 
-int image_disk(struct image_store *s, const char *digest, int root, struct err *err) {
+int image_disk(struct image_store *s, const char *digest, int root, const struct image_share *share,
+               struct err *err) {
     struct image_entry e = {0};
     int r = image__store_find(s, digest, &e, NULL, err);
     if (r < 0) return r;
@@ -166,7 +175,7 @@ int image_disk(struct image_store *s, const char *digest, int root, struct err *
     (void) snprintf(held, sizeof held, "sha256:%s", e.hex);
     r = image_hold(s, held, err);
     if (r < 0) return r;
-    fd = make_alone(s, e.hex, root, err);
+    fd = make_alone(s, e.hex, root, share, err);
     if (fd == 0) fd = open_disk(s, e.hex);
     image_release(s, held);
     return fd < 0 ? err_wrap(err, fd, "the image's disk") : fd;

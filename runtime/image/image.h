@@ -180,8 +180,10 @@ must_use int image_layers(struct image_store *s, const char *digest, struct strv
                           struct err *err);
 /* For a micro-VM: the image's files, which ROOT has merged, as a read-only EROFS, open for reading. Made
  * at the first call, by a process that has nothing else; compared with its digest at the first call after the store
- * was opened, and made again when it has changed. */
-must_use int image_disk(struct image_store *s, const char *digest, int root, struct err *err);
+ * was opened, and made again when it has changed. It is in use as long as this opening lasts.
+ * SHARE, without IN_USE, may be NULL: the tenant's unused disks make room for a new one. -EDQUOT: those in use leave none. */
+must_use int image_disk(struct image_store *s, const char *digest, int root,
+                        const struct image_share *share, struct err *err);
 /* The manifest of the image DIGEST, as it was hashed. *RET is the caller's. */
 must_use int image_read_manifest(struct image_store *s, const char *digest, char **ret,
                                  size_t *ret_n, struct err *err);

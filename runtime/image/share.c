@@ -6,8 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include "runtime/base/fd.h"
 #include "runtime/base/map.h"
@@ -270,6 +272,44 @@ int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret
     map_fini(&w.seen);
     if (r == 0) *ret = 2 * w.bytes + SLACK_BYTES;
     return r;
+}
+
+/* FD is the disk of O. Who holds the image may be about to open it. */
+static bool disk_is_used(struct image_store *s, const struct own *o, int fd) {
+    pthread_mutex_lock(&s->mutex);
+    bool held = strv_has(&s->held, o->digest);
+    pthread_mutex_unlock(&s->mutex);
+    if (held || flock(fd, LOCK_EX | LOCK_NB) < 0) return true;
+    (void) flock(fd, LOCK_UN); /* at once: a machine's own lock would fail */
+    return false;
+}
+
+int image__share_shed_disks(struct image_store *s, const struct image_share *share, const char *hex,
+                            struct err *err) {
+    const struct strv none = {0};
+    auto_free struct own *v = NULL;
+    struct scale w = {0};
+    uint64_t used = 0;
+    size_t n = 0;
+    if (!is_limited(share) || !is_marked(s, hex, share->tenant)) return 0;
+    int r = list_own(s, &(struct image_share){.tenant = share->tenant, .in_use = &none}, &v, &n);
+    for (size_t i = 0; r == 0 && i < n; i++) r = weigh(s, &w, &v[i]);
+    map_fini(&w.seen);
+    if (r < 0) return err_set(err, r, "measure the tenant's images");
+    while (n-- > 0) {
+        const char *other = v[n].digest + PREFIX_LEN;
+        struct stat st;
+        auto_fd int fd = openat(s->disks, other, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd < 0 || fstat(fd, &st) < 0 || str_eq(other, hex)) continue;
+        uint64_t bytes = (uint64_t) st.st_blocks * 512;
+        if (disk_is_used(s, &v[n], fd)) {
+            used += bytes;
+        } else if (w.bytes > share->bytes && unlinkat(s->disks, other, 0) == 0) {
+            w.bytes -= bytes < w.bytes ? bytes : w.bytes;
+            s->changes++;
+        }
+    }
+    return used < share->bytes ? 0 : image__share_exceeded(share, 0, err);
 }
 
 int image_share_excess(struct image_store *s, const struct image_share *share, struct strv *ret) {

@@ -18,6 +18,11 @@ int image__share_exceeded(const struct image_share *share, uint64_t room, struct
 /* What the disk for micro-VMs of the image HEX may take: its files' holes are written there, and were never weighed.
  * *RET 0: it is no tenant's. -ENOMEM. */
 must_use int image__share_disk_room(struct image_store *s, const char *hex, uint64_t *ret);
+/* Before the disk of the image HEX is made, if that is the tenant's: its disks that no machine has go, the oldest first, until
+ * its images are within the share. Each has all its layers anew, however many images share them. -EDQUOT: those in use fill it. */
+must_use int image__share_shed_disks(struct image_store *s, const struct image_share *share,
+                                     const char *hex, struct err *err);
+
 /* Adds "BLOB/DIFF" for each layer of the tenant's own images: what it has shown that it may have. */
 must_use int image__share_layers(struct image_store *s, const struct image_share *share,
                                  struct strv *ret);

@@ -363,7 +363,7 @@ static void test_disks_are_made_and_layers_deleted_beside_others(void **state) {
     struct err why;
     assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
     lock_seen.store = r->store.store;
-    auto_fd int disk = image_disk(r->store.store, g->digest, r->store.store->layers, &why);
+    auto_fd int disk = image_disk(r->store.store, g->digest, r->store.store->layers, NULL, &why);
     int made = lock_seen.free;
     int gone = image_remove(r->store.store, g->digest, NULL, false, &removed, &why);
     lock_seen.store = NULL;
@@ -401,13 +401,50 @@ static void test_a_tenants_image_is_no_larger_as_a_disk(void **state) {
     auto_fd int root = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_fd int holes = openat(root, "holes", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(ftruncate(holes, 80 * MIB), 0);
-    assert_int_equal(image_disk(r->store.store, g->digest, root, &why), -EFBIG);
+    assert_int_equal(image_disk(r->store.store, g->digest, root, NULL, &why), -EFBIG);
     assert_non_null(strstr(why.text, "must not take more than 64 MiB as a disk"));
     assert_int_equal(ftruncate(holes, MIB), 0);
     why = (struct err){0};
-    auto_fd int disk = image_disk(r->store.store, g->digest, root, &why);
+    auto_fd int disk = image_disk(r->store.store, g->digest, root, NULL, &why);
     if (disk < 0) fail_msg("%s", why.text);
     registries_end(&g, 1);
+}
+
+/* The images are small, as those that share their layers; each disk has all the files. */
+static void test_disks_stay_within_the_share(void **state) {
+    struct rig *r = rig_of(state);
+    const struct image_share share = {.tenant = "acme@", .bytes = 3 * MIB};
+    struct registry *g[4];
+    int disks[array_len(g)];
+    auto_free char *files = mem_printf("%s/files", r->store.dir);
+    struct err why;
+    assert_int_equal(mkdir(files, 0700), 0);
+    auto_fd int root = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int file = openat(root, "data", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    assert_int_equal(ftruncate(file, 2 * MIB), 0);
+    for (size_t i = 0; i < array_len(g); i++) {
+        g[i] = registry_of(r, (char) ('a' + i), 10, false);
+        assert_int_equal(pull_for(r, acme, g[i]->name, share.bytes, &why), 0);
+    }
+    for (size_t i = 0; i < 3; i++)
+        disks[i] = image_disk(r->store.store, g[i]->digest, root, &share, &why);
+    assert_true(disks[0] >= 0 && disks[1] >= 0);
+    assert_int_equal(disks[2], -EDQUOT);
+    assert_non_null(strstr(why.text, "quota of disk of tenant acme"));
+
+    fd_close(&disks[1]);
+    disks[3] = image_disk(r->store.store, g[3]->digest, root, &share, &why);
+    assert_true(disks[3] >= 0);
+    assert_int_equal(test_store_count(&r->store, "vmroot"), 2);
+    assert_int_equal(faccessat(r->store.store->disks, g[0]->image.manifest_hex, F_OK, 0), 0);
+
+    fd_close(&disks[3]);
+    why = (struct err){0};
+    disks[1] = image_disk(r->store.store, g[1]->digest, root, &share, &why); /* made again */
+    assert_true(disks[1] >= 0);
+    fd_close(&disks[0]);
+    fd_close(&disks[1]);
+    registries_end(g, array_len(g));
 }
 
 /* Each would be an entry of the store's index, which all share. */
@@ -630,6 +667,7 @@ int main(void) {
         T(test_what_is_fetched_is_unpacked_beside_others),
         T(test_disks_are_made_and_layers_deleted_beside_others),
         T(test_a_tenants_image_is_no_larger_as_a_disk),
+        T(test_disks_stay_within_the_share),
         T(test_a_tenants_index_gets_no_entry),
         T(test_a_tenant_gets_no_layer_by_its_id),
         T(test_a_fetcher_does_not_outlive_its_parts),
