@@ -217,7 +217,7 @@ static void tell_over(struct import *m) {
     arrival_over(m->arrival);
     m->source = NULL;
     m->arrival = NULL;
-    if (m->result >= 0) agent_images__shed(m->owner, &m->share.of);
+    if (m->result >= 0 || m->result == -EAGAIN) agent_images__shed(m->owner, &m->share.of);
     m->over(m->ctx, broken ? code : m->result, broken ? &m->refused : &m->err);
     if (m->stream) bus_cancel(m->stream);
 }

@@ -50,7 +50,7 @@ struct images_share {
 /* APP: a full name (proto/tenant.h), or "". */
 void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes);
-/* An image has come for SHARE: what is beyond it goes, soon. */
+/* An image has come for SHARE, or waits for room: what is beyond it goes, soon. */
 void agent_images__shed(struct agent_images *a, const struct image_share *share);
 
 void agent_images__forget_use(struct agent_images *a);

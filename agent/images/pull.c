@@ -168,7 +168,8 @@ static void on_wake(uv_async_t *h) {
         p->result = err_say(&p->err, -EAGAIN,
                             "it has taken long, and other tenants wait for their images: the next "
                             "pull goes on with what has come");
-    if (p->result >= 0 && !p->ask && !p->try_login) agent_images__shed(p->owner, &p->share.of);
+    if ((p->result >= 0 || p->result == -EAGAIN) && !p->ask && !p->try_login)
+        agent_images__shed(p->owner, &p->share.of);
     p->ops->over(p->ctx, p->result, &p->err, &p->info, p->remote);
     uv_close((uv_handle_t *) h, on_wake_closed);
 }

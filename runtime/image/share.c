@@ -248,11 +248,19 @@ int image__share_room(struct image_store *s, const struct image_share *share, ui
     *ret = 0;
     if (!is_limited(share)) return 0;
     int r = list_own(s, share, &v, &n);
-    for (size_t i = 0; r == 0 && i < n && v[i].in_use; i++) r = weigh(s, &w, &v[i]);
+    uint64_t used = 0;
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        r = weigh(s, &w, &v[i]);
+        if (v[i].in_use) used = w.bytes; /* they come first */
+    }
     map_fini(&w.seen);
     if (r < 0) return err_set(err, r, "measure the tenant's images");
-    if (w.bytes >= share->bytes) return image__share_exceeded(share, 0, err);
-    *ret = share->bytes - w.bytes;
+    if (used >= share->bytes) return image__share_exceeded(share, 0, err);
+    /* Those that are unused now may be in use again when they are to be shed. Twice: the last pull's may be on their way out. */
+    if (w.bytes / 2 > share->bytes)
+        return err_say(err, -EAGAIN,
+                       "the tenant's unused images have to make room first: try again");
+    *ret = share->bytes - used;
     return 0;
 }
 

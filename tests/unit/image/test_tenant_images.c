@@ -194,6 +194,23 @@ static void test_a_tenants_images_stay_within_its_share(void **state) {
     registries_end(g, array_len(g));
 }
 
+/* As if its containers had stopped whenever a pull began, and had run again when that ended: nothing was shed. */
+static void test_images_that_are_used_by_turns_do_not_pile_up(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g[4];
+    struct err why;
+    for (size_t i = 0; i < array_len(g); i++)
+        g[i] = registry_of(r, (char) ('a' + i), 3 * MIB / 4, true);
+    for (size_t i = 0; i < 3; i++) assert_int_equal(pull_for(r, acme, g[i]->name, 0, &why), 0);
+    int first = pull_for(r, acme, g[3]->name, MIB, &why);
+    size_t left = r->store.store->index.n;
+    int second = pull_for(r, acme, g[3]->name, MIB, &why);
+    registries_end(g, array_len(g));
+    assert_int_equal(first, -EAGAIN);
+    assert_int_equal(left, 1);
+    assert_int_equal(second, 0);
+}
+
 /* One whose image has a file of BYTES, and N more entries of TYPE: empty files, or hard links to it. */
 static struct registry *registry_of_many(const struct rig *r, size_t bytes, char type, size_t n) {
     struct registry *g = mem_zalloc(sizeof *g);
@@ -660,6 +677,7 @@ int main(void) {
         T(test_pulls_of_tenants_are_in_nobodys_way),
         T(test_what_a_tenant_pulls_is_not_everybodys),
         T(test_a_tenants_images_stay_within_its_share),
+        T(test_images_that_are_used_by_turns_do_not_pile_up),
         T(test_a_file_with_many_names_counts_once),
         T(test_empty_files_count),
         T(test_what_comes_from_another_machine_counts_for_the_tenant),
