@@ -238,13 +238,21 @@ int check_app_targets(const Orlop__App *a, struct err *err) {
         (unsigned long long) n, LIMIT_TARGETS);
 }
 
+/* Of the next replica: the search for it goes on where that for BEFORE has ended. */
+static bool continues_range(const Orlop__Port *before, const Orlop__Port *p) {
+    return before->slot && before->slot + 1 == p->slot && before->first == p->first &&
+           before->last == p->last && before->protocol == p->protocol && before->host == p->host &&
+           str_eq(before->host_ip, p->host_ip);
+}
+
 /* Each number may be looked at before a free one is found, and everybody waits for that. */
 static int check_tenants_ranges(const Orlop__App *a, struct err *err) {
     uint64_t n = 0;
     for (size_t i = 0; *a->tenant && i < a->n_services; i++)
         for (size_t k = 0; k < a->services[i]->n_ports; k++) {
             const Orlop__Port *p = a->services[i]->ports[k];
-            if (p->slot == 1) n += p->last - p->first + 1;
+            if (p->slot && !(k && continues_range(a->services[i]->ports[k - 1], p)))
+                n += p->last - p->first + 1;
         }
     if (n <= CHECK_TENANT_RANGES) return 0;
     return err_say(

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/check.h"
 #include "runtime/base/mem.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/quota.h"
@@ -164,6 +165,13 @@ static void test_no_port_of_a_range_is_the_machines_own(void **state) {
     assert_non_null(strstr(err.text, "ranges of published ports"));
     s.web.n_ports = MANY / 2;
     assert_int_equal(tenancy_up(f, &s).code, 0);
+
+    s.web.n_ports = s.web.replicas = MANY; /* one range, with a port for each replica */
+    for (uint32_t i = 0; i < MANY; i++) ports[i].slot = i + 1;
+    assert_int_equal(check_app(&s.app, NULL), 0);
+    for (uint32_t i = 0; i < MANY; i++) ports[i].last -= i; /* each is searched by itself */
+    assert_int_equal(check_app(&s.app, &err), -EINVAL);
+    assert_non_null(strstr(err.text, "ranges of published ports"));
 }
 
 static void call_it(struct shop *s, char *app, char *network, char *volume) {
