@@ -51,6 +51,8 @@
 enum {
     RULES_FIRST = 1,
     RULES_SERVING_STAYS = 2,
+    RULES_TASK_PLACE = 2, /* no rule: all schedulers know this entry, and the next */
+    RULES_POOLS_SET = 2,
     RULES_SHARES = 3,
     RULES_OWN_PORTS = 3,
     RULES_KEYS_KNOWN = 4,

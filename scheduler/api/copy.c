@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "handlers.h"
+#include "proto/rules.h"
+#include "proto/tenant.h"
 #include "route.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
@@ -17,6 +19,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/shares.h"
 #include "told.h"
 
 enum { HELD_MAX = 16, HELD_BYTES_MAX = BUS_WINDOW + BUS_FRAME_MAX };
@@ -29,7 +32,8 @@ struct held {
     bool told;                 /* why not; it is about to be closed */
     struct arena arena;
     Orlop__CopyRequest *request;
-    struct buf input; /* messages, each behind its length */
+    const char *payer; /* sched_payer */
+    struct buf input;  /* messages, each behind its length */
 };
 
 static bool never_ran(const struct task *t) {
@@ -146,6 +150,10 @@ static void on_placed(void *ctx, int status, uint64_t idx) {
 
 static int place(struct held *h, const struct task *t, const struct node *own, struct err *why) {
     const struct node *n;
+    if (h->sched->state.rules < RULES_TASK_PLACE)
+        return err_say(why, -ENOTSUP,
+                       "not every scheduler knows files of a container that has never run: "
+                       "start it, or upgrade them all first");
     int r = choose(&h->sched->state, t, own, &n, why);
     if (r < 0) return r;
     Orlop__EntryTaskPlace e = ORLOP__ENTRY_TASK_PLACE__INIT;
@@ -156,17 +164,26 @@ static int place(struct held *h, const struct task *t, const struct node *own, s
     return r < 0 ? err_say(why, r, "the scheduler cannot take this now: nothing was done") : 0;
 }
 
-static size_t count_held(const struct sched *s) {
-    size_t n = 0;
-    list_each (it, &s->waiting) n += list_entry(it, struct sched_waiter, link)->turn == turn;
-    return n;
+/* A node that is behind keeps them waiting: one tenant has half of the places. */
+static bool has_room(const struct sched *s, const char *app) {
+    size_t own = 0, tenants = 0, all = 0;
+    list_each (it, &s->waiting) {
+        struct sched_waiter *w = list_entry(it, struct sched_waiter, link);
+        if (w->turn != turn) continue;
+        const char *other = container_of(w, struct held, waiter)->payer;
+        all++;
+        tenants += tenant_len(other) > 0;
+        own += tenant_same(app, other);
+    }
+    return all < HELD_MAX &&
+           (!tenant_len(app) || (own < HELD_MAX / 2 && tenants < shares_all(HELD_MAX)));
 }
 
 static void hold(struct sched *s, struct bus_stream *stream, const struct task *t,
                  const Orlop__CopyRequest *req) {
     static const struct bus_stream_ops ops = {.data = on_data, .end = on_end, .closed = on_closed};
     const char *own = route_here(s, stream);
-    struct held *h = count_held(s) < HELD_MAX ? mem_zalloc(sizeof *h) : NULL;
+    struct held *h = has_room(s, sched_payer(s, req->app)) ? mem_zalloc(sizeof *h) : NULL;
     if (h) arena_init(&h->arena, API_BUDGET_BYTES);
     if (h) h->request = arena_copy(&h->arena, &req->base);
     if (!h || !h->request) {
@@ -176,6 +193,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const struct task *
     }
     h->sched = s;
     h->stream = stream;
+    h->payer = sched_payer(s, h->request->app);
     h->waiter.turn = turn;
     buf_init(&h->input, HELD_BYTES_MAX);
     sched_add_waiter(s, &h->waiter);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "handlers.h"
+#include "proto/rules.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -25,7 +26,11 @@ void api__network_remove(struct sched *s, struct bus_stream *stream, const Proto
 
 void api__pools(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__PoolsRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_POOLS_SET, req, r->request);
+    if (s->state.rules < RULES_POOLS_SET)
+        bus_fail(stream, -ENOTSUP,
+                 "not every scheduler knows other pools yet: upgrade them all first");
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_POOLS_SET, req, r->request);
 }
 
 static Orlop__NetworkContainer *container(struct arena *a, const struct task *t, uint32_t address) {

@@ -23,6 +23,7 @@
 #include "scheduler/api/handlers.h"
 #include "scheduler/api/methods.h"
 #include "scheduler/api/requests.h"
+#include "scheduler/api/route.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/turns.h"
 #include "scheduler/loop.h"
@@ -307,6 +308,7 @@ void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m);
 bool __wrap_rule_current(const struct task *t);
 bool __real_rule_current(const struct task *t);
 __typeof__(bus_fail) __wrap_bus_fail;
+__typeof__(route_here) __wrap_route_here;
 __typeof__(strcmp) __real_strcmp, __wrap_strcmp;
 
 void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
@@ -333,6 +335,11 @@ void __wrap_bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
 void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     (void) s, (void) fmt;
     seen.code = code;
+}
+
+const char *__wrap_route_here(const struct sched *s, struct bus_stream *stream) {
+    (void) s, (void) stream;
+    return NULL;
 }
 
 int __wrap_strcmp(const char *a, const char *b) {
@@ -559,6 +566,58 @@ static void test_no_tenant_has_each_turn_of_dry_runs(void **state) {
     assert_int_equal(dry_down("globex@shop"), 0);
 }
 
+/* Into a container of APP that has never run. There is no node for it, and its stream stays open. */
+static int copy_into_new(char *app) {
+    Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
+    struct task *t = add_task(state_service(&sched.state, app, "web"), 1);
+    t->status.state = ORLOP__TASK_STATE__SHUTDOWN;
+    q.app = app;
+    q.task = t->id;
+    memset(&seen, 0, sizeof seen);
+    api__copy(&sched, client, &q.base);
+    return seen.code;
+}
+
+static void close_client(void) {
+    if (seen.ops) seen.ops->closed(seen.ctx, client, &(struct err){0});
+}
+
+static void test_no_place_is_given_beside_an_older_scheduler(void **state) {
+    start(*state, 2);
+    for (uint32_t rules = RULES_FIRST; rules <= RULES_SERVING_STAYS; rules++) {
+        sched.state.rules = rules;
+        int r = copy_into_new("shop");
+        close_client();
+        assert_int_equal(r == -ENOTSUP, rules == RULES_FIRST);
+    }
+}
+
+static void test_no_pools_are_set_beside_an_older_scheduler(void **state) {
+    const Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT; /* without an id */
+    start(*state, 2);
+    for (uint32_t rules = RULES_FIRST; rules <= RULES_SERVING_STAYS; rules++) {
+        sched.state.rules = rules;
+        api__pools(&sched, client, &q.base);
+        assert_int_equal(seen.code, rules == RULES_FIRST ? -ENOTSUP : -EINVAL);
+    }
+}
+
+static void test_tenants_leave_places_for_copies(void **state) {
+    enum { MANY = 32 };
+    char *const apps[] = {"acme@shop", "globex@shop", "shop"};
+    const struct bus_stream_ops *ops = NULL;
+    void *open[3 * MANY];
+    size_t n = 0, got[3] = {0};
+    start(*state, 2);
+    for (size_t i = 0; i < array_len(apps); i++)
+        for (; got[i] < MANY && copy_into_new(apps[i]) != -EBUSY; got[i]++) {
+            ops = seen.ops;
+            open[n++] = seen.ctx;
+        }
+    while (n) ops->closed(open[--n], client, &(struct err){0});
+    for (size_t i = 0; i < array_len(apps); i++) assert_in_range(got[i], 1, MANY - 1);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -579,6 +638,9 @@ int main(void) {
         T(test_an_overview_that_was_given_keeps_nothing),
         T(test_who_follows_logs_forgets_tasks_that_are_gone),
         T(test_an_event_does_not_measure_all_labels),
+        T(test_no_place_is_given_beside_an_older_scheduler),
+        T(test_no_pools_are_set_beside_an_older_scheduler),
+        T(test_tenants_leave_places_for_copies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
