@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/check_bounds.h"
 #include "rules.h"
 #include "rules_place.h"
 #include "runtime/base/str.h"
@@ -10,7 +11,10 @@
 enum {
     TASK_BYTES = 192, /* of a task, beside its definition: ids, addresses, orders */
     WAY_BYTES = 80,   /* of a replica in a network: where it is, and which node leads there */
+    /* On one node a task counts for no less: a Report has the statuses of all of them, in one message. */
+    TASK_LEAST_BYTES = 5 << 10,
 };
+_Static_assert(RULE_HEARS_BYTES / TASK_LEAST_BYTES < CHECK_REPORT_TASKS_MAX, "a Report takes them");
 
 struct told {
     uint64_t view, tasks;
@@ -179,8 +183,9 @@ static int check_beside(const struct state *s, const struct quota_nodes *q, stru
 
 static void count(struct quota_told *to, const struct app *app, const struct app *of,
                   uint64_t bytes) {
-    to->tenants += bytes + TASK_BYTES;
-    if (tenant_same(app->name, of->name)) to->own += bytes + TASK_BYTES;
+    bytes = bytes + TASK_BYTES > TASK_LEAST_BYTES ? bytes + TASK_BYTES : TASK_LEAST_BYTES;
+    to->tenants += bytes;
+    if (tenant_same(app->name, of->name)) to->own += bytes;
 }
 
 /* Each of its images is read for that, and its tasks may be on thousands of nodes. */

@@ -586,6 +586,22 @@ static void test_a_tenants_ended_containers_do_not_overwhelm_a_node(void **unuse
     assert_in_range(bytes_told(n), 16 << 20, LIMIT_NODE_TASKS_BYTES);
 }
 
+/* A node whose Report is refused never gets the set that would make it shorter. */
+static void test_tenants_small_containers_fit_into_a_report(void **unused) {
+    static struct large a;
+    (void) unused;
+    const struct node *n = make_cluster(1);
+    make_on_n0(&a, "acme", "a", 4097, 0);
+    assert_int_equal(up_with(&a, NULL, false), 0);
+    assert_int_equal(n->n_tasks, 4096);
+    make_on_n0(&a, "globex", "a", 2049, 0);
+    assert_int_equal(up_with(&a, NULL, false), 0);
+    assert_int_equal(n->n_tasks, 6144);
+    make_on_n0(&a, "", "a", 1, 0);
+    assert_int_equal(up_with(&a, NULL, false), 0);
+    assert_non_null(web_of("a", 1)->node);
+}
+
 /* Each container is told the newest ones. */
 static void test_a_tenants_later_logins_do_not_overwhelm_a_node(void **unused) {
     static struct large a;
@@ -649,6 +665,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_tenants_leave_room_on_each_node, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenants_ended_containers_do_not_overwhelm_a_node,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(test_tenants_small_containers_fit_into_a_report, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_a_tenants_later_logins_do_not_overwhelm_a_node, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_links_that_count_for_nothing_are_few, setup, teardown),
