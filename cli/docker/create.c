@@ -8,6 +8,7 @@
 #include "cli/cli.h"
 #include "create_parts.h"
 #include "proto/check.h"
+#include "proto/limits.h"
 #include "proto/value.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
@@ -232,8 +233,18 @@ static int check_drivers(const json_t *host, const json_t *file, struct err *err
     return 0;
 }
 
+/* So many make no service, and to find that out would hold up all clients. */
+static int check_image(const json_t *image, struct err *err) {
+    static const char *const members[] = {"Volumes", "ExposedPorts", "Labels"};
+    for (size_t i = 0; i < array_len(members); i++)
+        if (json_object_size(json_object_get(image, members[i])) > (size_t) 2 * LIMIT_LIST)
+            return err_say(err, -EINVAL, "the image has too many %s", members[i]);
+    return 0;
+}
+
 /* FILE's one service. */
 static int fill(json_t *file, json_t *config, const struct docker_wish *w, struct err *err) {
+    if (check_image(w->image, err) < 0) return -EINVAL;
     json_t *service = json_object_get(json_object_get(file, "services"), w->container);
     json_t *host = create_take(config, "HostConfig"),
            *networking = create_take(config, "NetworkingConfig");

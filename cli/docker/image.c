@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 #include "cli/duration.h"
+#include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "shape.h"
@@ -45,16 +46,16 @@ static json_t *tags_of(const Orlop__ImageInfo *m) {
 /* "nginx@sha256:..." for each repository. */
 static json_t *digests_of(const Orlop__ImageInfo *m) {
     json_t *list = need(json_array());
+    struct map seen = {0}; /* a plain node may say very many */
     for (size_t i = 0; i < m->n_names; i++) {
         const char *tag = strrchr(m->names[i], ':');
         int n = (int) (tag ? (size_t) (tag - m->names[i]) : strlen(m->names[i]));
         json_t *one = need(json_sprintf("%.*s@%s", n, m->names[i], m->digest));
-        bool there = false;
-        for (size_t k = 0; k < json_array_size(list) && !there; k++)
-            there = json_equal(json_array_get(list, k), one);
-        if (!there) ensure(json_array_append(list, one) == 0);
+        if (!map_get(&seen, json_string_value(one))) ensure(json_array_append(list, one) == 0);
+        ensure(map_set(&seen, json_string_value(one), list) == 0);
         json_decref(one);
     }
+    map_fini(&seen);
     return list;
 }
 
@@ -114,6 +115,26 @@ json_t *docker_listed_image(const Orlop__ImageInfo *m) {
                           "Created", (json_int_t) (m->created_unix_ms / 1000), "Size",
                           (json_int_t) m->size_bytes, "SharedSize", -1, "Containers", -1, "Labels",
                           docker_image_labels(m)));
+}
+
+json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
+                               const Orlop__ImageUsageAnswer *usage, const json_t *users) {
+    json_t *list = need(json_array());
+    struct map by_digest = {0};
+    for (size_t i = 0; i < usage->n_images; i++)
+        ensure(map_set(&by_digest, usage->images[i]->digest, usage->images[i]) == 0);
+    for (size_t i = 0; i < all->n_images; i++) {
+        const Orlop__ImageInfo *m = all->images[i];
+        const Orlop__ImageUsage *u = map_get(&by_digest, m->digest);
+        json_t *j = docker_listed_image(m);
+        set(j, "Containers", json_integer(shape_integer(users, m->digest)));
+        uint64_t bytes = u ? u->own_bytes + u->shared_bytes : m->size_bytes;
+        set(j, "Size", json_integer((json_int_t) bytes));
+        if (u) set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
+        ensure(json_array_append_new(list, j) == 0);
+    }
+    map_fini(&by_digest);
+    return list;
 }
 
 static json_t *step_of(const Orlop__ImageInfo *m, const json_t *step, bool last) {

@@ -12,6 +12,9 @@ json_t *docker_image(const Orlop__ImageInfo *m);
 /* The same in a list. */
 json_t *docker_whole_image(const Orlop__ImageInfo *m); /* with what Docker's API says beside it */
 json_t *docker_listed_image(const Orlop__ImageInfo *m);
+/* As `docker system df` lists them. USERS: a digest -> how many containers have it. */
+json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
+                               const Orlop__ImageUsageAnswer *usage, const json_t *users);
 
 json_t *docker_image_labels(const Orlop__ImageInfo *m);
 /* Its steps, the newest first. `Size` is -1 where a step has made one of several layers: nobody has kept theirs. */

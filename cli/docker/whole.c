@@ -19,13 +19,12 @@ static void add_missing(json_t *to, const char *others) {
 
 /* --- Config ------------------------------------------------------------------------------------ */
 
-static bool has_variable(const json_t *env, const char *text) {
-    size_t n = strcspn(text, "=") + 1, i;
-    json_t *each;
-    json_array_foreach(env, i, each) {
-        if (strncmp(json_string_value(each), text, n) == 0) return true;
-    }
-    return false;
+/* False: NAMES had the name of VARIABLE already. */
+static bool add_name(json_t *names, const json_t *variable) {
+    const char *text = json_string_value(variable);
+    size_t n = strcspn(text, "="), before = json_object_size(names);
+    ensure(json_object_setn_new(names, text, n + (text[n] != 0), json_true()) == 0);
+    return json_object_size(names) > before;
 }
 
 static void inherit(json_t *config, json_t *image, const char *key) {
@@ -40,12 +39,15 @@ static void add_image(json_t *config, const Orlop__Service *s, json_t *image) {
     static const char *const keys[] = {"User",    "WorkingDir",   "StopSignal", "Entrypoint",
                                        "Volumes", "ExposedPorts", "Labels"},
                              *const lists[] = {"Cmd", "Entrypoint", "Volumes"};
-    json_t *env = json_object_get(config, "Env"), *each;
+    json_t *env = json_object_get(config, "Env"), *names = need(json_object()), *each;
     size_t i;
-    json_array_foreach(json_object_get(image, "Env"), i, each) {
-        if (json_is_string(each) && !has_variable(env, json_string_value(each)))
-            create_push(env, json_incref(each));
+    json_array_foreach(env, i, each) {
+        (void) add_name(names, each);
     }
+    json_array_foreach(json_object_get(image, "Env"), i, each) {
+        if (json_is_string(each) && add_name(names, each)) create_push(env, json_incref(each));
+    }
+    json_decref(names);
     for (i = 0; i < array_len(keys); i++) inherit(config, image, keys[i]);
     if (!s->has_command && !s->has_entrypoint) inherit(config, image, "Cmd");
     if (!s->healthcheck) inherit(config, image, "Healthcheck");

@@ -38,19 +38,6 @@ json_t *docker_count_users(const json_t *containers) {
     return users;
 }
 
-static json_t *image_of(const struct room *r, const Orlop__ImageInfo *m) {
-    json_t *j = docker_listed_image(m);
-    create_set(j, "Containers", json_integer(shape_integer(r->users, m->digest)));
-    for (size_t i = 0; i < r->usage->n_images; i++) {
-        const Orlop__ImageUsage *u = r->usage->images[i];
-        if (!str_eq(u->digest, m->digest)) continue;
-        uint64_t bytes = u->own_bytes + u->shared_bytes;
-        create_set(j, "Size", json_integer((json_int_t) bytes));
-        create_set(j, "SharedSize", json_integer((json_int_t) u->shared_bytes));
-    }
-    return j;
-}
-
 static void keep_wanted(struct call *c, json_t *all) {
     static const char *const types[][2] = {
         {"container", "Containers"}, {"image", "Images"}, {"volume", "Volumes"}};
@@ -63,9 +50,8 @@ static void keep_wanted(struct call *c, json_t *all) {
 
 static void answer(struct call *c) {
     const struct room *r = c->data;
-    json_t *images = need(json_array()), *volumes = need(json_array());
-    for (size_t i = 0; i < r->images->n_images; i++)
-        create_push(images, image_of(r, r->images->images[i]));
+    json_t *images = docker_measured_images(r->images, r->usage, r->users),
+           *volumes = need(json_array());
     for (size_t i = 0; i < r->volumes->n_volumes; i++) {
         const Orlop__VolumeInfo *v = r->volumes->volumes[i];
         json_t *j = docker_volume(v);

@@ -6,11 +6,16 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/docker/create.h"
+#include "cli/docker/image.h"
+#include "cli/docker/inspect.h"
 #include "cli/docker/row.h"
 #include "cli/screen/go_template.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
 static const char row_text[] =
@@ -163,6 +168,93 @@ static void test_names_are_sorted_by_their_numbers(void **state) {
     json_decref(list);
 }
 
+/* --- what a node or an image has very many of: one worker serves all clients of docker.sock ---- */
+
+enum { MANY = 40000, MANY_MS = 2000 }; /* of the processor: each with each takes far longer */
+
+static int64_t cpu_ms(void) {
+    return clock__ns(CLOCK_THREAD_CPUTIME_ID) / 1000000;
+}
+
+/* "N" and BEHIND, for each N below MANY. */
+static struct strv many(const char *behind) {
+    struct strv all = {0};
+    for (int i = 0; i < MANY; i++)
+        assert_int_equal(strv_take(&all, mem_printf("%d%s", i, behind)), 0);
+    return all;
+}
+
+static void test_an_image_of_many_names_is_listed_soon(void **state) {
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
+    struct strv names = many(":a");
+    (void) state;
+    assert_int_equal(strv_add(&names, "7:b"), 0);
+    m.names = names.v;
+    m.n_names = names.n;
+    int64_t began = cpu_ms();
+    json_t *j = docker_listed_image(&m);
+    assert_in_range(cpu_ms() - began, 0, MANY_MS);
+    assert_int_equal(json_array_size(json_object_get(j, "RepoDigests")), MANY);
+    json_decref(j);
+    strv_fini(&names);
+}
+
+static void test_many_images_are_measured_soon(void **state) {
+    static Orlop__ImageInfo images[MANY / 4], *of_images[MANY / 4];
+    static Orlop__ImageUsage sizes[4 * MANY], *of_sizes[4 * MANY];
+    const Orlop__ImageListAnswer list = {.images = of_images, .n_images = array_len(images)};
+    const Orlop__ImageUsageAnswer usage = {.images = of_sizes, .n_images = array_len(sizes)};
+    struct strv digests = many("");
+    (void) state;
+    for (size_t i = 0; i < array_len(images); i++) {
+        orlop__image_info__init(of_images[i] = &images[i]);
+        images[i].digest = digests.v[i];
+    }
+    for (size_t i = 0; i < array_len(sizes); i++) {
+        of_sizes[i] = &sizes[i];
+        sizes[i] = (Orlop__ImageUsage){
+            .digest = digests.v[i % MANY], .own_bytes = i % MANY, .shared_bytes = 1};
+    }
+    int64_t began = cpu_ms();
+    json_t *j = docker_measured_images(&list, &usage, NULL);
+    assert_in_range(cpu_ms() - began, 0, MANY_MS);
+    assert_int_equal(json_integer_value(json_object_get(json_array_get(j, 7), "Size")), 8);
+    json_decref(j);
+    strv_fini(&digests);
+}
+
+static void test_many_variables_of_an_image_are_shown_soon(void **state) {
+    Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
+    const Orlop__TaskInspectAnswer a = {.info = &t};
+    struct strv env = many("=a");
+    (void) state;
+    assert_int_equal(strv_add(&env, "7=b"), 0);
+    json_t *image = json_pack("{s:o}", "Env", docker_texts(env.v, env.n));
+    int64_t began = cpu_ms();
+    json_t *j = docker_whole_container(&a, &(struct docker_around){0}, image);
+    assert_in_range(cpu_ms() - began, 0, MANY_MS);
+    assert_int_equal(json_array_size(json_object_get(json_object_get(j, "Config"), "Env")), MANY);
+    json_decref(j);
+    json_decref(image);
+    strv_fini(&env);
+}
+
+static void test_many_volumes_of_an_image_are_refused_soon(void **state) {
+    json_t *volumes = json_object(), *image = json_pack("{s:o}", "Volumes", volumes),
+           *body = json_pack("{s:s}", "Image", "a");
+    struct strv paths = many("");
+    struct err err = {0};
+    (void) state;
+    for (size_t i = 0; i < MANY / 4; i++) json_object_set_new(volumes, paths.v[i], json_object());
+    const struct docker_wish wish = {.container = "c", .app = "c", .image = image};
+    assert_null(docker_container_file(body, &wish, &err));
+    assert_int_equal(err.code, -EINVAL);
+    assert_non_null(strstr(err.text, "Volumes"));
+    json_decref(body);
+    json_decref(image);
+    strv_fini(&paths);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_templates_print_as_with_docker),
@@ -172,6 +264,10 @@ int main(void) {
         cmocka_unit_test(test_formats_are_looked_at_before_anything_is_asked_for),
         cmocka_unit_test(test_a_field_is_in_text_template_and_json),
         cmocka_unit_test(test_names_are_sorted_by_their_numbers),
+        cmocka_unit_test(test_an_image_of_many_names_is_listed_soon),
+        cmocka_unit_test(test_many_images_are_measured_soon),
+        cmocka_unit_test(test_many_variables_of_an_image_are_shown_soon),
+        cmocka_unit_test(test_many_volumes_of_an_image_are_refused_soon),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
