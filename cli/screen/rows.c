@@ -241,7 +241,7 @@ static void print_only(const struct rows *r, json_t *list) {
         json_decref(shown);
         if (!b.len || map_get(&seen, buf_str(&b))) continue;
         ensure(map_set(&seen, buf_str(&b), &seen) == 0);
-        puts(buf_str(&b));
+        puts(render_printable(b.data));
     }
     buf_fini(&b);
     map_fini(&seen);

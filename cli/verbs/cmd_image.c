@@ -46,8 +46,11 @@ static const struct usage rm_usage = {.line = "image rm [OPTIONS] IMAGE...",
 
 enum { DIGEST_SHOWN = 19 }; /* "sha256:" and twelve digits */
 
+/* It is a node's word, and may be cut within a character. */
 static json_t *digest(json_t *value, const struct field_of *of) {
-    return need(json_sprintf("%.*s", of->whole ? INT_MAX : DIGEST_SHOWN, json_string_value(value)));
+    auto_free char *text =
+        need(mem_printf("%.*s", of->whole ? INT_MAX : DIGEST_SHOWN, json_string_value(value)));
+    return need(json_string(render_printable(text)));
 }
 
 /* "nginx:1.27" in its two parts; a port of a registry has a colon, too. */

@@ -189,6 +189,16 @@ static void volumes(struct bus_stream *s) {
     bus_answer_pb(s, &a.base);
 }
 
+/* What a plain node may invent. */
+static void invented_images(struct bus_stream *s) {
+    Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *list = &one;
+    Orlop__ImageListAnswer a = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    one.digest = (char[]){"sha256:\033[2J\n123456\u20ac"};
+    a.images = &list;
+    a.n_images = 1;
+    bus_answer_pb(s, &a.base);
+}
+
 static void remove_volume(struct bus_stream *s, const uint8_t *body, size_t len) {
     Orlop__VolumeRef *q = orlop__volume_ref__unpack(NULL, len, body);
     Orlop__Empty a = ORLOP__EMPTY__INIT;
@@ -529,6 +539,9 @@ static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const 
     case ORLOP__METHOD__APP_RESTART:
     case ORLOP__METHOD__APP_RUN:
         bus_answer_pb(s, &written.base);
+        break;
+    case ORLOP__METHOD__IMAGE_LIST:
+        invented_images(s);
         break;
     case ORLOP__METHOD__IMAGE_RESOLVE:
         resolve(s, body, len);

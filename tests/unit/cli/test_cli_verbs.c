@@ -159,6 +159,14 @@ static void test_lists_are_joined_and_printed(void **state) {
     assert_string_equal(r->out, "node1 is no scheduler any more\n");
 }
 
+static void test_an_invented_image_is_one_plain_line(void **state) {
+    struct rig *r = *state;
+    assert_int_equal(verb(r, "image ls"), EXIT_OK);
+    assert_non_null(strstr(r->out, " sha256:?[2J?123456"));
+    assert_int_equal(verb(r, "image ls -q"), EXIT_OK);
+    assert_string_equal(r->out, "sha256:?[2J?123456\u20ac\n");
+}
+
 static void test_refusals_have_their_code(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "task inspect no-such"), EXIT_NOT_FOUND);
@@ -740,6 +748,7 @@ int main(void) {
         T(test_not_running_is_said),
         T(test_busy_scheduler_is_asked_until_it_answers),
         T(test_lists_are_joined_and_printed),
+        T(test_an_invented_image_is_one_plain_line),
         T(test_refusals_have_their_code),
         T(test_help_shows_pages_and_verbs),
         T(test_up_pins_images_and_waits_until_ready),
