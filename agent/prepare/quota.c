@@ -19,6 +19,7 @@ enum {
     BLOCK_BYTES = 1024, /* of a struct if_dqblk, whatever the file system's are */
     FILE_BYTES = 16 << 10,
     DEPTH_MAX = 200,
+    PROJECTS_OF_INODE = 1 << 16,
     FILES_MIN = 1 << 16, /* more than an image writes that has little room */
 };
 
@@ -49,11 +50,34 @@ uint32_t quota_project(uint64_t inode) {
     return ((uint32_t) inode ^ (uint32_t) (inode >> 31) * UINT32_C(0x9e3779b1)) | UINT32_C(1) << 31;
 }
 
+static uint32_t nth_project(uint64_t inode, uint32_t n) {
+    return (quota_project(inode) + n * UINT32_C(0x85ebca6b)) | UINT32_C(1) << 31;
+}
+
+/* 0: DIR is in none, or in that of another directory. */
+static uint32_t own_project(int dir) {
+    struct stat st;
+    struct fsxattr x;
+    if (fstat(dir, &st) < 0 || ioctl(dir, FS_IOC_FSGETXATTR, &x) < 0) return 0;
+    for (uint32_t n = 0; x.fsx_projid >> 31 && n < PROJECTS_OF_INODE; n++)
+        if (x.fsx_projid == nth_project(st.st_ino, n)) return x.fsx_projid;
+    return 0;
+}
+
+/* Its own, or else one without files. An earlier directory with its inode, maybe another tenant's, may have left some:
+ * links in anonymous volumes, and what is still open. They would take of this one's room. */
 static int project_of(int dir, uint32_t *ret) {
     struct stat st;
+    if ((*ret = own_project(dir))) return 0;
     if (fstat(dir, &st) < 0) return -errno;
-    *ret = quota_project(st.st_ino);
-    return 0;
+    for (uint32_t n = 0; n < PROJECTS_OF_INODE; n++) {
+        struct if_dqblk has = {0};
+        *ret = nth_project(st.st_ino, n);
+        int r = call(dir, Q_GETQUOTA, *ret, &has);
+        if (r < 0 && r != -ENOENT) return r; /* xfs has never heard of it */
+        if (!has.dqb_curinodes) return 0;
+    }
+    return -EUSERS;
 }
 
 static int open_dir(const char *path) {
@@ -164,15 +188,13 @@ int quota_join(const char *path, const char *upper, uint64_t bytes, struct err *
 
 int quota_limit_volume(const char *path, uint64_t bytes, uint64_t files, struct err *err) {
     auto_fd int dir = open_dir(path);
-    struct fsxattr x;
     uint32_t project = 0;
     if (dir < 0) return err_set(err, -errno, "open %s", path);
-    int r = project_of(dir, &project);
-    if (r == 0 && !bytes) /* it may have had a limit */
-        return ioctl(dir, FS_IOC_FSGETXATTR, &x) == 0 && x.fsx_projid == project
-                   ? set_limit(dir, project, 0, 0)
-                   : 0;
-    if (r == 0 && (r = check_enforced(dir, path, err)) < 0) return r;
+    if (!bytes) /* it may have had a limit */
+        return (project = own_project(dir)) ? set_limit(dir, project, 0, 0) : 0;
+    int r = check_enforced(dir, path, err);
+    if (r < 0) return r;
+    r = project_of(dir, &project);
     if (r == 0) r = set_limit(dir, project, bytes, files);
     if (r == 0) r = set_project(dir, project);
     return r < 0 ? err_set(err, r, "limit what is written to %s", path) : 0;

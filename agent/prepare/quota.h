@@ -35,7 +35,7 @@ must_use int quota_limit_volume(const char *dir, uint64_t bytes, uint64_t files,
 /* Are limits enforced where DIR is? */
 bool quota_is_offered(const char *dir);
 
-/* The project of the upper directory with this INODE. */
+/* The project of the directory with this INODE, unless an earlier one has left files in it. */
 uint32_t quota_project(uint64_t inode);
 
 #endif

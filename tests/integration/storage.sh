@@ -8,7 +8,9 @@ x-box: &box {image: busybox, command: ["sleep", "inf"], init: true, restart: alw
 services:
   small: {<<: *box, storage_opt: {size: 8M}}
   large: {<<: *box, storage_opt: {size: 20M}}
-  free: *box
+  free: {<<: *box, volumes: ["kept:/kept"]}
+volumes:
+  kept: {name: kept, driver_opts: {size: 20M}}
 YAML
 cat >acme.yaml <<'YAML'
 name: acme
@@ -49,8 +51,14 @@ on() { # MKFS...: of an empty disk
     node_stop
     umount "$ORLOP_STATE_DIR" && attach ,prjquota || fail "mount with prjquota"
 
+    # What a removed directory with the same inode has left in its project.
+    mkdir -p "$ORLOP_STATE_DIR/volumes/kept/_data" && head -c 12M /dev/zero >"$ORLOP_STATE_DIR/left"
+    chattr -p $(($(stat -c %i "$ORLOP_STATE_DIR/volumes/kept/_data") | 1 << 31)) "$ORLOP_STATE_DIR/left" || fail chattr
+
     node_start
     orlop up >/dev/null 2>&1 || fail "up: $(orlop why)"
+    expect_match "a volume has all its room" "12\+0 records out" "$(write free /kept/f 12)"
+    expect_match "and no more" "quota exceeded|No space left" "$(write free /kept/g 12)"
     expect "a file of the image is changed" x "$(in_ small sh -c 'echo x >>/etc/passwd; tail -n 1 /etc/passwd')"
     expect_match "more than the limit" "quota exceeded|No space left" "$(write small /f 12)"
     expect "what df says" 8192 "$(in_ small df -k / | awk 'END {print $2}')"
@@ -86,7 +94,12 @@ on() { # MKFS...: of an empty disk
     expect_match "files that are sent to it" "quota exceeded|No space left" "$(of_acme cp large box:/data/)"
     expect_match "its root beside that" "12\+0 records out" "$(fills /f 12)"
     expect_match "an anonymous volume has the room of the root" "quota exceeded|No space left" "$(fills /more/f 12)"
-    of_acme exec -T box rm /f /more/f >/dev/null
+    expect_match "its root to the brim" "quota exceeded|No space left" "$(of_acme exec -T box dd if=/dev/zero of=/g bs=4k count=2000)"
+    out=$(of_acme restart -t 0) || fail "restart with a full root: $out"
+    wait_until 60 acme_runs || fail "acme does not run with a full root: $(of_acme why box)"
+    expect_match "a full root after a restart" "quota exceeded|No space left" "$(fills /h 2)"
+    expect "its limit then" 20480 "$(of_acme exec -T box df -k / | awk 'END {print $2}')"
+    out=$(of_acme exec -T box rm -f /f /g /h /more/f) || fail "a full root cannot be emptied: $out"
     expect_match "room there again" "12\+0 records out" "$(fills /more/f 12)"
     out=$(of_acme up -d --force-recreate) || fail "another root for acme: $out"
     inherits() { of_acme exec -T box test -s /more/f >/dev/null && [ "$(of_acme ps -q | wc -l)" = 1 ]; }

@@ -133,11 +133,14 @@ static char top[32];
 static const char *going; /* is removed when it has been opened */
 static struct if_dqblk limits_set[4];
 static size_t n_limits_set;
+static uint32_t limited;       /* the last project that got a limit */
+static uint32_t marked;        /* that all directories have */
+static uint32_t with_files[2]; /* projects */
 
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x);
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x) {
     (void) fd;
-    if (request == FS_IOC_FSGETXATTR) *x = (struct fsxattr){.fsx_projid = 1};
+    if (request == FS_IOC_FSGETXATTR) *x = (struct fsxattr){.fsx_projid = marked};
     return 0;
 }
 
@@ -150,11 +153,17 @@ int __wrap_fstat(int fd, struct stat *st) {
 
 int __wrap_sys_quotactl_fd(int fd, unsigned command, uint32_t id, void *data);
 int __wrap_sys_quotactl_fd(int fd, unsigned command, uint32_t id, void *data) {
-    (void) fd, (void) id;
-    if (command >> SUBCMDSHIFT == Q_XGETQSTAT)
+    (void) fd;
+    if (command >> SUBCMDSHIFT == Q_XGETQSTAT) {
         ((struct fs_quota_stat *) data)->qs_flags = FS_QUOTA_PDQ_ENFD;
-    else if (n_limits_set < array_len(limits_set))
-        limits_set[n_limits_set++] = *(struct if_dqblk *) data;
+    } else if (command >> SUBCMDSHIFT == Q_GETQUOTA) {
+        if (id != with_files[0] && id != with_files[1]) return -ENOENT; /* as xfs says it */
+        *(struct if_dqblk *) data = (struct if_dqblk){.dqb_curinodes = 1};
+    } else {
+        limited = id;
+        if (n_limits_set < array_len(limits_set))
+            limits_set[n_limits_set++] = *(struct if_dqblk *) data;
+    }
     return 0;
 }
 
@@ -178,6 +187,8 @@ int __wrap_image_layers(void) {
 static int make_top(void **state) {
     (void) state;
     going = NULL;
+    marked = 1;
+    n_limits_set = with_files[0] = with_files[1] = 0;
     snprintf(top, sizeof top, "/dev/shm/orlop-quota-XXXXXX");
     return mkdtemp(top) && chdir(top) == 0 && mkdir("anon", 0700) == 0 ? 0 : -1;
 }
@@ -211,6 +222,23 @@ static void test_links_in_anonymous_volumes_do_not_pile_up(void **state) {
         assert_int_equal(mkfifo(name, 0600), 0);
     }
     assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), -EFBIG);
+}
+
+/* A directory with this inode was removed, and has left files behind. */
+static void test_a_new_directory_gets_a_project_without_files_and_keeps_it(void **state) {
+    struct stat st;
+    (void) state;
+    assert_int_equal(stat("anon", &st), 0);
+    with_files[0] = quota_project(st.st_ino);
+    assert_int_equal(quota_limit_volume("anon", 1 << 20, 0, NULL), 0);
+    assert_int_not_equal(limited, with_files[0]);
+    marked = with_files[1] = limited;
+    with_files[0] = limited = 0;
+    assert_int_equal(quota_limit("anon", "anon", 1 << 20, 0, NULL), 0);
+    assert_int_equal(limited, marked);
+    limited = 0;
+    assert_int_equal(quota_limit_volume("anon", 0, 0, NULL), 0); /* its limit is lifted */
+    assert_int_equal(limited, marked);
 }
 
 /* Its anonymous volumes are of the same project, and others may write to them meanwhile. */
@@ -253,6 +281,7 @@ int main(void) {
         cmocka_unit_test(test_anonymous_disks_of_a_tenant_do_not_pile_up),
         T(test_a_file_may_be_removed_while_its_volume_gets_another_root),
         T(test_links_in_anonymous_volumes_do_not_pile_up),
+        T(test_a_new_directory_gets_a_project_without_files_and_keeps_it),
         T(test_a_tenants_root_has_a_limit_while_it_is_mounted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
