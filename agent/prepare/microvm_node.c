@@ -100,6 +100,7 @@ enum vm_template_use microvm_node_template(struct microvm_node *n, struct vm_kin
     pthread_mutex_lock(&n->mutex);
     if (look(n, NULL) == 0) { /* else its start says why */
         k->boot = n->boot.key;
+        k->reads_disks = n->boot.reads_disks;
         use = vm_templates_choose(&n->templates, k, clock_mono_ms(), fds);
     }
     for (int i = 0; i < 2 && use != VM_TEMPLATE_NONE; i++)

@@ -51,10 +51,13 @@ int vm_boot_open(const char *folder, const char *kernel, struct vm_boot *ret, st
     if (!own_folder || (kernel && !own_kernel)) return err_set(err, -ENOMEM, "start %s", name);
     char *argv[] = {name, own_folder, guest, own_kernel, NULL};
     r = program_run(program, argv, "", TIMEOUT_MS, said, sizeof said);
+    bool reads_disks = str_ends(said, "\nreads-disks\n");
     said[strcspn(said, "\n")] = 0;
     if (r < 0) return err_set(err, r, "run %s", program);
     if (r > 0) return err_say(err, -ENOENT, "%s", *said ? said : "orlop-vm-boot failed");
-    return open_files(folder, said, ret, err);
+    r = open_files(folder, said, ret, err);
+    if (r == 0) ret->reads_disks = reads_disks;
+    return r;
 }
 
 void vm_boot_close(struct vm_boot *b) {

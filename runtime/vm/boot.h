@@ -7,12 +7,15 @@
 #ifndef ORLOP_VM_BOOT_H
 #define ORLOP_VM_BOOT_H
 
+#include <stdbool.h>
+
 #include "runtime/base/err.h"
 
 struct vm_boot {
     int kernel, initrd; /* open for reading, the caller's */
     char version[65];   /* "6.1.0-59-cloud-amd64" */
     char key[33];       /* other kernel or initramfs, other key */
+    bool reads_disks;   /* before it says hello: it has their driver built in */
 };
 
 /* FOLDER is made where it is missing. KERNEL: a path, or NULL: the newest of /boot. What is missing on this

@@ -72,6 +72,8 @@ static enum vm_template_use make(struct vm_template *t, int64_t now_ms) {
 enum vm_template_use vm_templates_choose(struct vm_templates *all, const struct vm_kind *k,
                                          int64_t now_ms, int ret_fds[static 2]) {
     char key[TEMPLATES_KEY_MAX];
+    /* It has looked for partitions: the first page of each disk would be in the memory of others. */
+    if (k->reads_disks) return VM_TEMPLATE_NONE;
     write_key(k, key);
     struct vm_template *t = find(all, key);
     if (!t) {

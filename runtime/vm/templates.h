@@ -25,6 +25,7 @@ struct vm_kind {
     uint64_t memory_bytes;
     uint32_t cpus, disks, taps;
     bool emulated;
+    bool reads_disks; /* vm_boot.reads_disks: such a machine is never copied */
 };
 
 struct vm_templates {

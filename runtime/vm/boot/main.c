@@ -6,8 +6,8 @@
  *   INIT     the guest's first program (orlop-guest)
  *   KERNEL   a bzImage or vmlinux; default: what deploy/kernel/build has made, else the newest of /boot
  *
- * Prints "VERSION KERNEL-FILE INITRD-FILE"; or ends with 1 and a sentence on stderr. A program of its own, so that
- * the agent need not link what unpacks kernels. */
+ * Prints "VERSION KERNEL-FILE INITRD-FILE", and a line "reads-disks" if that kernel does so while it boots; or ends
+ * with 1 and a sentence on stderr. A program of its own, so that the agent need not link what unpacks kernels. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -39,6 +39,7 @@ struct boot {
     char *kernel; /* as it is packed */
     size_t kernel_len;
     char kernel_name[NAME_SIZE], initrd_name[NAME_SIZE]; /* in FOLDER */
+    bool reads_disks;
 };
 
 /* --- the kernel --- */
@@ -150,18 +151,19 @@ static int add_module(struct buf *initrd, int modules, const char *path, size_t 
     return 0;
 }
 
-static int add_modules(const struct boot *b, struct buf *initrd, struct err *err) {
+static int add_modules(struct boot *b, struct buf *initrd, struct err *err) {
     auto_fd int modules = open_modules(b, err);
     if (modules < 0) return modules;
     struct strv paths = {0};
     int r = choose_modules(modules, &paths, err);
     for (size_t i = 0; r == 0 && i < paths.n; i++)
         r = add_module(initrd, modules, paths.v[i], i, err);
+    b->reads_disks = modules_lack_disks(&paths);
     strv_fini(&paths);
     return r < 0 ? err_wrap(err, r, "kernel %s", b->version) : 0;
 }
 
-static int make_initrd(const struct boot *b, struct buf *initrd, struct err *err) {
+static int make_initrd(struct boot *b, struct buf *initrd, struct err *err) {
     auto_free char *init = NULL;
     size_t n;
     int r = fd_read_file(AT_FDCWD, b->init, MODULE_MAX, &init, &n);
@@ -217,6 +219,7 @@ int main(int argc, char **argv) {
         return EXIT_FAILURE;
     }
     remove_others(&b);
-    printf("%s %s %s\n", b.version, b.kernel_name, b.initrd_name);
+    printf("%s %s %s\n%s", b.version, b.kernel_name, b.initrd_name,
+           b.reads_disks ? "reads-disks\n" : "");
     return EXIT_SUCCESS;
 }

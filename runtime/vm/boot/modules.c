@@ -81,6 +81,12 @@ int modules_choose(const char *dep, const char *builtin, struct strv *ret, struc
     return 0;
 }
 
+bool modules_lack_disks(const struct strv *chosen) {
+    for (size_t i = 0; i < chosen->n; i++)
+        if (find_line(chosen->v[i], "virtio_blk")) return false;
+    return true;
+}
+
 /* Documentation/admin-guide/module-signing.rst: ... signature, struct module_signature, magic. */
 size_t module_unsigned(const char *module, size_t n) {
     static const char magic[] = "~Module signature appended~\n";

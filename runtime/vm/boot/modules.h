@@ -14,6 +14,9 @@
 must_use int modules_choose(const char *dep, const char *builtin, struct strv *ret,
                             struct err *err);
 
+/* Is the driver of disks not among those CHOSEN, and so built in? */
+bool modules_lack_disks(const struct strv *chosen);
+
 /* "kernel/fs/erofs/erofs.ko.xz" -> "erofs.ko". */
 enum { MODULE_NAME_MAX = 64 };
 void module_name(const char *path, char ret[static MODULE_NAME_MAX]);

@@ -187,6 +187,9 @@ static void test_drivers_come_after_what_they_need(void **state) {
     assert_int_equal(modules_choose(dep, builtin, &paths, NULL), 0);
     assert_int_equal(paths.n, array_len(expected));
     for (size_t i = 0; i < paths.n; i++) assert_string_equal(paths.v[i], expected[i]);
+    assert_false(modules_lack_disks(&paths));
+    paths.v[2][2] = 'x';
+    assert_true(modules_lack_disks(&paths));
     strv_fini(&paths);
     char name[MODULE_NAME_MAX];
     module_name("k/virtio-blk.ko.xz", name);

@@ -49,6 +49,14 @@ static void test_one_that_a_copy_found_bad_is_made_again(void **state) {
     vm_templates_fini(&all);
 }
 
+static void test_a_machine_that_has_read_its_disks_leaves_none(void **state) {
+    const struct vm_kind k = {.boot = "0123", .reads_disks = true};
+    (void) state;
+    for (int now_ms = 1; now_ms < 4; now_ms++)
+        assert_int_equal(vm_templates_choose(&all, &k, now_ms, fds), VM_TEMPLATE_NONE);
+    vm_templates_fini(&all);
+}
+
 static bool any_told(void) {
     bool any = false;
     for (int i = 0; i < TEMPLATES_MAX; i++) any |= all.all[i].told;
@@ -96,6 +104,7 @@ int main(void) {
         cmocka_unit_test(test_one_that_cannot_be_made_is_tried_again),
         cmocka_unit_test(test_one_that_nobody_filled_is_made_again),
         cmocka_unit_test(test_the_one_used_longest_ago_makes_room),
+        cmocka_unit_test(test_a_machine_that_has_read_its_disks_leaves_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
