@@ -17,6 +17,8 @@ static void admit_end(struct rec *r, struct task *t) {
     t->restarts = e->restarts;
     rec__say(t, "%s", e->reason);
     t->dirty = e->gone ? 0 : e->attempt;
+    /* It may have ended while it waited for the links of the attempt before to go: who shares its network keeps them. */
+    t->dirty_too = t->dirty ? t->dirty - 1 : 0;
     rec__move(r, t, e->gone ? TASK_GONE : TASK_FINAL, "stored");
 }
 

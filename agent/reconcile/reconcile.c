@@ -285,7 +285,8 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         return;
     case REC_EV_CLEANED:
         t->pending &= ~(unsigned) TASK_PENDING_CLEAN;
-        t->dirty = 0;
+        t->dirty = t->dirty_too;
+        t->dirty_too = 0;
         return;
     case REC_EV_CLEAN_FAILED:
         on_clean_failed(r, t, ev);

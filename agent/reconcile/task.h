@@ -145,12 +145,13 @@ struct task {
     int64_t state_since_ms;
     int64_t deadline_ms; /* of the state; INT64_MAX: it may wait for ever */
     unsigned pending;
-    bool closed;      /* the keeper refuses every later start */
-    uint32_t dirty;   /* the attempt that has, or may have, a cgroup, links, mounts; 0: none */
-    bool ran;         /* some attempt of it was RUNNING */
-    bool committed;   /* the scheduler has its end and that it is gone */
-    bool leaving;     /* conntrack was told that it drains */
-    bool was_healthy; /* when its node went down, and not yet again */
+    bool closed;        /* the keeper refuses every later start */
+    uint32_t dirty;     /* the attempt that has, or may have, a cgroup, links, mounts; 0: none */
+    uint32_t dirty_too; /* another one, cleaned after that; 0: none */
+    bool ran;           /* some attempt of it was RUNNING */
+    bool committed;     /* the scheduler has its end and that it is gone */
+    bool leaving;       /* conntrack was told that it drains */
+    bool was_healthy;   /* when its node went down, and not yet again */
     uint32_t restarts, failures;
     uint32_t links;       /* as it counts among those that are STARTING */
     uint32_t signals;     /* of its orders: as many were passed on, or came before the attempt */

@@ -552,8 +552,37 @@ static void test_a_tenants_connections_are_forgotten_when_its_links_are_gone(voi
                      "1.1.0 ! save 1\n");
 }
 
+/* Who shares its network has a long grace. Its links would lead into the network of whoever gets its addresses. */
+static void test_the_attempt_before_a_stored_end_is_cleaned_too(void **state) {
+    struct world_task t = {.id = "1.1.0", .service = "web", .restart = ALWAYS, .address = 7};
+    const struct rec_entry e = {
+        .task = t.id, .boot = 1, .attempt = 1, .ended = true, .closed = true};
+    Orlop__TaskStatus end;
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_run(&w, &t);
+    world_exited(&w, t.id, 1, BY_KILL);
+    t.want = WANT(STOP);
+    world_want(&w, &t);
+    world_simple(&w, REC_EV_CLOSED, t.id);
+    world_simple(&w, REC_EV_SAVED, t.id);
+    const struct task before = *rec_task(&w.rec, t.id);
+    task_status(&before, &end);
+    assert_int_equal(end.attempt, 2);
+    ((struct astore_task *) map_get(&w.tables.tasks, t.id))->end = &end;
+    world_restart(&w, 1);
+    world_list(&w, &e, 1);
+    world_forget(&w);
+    assert_int_equal(rec_task(&w.rec, t.id)->dirty, 2); /* it may have been prepared */
+    world_simple(&w, REC_EV_CLEANED, t.id);
+    world_expect(&w, "1.1.0 ! clean 1\n");
+    world_simple(&w, REC_EV_CLEANED, t.id);
+    assert_int_equal(rec_task(&w.rec, t.id)->state, TASK_RELEASING);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        T(test_the_attempt_before_a_stored_end_is_cleaned_too),
         T(test_a_tenants_connections_are_forgotten_when_its_links_are_gone),
         T(test_agent_restart_adopts_what_runs),
         T(test_an_adopted_task_is_described_until_its_health_can_be_checked),
