@@ -17,6 +17,7 @@
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/volumes.h"
+#include "proto/tenant.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
@@ -120,7 +121,9 @@ static void cut_done(uv_work_t *w, int status) {
  * socket, else after a while. */
 static void clean_links(uv_timer_t *t) {
     struct clean_job *j = container_of(t, struct clean_job, timer);
-    bool torn_down_later = j->agent->core.stop == CORE_HALTS; /* with the rest of the network */
+    /* With the rest of the network. A tenant can put that off until its addresses are another's. */
+    bool torn_down_later =
+        j->agent->core.stop == CORE_HALTS && j->spec && !tenant_len(j->spec->app);
     if (!j->spec || torn_down_later || !aview_links_exist(j->spec, j->sandbox)) {
         uv_timer_stop(t);
         clean_end(j);

@@ -24,11 +24,17 @@ enum { MANY = 100, EACH = 10 }; /* comparisons for each of them, at most */
 static struct world w;
 static struct agent agent;
 static _Thread_local size_t compared;
+static bool linked, cleaned; /* the one task has its link; it was told to be cleaned */
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 int __real_strcmp(const char *a, const char *b);
 int __wrap_strcmp(const char *a, const char *b);
 const struct strv *__wrap_astore_volumes_gone(const struct astore *s);
+int __wrap_cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
+                           struct err *err);
+bool __wrap_net_link_exists(const char *name);
+int __wrap_net_link_delete(const char *name, struct err *err);
+void __wrap_core_event(struct core *c, const struct rec_event *ev);
 
 int __wrap_strcmp(const char *a, const char *b) {
     compared++;
@@ -38,6 +44,28 @@ int __wrap_strcmp(const char *a, const char *b) {
 const struct strv *__wrap_astore_volumes_gone(const struct astore *s) {
     (void) s;
     return &w.tables.volumes_gone;
+}
+
+int __wrap_cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
+                           struct err *err) {
+    (void) p, (void) sandbox, (void) cgroup, (void) err;
+    return 0;
+}
+
+bool __wrap_net_link_exists(const char *name) {
+    (void) name;
+    return linked;
+}
+
+int __wrap_net_link_delete(const char *name, struct err *err) {
+    (void) name, (void) err;
+    linked = false;
+    return 0;
+}
+
+void __wrap_core_event(struct core *c, const struct rec_event *ev) {
+    (void) c;
+    cleaned = ev->kind == REC_EV_CLEANED;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
@@ -145,12 +173,36 @@ static void test_who_shares_a_namespace_costs_an_event_little(void **state) {
     assert_int_equal(t->state, TASK_STOPPING);
 }
 
+static bool is_cleaned(void) {
+    return cleaned;
+}
+
+static bool link_outlives_cleaning(const char *id, const char *app, uint32_t address) {
+    world_run(&w, &(struct world_task){.id = id, .app = app, .service = "web", .address = address});
+    world_exited(&w, id, 1, 0);
+    agent.core.rec = w.rec; /* borrowed */
+    linked = true;
+    cleaned = false;
+    actions_perform(&agent, &(struct rec_action){REC_CLEAN, rec_task(&w.rec, id), 1});
+    streams_run_until(is_cleaned);
+    return linked;
+}
+
+/* Who shares its network makes the halt last for as long as he likes, and its addresses pass on meanwhile. */
+static void test_a_halt_saves_no_time_on_a_tenants_links(void **state) {
+    (void) state;
+    agent.core.stop = CORE_HALTS;
+    assert_true(link_outlives_cleaning("1.1.0", "shop", 7));
+    assert_false(link_outlives_cleaning("1.2.0", "acme@shop", 8));
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         T(test_a_list_of_volumes_looks_at_the_tasks_once),
         T(test_volumes_that_wait_for_their_removal_cost_an_event_little),
         T(test_who_shares_a_namespace_costs_an_event_little),
+        T(test_a_halt_saves_no_time_on_a_tenants_links),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
