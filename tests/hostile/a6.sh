@@ -6,6 +6,7 @@
 set -u
 export LC_ALL=C
 test_root=$(cd "$(dirname "$0")/../.." && pwd)
+. "$test_root/tests/lib/expect.sh"
 ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/release}
 [ -x "$ORLOP_BUILD/tests/hostile/hostile_api" ] || { echo "SKIP: hostile_api is not built"; exit 77; }
 test_dir=$(mktemp -d /tmp/orlop-a6-XXXXXX)
@@ -58,6 +59,7 @@ echo 'services: {a: {image: "${A:-${A:-${A:-"}}' >compose.yaml && refuse "a vari
 printf 'services: {a: {image: x, env_file: /dev/zero}}\n' >compose.yaml && refuse "env_file /dev/zero"
 
 # Straight into the socket.
+wait_until 30 orlop app ls || fail "the scheduler does not start"
 accepted=$("$ORLOP_BUILD/tests/hostile/hostile_api" "$ORLOP_RUN_DIR") || fail "by protobuf: $accepted"
 expect "by protobuf" "" "$accepted"
 kill -0 $scheduler || fail "the scheduler has ended"
