@@ -11,6 +11,7 @@
 #include "proto/tenant.h"
 #include "proto/unsure.h"
 #include "route.h"
+#include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
@@ -66,6 +67,31 @@ static int same_image(struct arena *a, Orlop__ImageInfo *into, const Orlop__Imag
     return r;
 }
 
+static void sift_names(Orlop__ImageInfo *m) {
+    char hex[IMAGE_HEX_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < m->n_names; i++) {
+        auto_free char *full = NULL;
+        if (image_name_parse(m->names[i], &full, hex, NULL) == 0) m->names[n++] = m->names[i];
+    }
+    m->n_names = n;
+}
+
+/* What is listed becomes words of a command: `orlop image rm $(orlop image ls -q)`. */
+static void sift_images(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
+                        const char *node) {
+    Orlop__ImageListAnswer *m = (void *) one;
+    char hex[IMAGE_HEX_MAX];
+    size_t n = 0;
+    (void) s, (void) req, (void) node;
+    for (size_t i = 0; i < m->n_images; i++) {
+        if (image_digest_parse(m->images[i]->digest, hex, NULL) < 0) continue;
+        sift_names(m->images[i]);
+        m->images[n++] = m->images[i];
+    }
+    m->n_images = n;
+}
+
 static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *into,
                         ProtobufCMessage *one, const char *node) {
     Orlop__ImageListAnswer *all = (void *) into, *m = (void *) one;
@@ -116,6 +142,7 @@ void api__image_import(struct sched *s, struct bus_stream *stream, const Protobu
 void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct route_kind kind = {.answer = &orlop__image_list_answer__descriptor,
                                            .merge = merge_images,
+                                           .sift = sift_images,
                                            .finish = image_names_list};
     route_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, &kind);
 }
@@ -313,6 +340,24 @@ static void note_home(struct sched *s, const char *volume, const char *node) {
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, NULL, NULL);
 }
 
+/* One word and no option, also without its tenant. */
+static bool is_volume_name(const char *name) {
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-@";
+    const char *bare = tenant_bare(name);
+    return !name[strspn(name, allowed)] && *name != '-' && *bare && *bare != '-';
+}
+
+static void sift_volumes(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
+                         const char *node) {
+    Orlop__VolumeListAnswer *m = (void *) one;
+    size_t n = 0;
+    (void) s, (void) req, (void) node;
+    for (size_t i = 0; i < m->n_volumes; i++)
+        if (is_volume_name(m->volumes[i]->name)) m->volumes[n++] = m->volumes[i];
+    m->n_volumes = n;
+}
+
 static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *into,
                          ProtobufCMessage *one, const char *node) {
     Orlop__VolumeListAnswer *all = (void *) into, *m = (void *) one;
@@ -384,9 +429,11 @@ static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
 
 void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct route_kind all = {.answer = &orlop__volume_list_answer__descriptor,
-                                          .merge = merge_volumes},
+                                          .merge = merge_volumes,
+                                          .sift = sift_volumes},
                                    some = {.answer = &orlop__volume_list_answer__descriptor,
                                            .merge = merge_volumes,
+                                           .sift = sift_volumes,
                                            .narrow = narrow_volumes};
     const Orlop__VolumeListRequest *r = (const void *) req;
     bool narrow = *r->tenant || r->without_values || *r->of_app;

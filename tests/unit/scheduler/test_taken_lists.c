@@ -73,12 +73,13 @@ static void test_taken_node_fails_nobody_who_reads(void **state) {
 }
 
 /* It fits into a message, but not beside anything else. */
-static bool says_long_name(struct bus_stream *s, uint32_t method) {
-    static char name[BUS_FRAME_MAX - 16];
+static bool says_long_path(struct bus_stream *s, uint32_t method) {
+    static char path[BUS_FRAME_MAX - 22];
     Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *all[] = {&v};
     Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
     (void) method;
-    v.name = memset(name, 'x', sizeof name - 1);
+    v.name = "data";
+    v.path = memset(path, 'x', sizeof path - 1);
     m.volumes = all;
     m.n_volumes = 1;
     bus_answer_pb(s, &m.base);
@@ -101,7 +102,7 @@ static void test_taken_node_bursts_no_list(void **state) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
     const Orlop__VolumeListAnswer *m;
     two.own.says = says_unnamed_volume;
-    two.taken.says = says_long_name;
+    two.taken.says = says_long_path;
     members_must(w, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
                  &m);
     assert_int_equal(m->n_volumes, 1);
@@ -431,6 +432,52 @@ static void test_taken_nodes_keep_no_scheduler_busy_with_names(void **state) {
     assert_in_range(list_images_ns(*state, 1), 0, 30 * of_two_ns);
 }
 
+static bool says_any_word(struct bus_stream *s, uint32_t method) {
+    static char *words[] = {"--all", "a b", "", "*", "ada@-f", "_a.b-c", "ada@data"},
+                *names[] = {"--force", "web:1", "a b:1", "", "localhost:5000/a/b:c"};
+    Orlop__VolumeInfo v[array_len(words)], *volumes[array_len(words)];
+    Orlop__ImageInfo m[array_len(words)], *images[array_len(words)];
+    Orlop__VolumeListAnswer of_volumes = ORLOP__VOLUME_LIST_ANSWER__INIT;
+    Orlop__ImageListAnswer of_images = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    for (size_t i = 0; i < array_len(words); i++) {
+        orlop__volume_info__init(volumes[i] = &v[i]);
+        orlop__image_info__init(images[i] = &m[i]);
+        v[i].name = m[i].digest = words[i];
+    }
+    m[1].digest = evil;
+    m[1].names = names;
+    m[1].n_names = array_len(names);
+    of_volumes.volumes = volumes;
+    of_images.images = images;
+    of_volumes.n_volumes = of_images.n_images = array_len(words);
+    bus_answer_pb(s, method == ORLOP__METHOD__IMAGE_LIST ? &of_images.base : &of_volumes.base);
+    return true;
+}
+
+static bool says_empty_list(struct bus_stream *s, uint32_t method) {
+    static const Orlop__Empty none = ORLOP__EMPTY__INIT;
+    (void) method;
+    bus_answer_pb(s, &none.base);
+    return true;
+}
+
+static void test_taken_node_lists_only_names_and_digests(void **state) {
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__ImageListAnswer *m;
+    const Orlop__VolumeListAnswer *v;
+    two.own.says = says_empty_list;
+    two.taken.says = says_any_word;
+    members_must(*state, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &m);
+    assert_int_equal(m->n_images, 1);
+    assert_int_equal(m->images[0]->n_names, 2);
+    assert_string_equal(m->images[0]->names[0], "web:1");
+    members_must(*state, ORLOP__METHOD__VOLUME_LIST, &q.base,
+                 &orlop__volume_list_answer__descriptor, &v);
+    assert_int_equal(v->n_volumes, 2);
+    assert_string_equal(v->volumes[0]->name, "_a.b-c");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         TWO(test_taken_node_fails_nobody_who_reads),
@@ -446,6 +493,7 @@ int main(void) {
         TWO(test_a_tenant_sends_all_nodes_nothing_large),
         TWO(test_what_no_node_was_asked_is_not_answered),
         TWO(test_taken_nodes_keep_no_scheduler_busy_with_names),
+        TWO(test_taken_node_lists_only_names_and_digests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
