@@ -3,7 +3,7 @@
  *
  *   WANTED --> ASKED --> KEPT      until that node is away, or COPIES_SURE_MS are over
  *      ^         |
- *      +---------+ refused: COPIES_AGAIN_MS later, by the next node
+ *      +---------+ refused, or no answer: COPIES_AGAIN_MS later, by the next node
  */
 #include "copies.h"
 
@@ -36,6 +36,7 @@ struct copy {
     enum copy_state state;
     char to[CHECK_NAME_MAX + 1]; /* the node that was asked last; "": there is none */
     struct bus_stream *stream;   /* while ASKED */
+    int64_t asked_ms;            /* of STREAM */
     int64_t since_ms;            /* of STATE; WANTED: not before */
     unsigned refused;
     char why[ERR_TEXT_MAX]; /* it was refused */
@@ -129,7 +130,8 @@ static void ask(struct copy *c, struct sched *s) {
         return;
     bus_end(c->stream);
     c->owner->open++;
-    become(c, ASKED, clock_mono_ms());
+    c->asked_ms = clock_mono_ms();
+    become(c, ASKED, c->asked_ms);
 }
 
 /* ---- a look at all ---- */
@@ -208,6 +210,8 @@ static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
         drop(c);
         return;
     }
+    if (c->stream && now_ms - c->asked_ms > COPIES_ANSWER_MS) /* others wait for its place */
+        bus_fail(c->stream, -ETIMEDOUT, "%s has not made a copy in time", c->to);
     if (!c->on && c->state == KEPT) become(c, WANTED, now_ms); /* nothing keeps a prune from it */
     if (!c->on) return;                                        /* it may be on its way to another */
     if (*c->holder && !str_eq(c->holder, c->on->name)) memcpy(c->had, c->holder, sizeof c->had);

@@ -15,9 +15,10 @@
 enum {
     COPIES_AT_ONCE = 2,
     COPIES_LOOK_MS = 5000,
-    COPIES_ASKED_MS = 500,   /* when people want to know */
-    COPIES_AGAIN_MS = 30000, /* after a refusal, by another node if there is one */
-    COPIES_SURE_MS = 600000, /* then it is asked again whether it is still there */
+    COPIES_ASKED_MS = 500,      /* when people want to know */
+    COPIES_AGAIN_MS = 30000,    /* after a refusal, by another node if there is one */
+    COPIES_SURE_MS = 600000,    /* then it is asked again whether it is still there */
+    COPIES_ANSWER_MS = 3600000, /* a large image on a slow line; then it counts as refused */
 };
 
 struct copies {

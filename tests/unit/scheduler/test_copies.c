@@ -6,9 +6,13 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
+#include <time.h>
 
 #include "runtime/base/str.h"
 #include "scheduler/cluster/copies.h"
+#include "scheduler/state/images.h"
+#include "scheduler/state/spec.h"
 
 enum { NODES = 6, REFUSALS = 32 };
 
@@ -59,10 +63,102 @@ static void test_after_refusals_all_nodes_are_asked(void **state) {
     map_fini(&s.nodes);
 }
 
+/* --- the clock, the bus and the images are played --- */
+
+static struct {
+    int64_t now_ms;
+    Orlop__ImageName file;
+    const struct bus_stream_ops *ops;
+    void *ctx;
+    unsigned asked;
+} f;
+
+int __wrap_clock_gettime(clockid_t id, struct timespec *ret);
+int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
+    (void) id;
+    *ret = (struct timespec){.tv_sec = f.now_ms / 1000};
+    return 0;
+}
+typeof(images_next) __wrap_images_next;
+const Orlop__ImageName *__wrap_images_next(const struct state *s, size_t *i) {
+    (void) s;
+    return (*i)++ ? NULL : &f.file;
+}
+struct bus_conn *__wrap_agents_conn(void *agents, const char *node);
+struct bus_conn *__wrap_agents_conn(void *agents, const char *node) {
+    (void) agents, (void) node;
+    return (void *) &f;
+}
+typeof(bus_request_pb) __wrap_bus_request_pb;
+int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+                          const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
+    (void) c, (void) method, (void) m;
+    f.ops = ops;
+    f.ctx = ctx;
+    f.asked++;
+    *ret = (void *) &f;
+    return 0;
+}
+typeof(bus_end) __wrap_bus_end;
+void __wrap_bus_end(struct bus_stream *s) {
+    (void) s;
+}
+typeof(bus_fail) __wrap_bus_fail;
+void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
+    (void) fmt;
+    f.ops->closed(f.ctx, s, &(struct err){.code = code});
+}
+
+static unsigned open_after(struct copies *c, int64_t ms) {
+    f.now_ms += ms;
+    copies_look(c);
+    return c->open;
+}
+
+static void test_who_does_not_answer_gives_up_its_place(void **state) {
+    static char names[2][8] = {"holder", "silent"}, digest[] = "sha256:1";
+    static struct sched s;
+    Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
+    Orlop__Service service = {.image_digest = digest};
+    struct node nodes[2];
+    struct task t = {.node = nodes, .status.state = ORLOP__TASK_STATE__RUNNING};
+    typeof(*t.def) def = {.def = &service};
+    struct copies c;
+    uv_loop_t loop;
+    (void) state;
+    assert_int_equal(uv_loop_init(s.loop = &loop), 0);
+    s.ready = true;
+    t.def = &def;
+    f.file = (Orlop__ImageName){
+        .digest = digest, .node = *names, .origin = ORLOP__IMAGE_ORIGIN__IMAGE_FILE};
+    for (int i = 0; i < 2; i++) {
+        nodes[i] = (struct node){.name = names[i], .inventory = &inventory, .up = true};
+        assert_int_equal(map_set(&s.state.nodes, names[i], &nodes[i]), 0);
+    }
+    assert_int_equal(map_set(&s.state.tasks, "1.1.1", &t), 0);
+    copies_init(&c, &s);
+    assert_int_equal(open_after(&c, COPIES_LOOK_MS), 1);
+    assert_int_equal(open_after(&c, COPIES_ANSWER_MS), 1);
+    assert_int_equal(open_after(&c, COPIES_LOOK_MS), 0);
+    assert_int_equal(open_after(&c, COPIES_AGAIN_MS), 1);
+
+    f.now_ms += COPIES_ANSWER_MS; /* an answer without an end holds it no longer */
+    f.ops->data(f.ctx, NULL, NULL, 0);
+    assert_int_equal(open_after(&c, COPIES_LOOK_MS), 0);
+    assert_int_equal(f.asked, 2);
+    copies_close(&c);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    copies_fini(&c);
+    map_fini(&s.state.nodes);
+    map_fini(&s.state.tasks);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_copy_goes_where_what_runs_from_it_can_go),
         cmocka_unit_test(test_after_refusals_all_nodes_are_asked),
+        cmocka_unit_test(test_who_does_not_answer_gives_up_its_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
