@@ -233,11 +233,13 @@ static int open_head(struct lines *l, const char *begin, const struct age_who *w
                      struct err *err) {
     const char *line;
     size_t len;
-    bool opened = false;
+    bool opened = false, alone = false;
     uint8_t want[AGE_MAC], mac[AGE_MAC];
-    for (;;) {
+    for (bool first = true;; first = false) {
         if (!next_line(l, &line, &len) || l->at - begin > HEAD_MAX) return damaged(err);
         if (begins(line, len, "---")) break;
+        alone |= begins(line, len, "-> scrypt "); /* says the format: each try takes seconds */
+        if (alone && !first) return damaged(err);
         if (!try_one(l, line, len, w, file_key, &opened)) return damaged(err);
     }
     if (!opened)

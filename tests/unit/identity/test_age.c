@@ -164,6 +164,29 @@ static void test_age_keys_are_checked(void **state) {
     assert_int_equal(w.n_keys, 0);
 }
 
+/* Else each of some hundred would take its seconds, and its GiB. */
+static void test_age_takes_a_passphrase_alone(void **state) {
+#define SEALED "\n+iHf9+G/ItXWaUH2gmF33XhlYlSEnAeHYputxgWCPkI\n"
+    static const char word[] = "-> scrypt UDY7Znb/xb8VXNQNuGTkcg 1" SEALED,
+                      other[] = "-> other" SEALED;
+    static const struct {
+        const char *first, *second;
+        int code;
+    } cases[] = {{word, "", -EACCES},
+                 {word, word, -EBADMSG},
+                 {word, other, -EBADMSG},
+                 {other, word, -EBADMSG}};
+    struct age_who w = {.passphrase = "one"};
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct buf file;
+        buf_init(&file, 512);
+        buf_printf(&file, "age-encryption.org/v1\n%s%s---\n", cases[i].first, cases[i].second);
+        assert_int_equal(read_file(&file, &w, (const uint8_t *) "", 0), cases[i].code);
+        buf_fini(&file);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_age_opens_what_age_wrote),
@@ -171,6 +194,7 @@ int main(void) {
         cmocka_unit_test(test_age_passphrase_opens_and_no_other),
         cmocka_unit_test(test_age_takes_nothing_that_was_changed),
         cmocka_unit_test(test_age_keys_are_checked),
+        cmocka_unit_test(test_age_takes_a_passphrase_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
