@@ -86,7 +86,7 @@ static bool is_called(const Orlop__ImageInfo *m, const char *text) {
     auto_free char *full = NULL;
     const char *digits = str_starts(text, "sha256:") ? text + sizeof "sha256:" - 1 : text;
     size_t n = strlen(digits);
-    if (n >= DIGITS_MIN && image_is_hex(digits, n) &&
+    if (n >= DIGITS_MIN && image_is_hex(digits, n) && str_starts(m->digest, "sha256:") &&
         str_starts(m->digest + sizeof "sha256:" - 1, digits))
         return true;
     if (image_name_parse(text, &full, hex, NULL) < 0) return false;

@@ -112,10 +112,24 @@ static void test_what_is_no_filter_is_refused(void **state) {
     }
 }
 
+static void test_nothing_is_read_behind_a_short_digest(void **state) {
+    char digest[] = "sha256\0"
+                    "444444444444";
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT, *all[] = {&m};
+    Orlop__ImageListAnswer list = {.images = all, .n_images = 1};
+    struct strv texts = {0};
+    (void) state;
+    m.digest = digest;
+    assert_int_equal(strv_add(&texts, "since=444444444444"), 0);
+    assert_int_equal(image_filter_apply(&texts, now_ms, &list), EXIT_NOT_FOUND);
+    strv_fini(&texts);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_filters_mean_what_docker_means),
         cmocka_unit_test(test_what_is_no_filter_is_refused),
+        cmocka_unit_test(test_nothing_is_read_behind_a_short_digest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
