@@ -100,14 +100,24 @@ static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
     }
 }
 
+static void leased_applied(void *ctx, int status, uint64_t idx) {
+    struct session *s = ctx;
+    (void) status, (void) idx; /* else its next heartbeat says it again */
+    s->leased_proposed = false;
+    session_unref(s);
+}
+
 /* The node has learnt that it is not alone any more; its tasks may be replaced once it is down. */
 static void propose_leased(struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
+    if (s->leased_proposed) return;
     if (!n || !n->up || n->leased || map_len(&s->agents->sched->state.nodes) < 2) return;
     Orlop__EntryNodeUp e = ORLOP__ENTRY_NODE_UP__INIT;
     e.node = s->agent->name;
     e.leased = true;
-    (void) !sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e, NULL, NULL);
+    s->leased_proposed =
+        sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e, leased_applied, s) == 0;
+    if (s->leased_proposed) s->refs++;
 }
 
 struct beat {

@@ -52,7 +52,7 @@ struct session {
     uint64_t acked_idx;
     uint64_t sync_idx; /* its NodeSync: applied by the node = may be up */
     int64_t synced_ms;
-    bool want_full, up_proposed;
+    bool want_full, up_proposed, leased_proposed;
     bool volumes_asked; /* volumes.h */
     struct view_sent sent;
     struct list out;          /* struct view_part: packed AgentDown messages */

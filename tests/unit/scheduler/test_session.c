@@ -54,7 +54,8 @@ static struct {
     Orlop__Inventory says; /* of the next Hello */
     sched_cb synced;       /* the same */
     void *synced_ctx;
-    bool confirms;
+    sched_cb up; /* the same */
+    bool takes_up, confirms;
     void (*confirmed)(void *ctx, int status);
     void *confirmed_ctx;
     enum view_news news;     /* for each node */
@@ -128,6 +129,10 @@ int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, 
     (void) s;
     f.proposed[what]++;
     if (f.applies) apply_one(what, body);
+    if (what == ORLOP__ENTRY__WHAT_NODE_UP && f.takes_up) {
+        f.up = cb;
+        return 0;
+    }
     if (what != ORLOP__ENTRY__WHAT_NODE_SYNC) return -EAGAIN;
     f.statuses = ((const Orlop__EntryNodeSync *) body)->n_tasks;
     f.synced = cb;
@@ -703,6 +708,24 @@ static void test_the_answer_to_a_heartbeat_overtakes_sets(void **state) {
     end_sessions(1);
 }
 
+static void test_a_lease_is_proposed_once_at_a_time(void **state) {
+    Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
+    unsigned *proposed = &f.proposed[ORLOP__ENTRY__WHAT_NODE_UP];
+    (void) state;
+    begin_sessions(2);
+    state_node(&f.sched.state, "n0")->up = true;
+    *proposed = 0;
+    h.leased = f.takes_up = true;
+    for (int i = 0; i < 5; i++) say(many, ORLOP__AGENT_UP__WHAT_HEARTBEAT, &h);
+    assert_int_equal(*proposed, 1);
+    f.up(many->ctx, -ENOSPC, 0);
+    say(many, ORLOP__AGENT_UP__WHAT_HEARTBEAT, &h);
+    assert_int_equal(*proposed, 2);
+    void *session = many->ctx;
+    end_sessions(2);
+    f.up(session, 0, 0);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void) {
@@ -724,6 +747,7 @@ int main(void) {
         TEST(test_sets_wait_until_those_before_have_left),
         TEST(test_a_long_round_waits_a_moment_for_the_planner),
         TEST(test_the_answer_to_a_heartbeat_overtakes_sets),
+        TEST(test_a_lease_is_proposed_once_at_a_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
