@@ -198,6 +198,7 @@ static int say_result(struct import *m, enum import_says says) {
     const Orlop__ImageInfo *info =
         arena_unpack(&a, &orlop__image_info__descriptor, buf_str(&m->answer), m->answer.len);
     char size[RENDER_BYTES_MAX];
+    if (info) image_make_printable(info);
     if (info && says == IMPORT_SAYS_DIGEST)
         puts(info->digest);
     else if (info && says == IMPORT_SAYS_LOADED)

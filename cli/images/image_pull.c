@@ -123,6 +123,12 @@ static void note_layer(struct pull *p, const Orlop__ImagePullLayer *m) {
     p->layers[i].total = m->total;
 }
 
+void image_make_printable(const Orlop__ImageInfo *m) {
+    char *texts[] = {m->digest, m->os, m->arch, m->platforms};
+    for (size_t i = 0; i < array_len(texts); i++) str_make_printable(texts[i], "");
+    for (size_t i = 0; i < m->n_names; i++) str_make_printable(m->names[i], "");
+}
+
 static int on_answer(void *ctx, const uint8_t *body, size_t len) {
     struct pull *p = ctx;
     const Orlop__ImagePullAnswer *m =
@@ -133,6 +139,7 @@ static int on_answer(void *ctx, const uint8_t *body, size_t len) {
     if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
         snprintf(p->waiting, sizeof p->waiting, "%s", m->waiting);
     if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
+        image_make_printable(m->image);
         p->image = m->image;
         p->was_here = m->was_here;
     }

@@ -24,6 +24,9 @@ struct image_pull {
     bool push; /* the other way */
 };
 
+/* What is printed of M, which a node has said, made harmless for a terminal. */
+void image_make_printable(const Orlop__ImageInfo *m);
+
 /* On stderr, when M is one of several that its registry has under a name: what was not DONE ("pushed") with NAME. */
 void image_say_platforms(const char *name, const Orlop__ImageInfo *m, const char *done);
 

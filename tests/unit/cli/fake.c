@@ -442,8 +442,13 @@ static void import_data(void *ctx, struct bus_stream *s, const uint8_t *body, si
 static void import_end(void *ctx, struct bus_stream *s) {
     static char digest[] = "sha256:abc";
     Orlop__ImageInfo a = ORLOP__IMAGE_INFO__INIT;
-    (void) ctx;
+    static char invented[] = "a\033[2J", *names[] = {invented};
     a.digest = digest;
+    if (((struct fake *) ctx)->imported == 1) { /* as a plain node may */
+        a.digest = a.os = a.arch = a.platforms = invented;
+        a.names = names;
+        a.n_names = 1;
+    }
     bus_answer_pb(s, &a.base);
 }
 

@@ -165,6 +165,10 @@ static void test_an_invented_image_is_one_plain_line(void **state) {
     assert_non_null(strstr(r->out, " sha256:?[2J?123456"));
     assert_int_equal(verb(r, "image ls -q"), EXIT_OK);
     assert_string_equal(r->out, "sha256:?[2J?123456\u20ac\n");
+    write_file(r, "one.tar", "1");
+    assert_int_equal(verb(r, "image import one.tar x"), EXIT_OK);
+    assert_non_null(strstr(r->out, "a?[2J  a?[2J"));
+    assert_non_null(strstr(r->err, "a?[2J/a?[2J alone was taken in, all that is here of a?[2J"));
 }
 
 static void test_refusals_have_their_code(void **state) {
