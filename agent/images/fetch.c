@@ -23,6 +23,7 @@ struct fetch {
     bool from_registry;
     struct pull *pull; /* NULL: from a machine, or over */
     bool over;         /* it has failed: the next who wants it hears why */
+    int64_t over_ms;
     int result;
     struct err err;
 };
@@ -46,6 +47,7 @@ static void on_over(void *ctx, int result, const struct err *err) {
     }
     log_warn("image.fetch", "image=%s err=\"%s\"", f->digest, err->text);
     f->over = true;
+    f->over_ms = (int64_t) uv_now(f->owner->loop);
     f->result = result;
     f->err = *err;
 }
@@ -139,6 +141,15 @@ static bool go_on(struct fetch *f, const struct agent_images_wanted *w, struct e
     return again;
 }
 
+/* Their tasks are gone: one that waits asks again and again. */
+static void forget_old_failures(struct agent_images *a) {
+    void *v;
+    for (size_t i = 0; map_next(&a->fetches, &i, NULL, &v);) {
+        struct fetch *f = v;
+        if (f->over && (int64_t) uv_now(a->loop) - f->over_ms >= a->failure_ms) end(f);
+    }
+}
+
 bool agent_images_want(struct agent_images *a, struct bus_conn *c,
                        const struct agent_images_wanted *w, struct err *why) {
     auto_free char *key = key_of(w);
@@ -146,6 +157,7 @@ bool agent_images_want(struct agent_images *a, struct bus_conn *c,
         err_set(why, -ENOMEM, "fetch image %s", w->digest);
         return true;
     }
+    forget_old_failures(a);
     struct fetch *f = map_get(&a->fetches, key);
     if (f && f->over) return go_on(f, w, why);
     if (!f && w->machines && !c) {

@@ -34,7 +34,8 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store,
                                .in_use = in_use,
                                .ctx = ctx,
                                .refs = 1,
-                               .turn_ms = AGENT_IMAGES_TURN_MS};
+                               .turn_ms = AGENT_IMAGES_TURN_MS,
+                               .failure_ms = AGENT_IMAGES_FAILURE_MS};
     threads_init(&a->threads, loop, THREADS_IMAGES);
     list_init(&a->imports);
     list_init(&a->pulls);

@@ -13,6 +13,7 @@
 #include "runtime/base/map.h"
 
 enum { AGENT_IMAGES_ANSWER_MAX = BUS_FRAME_MAX, AGENT_IMAGES_REQUEST_MAX = 64 << 10 };
+enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* a failed fetch is kept for who wanted it */
 
 struct agent_images {
     uv_loop_t *loop;
@@ -25,6 +26,7 @@ struct agent_images {
     struct list sendings;   /* send.c */
     struct list pulls;      /* pull.c; the oldest is first */
     int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, but for tests */
+    int64_t failure_ms;     /* AGENT_IMAGES_FAILURE_MS, but for tests */
     int64_t collected_ms;   /* 0: never */
     struct map fetches;     /* struct fetch: fetch.c says by what */
     struct list sheds;      /* shed.c */

@@ -108,6 +108,20 @@ static void test_image_that_nobody_has_is_not_waited_for(void **state) {
     assert_int_equal(why.code, -ECONNREFUSED); /* nor has its registry */
 }
 
+static void test_failure_that_nobody_asks_for_is_forgotten(void **state) {
+    struct rig *r = rig_of(state);
+    struct err why = {0};
+    char digest[IMAGE_DIGEST_MAX];
+    for (int i = 1; i <= 4; i++) {
+        if (i == 3) r->fetching->failure_ms = 0;
+        (void) snprintf(digest, sizeof digest, "sha256:%064d", i);
+        assert_true(want(r, r->dialed, digest, &why));
+        assert_true(want(r, r->dialed, digest, &why)); /* what is under way stays */
+        while (r->fetching->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+        assert_int_equal(map_len(&r->fetching->fetches), i == 2 ? 2 : 1);
+    }
+}
+
 /* As a task that is prepared again and again, with one login too many; false: it cannot be had. */
 static bool ask_for_task(struct rig *r, struct registry *g, char *user, char *password,
                          struct err *why) {
@@ -467,6 +481,7 @@ int main(void) {
         T(test_image_is_fetched_from_who_has_it),
         T(test_image_goes_from_node_to_node),
         T(test_image_that_nobody_has_is_not_waited_for),
+        T(test_failure_that_nobody_asks_for_is_forgotten),
         T(test_image_comes_from_its_registry),
         T(test_nobody_gets_the_answer_to_anothers_login),
         T(test_image_for_a_task_takes_no_name_from_another),
