@@ -15,6 +15,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sysctl.h"
+#include "runtime/base/words.h"
 #include "settings.h"
 #include "value.h"
 
@@ -435,6 +436,16 @@ static int check_limits(const Orlop__Service *s, struct err *err) {
     return e;
 }
 
+/* To drop all and add some again is to ask for less. */
+static bool adds_capability(const Orlop__Service *s) {
+    uint64_t bits;
+    for (size_t i = 0; i < s->n_cap_add; i++)
+        if (words_capability(s->cap_add[i], &bits, NULL) < 0 ||
+            bits & ~words_default_capabilities())
+            return true;
+    return false;
+}
+
 /* What takes away of a container's walls. */
 static const char *confines_less(const Orlop__Service *s) {
     const struct {
@@ -448,7 +459,7 @@ static const char *confines_less(const Orlop__Service *s) {
         {s->host_uts, "the host's name"},
         {str_eq(s->network_mode, "host"), "the host's network"},
         {s->n_devices + s->n_device_rules + s->n_device_requests, "devices"},
-        {s->n_cap_add, "cap_add"},
+        {adds_capability(s), "cap_add beyond the default"},
         {s->seccomp_unconfined || s->seccomp_profile, "another seccomp profile"},
         {*s->apparmor, "an AppArmor profile"},
     };

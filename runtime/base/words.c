@@ -82,6 +82,13 @@ static const char *const cap_names[] = {
 };
 _Static_assert(array_len(cap_names) == CAP_LAST_CAP + 1, "one name per capability");
 
+#define CAP(name) (UINT64_C(1) << CAP_##name)
+uint64_t words_default_capabilities(void) {
+    return CAP(CHOWN) | CAP(DAC_OVERRIDE) | CAP(FSETID) | CAP(FOWNER) | CAP(MKNOD) | CAP(NET_RAW) |
+           CAP(SETGID) | CAP(SETUID) | CAP(SETFCAP) | CAP(SETPCAP) | CAP(NET_BIND_SERVICE) |
+           CAP(SYS_CHROOT) | CAP(KILL) | CAP(AUDIT_WRITE);
+}
+
 const char *words_of_capability(unsigned number) {
     return cap_names[number];
 }

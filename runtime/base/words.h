@@ -18,6 +18,7 @@ must_use int words_signal(const char *text, struct err *err);
 /* "NET_ADMIN", "cap_net_admin" -> its bit; "ALL" -> all bits. -EINVAL. */
 must_use int words_capability(const char *text, uint64_t *ret_bits, struct err *err);
 const char *words_of_capability(unsigned number); /* "NET_ADMIN"; at most CAP_LAST_CAP */
+uint64_t words_default_capabilities(void);        /* of every container, a tenant's too */
 
 /* "nofile" -> RLIMIT_NOFILE; -EINVAL. */
 must_use int words_rlimit(const char *text, struct err *err);

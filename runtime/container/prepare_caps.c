@@ -6,12 +6,6 @@
 #include "prepare.h"
 #include "runtime/base/words.h"
 
-#define CAP(name) (UINT64_C(1) << CAP_##name)
-static const uint64_t default_caps = CAP(CHOWN) | CAP(DAC_OVERRIDE) | CAP(FSETID) | CAP(FOWNER) |
-                                     CAP(MKNOD) | CAP(NET_RAW) | CAP(SETGID) | CAP(SETUID) |
-                                     CAP(SETFCAP) | CAP(SETPCAP) | CAP(NET_BIND_SERVICE) |
-                                     CAP(SYS_CHROOT) | CAP(KILL) | CAP(AUDIT_WRITE);
-
 /* What this machine lets us give away: a nested or hardened host may lack some. */
 static uint64_t available_caps(void) {
     uint64_t caps = 0;
@@ -47,6 +41,6 @@ int prepare_caps(char *const *add, size_t n_add, char *const *drop, size_t n_dro
     if (minus == all)
         *ret = plus & have;
     else
-        *ret = (default_caps | plus) & ~minus & have;
+        *ret = (words_default_capabilities() | plus) & ~minus & have;
     return 0;
 }

@@ -710,6 +710,28 @@ static void test_a_tenant_shares_no_pid_namespace(void **state) {
     refused_to_tenants(&s, "must not have a shared PID namespace");
 }
 
+static void test_a_tenant_adds_only_capabilities_that_it_has_by_default(void **state) {
+    static char *const allowed[] = {"NET_BIND_SERVICE", "cap_chown", "CAP_SETUID", "audit_write"};
+    static char *const refused[] = {"ALL", "all", "NET_ADMIN", "cap_sys_admin", "DAC_READ_SEARCH"};
+    char *add[] = {"KILL", NULL, "KILL"};
+    struct sound s;
+    (void) state;
+    make(&s);
+    s.db.cap_drop = (char *[]){"ALL"};
+    s.db.n_cap_drop = 1;
+    s.db.cap_add = add;
+    s.db.n_cap_add = array_len(add);
+    s.app.tenant = "acme";
+    for (size_t i = 0; i < array_len(allowed); i++) {
+        add[1] = allowed[i];
+        assert_int_equal(check_app(&s.app, NULL), 0);
+    }
+    for (size_t i = 0; i < array_len(refused); i++) {
+        add[1] = refused[i];
+        refused_to_tenants(&s, "must not have cap_add beyond the default");
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_monitor_of_a_microvm_has_only_its_own_settings),
@@ -721,6 +743,7 @@ int main(void) {
         cmocka_unit_test(test_a_tenants_definitions_count_for_each_mention),
         cmocka_unit_test(test_a_tenants_container_has_few_sysctls),
         cmocka_unit_test(test_a_tenant_shares_no_pid_namespace),
+        cmocka_unit_test(test_a_tenant_adds_only_capabilities_that_it_has_by_default),
         cmocka_unit_test(test_check_words),
         cmocka_unit_test(test_check_statuses_refuses_what_is_out_of_range),
     };
