@@ -206,10 +206,14 @@ int child__set_hostname(struct child *c, struct err *err) {
 
 static int set_limit(uint32_t resource, uint64_t soft, uint64_t hard, struct err *err) {
     struct rlimit rl = {.rlim_cur = soft, .rlim_max = hard};
-    if (syscall(SYS_prlimit64, 0, resource, &rl, NULL) < 0)
-        return err_set(err, -errno, "set %s to %llu:%llu", words_of_rlimit(resource),
-                       (unsigned long long) soft, (unsigned long long) hard);
-    return 0;
+    if (syscall(SYS_prlimit64, 0, resource, &rl, NULL) == 0) return 0;
+    int r = -errno;
+    char own[64] = "";
+    if (r == -EPERM && syscall(SYS_prlimit64, 0, resource, NULL, &rl) == 0)
+        snprintf(own, sizeof own, " (the node's own limit is %llu)",
+                 (unsigned long long) rl.rlim_max);
+    return err_set(err, r, "set %s to %llu:%llu%s", words_of_rlimit(resource),
+                   (unsigned long long) soft, (unsigned long long) hard, own);
 }
 
 /* The keeper raised its own; what programs expect is this. */

@@ -112,7 +112,7 @@ static int check(const Orlop__Tenant *m, struct err *why) {
                        "\"%.80s\" is no name of a tenant: lower-case letters, digits, - and _",
                        m->name);
     if (*m->isolation && !str_eq(m->isolation, "container") && !str_eq(m->isolation, "microvm"))
-        return err_say(why, -EINVAL, "isolation \"%.40s\" is neither container nor microvm",
+        return err_say(why, -EINVAL, "isolation \"%.40s\" is not microvm, container or any",
                        m->isolation);
     if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
         return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);

@@ -20,6 +20,7 @@ says() { # says TEXT EXIT-CODE COMMAND...: it fails with that, and says why
 }
 on 1 orlop tenant create acme --isolation any --cpus 2 --memory 256m --tasks 4 --volumes 2 --ports 1 >/dev/null || fail "tenant create"
 on 1 orlop tenant create globex --isolation any >/dev/null || fail "tenant create"
+says "microvm, container or any" 1 on 1 orlop tenant create z --isolation foo
 says "there is a tenant acme already" 1 on 1 orlop tenant create acme
 for t in acme globex; do
     token=$(on 1 orlop token create --tenant $t 2>/dev/null) || fail "token for $t"
@@ -136,6 +137,12 @@ expect "run" "secret of acme" "$(as_tenant acme run --rm -T --quiet web sh -c 'c
 expect "its own volume" ran "$(as_tenant acme exec -T web cat /data/ran)"
 says "must not have a bind mount" 1 as_tenant acme run --rm -T -v /etc:/mnt web true
 says "must not have cap_add" 1 as_tenant acme run --rm -T --cap-add NET_ADMIN web true
+# What it adds again is no more than it had, and nothing of it is ambient.
+expect "capabilities that are added again" "0 400 400 400 0" \
+    "$(as_tenant acme run --rm -T --quiet --cap-drop ALL --cap-add cap_net_bind_service web sed -n 's/^Cap.*:.0*\(.\)/\1/p' /proc/self/status | xargs)"
+printf 'name: files\nservices: {a: {image: busybox, ulimits: {nofile: 2147483647}}}\n' >files.yaml
+expect_match "a limit that no node gives" "the node's own limit is [0-9]" "$(as_tenant globex -f files.yaml run --rm -T a true 2>&1)"
+as_tenant globex -f files.yaml down >out 2>&1 || fail "down of files: $(cat out)"
 says "quota of ports" 1 as_tenant acme run --rm -T -p 127.0.0.1:8001:80 -p 127.0.0.1:8002:80 web true
 expect "what is left" "shop-web-1" "$(as_tenant acme ps -a --format json | sed -n 's/.*"name": *"\([^"]*\)".*/\1/p' | xargs)"
 says "there is no tenant nobody" 5 on 1 orlop --tenant nobody up -d
