@@ -106,9 +106,10 @@ int net_subnet_free(const struct state *s, uint32_t subnet, uint32_t prefix_len,
     if (*tenant && !str_eq(tenant, n->tenant)) /* whose is not for it to know */
         return err_say(why, -EADDRINUSE, "subnet %s/%u is taken: choose another one, or none",
                        str_from_ipv4(subnet, text), prefix_len);
-    return err_say(why, -EADDRINUSE, "subnet %s/%u overlaps network %s%s%s",
+    const char *other = *tenant ? "" : n->tenant;
+    return err_say(why, -EADDRINUSE, "subnet %s/%u overlaps network %s%s%s%s%s",
                    str_from_ipv4(subnet, text), prefix_len, n->name, n->app ? " of app " : "",
-                   n->app ? tenant_bare(n->app->name) : "");
+                   n->app ? tenant_bare(n->app->name) : "", *other ? " of tenant " : "", other);
 }
 
 bool net_goes_on(const struct state *s, const struct network *n, const Orlop__Network *def) {
