@@ -254,7 +254,8 @@ def check_share_of_time():
     costly = WebSocket.frame({"none": [{}] * 200_000})  # made once: while we work, the tenant's time grows again
 
     def uses_it_up():
-        for _ in range(100):
+        until = time.monotonic() + PATIENCE_S  # the less of a processor the worker gets, the longer it takes
+        while time.monotonic() < until:
             ws = WebSocket(busy, "exec")
             if ws.status != 101:
                 return ws.status
@@ -269,7 +270,13 @@ def check_the_terminal_of_an_admin():
         words, (ours, its) = ["--tenant", "acme", "-p", "theirs", *words], pty.openpty()
         assert b"\x1b[2J" in subprocess.check_output(["orlop", *words]), "a pipe gets the bytes"
         subprocess.run(["orlop", *words], stdout=its, check=True)
-        assert b"?[2J" in os.read(ours, 4096), words
+        os.close(its)
+        shown = b""
+        with contextlib.suppress(OSError):  # EIO is a terminal's end
+            while more := os.read(ours, 4096):
+                shown += more
+        os.close(ours)
+        assert b"?[2J" in shown, words
 
 
 def check_revocation():

@@ -170,7 +170,12 @@ static void test_names_are_sorted_by_their_numbers(void **state) {
 
 /* --- what a node or an image has very many of: one worker serves all clients of docker.sock ---- */
 
-enum { MANY = 40000, MANY_MS = 2000 }; /* of the processor: each with each takes far longer */
+enum { MANY = 40000 };
+#ifdef __SANITIZE_ADDRESS__
+enum { MANY_MS = 20000 };
+#else
+enum { MANY_MS = 2000 }; /* of the processor: each with each takes far longer */
+#endif
 
 static int64_t cpu_ms(void) {
     return clock__ns(CLOCK_THREAD_CPUTIME_ID) / 1000000;

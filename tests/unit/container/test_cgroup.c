@@ -339,7 +339,7 @@ static void test_group_counts_what_members_have_left(void **state) {
     assert_true(leaves("2@g"));
     assert_false(leaves("3@g"));
     make("small@g", &l); /* what is held is not taken away, and gives no room for more */
-    assert_in_range(group_limit(), 24 << 20, 28 << 20);
+    assert_in_range(group_limit(), 20 << 20, 28 << 20); /* its spare may be in swap */
     fd_close(&memfd);
     drop("small@g");
     drop("holds@g");

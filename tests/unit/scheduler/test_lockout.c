@@ -697,13 +697,15 @@ static bool is_held_up(struct members *w, const char *url, struct token *t, cons
     assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, NULL), 0);
     assert_int_equal(client_dial(url, pinned, MEMBERS_PATIENCE_MS, &c, &err), 0);
     identity_free(pinned);
-    for (int i = 0; i < n && err.code != -EAGAIN; i++) {
+    bool held = false; /* not when a follower has lost its leader for a moment */
+    for (int i = 0; i < n && !held; i++) {
         begin_asking(c, ORLOP__METHOD__JOIN, &q.base, &err);
-        (void) end_asking(c, &err);
+        held = end_asking(c, &err) == -EAGAIN &&
+               (strstr(err.text, "no more requests") || strstr(err.text, "many ask to join"));
     }
     client_close(c);
     mem_free(q.request);
-    return err.code == -EAGAIN;
+    return held;
 }
 
 /* Each join is a signature, and takes the way to the leader. Who brings machines in waits for nothing. */
