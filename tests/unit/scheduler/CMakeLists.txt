@@ -32,7 +32,7 @@ orlop_unit_test(test_many SOURCES test_many.c LIBS orlop_test_state orlop_schedu
 orlop_unit_test(test_pace SOURCES test_pace.c LIBS orlop_scheduler)
 orlop_unit_test(test_exposition SOURCES test_exposition.c LIBS orlop_scheduler)
 orlop_unit_test(test_webhooks SOURCES test_webhooks.c LIBS orlop_scheduler PkgConfig::libuv)
-set_source_files_properties(test_webhooks.c PROPERTIES COMPILE_OPTIONS "-Wno-write-strings;-Wno-cast-qual")
+set_source_files_properties(test_webhooks.c two_nodes.c PROPERTIES COMPILE_OPTIONS "-Wno-write-strings;-Wno-cast-qual")
 orlop_unit_test(test_group SOURCES test_group.c LIBS orlop_scheduler)
 orlop_unit_test(test_copies SOURCES test_copies.c LIBS orlop_scheduler)
 target_link_options(test_copies PRIVATE "LINKER:--wrap=clock_gettime,--wrap=images_next,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_end,--wrap=bus_fail")
@@ -63,7 +63,7 @@ endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
 set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_snaps.c test_preemption.c test_tenants.c test_quota.c test_shares.c test_crafted.c test_alike.c test_work.c test_turns.c rig.c test_identities.c
-  shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_taken_images.c test_taken_lists.c two_nodes.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+  shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_taken_images.c test_taken_lists.c test_session.c test_held.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 
 orlop_unit_test(test_cluster SOURCES test_cluster.c LIBS orlop_cli orlop_identity orlop_bus PkgConfig::libuv)
 add_library(orlop_test_members STATIC members.c fake_node.c two_nodes.c)
