@@ -40,9 +40,10 @@ int bytes_make_room(struct wire_bytes *rx, size_t need) {
     return r < 0 && rx->len < rx->cap ? 0 : r;
 }
 
-/* What was used up is reclaimed when it is half of the buffer: each byte moves at most once. */
+/* What was used up is reclaimed when it is a quarter of the buffer: a byte moves at most three times, and queues.c
+ * counts on no larger buffer than what may wait needs. */
 uint8_t *bytes_append(struct wire_bytes *b, size_t n) {
-    if (b->cap - b->len < n && b->at >= b->cap / 2) compact(b);
+    if (b->cap - b->len < n && b->at >= b->cap / 4) compact(b);
     if (b->cap - b->len < n) {
         size_t cap = b->cap ? b->cap : BYTES_OUT_MIN;
         while (cap - b->len < n) cap *= 2; /* n is at most a frame: no overflow */

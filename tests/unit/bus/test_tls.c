@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/bus/bus.h"
 #include "proto/bus/tls_pipe.h"
 #include "runtime/base/mem.h"
 #include "tests/lib/authority.h"
@@ -204,6 +205,17 @@ static void test_the_address_with_most_handshakes_makes_room(void **state) {
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+/* queues.c ends a node whose buffer is larger. */
+static void test_what_may_wait_fits_the_queue(void **state) {
+    struct wire_bytes b = {0};
+    (void) state;
+    assert_non_null(bytes_append(&b, BUS_QUEUE_BYTES - (1 << 20)));
+    b.at = (BUS_QUEUE_BYTES / 2) - 1;
+    assert_non_null(bytes_append(&b, BUS_FRAME_MAX));
+    assert_int_equal(b.cap, BUS_QUEUE_BYTES);
+    mem_free(b.p);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -212,6 +224,7 @@ int main(void) {
         T(test_a_little_data_buys_no_keys),
         T(test_a_pipe_whose_client_does_not_read_is_seen_to_be_left),
         T(test_the_address_with_most_handshakes_makes_room),
+        cmocka_unit_test(test_what_may_wait_fits_the_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
