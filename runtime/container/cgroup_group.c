@@ -78,7 +78,7 @@ static int fit_memory(int group, size_t i, struct err *err) {
     return limit < old && (r == -EBUSY || r == -EINVAL) ? 0 : r;
 }
 
-/* Its members weigh against all others as they would without it. */
+/* For the processor its members weigh against all others as they would without it. */
 static int fit_weight(int group, size_t i, struct err *err) {
     const char *file = weight_files[i].name;
     uint64_t sum = 0;
