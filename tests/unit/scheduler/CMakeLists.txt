@@ -32,7 +32,7 @@ orlop_unit_test(test_many SOURCES test_many.c LIBS orlop_test_state orlop_schedu
 orlop_unit_test(test_pace SOURCES test_pace.c LIBS orlop_scheduler)
 orlop_unit_test(test_exposition SOURCES test_exposition.c LIBS orlop_scheduler)
 orlop_unit_test(test_webhooks SOURCES test_webhooks.c LIBS orlop_scheduler PkgConfig::libuv)
-set_source_files_properties(test_webhooks.c two_nodes.c PROPERTIES COMPILE_OPTIONS "-Wno-write-strings;-Wno-cast-qual")
+set_source_files_properties(test_webhooks.c members.c fake_node.c two_nodes.c PROPERTIES COMPILE_OPTIONS "-Wno-write-strings;-Wno-cast-qual")
 orlop_unit_test(test_group SOURCES test_group.c LIBS orlop_scheduler)
 orlop_unit_test(test_copies SOURCES test_copies.c LIBS orlop_scheduler)
 target_link_options(test_copies PRIVATE "LINKER:--wrap=clock_gettime,--wrap=images_next,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_end,--wrap=bus_fail")
