@@ -296,7 +296,8 @@ def check_revocation():
 def check_places_of_the_removed():
     orlop("tenant", "create", "left", "--isolation", "any")
     former, present = (with_token("--tenant", "left", "--role", "admin") for _ in range(2))
-    name, silent = former("whoami")["id"], []
+    kept = former.connect()  # it has a place: its end would free one
+    name, silent = former("whoami", connection=kept)["id"], []
     while (ws := WebSocket(former, "exec")).status == 101:
         silent.append(ws)
     refused("all places are taken", 429, "too many", present.ask("version"))
@@ -326,7 +327,8 @@ def check_strangers():
     same("the oldest makes room", b"", silent[0].recv(1))
     same("who has a token stays, and comes", [200, 200], [admin.ask("version", connection=c)[0] for c in (kept, None)])
     many = [acme.send("version") for _ in range(130)]
-    same("one tenant's connections", (200, 429, 200), (many[0].status, many[-1].status, viewer.ask("version")[0]))
+    # Which are refused depends on when the tenant's earlier ones end.
+    same("one tenant's connections", ({200, 429}, 200), ({each.status for each in many}, viewer.ask("version")[0]))
     for each in silent + [response.connection for response in many]:
         each.close()
 

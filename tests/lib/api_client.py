@@ -36,7 +36,11 @@ class Api:
     def ask(self, name, body=None, **more):
         """The status and the JSON."""
         response = self.send(name, body, **more)
-        return response.status, json.loads(response.read())
+        try:
+            return response.status, json.loads(response.read())
+        finally:
+            if not more.get("connection"):
+                response.connection.close()
 
     def __call__(self, name, body=None, **more):
         status, answer = self.ask(name, body, **more)
