@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "check_service.h"
-#include "api_port.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -534,15 +533,6 @@ static bool has_low_port(const Orlop__Service *s) {
     return false;
 }
 
-/* Of a range another one is chosen, if there is one. */
-static int check_api_port(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
-    for (size_t i = 0; *a->tenant && i < s->n_ports; i++)
-        if (s->ports[i]->published == API_PORT_USUAL)
-            return err_say(err, -EINVAL, "tenant %s must not have port %d: it is the HTTP API's",
-                           a->tenant, API_PORT_USUAL);
-    return 0;
-}
-
 static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
     if (*a->tenant && has_low_port(s))
         return err_say(err, -EINVAL,
@@ -621,7 +611,6 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r) r = check__hooks(s->post_start, s->n_post_start, "post_start", err);
     if (!r) r = check__hooks(s->pre_stop, s->n_pre_stop, "pre_stop", err);
     if (!r && !refs->kept) r = check__own_ports(s, err);
-    if (!r && !refs->kept) r = check_api_port(refs->app, s, err);
     if (!r && !refs->kept) r = check_start(s, err);
     if (!r && !refs->kept) r = check_isolation(refs, s, err);
     if (!r && !refs->kept) r = check_tenant(refs->app, s, err);

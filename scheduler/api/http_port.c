@@ -14,7 +14,6 @@
 #include "docker_face.h"
 #include "http.pb-c.h"
 #include "listen.h"
-#include "proto/api_port.h"
 #include "proto/bus/desk.h"
 #include "proto/bus/tls_pipe.h"
 #include "proto/identity/token.h"
@@ -150,13 +149,11 @@ static int listen_as_before(const char *dir, uint16_t *ret_port) {
     size_t len;
     snprintf(file, sizeof file, "%s/port", dir);
     if (fd_read_file(AT_FDCWD, file, sizeof number, &text, &len) < 0 ||
-        !listen_read_wish(text, ret_port))
-        *ret_port = API_PORT_USUAL;
-    int fd = listen_on_loopback(ret_port);
-    if (fd == -EADDRINUSE) {
-        *ret_port = 0;
-        fd = listen_on_loopback(ret_port);
-    }
+        !listen_read_wish(text, ret_port) || *ret_port > HTTP_PORT_USUAL)
+        *ret_port = HTTP_PORT_USUAL;
+    int fd = listen_on_loopback(*ret_port);
+    for (uint16_t next = HTTP_PORT_USUAL; fd == -EADDRINUSE && next >= HTTP_PORT_LOWEST; next--)
+        fd = listen_on_loopback(*ret_port = next);
     len = (size_t) snprintf(number, sizeof number, "%u", *ret_port);
     if (fd >= 0)
         (void) !fd_replace_file(AT_FDCWD, file, number, len, 0600); /* else another next time */
@@ -172,7 +169,7 @@ static int listen_plain(struct http_port *p, struct err *err) {
     if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP is a port of 127.0.0.1, or off");
     int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
     if (r < 0) return err_set(err, r, "make %s", dir);
-    int fd = port ? listen_on_loopback(&port) : listen_as_before(dir, &port);
+    int fd = port ? listen_on_loopback(port) : listen_as_before(dir, &port);
     if (fd < 0) return err_set(err, fd, "listen on 127.0.0.1:%u", port);
     r = open_desk(p, dir, &fd, &p->plain, err);
     if (r < 0) return r;

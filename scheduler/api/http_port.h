@@ -3,7 +3,7 @@
  *
  * Role     HTTP is not read here: each port has a desk (proto/bus/desk.h), whose worker is nobody, and can only pass tokens
  *          on (bearer.h). TLS ends here, so that no worker has a key.
- *            ORLOP_HTTP    off, or the plain port on 127.0.0.1. Not set: API_PORT_USUAL or any other, and only once there is
+ *            ORLOP_HTTP    off, or the plain port on 127.0.0.1. Not set: HTTP_PORT_USUAL or one below, and only once there is
  *                          a token with which somebody could come.
  *            ORLOP_HTTPS   PORT[,NAME...]; with the cluster's CA, or the files ORLOP_HTTPS_CERT and ORLOP_HTTPS_KEY
  *          A port that cannot be had is logged, and told to who asks; the scheduler goes on.
@@ -16,6 +16,8 @@
 
 #include "scheduler/core/sched.h"
 
+/* Below 1024: while Orlop does not listen, no other user and no tenant can, and so get the tokens that are sent there. */
+enum { HTTP_PORT_USUAL = 738, HTTP_PORT_LOWEST = 700 };
 enum { HTTP_PORT_SHAKES = 128, HTTP_PORT_SHAKE_MS = 5000, HTTP_PORT_CLIENTS = 2048 };
 
 struct http_port *http_port_new(struct sched *s); /* NULL: no memory */

@@ -36,16 +36,13 @@ int listen_everywhere(uint16_t port) {
     return r < 0 || listen(fd, BACKLOG) < 0 ? -errno : steal_fd(&fd);
 }
 
-int listen_on_loopback(uint16_t *port) {
+int listen_on_loopback(uint16_t port) {
     static const int on = 1;
-    struct sockaddr_in a = {
-        .sin_family = AF_INET, .sin_port = htons(*port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof a;
+    const struct sockaddr_in a = {
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     auto_fd int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0 ||
-        bind(fd, (const struct sockaddr *) &a, sizeof a) < 0 || listen(fd, BACKLOG) < 0 ||
-        getsockname(fd, (struct sockaddr *) &a, &len) < 0)
+        bind(fd, (const struct sockaddr *) &a, sizeof a) < 0 || listen(fd, BACKLOG) < 0)
         return -errno;
-    *port = ntohs(a.sin_port);
     return steal_fd(&fd);
 }

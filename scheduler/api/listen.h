@@ -11,7 +11,7 @@
 const char *listen_read_wish(const char *wish, uint16_t *ret_port);
 /* A socket, or a negative errno. Of both families where the machine has both. */
 must_use int listen_everywhere(uint16_t port);
-/* The same on 127.0.0.1. *PORT 0: any, which is put there. */
-must_use int listen_on_loopback(uint16_t *port);
+/* The same on 127.0.0.1. */
+must_use int listen_on_loopback(uint16_t port);
 
 #endif

@@ -6,7 +6,6 @@
 
 #include "apply_internal.h"
 #include "index.h"
-#include "proto/api_port.h"
 #include "proto/arena.h"
 #include "proto/defaults.h"
 #include "proto/rules.h"
@@ -226,8 +225,6 @@ static bool is_same_range(const Orlop__Port *a, const Orlop__Port *b) {
 /* Some are for the cluster itself. */
 static bool is_free(const struct ports *x, const Orlop__Port *port) {
     bool kept = x->s->rules >= RULES_OWN_PORTS && default_is_own_port(port->published);
-    kept |=
-        x->s->rules >= RULES_BEARERS && *x->own->app->tenant && port->published == API_PORT_USUAL;
     return !kept && !is_kept_for_proxies(x, port) && !taken(x, port);
 }
 

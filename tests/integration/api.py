@@ -71,9 +71,9 @@ def scheduler():
 
 
 # The usual port is somebody else's.
-squatter = socket.create_server(("127.0.0.1", 7380))
+squatter = socket.create_server(("127.0.0.1", 738))
 url, link = orlop("dashboard").split("/#login=")
-assert re.fullmatch(r"http://127.0.0.1:\d+", url) and not url.endswith(":7380"), url
+same("the next port that only root can have", "http://127.0.0.1:737", url)
 squatter.close()
 nobody, admin, viewer = Api(url), with_token("--role", "admin"), with_token()
 with open(sys.argv[1], "rb") as archive:

@@ -7,7 +7,7 @@ on 1 orlop init --address "$(address 1)" >/dev/null || fail "init"
 for m in 2 3; do
     on $m orlop join "$(address 1)" --token "$(on 1 orlop token create --role scheduler 2>/dev/null)" >/dev/null 2>&1 || fail "join of $m"
 done
-ask() { on "$1" curl -sSN -m 120 --noproxy '*' -H "Authorization: Bearer $2" "http://127.0.0.1:7380/api/v1/$3" "${@:4}"; }
+ask() { on "$1" curl -sSN -m 120 --noproxy '*' -H "Authorization: Bearer $2" "http://127.0.0.1:738/api/v1/$3" "${@:4}"; }
 for m in 1 2 3; do
     admin=$(on $m orlop token create --api --role admin 2>/dev/null) && viewer=$(on $m orlop token create --api 2>/dev/null) || fail "tokens on $m"
     label="{\"node\": \"m1\", \"set\": [{\"key\": \"by\", \"value\": \"from-$m\"}]}"

@@ -47,7 +47,7 @@ for m in "${machines[@]}"; do on "$m" nft delete table inet wall || fail "no fir
 # What a plain node alone has is proven by its manifest, and saved by a scheduler's node.
 token=$(on "$owner" orlop token create --api --role admin 2>/dev/null) || fail "a token"
 on "$owner" curl -fsS --noproxy '*' -H "Authorization: Bearer $token" --data-binary "@$images/busybox.tar" \
-    'http://127.0.0.1:7380/api/v1/image-import?name=small&node=m4' >/dev/null || fail "import on a plain node"
+    'http://127.0.0.1:738/api/v1/image-import?name=small&node=m4' >/dev/null || fail "import on a plain node"
 expect_match "its config" '"rootfs"' "$(on "$owner" orlop image inspect small 2>&1)"
 on "$owner" orlop image save -o small.tar small >out 2>&1 || fail "save: $(cat out)"
 expect_match "its name in the archive" 'small:latest' "$(tar -xOf small.tar index.json)"

@@ -237,26 +237,6 @@ static void test_clones_under_way_count_together(void **state) {
     assert_int_equal(quota_check_swap(&f->state, &w, NULL), -EDQUOT);
 }
 
-static void test_no_tenant_gets_the_port_of_the_api(void **state) {
-    struct fixture *f = *state;
-    struct shop s;
-    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
-    tenancy_shop_init(&s, "acme");
-    s.web.ports = s.ports;
-    s.web.n_ports = s.web.replicas = 1;
-    s.port.published = 7380;
-    struct err err;
-    assert_int_equal(check_app(&s.app, &err), -EINVAL);
-    assert_non_null(strstr(err.text, "must not have port 7380"));
-    s.port.published = 0;
-    s.port.slot = 1;
-    s.port.first = 7380;
-    s.port.last = 7381;
-    assert_int_equal(tenancy_up(f, &s).code, 0);
-    assert_int_equal(state_app(&f->state, "acme@shop")->spec->app->services[0]->ports[0]->published,
-                     7381);
-}
-
 static void test_a_volume_comes_back_with_the_largest_size_it_had(void **state) {
     struct fixture *f = *state;
     Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
@@ -384,7 +364,6 @@ int main(void) {
         TEST(test_a_tenant_has_only_its_own_files_decrypted),
         TEST(test_the_files_of_a_container_name_no_volume),
         TEST(test_clones_under_way_count_together),
-        TEST(test_no_tenant_gets_the_port_of_the_api),
         TEST(test_a_volume_comes_back_with_the_largest_size_it_had),
         TEST(test_an_external_volume_comes_back_with_its_limit),
         TEST(test_a_volume_counts_as_large_as_a_rollback_has_made_it),
