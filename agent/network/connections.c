@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/tenant.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -20,15 +21,17 @@ struct wish { /* one address of a task; those of a drain check lie side by side 
 struct wishes {
     struct wish *v;
     size_t n, room;
+    bool counts; /* one is a drain check */
 };
 
 struct aconns {
     struct core *core;
     struct akernel *kernel;
-    struct wishes wishes;
+    struct wishes wishes, patient; /* the latter: tenants' drain checks */
     uv_timer_t timer;
-    int64_t next_ms; /* not before: the last walk took its share of the network's thread */
-    bool armed, closing;
+    int64_t patient_ms; /* not before */
+    int64_t next_ms;    /* not before: the last walk took its share of the network's thread */
+    bool closing;
 
     /* A walk, until `walked`. */
     struct akernel_job job;
@@ -41,26 +44,28 @@ struct aconns {
 static void on_timer(uv_timer_t *t);
 
 static void arm(struct aconns *c) {
-    if (c->armed || c->found) return;
-    int64_t wait = c->next_ms - clock_mono_ms();
-    c->armed = true;
+    if (c->found || (!c->wishes.n && !c->patient.n)) return;
+    int64_t due_ms = c->wishes.n || c->patient_ms < c->next_ms ? c->next_ms : c->patient_ms;
+    int64_t wait = due_ms - clock_mono_ms();
     uv_timer_start(&c->timer, on_timer, wait > 0 ? (uint64_t) wait : 0, 0);
 }
 
-static void add(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget forget, bool check) {
-    struct wishes *w = &c->wishes;
-    if (c->closing || task->n_addresses == 0) return;
-    if (w->room - w->n < task->n_addresses) {
-        size_t room = (w->n + task->n_addresses) * 2;
-        struct wish *v = mem_resize(w->v, room, sizeof *v);
-        if (!v) core_fatal("no memory for connections", -ENOMEM);
-        *w = (struct wishes){.v = v, .n = w->n, .room = room};
+static void put(struct wishes *w, const struct wish *wish) {
+    if (w->n == w->room) {
+        w->room = 2 * w->n + 8;
+        w->v = core_must(mem_resize(w->v, w->room, sizeof *w->v));
     }
+    w->v[w->n++] = *wish;
+    w->counts |= wish->check;
+}
+
+static void add(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget forget, bool check) {
+    if (c->closing) return;
     for (size_t i = 0; i < task->n_addresses; i++) {
-        struct wish *new = &w->v[w->n++];
-        *new =
-            (struct wish){.address = task->addresses[i]->address, .forget = forget, .check = check};
-        snprintf(new->task, sizeof new->task, "%s", task->task);
+        struct wish new = {
+            .address = task->addresses[i]->address, .forget = forget, .check = check};
+        snprintf(new.task, sizeof new.task, "%s", task->task);
+        put(check && tenant_len(task->app) ? &c->patient : &c->wishes, &new);
     }
     arm(c);
 }
@@ -123,7 +128,7 @@ static void walk(struct akernel_job *j, struct net *net) {
     struct aconns *c = container_of(j, struct aconns, job);
     struct err err = {0};
     int64_t began_ms = clock_mono_ms();
-    if (net_connections(net, c->found, c->n_found, &err) < 0) {
+    if ((c->asked.counts ? net_connections : net_forget)(net, c->found, c->n_found, &err) < 0) {
         log_warn("conntrack.look", "addresses=%zu err=\"%s\" next=\"taken as none\"", c->n_found,
                  err.text);
         for (size_t i = 0; i < c->n_found; i++) c->found[i].open = 0;
@@ -138,7 +143,12 @@ static void walked(struct akernel_job *j) {
     c->asked = (struct wishes){0};
     c->found = NULL;
     c->next_ms = clock_mono_ms() + c->took_ms * CONNS_REST;
-    if (c->wishes.n) arm(c);
+    if (w.counts) {
+        int64_t rest_ms = c->took_ms * CONNS_TENANTS_REST;
+        c->patient_ms =
+            clock_mono_ms() + (rest_ms < CONNS_TENANTS_MAX_MS ? rest_ms : CONNS_TENANTS_MAX_MS);
+    }
+    arm(c);
     tell_drained(c, &w, found, c->n_found);
     mem_free(found);
     mem_free(w.v);
@@ -148,7 +158,11 @@ static void on_timer(uv_timer_t *t) {
     struct aconns *c = container_of(t, struct aconns, timer);
     c->asked = c->wishes;
     c->wishes = (struct wishes){0};
-    c->armed = false;
+    /* With nothing else to do the timer was theirs, even if it is a little early. */
+    if (!c->asked.n || c->asked.counts || clock_mono_ms() >= c->patient_ms) {
+        for (size_t i = 0; i < c->patient.n; i++) put(&c->asked, &c->patient.v[i]);
+        c->patient.n = 0;
+    }
     c->found = core_must(mem_array(c->asked.n, sizeof *c->found));
     c->n_found = unite(c->found, &c->asked);
     akernel_do(c->kernel, &c->job);
@@ -172,6 +186,7 @@ int aconns_new(struct core *core, struct akernel *kernel, struct aconns **ret) {
 static void on_closed(uv_handle_t *h) {
     struct aconns *c = container_of((uv_timer_t *) h, struct aconns, timer);
     mem_free(c->wishes.v);
+    mem_free(c->patient.v);
     mem_free(c);
 }
 

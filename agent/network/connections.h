@@ -4,6 +4,7 @@
  * Role     one walk over the kernel's table does what is asked for meanwhile, for all tasks. After
  *          one that took long, because the table is long, the next waits CONNS_REST times as long and
  *          gathers: a walk for each of fifty that leave together would hold up the network for seconds.
+ *          A walk that counts delays everybody's packets: tenants' drains wait longer for the next.
  * Thread   [loop]; the walk is the network's thread's
  */
 #ifndef ORLOP_AGENT_NETWORK_CONNECTIONS_H
@@ -14,7 +15,7 @@
 
 struct aconns;
 
-enum { CONNS_REST = 4 };
+enum { CONNS_REST = 4, CONNS_TENANTS_REST = 100, CONNS_TENANTS_MAX_MS = 1000 };
 
 must_use int aconns_new(struct core *core, struct akernel *kernel, struct aconns **ret);
 void aconns_forget(struct aconns *c, const Orlop__TaskSpec *task, enum net_forget what);

@@ -17,9 +17,10 @@
 #include "runtime/base/str.h"
 
 /* linux 5.8; the user-space headers of Debian 12 have the attribute, but not what goes into it. */
-enum { FILTER_ORIG_FLAGS = 1, FILTER_REPLY_FLAGS = 2, FILTER_IP_SRC = 1 };
+enum { FILTER_ORIG_FLAGS = 1, FILTER_REPLY_FLAGS = 2, FILTER_IP_SRC = 1, FILTER_PROTO_NUM = 8 };
 enum {
     FEW = 1000,         /* so many are sooner read than the table is walked again */
+    FLUSHES_MAX = 8,    /* for more addresses one list is sooner read */
     FORGET_MAX = 65536, /* at a time; the rest is found by the next call */
 };
 
@@ -45,19 +46,30 @@ static struct nlmsghdr *begin(void *buf, int type, uint16_t flags) {
     return h;
 }
 
-/* Those that ADDRESS answers, or that it has asked for. */
-static struct nlmsghdr *begin_dump(void *buf, uint32_t address, bool asked) {
-    struct nlmsghdr *h = begin(buf, IPCTNL_MSG_CT_GET, 0);
+/* Those that ADDRESS answers, or that it has asked for. PROTOCOL 0: any. */
+static struct nlmsghdr *begin_filtered(void *buf, int type, uint32_t address, bool asked,
+                                       uint8_t protocol) {
+    uint32_t flags = FILTER_IP_SRC | (protocol ? FILTER_PROTO_NUM : 0);
+    struct nlmsghdr *h = begin(buf, type, 0);
     struct nlattr *tuple = mnl_attr_nest_start(h, asked ? CTA_TUPLE_ORIG : CTA_TUPLE_REPLY);
-    struct nlattr *ip = mnl_attr_nest_start(h, CTA_TUPLE_IP);
+    struct nlattr *part = mnl_attr_nest_start(h, CTA_TUPLE_IP);
     mnl_attr_put_u32(h, CTA_IP_V4_SRC, htonl(address));
-    mnl_attr_nest_end(h, ip);
+    mnl_attr_nest_end(h, part);
+    if (protocol) {
+        part = mnl_attr_nest_start(h, CTA_TUPLE_PROTO);
+        mnl_attr_put_u8(h, CTA_PROTO_NUM, protocol);
+        mnl_attr_nest_end(h, part);
+    }
     mnl_attr_nest_end(h, tuple);
     struct nlattr *filter = mnl_attr_nest_start(h, CTA_FILTER);
-    mnl_attr_put_u32(h, FILTER_ORIG_FLAGS, asked ? FILTER_IP_SRC : 0);
-    mnl_attr_put_u32(h, FILTER_REPLY_FLAGS, asked ? 0 : FILTER_IP_SRC);
+    mnl_attr_put_u32(h, FILTER_ORIG_FLAGS, asked ? flags : 0);
+    mnl_attr_put_u32(h, FILTER_REPLY_FLAGS, asked ? 0 : flags);
     mnl_attr_nest_end(h, filter);
     return h;
+}
+
+static struct nlmsghdr *begin_dump(void *buf, uint32_t address, bool asked) {
+    return begin_filtered(buf, IPCTNL_MSG_CT_GET, address, asked, 0);
 }
 
 /* --- parsing --- */
@@ -171,7 +183,7 @@ static int by_address(const void *a, const void *b) {
 }
 
 static bool leaves(const struct conntrack_entry *e, enum net_forget what) {
-    return what == NET_FORGET_ALL || (what == NET_FORGET_DATAGRAMS && e->protocol != IPPROTO_TCP);
+    return what == NET_FORGET_ALL || (what == NET_FORGET_DATAGRAMS && e->protocol == IPPROTO_UDP);
 }
 
 /* Something may still have to be answered. A half-open one too: the answer to its SYN may be under
@@ -243,6 +255,33 @@ int conntrack_look(struct conntrack *c, struct net_connections *v, size_t n, str
     if (r == -E2BIG) r = 0; /* the rest is found by the next look */
     if (c->fastpath) (void) fastpath_forget(c->fastpath, goes_or_counts, &l);
     return r < 0 ? err_set(err, r, "look at connections") : 0;
+}
+
+/* Before Linux 6.12 the tuple is taken for that of one entry, and refused as incomplete. Without a tuple
+ * a kernel that knows no filters would flush everything. */
+static int flush(struct conntrack *c, uint32_t address, bool asked, uint8_t protocol) {
+    _Alignas(struct nlmsghdr) char buf[512];
+    return netlink_talk(&c->change,
+                        begin_filtered(buf, IPCTNL_MSG_CT_DELETE, address, asked, protocol));
+}
+
+static int flush_each(struct conntrack *c, const struct net_connections *v, size_t n) {
+    int r = 0;
+    for (size_t i = 0; i < n && r >= 0; i++) {
+        if (v[i].forget == NET_FORGET_NOTHING) continue;
+        bool all = v[i].forget == NET_FORGET_ALL;
+        r = flush(c, v[i].address, false, all ? 0 : IPPROTO_UDP);
+        if (r >= 0 && all) r = flush(c, v[i].address, true, 0);
+    }
+    return r;
+}
+
+int conntrack_drop(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {
+    if (n == 0 || n > FLUSHES_MAX || flush_each(c, v, n) < 0) return conntrack_look(c, v, n, err);
+    qsort(v, n, sizeof *v, by_address);
+    if (c->fastpath)
+        (void) fastpath_forget(c->fastpath, goes_or_counts, &(struct look){.c = c, .v = v, .n = n});
+    return 0;
 }
 
 /* --- of anything --- */

@@ -3,9 +3,10 @@
  *
  * Role     one dump by reply source (an address that a VIP, a published port or nobody has
  *          translated answers by itself), which the kernel filters when one address is meant, then
- *          deletions by original tuple and id. Never a delete by filter: old kernels would flush
- *          everything.
- * Thread   [loop]; 9 ms in the kernel with 262,144 buckets, 18 ms with 40,000 entries.
+ *          deletions by original tuple and id. Where nothing is counted, a kernel that can
+ *          deletes by filter.
+ * Thread   [loop]. A dump is 9 ms in the kernel with 262,144 buckets, 18 ms with 40,000 entries; its
+ *          processor takes no packets meanwhile. A delete by filter passes over empty buckets, and yields.
  */
 #ifndef ORLOP_NET_CONNTRACK_H
 #define ORLOP_NET_CONNTRACK_H
@@ -24,8 +25,10 @@ struct conntrack {
 must_use int conntrack_open(struct conntrack *c, struct err *err);
 void conntrack_close(struct conntrack *c);
 
-/* See net_connections(). */
+/* See net_connections() and net_forget(). */
 must_use int conntrack_look(struct conntrack *c, struct net_connections *v, size_t n,
+                            struct err *err);
+must_use int conntrack_drop(struct conntrack *c, struct net_connections *v, size_t n,
                             struct err *err);
 
 struct conntrack_entry {

@@ -625,6 +625,10 @@ int net_connections(struct net *n, struct net_connections *v, size_t n_v, struct
     return conntrack_look(&n->conntrack, v, n_v, err);
 }
 
+int net_forget(struct net *n, struct net_connections *v, size_t n_v, struct err *err) {
+    return conntrack_drop(&n->conntrack, v, n_v, err);
+}
+
 int net_teardown(struct net *n, struct err *err) {
     buf_reset(&n->text);
     net__rules_remove(&n->text);

@@ -168,7 +168,7 @@ must_use int net_link_delete(const char *name, struct err *err);
  * sorted by address; an address may be there once. */
 enum net_forget {
     NET_FORGET_NOTHING,
-    NET_FORGET_DATAGRAMS, /* all but TCP: it leaves, and they would stick to it */
+    NET_FORGET_DATAGRAMS, /* UDP: it leaves, and they would stick to it */
     NET_FORGET_ALL,       /* dead, or released */
 };
 struct net_connections {
@@ -177,6 +177,8 @@ struct net_connections {
     int open; /* out: TCP connections that it may still have to answer, for the drain */
 };
 must_use int net_connections(struct net *n, struct net_connections *v, size_t n_v, struct err *err);
+/* The same where nobody needs `open`: cheaper since Linux 6.12. */
+must_use int net_forget(struct net *n, struct net_connections *v, size_t n_v, struct err *err);
 
 /* Remove everything of ours from this network namespace. */
 must_use int net_teardown(struct net *n, struct err *err);

@@ -30,6 +30,9 @@ target_link_options(test_agent_fill PRIVATE -Wl,--wrap=renameat -Wl,--wrap=fsync
 orlop_unit_test(test_agent_volumes SOURCES test_volumes.c LIBS orlop_agent)
 orlop_unit_test(test_agent_writer SOURCES test_writer.c LIBS orlop_agent)
 orlop_unit_test(test_agent_threads SOURCES test_threads.c LIBS orlop_agent)
+orlop_unit_test(test_agent_connections SOURCES test_connections.c LIBS orlop_agent)
+target_link_options(test_agent_connections PRIVATE -Wl,--wrap=clock_gettime,--wrap=akernel_do
+                    -Wl,--wrap=net_connections,--wrap=net_forget,--wrap=core_task_event)
 orlop_unit_test(test_agent_mount_server SOURCES test_mount_server.c LIBS orlop_agent)
 orlop_unit_test(test_agent_keeper_link SOURCES test_keeper_link.c LIBS orlop_agent)
 orlop_unit_test(test_agent_session SOURCES test_session.c LIBS orlop_agent orlop_test_authority)

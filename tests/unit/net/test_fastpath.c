@@ -137,7 +137,7 @@ static void test_clients_of_a_dead_task_hear_of_it(void **state) {
     view_free(f.view[0]);
     f.view[0] = far_view(0, 1 << 0); /* serves no more */
     far_apply(0);
-    assert_int_equal(net_connections(f.net[0], &dead, 1, NULL), 0);
+    assert_int_equal(net_forget(f.net[0], &dead, 1, NULL), 0);
     assert_int_equal(send(client, "x", 1, MSG_NOSIGNAL), 1);
     assert_true(world_await(client));
     assert_int_equal(recv(client, &c, 1, 0), -1);

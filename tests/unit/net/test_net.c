@@ -232,10 +232,13 @@ static int open_connections(uint32_t address) {
     return n;
 }
 
+static int (*way_to_forget)(struct net *, struct net_connections *, size_t,
+                            struct err *) = net_connections;
+
 static void forget(uint32_t address, enum net_forget what) {
     struct net_connections v[] = {{.address = addresses[M_B]},
                                   {.address = address, .forget = what}};
-    assert_int_equal(net_connections(w.net, v, 2, NULL), 0);
+    assert_int_equal(way_to_forget(w.net, v, 2, NULL), 0);
 }
 
 static void test_open_ones_are_counted_and_forgotten(void **state) {
@@ -280,7 +283,7 @@ static void test_a_dead_asker_is_forgotten(void **state) {
         assert_int_equal(open_connections(addresses[B1]), 1);
         struct net_connections v[] = {{.address = addresses[M_B], .forget = NET_FORGET_ALL},
                                       {.address = addresses[A2]}};
-        assert_int_equal(net_connections(w.net, v, n, NULL), 0);
+        assert_int_equal(way_to_forget(w.net, v, n, NULL), 0);
         assert_int_equal(open_connections(addresses[B1]), 0);
         close(server);
     }
@@ -299,6 +302,31 @@ static void test_udp_leaves_a_gone_task_when_forgotten(void **state) {
     assert_int_equal(send(fd, "again", 5, 0), 5);
     int second = who_got(SOCK_DGRAM, NULL, NULL);
     assert_true(second >= A1 && second <= A3 && second != first);
+}
+
+/* Runs TEST with net_forget, beside a connection that it has nothing to do with. */
+static void where_nothing_is_counted(void (*test)(void **), void **state) {
+    int server;
+    auto_fd int other = world_connect(w.task[M_A], SOCK_STREAM, addresses[A3], 80);
+    assert_true(other >= 0);
+    assert_int_equal(who_got(SOCK_STREAM, NULL, &server), A3);
+    way_to_forget = net_forget;
+    test(state);
+    way_to_forget = net_connections;
+    assert_int_equal(open_connections(addresses[A3]), 1);
+    close(server);
+}
+
+static void test_open_ones_are_flushed(void **state) {
+    where_nothing_is_counted(test_open_ones_are_counted_and_forgotten, state);
+}
+
+static void test_a_dead_asker_is_flushed(void **state) {
+    where_nothing_is_counted(test_a_dead_asker_is_forgotten, state);
+}
+
+static void test_udp_is_flushed(void **state) {
+    where_nothing_is_counted(test_udp_leaves_a_gone_task_when_forgotten, state);
 }
 
 /* --- shares --- */
@@ -556,6 +584,9 @@ int main(void) {
         T(test_open_ones_are_counted_and_forgotten),
         T(test_a_dead_asker_is_forgotten),
         T(test_udp_leaves_a_gone_task_when_forgotten),
+        T(test_open_ones_are_flushed),
+        T(test_a_dead_asker_is_flushed),
+        T(test_udp_is_flushed),
         T(test_a_tenants_networks_share_what_they_may_hold),
         T(test_a_tenants_pieces_are_its_own_and_few),
         T(test_a_tenants_ended_connections_are_soon_forgotten),

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+/* When the agent has the kernel's table of connections walked, and for whom. Only a walk moves the clock. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <time.h>
+
+#include "agent/network/connections.h"
+#include "runtime/base/buf.h"
+
+static struct {
+    struct core core;
+    uv_loop_t loop;
+    struct aconns *conns;
+    long now_ms;
+    struct buf happened;
+} w;
+
+static int note_walk(const char *kind, size_t n) {
+    buf_printf(&w.happened, "%s %zu; ", kind, n);
+    w.now_ms++;
+    return 0;
+}
+
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ret);
+void __wrap_akernel_do(struct akernel *k, struct akernel_job *j);
+int __wrap_net_connections(struct net *net, struct net_connections *v, size_t n, struct err *err);
+int __wrap_net_forget(struct net *net, struct net_connections *v, size_t n, struct err *err);
+void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task);
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *ret) {
+    (void) clock;
+    *ret = (struct timespec){.tv_sec = 1, .tv_nsec = w.now_ms * 1000000};
+    return 0;
+}
+
+void __wrap_akernel_do(struct akernel *k, struct akernel_job *j) {
+    (void) k;
+    j->run(j, NULL);
+    j->after(j);
+}
+
+int __wrap_net_connections(struct net *net, struct net_connections *v, size_t n, struct err *err) {
+    (void) net, (void) v, (void) err;
+    return note_walk("count", n);
+}
+
+int __wrap_net_forget(struct net *net, struct net_connections *v, size_t n, struct err *err) {
+    (void) net, (void) v, (void) err;
+    return note_walk("forget", n);
+}
+
+void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task) {
+    (void) c;
+    assert_int_equal(kind, REC_EV_DRAINED);
+    buf_printf(&w.happened, "%s drained; ", task);
+}
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
+
+/* The one task of APP. FORGET nothing: a drain check. */
+static void ask(const char *app, enum net_forget forget) {
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *addresses = &address;
+    address.address = (uint32_t) *app;
+    task.task = task.app = (char *) (uintptr_t) app;
+    task.addresses = &addresses;
+    task.n_addresses = 1;
+    if (forget == NET_FORGET_NOTHING)
+        aconns_drain_check(w.conns, &task);
+    else
+        aconns_forget(w.conns, &task, forget);
+}
+
+static void expect(const char *happens) {
+    buf_reset(&w.happened);
+    assert_int_equal(uv_run(&w.loop, UV_RUN_DEFAULT), 0);
+    assert_string_equal(buf_str(&w.happened), happens);
+}
+
+static void test_tenants_drains_wait_and_nothing_waits_for_them(void **state) {
+    (void) state;
+    assert_int_equal(uv_loop_init(&w.loop), 0);
+    w.core.loop = &w.loop;
+    buf_init(&w.happened, 1024);
+    assert_int_equal(aconns_new(&w.core, NULL, &w.conns), 0);
+
+    ask("a@x", NET_FORGET_NOTHING);
+    ask("dead", NET_FORGET_ALL);
+    expect("count 2; a@x drained; ");
+
+    ask("a@x", NET_FORGET_NOTHING);
+    ask("b@x", NET_FORGET_NOTHING);
+    ask("dead", NET_FORGET_ALL);
+    expect("forget 1; count 2; a@x drained; b@x drained; ");
+
+    ask("a@x", NET_FORGET_NOTHING);
+    ask("ours", NET_FORGET_NOTHING);
+    expect("count 2; ours drained; a@x drained; ");
+
+    aconns_close(w.conns);
+    assert_int_equal(uv_run(&w.loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&w.loop), 0);
+    buf_fini(&w.happened);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_tenants_drains_wait_and_nothing_waits_for_them)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
