@@ -297,6 +297,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.before = next.text = none;
     next.back = false;
     next.revision = 0;
+    next.aside_bytes = snaps_room_aside(s, &next);
     return enter(s, next, ORLOP__SWAP__PHASE__STAGING);
 }
 

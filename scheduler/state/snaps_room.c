@@ -4,8 +4,10 @@
 #include <errno.h>
 
 #include "proto/rules.h"
+#include "quota_disk.h"
 #include "runtime/base/str.h"
 #include "shares.h"
+#include "swaps.h"
 #include "tenants.h"
 
 static bool is_of_series(const Orlop__Snap *a, const Orlop__Snap *b) {
@@ -89,11 +91,49 @@ int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64
     return check_state_bytes(&u, app, orlop__entry_snap_add__get_packed_size(e), why);
 }
 
+/* What F brings, or what it puts aside, if that may be more. */
+static uint64_t aside_of(const struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f) {
+    bool is_root = f->was_here && f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT;
+    const struct service *svc = is_root ? state_service(s, w->app, f->place->service) : NULL;
+    const struct task *t = svc ? swaps_placed(svc, f->place->slot) : NULL;
+    uint64_t goes = t ? quota_disk_of_task(s, t->def->def) : 0;
+    uint64_t comes = f->limit_bytes > f->bytes ? f->limit_bytes : f->bytes;
+    return goes > comes ? goes : comes;
+}
+
+/* A move has each place twice. */
+uint64_t snaps_room_aside(const struct state *s, const Orlop__Swap *w) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; tenant_len(w->app) && i < w->n_fills; i++) {
+        if (w->kind == ORLOP__SWAP__KIND__MOVE && w->fills[i]->was_here) continue;
+        if (__builtin_add_overflow(bytes, aside_of(s, w, w->fills[i]), &bytes)) return UINT64_MAX;
+    }
+    return bytes;
+}
+
+/* One that never comes to run keeps its files, also when its app is gone. One alone may always begin. */
+static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlop__Swap *next,
+                       struct err *why) {
+    const Orlop__Swap *w;
+    uint64_t bytes = snaps_room_aside(s, next);
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        if (snaps_swap_is_over(w) || !tenant_same(w->app, next->app) || str_eq(w->app, next->app))
+            continue;
+        if (__builtin_add_overflow(bytes, w->aside_bytes, &bytes) || bytes > t->disk_bytes)
+            return err_say(why, -EDQUOT,
+                           "tenant %s would keep more files aside than its quota of disk: wait for "
+                           "the %s of app %s, or `orlop app rollback %s --accept`",
+                           t->name, snaps_swap_word(w), tenant_bare(w->app), tenant_bare(w->app));
+    }
+    return 0;
+}
+
 /* The snapshot has the manifest already, and who has no room left can still go back. */
 int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
                           struct err *why) {
     const Orlop__Tenant *tenant;
     int e = check_owner(s, r->swap->app, &tenant, why);
+    if (!e && tenant && tenant->disk_bytes) e = check_aside(s, tenant, r->swap, why);
     if (e < 0) return e;
     struct snaps_uses u = snaps_count(s, r->swap->app);
     if (!fits_share(r->swap->app, 1, u.own.swaps, u.tenants.swaps, u.all.swaps, SWAPS_MAX))

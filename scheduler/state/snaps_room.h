@@ -19,4 +19,7 @@ must_use int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *
 must_use int snaps_room_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
                                    struct err *why);
 
+/* Swap.aside_bytes of W, which is to begin. */
+uint64_t snaps_room_aside(const struct state *s, const Orlop__Swap *w);
+
 #endif

@@ -17,6 +17,7 @@
 #include "scheduler/state/quota.h"
 #include "scheduler/state/snaps.h"
 #include "scheduler/state/stay.h"
+#include "scheduler/state/tables.h"
 #include "tenancy.h"
 
 enum { HOUR_MS = 3600000 };
@@ -355,6 +356,48 @@ static void test_rollbacks_that_begin_together_keep_no_more_than_a_share(void **
     }
 }
 
+static void test_what_rollbacks_put_aside_is_bounded_when_their_apps_are_gone(void **state) {
+    struct fixture *f = *state;
+    Orlop__Tenant acme = tenancy_tenant("acme");
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SwapFill fill = ORLOP__SWAP_FILL__INIT;
+    Orlop__Swap w = ORLOP__SWAP__INIT;
+    struct shop s;
+    acme.disk_bytes = 1 << 30;
+    assert_int_equal(tenancy_set(f, acme, true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.n_mounts = s.app.n_volumes = 0;
+    s.resources.root_bytes = 600 << 20;
+    s.web.replicas = place.slot = 1;
+    place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+    place.service = "web";
+    fill.place = &place;
+    fill.node = "node";
+    fill.was_here = true;
+    w.kind = ORLOP__SWAP__KIND__ROLLBACK;
+    w.fills = (Orlop__SwapFill *[]){&fill};
+    w.n_fills = 1;
+    r.swap = &w;
+    for (int i = 0; i < 2; i++) {
+        w.app = i ? "acme@two" : "acme@one";
+        s.app.name = s.network.name = w.app + strlen("acme@");
+        assert_int_equal(tenancy_up(f, &s).code, 0);
+        struct task *t = tenancy_run_task(f, w.app, 1);
+        assert_int_equal(begin_swap(f, &r).code, i ? -EDQUOT : 0);
+        if (i) break;
+        assert_int_equal(state__delete_task(&f->state, t), 0);
+        for (int k = 0; k < 3; k++) step(f, w.app, "");
+        state_app(&f->state, w.app)->removing = true;
+    }
+    w.app = "acme@one";
+    r.accept = true;
+    assert_int_equal(begin_swap(f, &r).code, 0);
+    w.app = "acme@two";
+    r.accept = false;
+    assert_int_equal(begin_swap(f, &r).code, 0);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -368,6 +411,7 @@ int main(void) {
         TEST(test_an_external_volume_comes_back_with_its_limit),
         TEST(test_a_volume_counts_as_large_as_a_rollback_has_made_it),
         TEST(test_a_swap_fails_with_any_sentence),
+        TEST(test_what_rollbacks_put_aside_is_bounded_when_their_apps_are_gone),
         TEST(test_rollbacks_that_begin_together_keep_no_more_than_a_share),
         TEST(test_a_manifest_is_kept_once_and_without_external_secrets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
