@@ -88,7 +88,7 @@ static bool is(const struct constraint *c, const struct constraint_node *n) {
     const char *label = str_starts(c->key, "node.labels.")
                             ? map_get(n->labels, c->key + strlen("node.labels."))
                             : NULL;
-    return label && strcasecmp(c->value, label) == 0;
+    return label && (n->exact_labels ? strcmp : strcasecmp)(c->value, label) == 0;
 }
 
 bool constraint_holds(const struct constraint *c, const struct constraint_node *n) {

@@ -30,6 +30,7 @@ struct constraint_node {
     const char *id, *hostname, *arch;
     const struct map *labels; /* name -> value */
     bool manager;             /* else a worker */
+    bool exact_labels;        /* else their values count in any case */
 };
 bool constraint_holds(const struct constraint *c, const struct constraint_node *n);
 

@@ -9,6 +9,7 @@
  *   1      releases 0.1.0 and 0.2.0
  *   2      what serves stays until its successor stands, whatever the order of the update; an end with
  *          0 is "completed" for what runs once alone; a lost node ends no replica for good
+ *          logins are kept beside an app; names of volumes have placeholders; a constraint means a label in any case
  *   3      quotas of tenants count what is still there, too, though nothing wants it any more; a tenant has a
  *          share of the bytes of secrets and configs; of a range of ports none that the machines talk by is
  *          chosen; `kill` and `stop` reach an app that is being removed
@@ -53,6 +54,9 @@ enum {
     RULES_SERVING_STAYS = 2,
     RULES_TASK_PLACE = 2, /* no rule: all schedulers know this entry, and the next */
     RULES_POOLS_SET = 2,
+    RULES_LOGINS_APART = 2,
+    RULES_VOLUME_TEMPLATES = 2,
+    RULES_LABELS_ANY_CASE = 2,
     RULES_SHARES = 3,
     RULES_OWN_PORTS = 3,
     RULES_KEYS_KNOWN = 4,

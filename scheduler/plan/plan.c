@@ -151,7 +151,15 @@ bool plan_knows_rules(const struct state *s) {
 void plan_rules(struct plan *p) {
     if (p->s->rules >= RULES_NEWEST || !plan_knows_rules(p->s)) return;
     Orlop__EntryRules *e = plan__add(p, ORLOP__ENTRY__WHAT_RULES, &orlop__entry_rules__descriptor);
-    if (e) e->rules = RULES_NEWEST;
+    if (!e) return;
+    e->rules = RULES_NEWEST;
+    e->anonymous = arena_alloc(&p->arena, (map_len(&p->s->tasks) + 1) * sizeof *e->anonymous);
+    if (!e->anonymous) p->error = -ENOMEM;
+    void *value;
+    for (size_t i = 0; e->anonymous && map_next(&p->s->tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (t->status.anonymous) e->anonymous[e->n_anonymous++] = t->id;
+    }
 }
 
 void plan__delete_app(struct plan *p, const struct app *a) {

@@ -266,10 +266,26 @@ static int incarnation(struct state *s, const Orlop__EntryIncarnation *e, struct
     return e->recovered ? identities_forget_keys(s) : 0;
 }
 
+/* The newer rules ask what a scheduler of before has left out of its snapshots: from here on all have the same. */
+static void agree_on_statuses(struct state *s, const Orlop__EntryRules *e) {
+    void *value;
+    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
+        struct task *t = value;
+        if (t->status.n_silent_ports) state__touch_service(s, t->service);
+        t->status.n_silent_ports = 0;
+        t->status.anonymous = false;
+    }
+    for (size_t i = 0; i < e->n_anonymous; i++) {
+        struct task *t = state_task(s, e->anonymous[i]);
+        if (t) t->status.anonymous = true;
+    }
+}
+
 static int rules(struct state *s, const Orlop__EntryRules *e, struct err *why) {
     if (e->rules > RULES_NEWEST) return err_say(why, -ENOTSUP, "rules of a newer version");
     if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
         net_forget_who_had(s);
+    if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS) agree_on_statuses(s, e);
     if (e->rules > s->rules) s->rules = e->rules;
     derived_forget(s); /* they say who is a manager */
     return 0;

@@ -8,7 +8,6 @@
 #include "blocks.h"
 #include "net.h"
 #include "net_standing.h"
-#include "proto/join.h"
 #include "proto/microvm.h"
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
@@ -169,11 +168,6 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
     void *svc;
     int e = 0;
     if (!asked && s->rules < RULES_IN_PLACE) return 0; /* an older scheduler applies it, too */
-    for (size_t i = 0; s->rules < RULES_JOINS_ANY && i < p->app->n_services; i++)
-        if (join_any_container(p->app->services[i]))
-            return err_say(why, -ENOTSUP,
-                           "no container has the namespaces of another app's before all machines "
-                           "have this release");
     if (r->has_revision && r->revision != now)
         return err_say(why, -EBUSY, "app %s has been changed meanwhile", p->app->name);
     if (!r->in_place) return 0;

@@ -4,10 +4,12 @@
  * Before the log has a change, everybody is asked. Changes that are on their way together have each seen a state without
  * the others, so a tenant's are asked again when they are applied. */
 #include <errno.h>
+#include <string.h>
 
 #include "apply_internal.h"
 #include "placing.h"
 #include "proto/check.h"
+#include "proto/join.h"
 #include "proto/rules.h"
 #include "quota_bytes.h"
 #include "quota_counts.h"
@@ -40,9 +42,24 @@ static int check(const struct state *s, const struct quota_nodes *q, struct err 
     return e ? e : quota_nodes_check(s, q, why);
 }
 
+/* An older scheduler would refuse the entry that the others take. */
+static int check_known(const struct state *s, const Orlop__App *a, struct err *why) {
+    for (size_t i = 0; s->rules < RULES_VOLUME_TEMPLATES && i < a->n_volumes; i++)
+        if (strstr(a->volumes[i]->key, "{{") || strstr(a->volumes[i]->name, "{{"))
+            return err_say(why, -ENOTSUP,
+                           "not every scheduler knows placeholders in names of volumes yet: "
+                           "upgrade them all first");
+    for (size_t i = 0; s->rules < RULES_JOINS_ANY && i < a->n_services; i++)
+        if (join_any_container(a->services[i]))
+            return err_say(why, -ENOTSUP,
+                           "no container has the namespaces of another app's before all machines "
+                           "have this release");
+    return placing_admits(s, a, why);
+}
+
 int apply__admit_room(const struct state *s, const struct quota_nodes *q, bool same,
                       struct err *why) {
-    int e = placing_admits(s, q->spec->app, why);
+    int e = check_known(s, q->spec->app, why);
     if (!e && !same) e = quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
     if (!e && !same) e = quota_bytes_check_memory(s, q, why);
     return e ? e : check(s, q, why);

@@ -2,6 +2,7 @@
 #include "logins_apart.h"
 
 #include "proto/check.h"
+#include "proto/rules.h"
 #include "tenants.h"
 
 int logins_set_apart(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
@@ -13,6 +14,8 @@ int logins_set_apart(const struct state *s, Orlop__App *app, Orlop__RegistryLogi
         pb_forget_unknown(&app->logins[i]->base);
         app->logins[i]->tenant = (char *) (uintptr_t) protobuf_c_empty_string;
     }
+    *ret_n = 0;
+    if (s->rules < RULES_LOGINS_APART) return 0;
     const struct app *a = state_app(s, tenants_app_key(s, app, key));
     bool kept = a && !a->removing;
     *ret = app->logins;

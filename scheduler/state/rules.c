@@ -59,8 +59,9 @@ static bool is_manager(const struct node *n) {
 }
 
 static struct constraint_node seen_as(const struct node *n) {
-    return (struct constraint_node){n->name, n->inventory->hostname, n->inventory->arch, &n->labels,
-                                    is_manager(n)};
+    return (struct constraint_node){
+        n->name,    n->inventory->hostname, n->inventory->arch,
+        &n->labels, is_manager(n),          n->state->rules < RULES_LABELS_ANY_CASE};
 }
 
 bool rule_meets(const struct node *n, const char *constraint) {

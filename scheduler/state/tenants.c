@@ -121,9 +121,23 @@ static int check(const Orlop__Tenant *m, struct err *why) {
     return r;
 }
 
+/* An older scheduler would keep the tenant without them. `tenant update` says the defaults that it has read: those are none. */
+static int admit_shares(Orlop__Tenant *t, struct err *why) {
+    if (t->requests == DEFAULT_TENANT_REQUESTS) t->requests = 0;
+    if (t->connections == DEFAULT_TENANT_CONNECTIONS) t->connections = 0;
+    if (!t->disk_bytes && !t->requests && !t->connections && !t->link_bytes && !t->device_bytes)
+        return 0;
+    return err_say(
+        why, -ENOTSUP,
+        "not every scheduler knows quotas of disk and rates yet: upgrade them all first");
+}
+
 int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
-    if (!r->wanted || !r->wanted->n_hosts || s->rules >= RULES_ROUTES) return 0;
-    return err_say(why, -ENOTSUP, "not every scheduler knows routes yet: upgrade them all first");
+    if (!r->wanted) return 0;
+    if (r->wanted->n_hosts && s->rules < RULES_ROUTES)
+        return err_say(why, -ENOTSUP,
+                       "not every scheduler knows routes yet: upgrade them all first");
+    return s->rules < RULES_SHARES ? admit_shares(r->wanted, why) : 0;
 }
 
 static struct tenant *new_tenant(const Orlop__Tenant *m) {

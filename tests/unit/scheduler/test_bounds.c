@@ -142,6 +142,7 @@ static void test_logins_that_are_too_large_change_nothing(void **unused) {
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_APP_APPLY, &r).code, -E2BIG);
     assert_null(state_app(&state, "shop"));
 
+    state.rules = RULES_NEWEST;
     app.logins = &logins; /* as the API has it: beside the app, and without them */
     app.n_logins = 1;
     assert_int_equal(logins_set_apart(&state, &app, &r.logins, &r.n_logins, NULL), 0);

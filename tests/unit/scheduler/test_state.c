@@ -288,6 +288,7 @@ static void test_a_new_login_is_no_new_revision(void **state) {
     app.n_logins = 1;
     write_app(&s, &r, 1);
     app.n_logins = 0;
+    s.rules = RULES_NEWEST;
     write_with_login(&s, &r, "first", 2);
     write_with_login(&s, &r, "second", 3);
     const struct app *a = state_app(&s, "shop");
