@@ -179,21 +179,35 @@ struct flood {
     int fd;
     struct bus_conn *there;
     struct wire_bytes requests;
+    uint64_t last; /* of their streams */
 };
 
-/* Sends what the socket takes. True: too many refusals wait for it, or it was ended for its silence. */
-static bool is_held_up(struct rig *r, void *arg) {
-    struct flood *f = arg;
+static void send_more(const struct rig *r, struct flood *f) {
+    assert_int_equal(r->accepted_downs, 0);
     ssize_t n = send(f->fd, f->requests.p + f->requests.at, bytes_left(&f->requests), MSG_NOSIGNAL);
     if (n > 0) f->requests.at += (size_t) n;
-    return r->accepted_downs || bus_conn_queued(f->there) > CONTROL_MAX;
 }
 
-/* Floods with requests and never reads: its connection waits, others are served. */
+static bool is_held_up(struct rig *r, void *arg) {
+    struct flood *f = arg;
+    send_more(r, f);
+    return bus_conn_queued(f->there) > CONTROL_MAX;
+}
+
+static bool reads_until_all_are_taken(struct rig *r, void *arg) {
+    static char refusals[64 << 10];
+    struct flood *f = arg;
+    while (read(f->fd, refusals, sizeof refusals) > 0) continue;
+    send_more(r, f);
+    return f->there->peer_id == f->last;
+}
+
+/* Floods with requests and never reads: its connection waits until it reads, others are served. */
 static void test_flood_that_never_reads_costs_its_own_connection(void **state) {
     enum { TURNS = 200 };
     struct rig *r = *state;
     rig_listen(r);
+    uv_timer_stop(&r->server->beat); /* or who is not read is ended for its silence */
     auto_fd int fd = plain_connect(r);
     struct flood f = {.fd = fd, .there = r->accepted};
     uint8_t head[FRAME_HEAD_MAX], name[ERR_TEXT_MAX];
@@ -204,6 +218,7 @@ static void test_flood_that_never_reads_costs_its_own_connection(void **state) {
         uint8_t *p = bytes_append(&f.requests, n + sizeof name);
         assert_non_null(p);
         memcpy(mempcpy(p, head, n), name, sizeof name);
+        f.last = open.stream;
     }
     assert_true(rig_until(r, is_held_up, &f));
     rig_dial(r);
@@ -212,10 +227,12 @@ static void test_flood_that_never_reads_costs_its_own_connection(void **state) {
     assert_true(rig_until_closed(r, &rec));
     assert_int_equal(rec.err.code, 0);
     for (int i = 0; i < TURNS; i++) {
-        (void) is_held_up(r, &f);
         uv_run(&r->loop, UV_RUN_NOWAIT);
+        send_more(r, &f);
     }
-    assert_true(r->accepted_downs || bus_conn_queued(f.there) < CONTROL_MAX + 2 * FRAME_HEAD_MAX);
+    assert_in_range(bus_conn_queued(f.there), 1, CONTROL_MAX + FRAME_HEAD_MAX);
+    assert_true(f.there->peer_id < f.last);
+    assert_true(rig_until(r, reads_until_all_are_taken, &f));
     mem_free(f.requests.p);
 }
 
