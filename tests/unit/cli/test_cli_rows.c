@@ -15,7 +15,7 @@
 #include "cli/docker/inspect.h"
 #include "cli/docker/row.h"
 #include "cli/screen/go_template.h"
-#include "runtime/base/clock.h"
+#include "proto/limits.h"
 #include "runtime/base/mem.h"
 
 static const char row_text[] =
@@ -170,15 +170,20 @@ static void test_names_are_sorted_by_their_numbers(void **state) {
 
 /* --- what a node or an image has very many of: one worker serves all clients of docker.sock ---- */
 
-enum { MANY = 40000 };
-#ifdef __SANITIZE_ADDRESS__
-enum { MANY_MS = 20000 };
-#else
-enum { MANY_MS = 2000 }; /* of the processor: each with each takes far longer */
-#endif
+enum { MANY = 2 * LIMIT_LIST + 1, FEW = 20 }; /* looks at each of them, at most */
 
-static int64_t cpu_ms(void) {
-    return clock__ns(CLOCK_THREAD_CPUTIME_ID) / 1000000;
+static size_t looks;
+__typeof__(strcmp) __real_strcmp, __wrap_strcmp;
+__typeof__(json_array_get) __real_json_array_get, __wrap_json_array_get;
+
+int __wrap_strcmp(const char *a, const char *b) {
+    looks++;
+    return __real_strcmp(a, b);
+}
+
+json_t *__wrap_json_array_get(const json_t *array, size_t i) {
+    looks++;
+    return __real_json_array_get(array, i);
 }
 
 /* "N" and BEHIND, for each N below MANY. */
@@ -196,17 +201,17 @@ static void test_an_image_of_many_names_is_listed_soon(void **state) {
     assert_int_equal(strv_add(&names, "7:b"), 0);
     m.names = names.v;
     m.n_names = names.n;
-    int64_t began = cpu_ms();
+    looks = 0;
     json_t *j = docker_listed_image(&m);
-    assert_in_range(cpu_ms() - began, 0, MANY_MS);
+    assert_in_range(looks, 0, FEW * MANY);
     assert_int_equal(json_array_size(json_object_get(j, "RepoDigests")), MANY);
     json_decref(j);
     strv_fini(&names);
 }
 
 static void test_many_images_are_measured_soon(void **state) {
-    static Orlop__ImageInfo images[MANY / 4], *of_images[MANY / 4];
-    static Orlop__ImageUsage sizes[4 * MANY], *of_sizes[4 * MANY];
+    static Orlop__ImageInfo images[MANY], *of_images[MANY];
+    static Orlop__ImageUsage sizes[MANY], *of_sizes[MANY];
     const Orlop__ImageListAnswer list = {.images = of_images, .n_images = array_len(images)};
     const Orlop__ImageUsageAnswer usage = {.images = of_sizes, .n_images = array_len(sizes)};
     struct strv digests = many("");
@@ -217,12 +222,11 @@ static void test_many_images_are_measured_soon(void **state) {
     }
     for (size_t i = 0; i < array_len(sizes); i++) {
         of_sizes[i] = &sizes[i];
-        sizes[i] = (Orlop__ImageUsage){
-            .digest = digests.v[i % MANY], .own_bytes = i % MANY, .shared_bytes = 1};
+        sizes[i] = (Orlop__ImageUsage){.digest = digests.v[i], .own_bytes = i, .shared_bytes = 1};
     }
-    int64_t began = cpu_ms();
+    looks = 0;
     json_t *j = docker_measured_images(&list, &usage, NULL);
-    assert_in_range(cpu_ms() - began, 0, MANY_MS);
+    assert_in_range(looks, 0, FEW * MANY);
     assert_int_equal(json_integer_value(json_object_get(json_array_get(j, 7), "Size")), 8);
     json_decref(j);
     strv_fini(&digests);
@@ -235,9 +239,9 @@ static void test_many_variables_of_an_image_are_shown_soon(void **state) {
     (void) state;
     assert_int_equal(strv_add(&env, "7=b"), 0);
     json_t *image = json_pack("{s:o}", "Env", docker_texts(env.v, env.n));
-    int64_t began = cpu_ms();
+    looks = 0;
     json_t *j = docker_whole_container(&a, &(struct docker_around){0}, image);
-    assert_in_range(cpu_ms() - began, 0, MANY_MS);
+    assert_in_range(looks, 0, FEW * MANY);
     assert_int_equal(json_array_size(json_object_get(json_object_get(j, "Config"), "Env")), MANY);
     json_decref(j);
     json_decref(image);
@@ -250,7 +254,7 @@ static void test_many_volumes_of_an_image_are_refused_soon(void **state) {
     struct strv paths = many("");
     struct err err = {0};
     (void) state;
-    for (size_t i = 0; i < MANY / 4; i++) json_object_set_new(volumes, paths.v[i], json_object());
+    for (size_t i = 0; i < MANY; i++) json_object_set_new(volumes, paths.v[i], json_object());
     const struct docker_wish wish = {.container = "c", .app = "c", .image = image};
     assert_null(docker_container_file(body, &wish, &err));
     assert_int_equal(err.code, -EINVAL);

@@ -12,11 +12,13 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "cli/compose/compose.h"
+#include "proto/docker_socket.h"
 #include "runtime/base/mem.h"
 
 enum { MEMORY = 64 << 20, SECONDS = 1, HUGE_BYTES = 100 << 20 };
@@ -242,12 +244,43 @@ static void test_what_was_sent_has_its_time(void **state) {
     assert_sent_refused(numbered("", "%TAG !", "! t\n", 65000, "--- {}\n"), NULL, TIME_MS, "time");
 }
 
+static unsigned searches; /* of all mounts; each takes a minute */
+__typeof__(docker_socket_is) __real_docker_socket_is, __wrap_docker_socket_is;
+__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
+
+bool __wrap_docker_socket_is(const Orlop__Service *s, const Orlop__Mount *m) {
+    searches++;
+    return __real_docker_socket_is(s, m);
+}
+
+int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
+    int r = __real_clock_gettime(id, ret);
+    ret->tv_sec += (time_t) searches * 60;
+    return r;
+}
+
 /* The manifest compares each of them with all others. */
 static void test_many_mounts_have_their_time(void **state) {
+    enum { N = 200 };
+    char *text =
+        numbered("services: {s: {image: i, volumes: [", "/run/docker.sock:/", ":ro,", N, "]}}\n");
+    const struct compose_sent sent = {"compose.yaml", text};
+    const struct compose_options o = {
+        .sent = &sent, .n_sent = 1, .project_name = "t", .time_ms = 10 * 60 * 1000};
+    struct compose_project *p;
+    const struct compose_issue *list;
+    struct arena a;
+    Orlop__App *app;
     (void) state;
-    assert_sent_refused(numbered("services: {s: {image: i, volumes: [", "/run/docker.sock:/",
-                                 ":ro,", 12000, "]}}\n"),
-                        NULL, 300, "time");
+    arena_init(&a, MEMORY / 4);
+    assert_int_equal(compose_load(&o, &p), 0);
+    assert_true(compose_to_manifest(p, &a, &app) < 0);
+    size_t n = compose_issues(p, &list);
+    assert_string_equal(list[n - 1].kind, "time");
+    assert_in_range(searches, 10, N / 2);
+    compose_project_free(p);
+    arena_fini(&a);
+    free(text);
 }
 
 static void test_too_many_networks_are_not_compared(void **state) {
