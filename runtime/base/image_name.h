@@ -18,6 +18,9 @@
 
 enum { IMAGE_HEX_LEN = 64, IMAGE_HEX_MAX = 65 };
 
+/* On a blob or a layer of the store: only tenants have brought it. The builder reads the store, too. */
+#define IMAGE_PRIVATE_XATTR "trusted.orlop.private"
+
 /* The full name, registry/path:tag, without the @digest part. A digest in TEXT is checked and given
  * as hex in ret_hex (65 bytes; "" = none; NULL: a digest is refused). *ret: mem_free. -EINVAL. */
 must_use int image_name_parse(const char *text, char **ret, char *ret_hex, struct err *err);

@@ -16,6 +16,7 @@
 #include "runtime/image/alias.h"
 #include "runtime/image/garbage.h"
 #include "runtime/image/platforms.h"
+#include "runtime/image/share.h"
 
 enum {
     PREFIX_LEN = sizeof "sha256:" - 1,
@@ -42,6 +43,7 @@ int image_tag(struct image_store *s, const char *name, const char *to, bool pull
     if (r == 0) r = image__store_swap(s, &x, err);
     pthread_mutex_unlock(&s->mutex);
     image__index_fini(&x);
+    if (r == 0) image__share_adopt(s, e.hex);
     return r;
 }
 

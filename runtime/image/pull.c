@@ -213,6 +213,7 @@ static bool is_wanted(void *ctx, const char *hex) {
  * behind counts for nothing, so it goes. */
 static int begin_share(struct pull *p, struct err *err) {
     const struct image_share *share = &p->request->share;
+    p->stage.foreign = share->tenant != NULL;
     int r = share->tenant ? image__share_layers(p->store, share, &p->own_layers) : 0;
     if (r < 0) return err_set(err, r, "look at the tenant's images");
     r = image__share_room(p->store, share, &p->room, err);
@@ -427,8 +428,10 @@ static int take_known(const struct pull *p, const char *hex, const struct image_
     image_info_fini(&known);
     if (r == 0) r = image__import_names(s, x, err);
     if (r == 0) r = image__info(s, hex, false, ret, err);
-    if (r == 0) (void) utimensat(s->blobs, hex, NULL, 0); /* image_age_ms: better older than not */
-    return r;
+    if (r < 0 || p->request->share.tenant) return r;
+    image__share_adopt(s, hex);
+    (void) utimensat(s->blobs, hex, NULL, 0); /* image_age_ms: better older than not */
+    return 0;
 }
 
 static int bring(struct pull *p, const struct fetch_image *i, const char *full,
@@ -519,7 +522,8 @@ int image_ask(struct image_store *s, const struct image_pull_request *q,
     if (r == 0 && !f.text) memcpy(f.hex, here, sizeof f.hex);
     if (r == 0 && f.text) r = move_name(s, q, i, full, &f, err);
     if (r == 0) (void) snprintf(ret, IMAGE_DIGEST_MAX, "sha256:%s", f.hex);
-    if (r == 0) (void) utimensat(s->blobs, f.hex, NULL, 0); /* only if it is here */
+    /* Only if it is here. What a tenant's registry says tells nothing of the names of others. */
+    if (r == 0 && !q->share.tenant) (void) utimensat(s->blobs, f.hex, NULL, 0);
     found_fini(&f);
     return r;
 }

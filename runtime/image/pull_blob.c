@@ -54,14 +54,16 @@ static bool is_damaged(const struct pull *p, const struct pull_blob *b) {
     return read && image__store_read(p->store, b->hex, &text, &n, NULL) < 0;
 }
 
-/* A digest is no secret: what the store has by others' logins, a tenant gets from its own registry or not at all. DIFF: that
- * the blob is said to unpack to; "": whichever. */
+/* A digest is no secret: what the store has by others' logins, a tenant gets from its own registry or not at all. Others
+ * may pull for a tenant, so they get nothing private. DIFF: that the blob is said to unpack to; "": whichever. */
 static bool may_skip(const struct pull *p, const struct pull_blob *b, const char *diff) {
     char pair[2 * IMAGE_HEX_MAX];
     (void) snprintf(pair, sizeof pair, "%s/%s", b->hex, diff);
     for (size_t i = 0; i < p->own_layers.n; i++)
         if (str_starts(p->own_layers.v[i], pair)) return true;
-    return !p->request->share.tenant;
+    if (p->request->share.tenant) return false;
+    return *diff ? !image__is_private(p->store->layers, diff)
+                 : !image__is_private(p->store->blobs, b->hex);
 }
 
 /* A link in our stage keeps it from the garbage. */

@@ -274,7 +274,9 @@ static bool seen(const struct image_index *x, size_t i) {
 
 int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, struct err *err) {
     struct image_index x = {0};
-    size_t n = 0, room = 1 << 20; /* for labels and layers of those without a name */
+    size_t n = 0;
+    size_t rooms[] = {1 << 20,
+                      1 << 20}; /* for labels and layers of those without a name: tenants' apart */
     pthread_mutex_lock(&s->mutex);
     int r = image__index_copy(&s->index, &x);
     pthread_mutex_unlock(&s->mutex);
@@ -285,7 +287,8 @@ int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, st
         if (seen(&x, i)) continue;
         r = list_one(s, x.v[i].hex, &list[n]);
         if (r < 0) break;
-        if (!list[n].names.n) r = shorten(&list[n], &room);
+        if (!list[n].names.n)
+            r = shorten(&list[n], &rooms[image__is_private(s->blobs, x.v[i].hex)]);
         n++;
     }
     image__index_fini(&x);

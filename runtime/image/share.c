@@ -342,12 +342,25 @@ static int set_mark(struct image_stage *g, const char *hex, const char *tenant, 
     return r < 0 ? err_set(err, r, "note whose image it is") : 0;
 }
 
-/* What comes for no tenant counts for none, whoever had brought it before. */
-static void drop_marks(const struct image_store *s, const struct image_index *found) {
-    for (size_t i = 0; i < found->n; i++) {
-        auto_fd int fd = openat(s->blobs, found->v[i].hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-        if (fd >= 0) (void) fremovexattr(fd, mark); /* most have none */
-    }
+static void drop_mark(int dir, const char *hex, const char *name) {
+    auto_fd int fd = openat(dir, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0) (void) fremovexattr(fd, name); /* most have none */
+}
+
+void image__share_adopt(struct image_store *s, const char *hex) {
+    struct image_manifest m = {0};
+    struct image_config_doc c = {0};
+    drop_mark(s->blobs, hex, mark);
+    s->changes++;
+    drop_mark(s->blobs, hex, IMAGE_PRIVATE_XATTR);
+    if (image__store_config(s, hex, &m, &c, NULL, NULL) < 0) return;
+    drop_mark(s->blobs, m.config.hex, IMAGE_PRIVATE_XATTR);
+    for (size_t i = 0; i < m.n_layers; i++)
+        drop_mark(s->blobs, m.layers[i].hex, IMAGE_PRIVATE_XATTR);
+    for (size_t i = 0; i < c.diff_ids.n; i++)
+        drop_mark(s->layers, c.diff_ids.v[i] + PREFIX_LEN, IMAGE_PRIVATE_XATTR);
+    image__manifest_fini(&m);
+    image__config_doc_fini(&c);
 }
 
 int image__share_commit(struct image_stage *g, const struct image_share *share,
@@ -356,9 +369,11 @@ int image__share_commit(struct image_stage *g, const struct image_share *share,
     pthread_mutex_lock(&s->mutex);
     bool is_new = found->n && !image__index_by_hex(&s->index, found->v[0].hex);
     pthread_mutex_unlock(&s->mutex);
-    if (!share->tenant) drop_marks(s, found);
     /* Of two pulls at once the later one's manifest takes the place of the other's. */
     bool marks = share->tenant && found->n && (is_new || is_marked(s, found->v[0].hex, NULL));
     int r = marks ? set_mark(g, found->v[0].hex, share->tenant, err) : 0;
-    return r < 0 ? r : image__import_commit(g, found, ret, err);
+    if (r == 0) r = image__import_commit(g, found, ret, err);
+    for (size_t i = 0; r == 0 && !share->tenant && i < found->n; i++)
+        image__share_adopt(s, found->v[i].hex);
+    return r;
 }

@@ -27,6 +27,8 @@ must_use int image__share_shed_disks(struct image_store *s, const struct image_s
 /* Adds "BLOB/DIFF" for each layer of the tenant's own images: what it has shown that it may have. */
 must_use int image__share_layers(struct image_store *s, const struct image_share *share,
                                  struct strv *ret);
+/* Who is no tenant has brought or named the image HEX: it counts for nobody, and nothing of it is private any more. */
+void image__share_adopt(struct image_store *s, const char *hex);
 /* As image__import_commit; an image that was not here is the tenant's from now on. Under ingest. */
 must_use int image__share_commit(struct image_stage *g, const struct image_share *share,
                                  const struct image_index *found, struct image_info *ret,

@@ -176,6 +176,14 @@ static int move_blob(struct image_stage *g, const char *name, const char *hex) {
     return r < 0 || renameat(g->dir, name, g->store->blobs, hex) == 0 ? r : -errno;
 }
 
+/* Before others see it in DIR. What is everybody's there stays so. */
+static int make_private(struct image_stage *g, const char *name, int dir, const char *hex) {
+    if (faccessat(dir, hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0 && !image__is_private(dir, hex))
+        return 0;
+    auto_fd int fd = openat(g->dir, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    return fd < 0 || fsetxattr(fd, IMAGE_PRIVATE_XATTR, "y", 1, 0) < 0 ? -errno : 0;
+}
+
 /* One staged thing to its place; a layer that is there may be in use and stays. Whoever read the
  * archive may have been taken over by it: what is moved is of the kind that all others expect. */
 static int move(struct image_stage *g, const char *name) {
@@ -183,8 +191,11 @@ static int move(struct image_stage *g, const char *name) {
     struct stat st;
     if (fstatat(g->dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return -errno;
     if (strlen(hex) != IMAGE_HEX_MAX - 1 || !image_is_hex(hex, IMAGE_HEX_MAX - 1)) return -EBADMSG;
-    if (name[0] == 'b') return S_ISREG(st.st_mode) ? move_blob(g, name, hex) : -EBADMSG;
-    if (!S_ISDIR(st.st_mode)) return -EBADMSG;
+    bool blob = name[0] == 'b';
+    if (blob ? !S_ISREG(st.st_mode) : !S_ISDIR(st.st_mode)) return -EBADMSG;
+    int r = g->foreign ? make_private(g, name, blob ? g->store->blobs : g->store->layers, hex) : 0;
+    if (r < 0) return r;
+    if (blob) return move_blob(g, name, hex);
     if (renameat2(g->dir, name, g->store->layers, hex, RENAME_NOREPLACE) < 0)
         return errno == EEXIST ? 0 : -errno;
     return 0;

@@ -21,7 +21,7 @@ struct image_stage {
     uint64_t
         room; /* bytes that a tenant's share leaves to the next process that fills it; 0: no limit */
     bool
-        foreign; /* an archive for a tenant: it gets no blob and no layer of the store that it has not, too */
+        foreign; /* for a tenant: an archive gets nothing of the store that it has not, too; what is new is private */
 };
 
 must_use int image__stage_open(struct image_store *s, struct image_stage *ret, struct err *err);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
@@ -118,6 +119,11 @@ int image__store_swap(struct image_store *s, struct image_index *x, struct err *
     s->changes++;
     *x = (struct image_index){0};
     return 0;
+}
+
+bool image__is_private(int dir, const char *hex) {
+    auto_fd int fd = openat(dir, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    return fd >= 0 && fgetxattr(fd, IMAGE_PRIVATE_XATTR, NULL, 0) >= 0;
 }
 
 int image__store_read(struct image_store *s, const char *hex, char **ret, size_t *ret_n,

@@ -42,6 +42,9 @@ struct image_store {
 
 void image__store_set_limits(struct image_store *s, const struct image_limits *l); /* for tests */
 
+/* Have only tenants brought the blob or layer HEX of DIR? Then nobody gets it by naming its digest. */
+bool image__is_private(int dir, const char *hex);
+
 /* A document among the blobs, its digest checked again; NUL behind it; mem_free. */
 must_use int image__store_read(struct image_store *s, const char *hex, char **ret, size_t *ret_n,
                                struct err *err);

@@ -56,7 +56,7 @@ static int check_blob(int blob, struct image_budget *budget, const char *blob_he
 int image__layer_unpack(struct image_stage *g, struct image_budget *budget, const char *blob_hex,
                         const char *diff_hex, struct err *err) {
     bool there = image__stage_has_layer(g, diff_hex);
-    if (there && !g->foreign) return 0;
+    if (there && !g->foreign && !image__is_private(g->store->layers, diff_hex)) return 0;
     auto_fd int blob = image__stage_blob(g, blob_hex);
     if (blob < 0) return err_set(err, blob, "blob sha256:%s", blob_hex);
     if (there) return check_blob(blob, budget, blob_hex, diff_hex, err);

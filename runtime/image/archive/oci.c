@@ -38,7 +38,8 @@ static int read_document(const struct image_import *im, const struct image_descr
 static int stage_blob(struct image_import *im, const struct image_descriptor *d, struct err *err) {
     char name[80], hex[IMAGE_HEX_MAX];
     uint64_t n = 0;
-    bool may_skip = !im->stage->foreign || image__stage_has_own_blob(im->stage, d->hex);
+    bool is_open = !im->stage->foreign && !image__is_private(im->stage->store->blobs, d->hex);
+    bool may_skip = is_open || image__stage_has_own_blob(im->stage, d->hex);
     auto_fd int there =
         may_skip ? image__stage_blob(im->stage, d->hex) : -1; /* an earlier image's */
     struct stat st;

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -489,12 +490,45 @@ static void test_large_labels_are_listed_of_images_with_a_name_alone(void **stat
     mem_free(list);
 }
 
+/* The builder looks for the layers of `FROM name@digest` there. */
+static void test_tenants_images_crowd_no_others_out_of_the_list(void **state) {
+    struct test_store *t = store_of(state);
+    enum { TENANTS = 70 };
+    char digest[IMAGE_DIGEST_MAX];
+    auto_free char *wide = mem_printf("\"a\":\"%15000s\"", "");
+    struct image_info *list = NULL;
+    size_t n = 0;
+    labels = wide;
+    put(t, "a", "1", digest);
+    labels = NULL;
+    /* Its manifest again and again, with other blanks behind it: an import each would take long. */
+    auto_free char *manifest = NULL;
+    struct image_index x = {0};
+    assert_int_equal(image_read_manifest(t->store, digest, &manifest, &n, NULL), 0);
+    for (int i = 0; i <= TENANTS; i++) {
+        char hex[IMAGE_HEX_MAX];
+        auto_free char *own = mem_printf("%s%*s", manifest, i, "");
+        assert_int_equal(image__hash_bytes(own, strlen(own), hex), 0);
+        auto_fd int fd = openat(t->store->blobs, hex, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        assert_int_equal(fd_write_all(fd, own, strlen(own)), 0);
+        if (i < TENANTS) assert_int_equal(fsetxattr(fd, IMAGE_PRIVATE_XATTR, "y", 1, 0), 0);
+        assert_int_equal(image__index_add(&x, hex, strlen(own), IMAGE_TYPE_MANIFEST, NULL), 0);
+    }
+    assert_int_equal(image__store_swap(t->store, &x, NULL), 0);
+    assert_int_equal(image_list(t->store, &list, &n, NULL), 0);
+    assert_int_equal(list[TENANTS - 1].labels.n, 0);
+    assert_int_equal(list[TENANTS].labels.n, 1);
+    for (size_t i = 0; i < n; i++) image_info_fini(&list[i]);
+    mem_free(list);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_resolve_by_name_digest_and_prefix),
         T(test_import_under_a_taken_name_moves_it),
         T(test_large_labels_are_listed_of_images_with_a_name_alone),
+        T(test_tenants_images_crowd_no_others_out_of_the_list),
         T(test_remove_takes_what_nothing_names),
         T(test_remove_never_takes_what_a_task_uses),
         T(test_removed_image_gets_no_name),

@@ -672,6 +672,72 @@ static void test_no_node_gives_a_tenant_a_layer_by_its_id(void **state) {
     registries_end(&g, 1);
 }
 
+static int import_image(struct rig *r, const struct archive_image *im) {
+    struct call q = {0};
+    struct buf tar;
+    buf_init(&tar, MIB);
+    archive_image_tar(im, &tar);
+    int code = import(r, &q, (char[]){"app"}, &tar);
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+    return code;
+}
+
+/* A tenant may have written what an administrator pulls or imports. */
+static void test_an_administrator_gets_no_private_layer_by_its_id(void **state) {
+    struct rig *r = rig_of(state);
+    enum { PRIVATE, PUBLIC, BY_BLOB, BY_DIFF };
+    struct registry *g[] = {registry_of(r, 'p', 10, false), registry_of(r, 'o', 10, false),
+                            mem_zalloc(sizeof **g), mem_zalloc(sizeof **g)};
+    struct archive_image *by_blob = &g[BY_BLOB]->image, *by_diff = &g[BY_DIFF]->image;
+    struct err why;
+    archive_image_init(by_blob, &(struct tar_entry){'0', "file", .data = "pppppppppp"}, 1);
+    archive_image_init(by_diff, &(struct tar_entry){'0', "file", .data = "oooooooooo"}, 1);
+    memcpy(by_diff->diff_hex, g[PRIVATE]->image.diff_hex, IMAGE_HEX_MAX);
+    for (int i = BY_BLOB; i <= BY_DIFF; i++) {
+        g[i]->image.labels = ""; /* another image than PRIVATE */
+        archive_image_describe(&g[i]->image, NULL);
+        registry_serve(g[i]);
+        admit_registry(r, g[i]->server.host);
+    }
+    g[BY_BLOB]->script[3].head = "404 No\r\n";
+    assert_int_equal(pull_for(r, globex, g[PRIVATE]->name, 0, &why), 0);
+    assert_int_equal(pull_for(r, no_tenant, g[PUBLIC]->name, 0, &why), 0);
+    assert_int_equal(pull_for(r, no_tenant, g[BY_BLOB]->name, 0, &why), -ENOENT);
+    assert_int_equal(pull_for(r, no_tenant, g[BY_DIFF]->name, 0, &why), -EBADMSG);
+    assert_int_equal(import_image(r, by_diff), -EBADMSG);
+    by_blob->layer.data[0] ^= 1;
+    assert_int_equal(import_image(r, by_blob), -EBADMSG);
+
+    /* Once it has come for no tenant, it need not come again, whoever else brings it. */
+    by_blob->layer.data[0] ^= 1;
+    assert_int_equal(import_image(r, by_blob), 0);
+    assert_false(image__is_private(r->store.store->layers, by_blob->diff_hex));
+    assert_int_equal(fetch_for_acme(r, by_blob), 0);
+    assert_false(image__is_private(r->store.store->blobs, by_blob->layer_hex));
+    assert_int_equal(fd_remove_tree(r->store.store->tmp, "parts"), 0);
+    registries_end(g, array_len(g));
+}
+
+/* And a tenant's pull does not make it younger, which would put off the next look at its name. */
+static void test_what_an_administrator_pulls_is_no_tenants(void **state) {
+    struct rig *r = rig_of(state);
+    struct image_store *s = r->store.store;
+    struct registry *g = registry_of(r, 'a', 10, false);
+    const struct timespec long_ago[2] = {{1, 0}, {1, 0}};
+    struct err why;
+    assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
+    assert_int_equal(utimensat(s->blobs, g->image.manifest_hex, long_ago, 0), 0);
+    assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
+    assert_true(image_age_ms(s, g->digest) > INT32_MAX);
+    struct image_removed removed = {0};
+    assert_int_equal(pull_for(r, no_tenant, g->name, 0, &why), 0);
+    assert_int_equal(image_untag(s, g->name, &removed, NULL), 0);
+    assert_false(is_acmes(r, g) || image__is_private(s->layers, g->image.diff_hex));
+    image_removed_fini(&removed);
+    registries_end(&g, 1);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_pulls_of_tenants_are_in_nobodys_way),
@@ -694,6 +760,8 @@ int main(void) {
         T(test_a_tenants_documents_are_small),
         T(test_pulls_do_not_put_off_what_is_shed),
         T(test_no_node_gives_a_tenant_a_layer_by_its_id),
+        T(test_an_administrator_gets_no_private_layer_by_its_id),
+        T(test_what_an_administrator_pulls_is_no_tenants),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
