@@ -6,12 +6,14 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
 #include "files.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
+#include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 
 enum { HEX_LEN = 64, LINK_LEN = 26, PREFIX_LEN = sizeof "sha256:" - 1 };
@@ -101,6 +103,7 @@ static int put_layers(struct build_base *b, const Orlop__ImageInfo *image,
         memcpy(parent, id, sizeof parent);
     }
     memcpy(ret, parent, sizeof parent);
+    ensure(json_object_set_new(b->taken, image->digest, json_true()) == 0);
 out:
     buf_fini(&lower);
     return r;
@@ -218,17 +221,35 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
     return r == 0 ? put_json(b, b->list, "overlay-images/images.json", err) : r;
 }
 
+/* 1: the blob is private; 0: it is everybody's; -ENOENT. */
+static int look_at(const struct build_base *b, const char *digest) {
+    char path[PATHS_FULL_MAX * 2];
+    if (!str_starts(digest, "sha256:")) return -ENOENT;
+    snprintf(path, sizeof path, "%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN);
+    if (getxattr(path, IMAGE_PRIVATE_XATTR, NULL, 0) >= 0) return 1;
+    return errno == ENOENT ? -ENOENT : 0;
+}
+
+bool build_base_is_private(const struct build_base *b, const char *digest) {
+    return look_at(b, digest) == 1;
+}
+
+bool build_base_has(const struct build_base *b, const Orlop__ImageInfo *image) {
+    return json_object_get(b->taken, image->digest) != NULL;
+}
+
 int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all, struct err *err) {
     char layer[HEX_LEN + 1];
     b->layers = need(json_array());
     b->list = need(json_array());
+    b->taken = need(json_object());
     int r = files_put(b->dir, "", 0, err, "overlay-layers/layers.lock");
     if (r == 0) r = files_put(b->dir, "", 0, err, "overlay-images/images.lock");
     auto_free char *links = need(mem_printf("%s/overlay/l", b->dir));
     if (r == 0 && (r = fd_mkdirs(AT_FDCWD, links, 0700)) < 0)
         (void) err_set(err, r, "make %s", links);
     for (size_t i = 0; r == 0 && i < all->n_images; i++)
-        r = put_layers(b, all->images[i], layer, err);
+        if (look_at(b, all->images[i]->digest) == 0) r = put_layers(b, all->images[i], layer, err);
     if (r == 0) r = put_json(b, b->layers, "overlay-layers/layers.json", err);
     if (r == 0) r = put_json(b, b->list, "overlay-images/images.json", err);
     return r;
@@ -237,7 +258,8 @@ int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all, str
 void build_base_close(struct build_base *b) {
     json_decref(b->layers);
     json_decref(b->list);
-    b->layers = b->list = NULL;
+    json_decref(b->taken);
+    b->layers = b->list = b->taken = NULL;
 }
 
 bool build_base_lost(const struct build_base *b, const char *root) {

@@ -19,15 +19,21 @@ struct build_base {
     char dir[PATHS_FULL_MAX];    /* ours, new */
     char images[PATHS_FULL_MAX]; /* the node's store */
     json_t *layers, *list;
+    json_t *taken; /* keys: digests of the images that the result may be made of */
 };
 
-/* With the layers of ALL that are on this machine, and no image yet. */
+/* With the layers of ALL that are on this machine and not a tenant's, and no image yet. */
 must_use int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all,
                              struct err *err);
 /* FROM NAME finds IMAGE from now on. -ENOENT: it is not on this machine. */
 must_use int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const char *name,
                             struct err *err);
 void build_base_close(struct build_base *b);
+
+/* Is it one of these, or was it added? Nothing of others gets into a result. */
+bool build_base_has(const struct build_base *b, const Orlop__ImageInfo *image);
+/* Have only tenants brought the blob? Then an archive has to have it. */
+bool build_base_is_private(const struct build_base *b, const char *digest);
 
 /* A document of the store among its blobs; new reference, NULL with ERR. */
 json_t *build_base_document(const struct build_base *b, const char *digest, struct err *err);

@@ -191,7 +191,7 @@ int build__give_image(struct build *b, const char *name) {
     if (image_name_parse(name, &full, hex, &err) < 0)
         return cli_fail(EXIT_MANIFEST, "%s: %s", b->what->image, err.text);
     const Orlop__ImageInfo *m = build__find_image(b, full, hex);
-    if (!m || b->what->pull) {
+    if (!m || !m->n_layers || b->what->pull) { /* a list may leave out those of a tenant's */
         const struct image_pull pull = {.name = name, .quiet = b->quiet};
         bool fresh;
         int r = image_pull_run(b->client, &pull, &b->arena, &m, &fresh);

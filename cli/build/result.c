@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -32,11 +33,12 @@ int build_result_prepare(const struct build_base *b, const char *dir, struct err
 
 /* ---- layers that the store has ---- */
 
-static const Orlop__ImageInfo *image_with(const Orlop__ImageListAnswer *all, const char *diff,
+static const Orlop__ImageInfo *image_with(const struct build_base *b,
+                                          const Orlop__ImageListAnswer *all, const char *diff,
                                           size_t *ret_at) {
     for (size_t i = 0; i < all->n_images; i++)
         for (size_t k = 0; k < all->images[i]->n_layers; k++)
-            if (str_eq(all->images[i]->layers[k], diff)) {
+            if (str_eq(all->images[i]->layers[k], diff) && build_base_has(b, all->images[i])) {
                 *ret_at = k;
                 return all->images[i];
             }
@@ -47,7 +49,7 @@ static const Orlop__ImageInfo *image_with(const Orlop__ImageListAnswer *all, con
 static json_t *stored_layer(const struct build_base *b, const Orlop__ImageListAnswer *all,
                             const char *diff, struct err *err) {
     size_t at = 0;
-    const Orlop__ImageInfo *image = image_with(all, diff, &at);
+    const Orlop__ImageInfo *image = image_with(b, all, diff, &at);
     json_t *manifest = image ? build_base_document(b, image->digest, err) : NULL;
     json_t *layer = json_array_get(json_object_get(manifest, "layers"), at);
     json_t *copy = layer ? json_deep_copy(layer) : NULL;
@@ -73,6 +75,20 @@ static bool is_left_out(const char *dir, const char *digest) {
     return stat(path, &st) < 0 || st.st_size == 0;
 }
 
+/* Of a base image that came here for a tenant. */
+static int bring_if_private(const struct build_base *b, const char *dir, const json_t *layer,
+                            struct err *err) {
+    const char *digest = json_string_value(json_object_get(layer, "digest"));
+    if (!digest || !build_base_is_private(b, digest)) return 0;
+    auto_free char *own = need(mem_printf("%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN));
+    auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", dir, digest + PREFIX_LEN));
+    auto_fd int from = open(own, O_RDONLY | O_CLOEXEC);
+    auto_fd int to = from < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    ssize_t n = to < 0 ? -1 : 1;
+    while (n > 0) n = sendfile(to, from, NULL, 1 << 30);
+    return n < 0 ? err_set(err, -errno, "copy %s", own) : 0;
+}
+
 static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer *all,
                        const char *dir, json_t *manifest, struct err *err) {
     json_t *layers = json_object_get(manifest, "layers");
@@ -85,6 +101,8 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
             layer = stored_layer(b, all, digest, err);
             if (!layer) return -ENOENT;
             ensure(json_array_set_new(layers, i, layer) == 0);
+            int r = bring_if_private(b, dir, layer, err);
+            if (r < 0) return r;
         }
         make_oci(layer);
     }
@@ -108,7 +126,9 @@ static int give_volumes(const struct build_base *b, const Orlop__ImageListAnswer
     const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
     const Orlop__ImageInfo *base = NULL;
     for (size_t i = 0; i < all->n_images; i++)
-        if (common(all->images[i], diffs) > (base ? base->n_layers : 0)) base = all->images[i];
+        if (build_base_has(b, all->images[i]) &&
+            common(all->images[i], diffs) > (base ? base->n_layers : 0))
+            base = all->images[i];
     if (!base) return 0;
     json_t *manifest = build_base_document(b, base->digest, err);
     const char *digest =

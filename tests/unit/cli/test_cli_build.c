@@ -13,13 +13,17 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "cli/build/call.h"
 #include "cli/build/dockerfile.h"
+#include "cli/build/files.h"
 #include "cli/build/folder.h"
 #include "cli/build/ignore.h"
+#include "cli/build/result.h"
 #include "runtime/base/fd.h"
+#include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 
 /* ---- Dockerfiles ---- */
@@ -479,6 +483,102 @@ static void test_call_knows_which_image_is_missing(void **state) {
     }
 }
 
+/* ---- the result ---- */
+
+/* TAKES TEXT. Its digest, mem_free. */
+static char *blob_in(const char *dir, char *text, bool private) {
+    char hex[FILES_HEX];
+    files_sha256(text, strlen(text), hex);
+    assert_int_equal(files_put(dir, text, strlen(text), NULL, "blobs/sha256/%s", hex), 0);
+    auto_free char *path = mem_printf("%s/blobs/sha256/%s", dir, hex);
+    if (private) assert_int_equal(setxattr(path, IMAGE_PRIVATE_XATTR, "y", 1, 0), 0);
+    mem_free(text);
+    return mem_printf("sha256:%s", hex);
+}
+
+/* Of the one layer DIFF, which is the blob LAYER. */
+static char *image_in(const char *dir, const char *diff, const char *layer, const char *volumes,
+                      bool private) {
+    auto_free char *config =
+        blob_in(dir,
+                mem_printf("{\"config\":{\"Volumes\":{%s}},\"rootfs\":{\"diff_ids\":[\"%s\"]}}",
+                           volumes, diff),
+                private);
+    return blob_in(dir,
+                   mem_printf("{\"config\":{\"digest\":\"%s\"},\"layers\":[{\"digest\":\"%s\"}]}",
+                              config, layer),
+                   private);
+}
+
+static json_t *json_in(const char *dir, json_t *descriptor) {
+    const char *digest = json_string_value(json_object_get(descriptor, "digest"));
+    auto_free char *path = mem_printf("%s/blobs/sha256/%s", dir, digest + strlen("sha256:"));
+    return json_load_file(path, 0, NULL);
+}
+
+/* It is built FROM the image BASE of ALL. True: its archive has the layer, which is the blob LAYER. */
+static bool builds_on(const char *dir, const Orlop__ImageListAnswer *all, size_t base,
+                      const char *layer, const char *volume) {
+    struct build_base b = {0};
+    struct strv names = {0};
+    struct err err = {0};
+    const char *diff = all->images[base]->layers[0];
+    auto_free char *out = mem_printf("%s/out%zu", dir, base),
+                   *path = mem_printf("%s/index.json", out);
+    auto_free char *made = image_in(out, diff, diff, "", false);
+    auto_free char *text = mem_printf("{\"manifests\":[{\"digest\":\"%s\"}]}", made);
+    snprintf(b.dir, sizeof b.dir, "%s/base%zu", dir, base);
+    snprintf(b.images, sizeof b.images, "%s", dir);
+    if (strv_add(&names, "app") || files_put(out, text, strlen(text), &err, "index.json") ||
+        build_base_open(&b, all, &err) || build_base_add(&b, all->images[base], "base", &err) ||
+        build_result_prepare(&b, out, &err) || build_result_finish(&b, all, out, &names, &err))
+        fail_msg("%s", err.text);
+    json_t *index = json_load_file(path, 0, NULL);
+    json_t *manifest = json_in(out, json_array_get(json_object_get(index, "manifests"), 0));
+    json_t *config = json_in(out, json_object_get(manifest, "config"));
+    json_t *first = json_array_get(json_object_get(manifest, "layers"), 0),
+           *blob = json_in(out, first);
+    assert_non_null(
+        json_object_get(json_object_get(json_object_get(config, "config"), "Volumes"), volume));
+    assert_string_equal(json_string_value(json_object_get(first, "digest")), layer);
+    bool has = blob != NULL;
+    json_decref(blob);
+    json_decref(config);
+    json_decref(manifest);
+    json_decref(index);
+    strv_fini(&names);
+    build_base_close(&b);
+    return has;
+}
+
+/* Anybody can make an image of the layers of a public one. */
+static void test_a_tenants_image_is_no_base_unless_it_is_named(void **state) {
+    enum { ELSEWHERE, TENANTS, OURS, IMAGES };
+    char dir[] = "/tmp/orlop-result-XXXXXX";
+    Orlop__ImageInfo infos[IMAGES], *each[IMAGES];
+    (void) state;
+    if (geteuid() != 0) skip();
+    assert_non_null(mkdtemp(dir));
+    auto_free char *diff = mem_printf("sha256:%064d", 1), *away = mem_printf("sha256:%064d", 2);
+    auto_free char *theirs = blob_in(dir, mem_strdup("[1]"), true);
+    auto_free char *ours = blob_in(dir, mem_strdup("[2]"), false);
+    auto_free char *tenants = image_in(dir, diff, theirs, "\"/etc\":{}", true);
+    auto_free char *own = image_in(dir, diff, ours, "\"/data\":{}", false);
+    assert_int_equal(files_put(dir, "", 0, NULL, "layers/%064d/file", 1), 0);
+    for (size_t i = 0; i < IMAGES; i++) {
+        orlop__image_info__init(each[i] = &infos[i]);
+        infos[i].digest = i == OURS ? own : i == TENANTS ? tenants : away;
+        infos[i].layers = &diff;
+        infos[i].n_layers = 1;
+    }
+    const Orlop__ImageListAnswer all = {.images = each + TENANTS, .n_images = 2},
+                                 cluster = {.images = each, .n_images = IMAGES};
+    assert_false(builds_on(dir, &all, 1, ours, "/data"));
+    assert_true(builds_on(dir, &all, 0, theirs, "/etc"));
+    assert_false(builds_on(dir, &cluster, OURS, ours, "/data"));
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dockerfile_is_translated),
@@ -494,6 +594,7 @@ int main(void) {
         cmocka_unit_test(test_a_folder_or_services_are_built_by_what_is_there),
         cmocka_unit_test(test_call_keeps_secrets_out_of_the_arguments),
         cmocka_unit_test(test_call_knows_which_image_is_missing),
+        cmocka_unit_test(test_a_tenants_image_is_no_base_unless_it_is_named),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
