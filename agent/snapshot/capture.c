@@ -51,6 +51,12 @@ struct capture_place {
     int folder;
 };
 
+/* Of CAPTURE_TENANT_MEMORY, by all captures of one tenant. */
+struct capture_spent {
+    _Atomic uint64_t bytes;
+    unsigned users;
+};
+
 struct capture {
     struct asnapshots *part;
     struct list link;
@@ -66,6 +72,7 @@ struct capture {
     Orlop__CaptureNews sealed;
     struct capture_place *places; /* one for each of the request */
     uint64_t memory_bytes;        /* a guess */
+    struct capture_spent *spent;
 
     /* The job's, while there is one. */
     uv_work_t work;
@@ -85,6 +92,7 @@ static int begin_taking(struct capture *c, struct capture_sources *s) {
     /* Twice: what is written meanwhile is stored again. */
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
     if (tenant_len(c->request->app)) store.most_memory_bytes = CAPTURE_TENANT_MEMORY;
+    store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, s->v, s->n, &s->taking, &c->err);
     if (r == 0) c->room_bytes += snapstore_room(s->taking);
     if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
@@ -135,6 +143,7 @@ static void on_capture_closed(uv_handle_t *h) {
     struct capture *c = h->data;
     for (size_t i = 0; i < c->files.n; i++) fd_close(&c->files.v[i].folder);
     for (size_t i = 0; i < c->memories.n; i++) fd_close(&c->memories.v[i].folder);
+    if (!--c->spent->users) mem_free(c->spent);
     arena_fini(&c->arena);
     mem_free(c);
 }
@@ -460,6 +469,14 @@ static int open_places(struct capture *c, struct err *err) {
     return r;
 }
 
+static struct capture_spent *spent_of(const struct asnapshots *p, const char *app) {
+    list_each (it, &p->captures) {
+        const struct capture *other = list_entry(it, struct capture, link);
+        if (tenant_len(app) && tenant_same(other->request->app, app)) return other->spent;
+    }
+    return core_must(mem_zalloc(sizeof(struct capture_spent)));
+}
+
 void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.data = on_capture_order, .closed = on_capture_gone};
     struct err err = {0};
@@ -474,6 +491,8 @@ void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
     }
     c->part = p;
     c->stream = s;
+    c->spent = spent_of(p, c->request->app);
+    c->spent->users++;
     uv_timer_init(p->core->loop, &c->timer);
     c->timer.data = c;
     list_add_tail(&p->captures, &c->link);

@@ -17,8 +17,10 @@ struct snapstore folders_store(const struct paths *p, const char *of, const atom
     int len = (int) tenant_len(of) - 1;
     snprintf(buf, FOLDERS_PATH_MAX, "%s/" FOLDERS_STORES "/%.*s", p->state, len > 0 ? len : 1,
              len > 0 ? of : FOLDERS_NO_TENANT);
-    return (struct snapstore){
-        .path = buf, .keep_free_bytes = FOLDERS_KEEP_FREE_BYTES, .cancel = cancel};
+    return (struct snapstore){.path = buf,
+                              .keep_free_bytes = FOLDERS_KEEP_FREE_BYTES,
+                              .cancel = cancel,
+                              .most_small_chunks = len > 0 ? FOLDERS_TENANT_SMALL_CHUNKS : 0};
 }
 
 int folders_check(const Orlop__SnapPlace *place, const char *app, struct err *err) {

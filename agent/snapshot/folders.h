@@ -13,7 +13,8 @@
 
 enum {
     FOLDERS_PATH_MAX = PREPARE_PATH_MAX + 256,
-    FOLDERS_KEEP_FREE_BYTES = 128 << 20, /* more than a scheduler beside us needs to write */
+    FOLDERS_KEEP_FREE_BYTES = 128 << 20,   /* more than a scheduler beside us needs to write */
+    FOLDERS_TENANT_SMALL_CHUNKS = 2000000, /* 200 MB of our memory */
 };
 #define FOLDERS_STORES "snapshots"
 #define FOLDERS_NO_TENANT "_"

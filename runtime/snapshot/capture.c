@@ -23,6 +23,7 @@ void snapstore_capture_free(struct snapstore_capture *c) {
     crew_free(c->crew);
     for (size_t i = 0; i < c->n_sources; i++) {
         scan_forget(&c->sources[i]);
+        *c->shelf.options.memory_bytes -= c->sources[i].memory_bytes;
         fd_close(&c->sources[i].folder);
         mem_free(c->sources[i].only);
     }
@@ -90,6 +91,7 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     c->sources = mem_array(n + 1, sizeof *c->sources);
     int r = c->sources ? shelf_open(&c->shelf, s, SHELF_WRITE, err)
                        : err_set(err, -ENOMEM, "begin a snapshot");
+    if (!s->memory_bytes) c->shelf.options.memory_bytes = &c->memory_bytes;
     for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
     if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
     if (r == 0) r = crew_new(&c->shelf, false, &c->crew, err);

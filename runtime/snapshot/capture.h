@@ -68,7 +68,7 @@ struct snapstore_capture {
     enum capture_step step;
     unsigned pass;
     uint64_t room_bytes;
-    uint64_t memory_bytes;              /* of all sources */
+    _Atomic uint64_t memory_bytes;      /* of all sources, unless the options name another place */
     char reflinks_name[SHELF_NAME_MAX]; /* a folder in work/ */
     int reflinks;
     uint64_t n_reflinks;

@@ -15,6 +15,7 @@
 enum {
     CHUNKS_MAX = 1 << 26, /* 4 TiB */
     BLOCK_BYTES = 4096,
+    SMALL_BYTES = 16 << 10,
     STRIDE_BYTES = 4 << 20, /* how often room is looked at, and the disk set to work */
     FILE_NAME_MAX = SHELF_NAME_MAX + 8,
 };
@@ -306,11 +307,35 @@ static int punch_gaps(const struct chunks *c, int fd, uint32_t from, uint32_t to
     return ftruncate(fd, (off_t) end) < 0 ? -errno : 0;
 }
 
+/* By the folder, not by our tables: others add to it meanwhile. Our MORE chunks are on the disk, but in no index yet. */
+static int check_small(const struct chunks *c, uint64_t more, struct err *err) {
+    uint64_t most = c->shelf->options.most_small_chunks, n = more, bytes = 0;
+    struct strv names = {0};
+    if (!most) return 0;
+    int r = shelf_names(c->shelf->chunks, SIZE_MAX, &names);
+    for (size_t i = 0; i < names.n; i++) {
+        struct stat st;
+        if (fstatat(c->shelf->chunks, names.v[i], &st, 0) < 0) continue; /* it was taken back */
+        if (str_ends(names.v[i], ".index"))
+            n += (uint64_t) st.st_size / sizeof(struct chunk_record);
+        else
+            bytes += (uint64_t) st.st_blocks * 512;
+    }
+    strv_fini(&names);
+    if (r < 0) return err_set(err, r, "read the store of snapshots");
+    if (n <= most + bytes / SMALL_BYTES) return 0;
+    return err_say(err, -EDQUOT,
+                   "the tenant's snapshots would have too many small files on a node: `orlop "
+                   "snapshot rm` makes room");
+}
+
 int chunks_commit(struct chunks *c, struct err *err) {
     int r = 0;
-    if (count_used(c, c->first_new, c->n)) {
+    uint32_t used = count_used(c, c->first_new, c->n);
+    if (used) {
         r = punch_gaps(c, c->new_fd, c->first_new, c->n);
         if (r == 0 && (fsync(c->new_fd) < 0 || fsync(c->shelf->chunks) < 0)) r = -errno;
+        if (r == 0 && (r = check_small(c, used, err)) < 0) return r;
         if (r == 0) r = write_index(c, c->first_new, c->n);
         if (r == 0) { /* others may count on it from here on */
             fd_close(&c->new_fd);

@@ -78,15 +78,16 @@ static int too_much(const struct scan *w) {
 }
 
 static int too_many(struct err *err) {
-    return err_say(err, -EDQUOT, "a node has more files of it than a tenant's snapshot takes");
+    return err_say(err, -EDQUOT,
+                   "a node has more files of it than a tenant's snapshots take at a time");
 }
 
 int scan_weigh(struct snapstore_capture *c, struct source *s, struct err *err) {
     uint64_t most = c->shelf.options.most_memory_bytes;
-    c->memory_bytes -= s->memory_bytes;
+    uint64_t before = s->memory_bytes;
     s->memory_bytes = s->names_bytes + s->extra_bytes + map_len(&s->inodes) * INODE_COST;
-    c->memory_bytes += s->memory_bytes;
-    return most && c->memory_bytes > most ? too_many(err) : 0;
+    uint64_t all = *c->shelf.options.memory_bytes += s->memory_bytes - before;
+    return most && all > most ? too_many(err) : 0;
 }
 
 static uint64_t bytes_in(const struct stat *st) {

@@ -38,6 +38,11 @@ struct snapstore {
     /* Of a capture, for all its sources and passes; 0: no limit. -EDQUOT. */
     uint64_t most_written_bytes; /* chunks, also those that are outdated by its end */
     uint64_t most_memory_bytes;  /* for names, inodes and attributes */
+    _Atomic uint64_t *
+        memory_bytes; /* may be NULL. Captures that have the same one keep to that limit together */
+    /* Who uses a store has about 100 bytes in memory for each chunk. It may have so many, and one more for each 16 KiB in them;
+     * 0: no limit. -EDQUOT. */
+    uint64_t most_small_chunks;
 };
 
 struct snapstore_tree {
@@ -61,7 +66,7 @@ struct snapstore_source {
 
 struct snapstore_capture;
 
-/* All N folders that shall be of one moment. S and SOURCES are copied, but S->cancel must outlive the capture.
+/* All N folders that shall be of one moment. S and SOURCES are copied, but what S points to must outlive the capture.
  * Looks at every file, reads none, and refuses with -ENOSPC what will not fit. */
 must_use int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources,
                              size_t n, struct snapstore_capture **ret, struct err *err);

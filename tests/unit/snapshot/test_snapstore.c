@@ -544,6 +544,29 @@ static void a_capture_keeps_to_its_budgets(void **state) {
     store.most_memory_bytes = 100000;
     ok(try_capture(&t));
     assert_int_equal(snapstore_begin(&store, sources, array_len(sources), &c, &err), -EDQUOT);
+
+    _Atomic uint64_t together = 0;
+    store.memory_bytes = &together;
+    ok(try_begin("data", &c));
+    assert_int_equal(try_capture(&t), -EDQUOT);
+    snapstore_capture_free(c);
+    assert_int_equal(together, 0);
+}
+
+/* Each costs whoever opens the store more memory than it has bytes. */
+static void a_store_has_only_so_many_small_chunks(void **state) {
+    struct snapstore_tree t;
+    (void) state;
+    store.most_small_chunks = 30;
+    for (int round = 0; round < 2; round++) {
+        for (int i = 0; i < 20; i++) {
+            auto_free char *name = mem_printf("data/%d", i);
+            folders_write(name, 0, 16);
+        }
+        assert_int_equal(try_capture(&t), round ? -EDQUOT : 0);
+    }
+    folders_write("data/large", 0, 40 * CHUNK_BYTES);
+    ok(try_capture(&t));
 }
 
 struct line {
@@ -683,6 +706,7 @@ int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         TEST(changes_between_all_steps),
         TEST(a_capture_keeps_to_its_budgets),
+        TEST(a_store_has_only_so_many_small_chunks),
         TEST(large_files_that_are_being_written),
         TEST(changes_during_warm),
         TEST(a_write_through_a_dirty_mapping_is_seen),
