@@ -14,6 +14,7 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/fetch/address.h"
 #include "runtime/fetch/proxy.h"
 
 enum { RECEIVE_BYTES = 256 << 10, REFUSAL_MAX = 256 << 10 };
@@ -101,12 +102,18 @@ static bool is_own_address(const struct sockaddr *a, socklen_t len) {
         struct sockaddr_in6 in6;
     } to = {.any = {0}}, from = {.any = {0}};
     socklen_t n = sizeof from;
+    struct sockaddr_in wrapped;
+    a = fetch_unwrap(a, &wrapped);
+    if (a->sa_family == AF_INET) len = sizeof wrapped;
     auto_fd int fd = socket(a->sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (len > sizeof to) return true;
     memcpy(&to, a, len);
+    /* Not by the source: that of a secondary address is the primary one. This option takes all of ours, and no others. */
+    if (a->sa_family == AF_INET)
+        return setsockopt(fd, IPPROTO_IP, IP_MULTICAST_IF, &to.in.sin_addr,
+                          sizeof to.in.sin_addr) == 0;
     if (fd < 0 || connect(fd, &to.any, len) < 0 || getsockname(fd, &from.any, &n) < 0) return false;
-    return a->sa_family == AF_INET ? to.in.sin_addr.s_addr == from.in.sin_addr.s_addr
-                                   : IN6_ARE_ADDR_EQUAL(&to.in6.sin6_addr, &from.in6.sin6_addr);
+    return IN6_ARE_ADDR_EQUAL(&to.in6.sin6_addr, &from.in6.sin6_addr);
 }
 
 static bool bars(const struct http *h, const struct sockaddr *a, socklen_t len) {

@@ -428,8 +428,10 @@ static void test_a_tenant_has_nothing_asked_by_the_machines_own_address(void **s
     assert_int_equal(ioctl(fd, SIOCSIFFLAGS, &lo), 0);
     assert_int_equal(ioctl(fd, SIOCSIFADDR, &one), 0);
     close(fd);
-    assert_int_equal(setenv("no_proxy", "93.184.216.34", 1), 0);
+    assert_int_equal(setenv("no_proxy", "*", 1), 0);
     expect_barred("93.184.216.34:5000");
+    expect_barred("93.184.216.35:5000"); /* its own, too, but reached from the other one */
+    expect_barred("[::ffff:93.184.216.35]:5000");
     assert_int_equal(unsetenv("no_proxy"), 0);
 }
 
