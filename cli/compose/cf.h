@@ -126,7 +126,7 @@ struct compose_project {
     struct cf_file **files;
     uint32_t n_files, cap_files;
 
-    struct compose_issue *issues, last_issue[1];
+    struct compose_issue issues[CF_ISSUES + 1]; /* the last is for want of memory */
     size_t n_issues, n_dropped, n_errors, n_printed;
     struct cf_step steps[CF_STEPS];
     size_t n_steps;

@@ -43,11 +43,10 @@ static char *printable(struct compose_project *c, const char *text) {
 static void add(struct compose_project *c, const struct cf_node *at, bool warning, const char *kind,
                 char *text) {
     if (!warning) c->n_errors++;
-    if (c->n_issues == CF_ISSUES) {
+    if (c->n_issues >= CF_ISSUES) {
         c->n_dropped++;
         return;
     }
-    if (!c->issues) c->issues = cf_alloc(c, (CF_ISSUES + 1) * sizeof *c->issues);
     struct compose_issue *i = &c->issues[c->n_issues];
     i->file = cf_strdup(c, cf_file(c, at ? at->file : 0)->path);
     if (c->whole && at) {

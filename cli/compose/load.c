@@ -168,7 +168,7 @@ static void set_up(struct compose_project *c, void *arg) {
 
 void cf_no_memory_issue(struct compose_project *c) {
     c->n_errors++;
-    if (!c->issues) c->issues = c->last_issue;
+    if (c->n_issues > CF_ISSUES) return;
     c->issues[c->n_issues++] = (struct compose_issue){
         .file = c->nothing, .path = c->nothing, .kind = c->no_memory_kind, .text = c->no_memory};
 }

@@ -661,6 +661,22 @@ static void test_load_when_any_allocation_fails_says_so(void **state) {
     }
 }
 
+/* `orlop config` asks for each service that is built. */
+static void test_want_of_memory_is_not_told_without_end(void **state) {
+    static const char text[] = "services: {a: {build: .}}\n";
+    const struct compose_build *build;
+    const struct compose_issue *list;
+    int r;
+    (void) state;
+    struct compose_project *p = load_text(text, sizeof text - 1, &r);
+    assert_int_equal(r, 0);
+    p->arena.budget = p->arena.used;
+    for (int i = 0; i < 2 * CF_ISSUES; i++)
+        assert_int_equal(compose_build_of(p, "a", &build), -ENOMEM);
+    assert_in_range(compose_issues(p, &list), 1, CF_ISSUES + 1);
+    compose_project_free(p);
+}
+
 static void test_locate_finds_line_and_column(void **state) {
     (void) state;
     int r;
@@ -769,6 +785,7 @@ int main(void) {
         cmocka_unit_test(test_volumes_from_go_each_way_once),
         cmocka_unit_test(test_ranges_of_ports_are_bounded),
         cmocka_unit_test(test_load_when_any_allocation_fails_says_so),
+        cmocka_unit_test(test_want_of_memory_is_not_told_without_end),
         cmocka_unit_test(test_locate_finds_line_and_column),
         cmocka_unit_test(test_paths_are_cleaned_lexically),
         cmocka_unit_test(test_project_name_by_option_must_be_good),
