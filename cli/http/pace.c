@@ -8,14 +8,11 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 
 enum { MS = 1000000 };
 
-static struct map paid; /* tenant -> int64_t: until when its work has used its room */
-
-static bool is_tenant(const char *group) {
-    return *group && *group != '@';
-}
+static struct map paid; /* group -> int64_t: until when its work has used its room */
 
 bool pace_owes(const char *group, int64_t now_ns) {
     const int64_t *until = map_get(&paid, group);
@@ -24,16 +21,17 @@ bool pace_owes(const char *group, int64_t now_ns) {
 
 int pace_admit(const char *group, int64_t now_ns, struct err *why) {
     const int64_t *until = map_get(&paid, group);
+    bool viewers = str_eq(group, PACE_VIEWERS);
     if (!pace_owes(group, now_ns)) return 0;
-    return err_say(
-        why, -EAGAIN,
-        "the requests of tenant %s have had their share of this port's time: ask again in %ld s",
-        group, (long) ((*until - now_ns) / MS / 1000 + 1));
+    return err_say(why, -EAGAIN,
+                   "the %s %s have had their share of this port's time: ask again in %ld s",
+                   viewers ? "large requests of" : "requests of tenant",
+                   viewers ? "viewers" : group, (long) ((*until - now_ns) / MS / 1000 + 1));
 }
 
 void pace_take(const char *group, int64_t spent_ns, int64_t now_ns) {
     int64_t *until = map_get(&paid, group), idle = now_ns - (int64_t) PACE_SAVED_MS * MS;
-    if (!is_tenant(group)) return;
+    if (!*group) return;
     if (!until) {
         until = need(mem_alloc(sizeof *until));
         *until = idle;
@@ -43,7 +41,7 @@ void pace_take(const char *group, int64_t spent_ns, int64_t now_ns) {
 }
 
 void pace_begin(struct pace_work *w, const char *group) {
-    snprintf(w->group, sizeof w->group, "%s", is_tenant(group) ? group : "");
+    snprintf(w->group, sizeof w->group, "%s", group);
     w->began_ns = *w->group ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 

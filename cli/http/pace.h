@@ -18,7 +18,9 @@
 
 enum { PACE_PARTS = 8, PACE_SAVED_MS = 4000 };
 
-/* GROUP, in all of these: that of http_vouch. What is no tenant ("", "@...") is not measured. */
+#define PACE_VIEWERS "@viewers"
+
+/* GROUP, in all of these: a tenant, or PACE_VIEWERS. "" is not measured. */
 must_use int pace_admit(const char *group, int64_t now_ns, struct err *why); /* -EAGAIN */
 bool pace_owes(const char *group, int64_t now_ns);
 void pace_take(const char *group, int64_t spent_ns, int64_t now_ns);

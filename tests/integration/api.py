@@ -335,7 +335,7 @@ def check_strangers():
 
 def check_large_requests():
     """While the scheduler is busy, they fill the way to it."""
-    links, body = [viewer.send("version") for _ in range(24)], json.dumps({"app": "x" * 1_000_000})
+    links, body = [admin.send("version") for _ in range(24)], json.dumps({"app": "x" * 1_000_000})
     for link in links:
         link.read()
     pid, began = scheduler(), time.monotonic()
@@ -343,7 +343,7 @@ def check_large_requests():
         os.kill(pid, signal.SIGSTOP)
         try:
             for link, name in zip(links, ["app-status", "logs"] * 12):
-                link.connection.request("POST", f"/api/v1/{name}", body, {"Authorization": f"Bearer {viewer.token}"})
+                link.connection.request("POST", f"/api/v1/{name}", body, {"Authorization": f"Bearer {admin.token}"})
             nobody.send("openapi.json").read()
         finally:
             os.kill(pid, signal.SIGCONT)

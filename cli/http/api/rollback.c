@@ -82,14 +82,17 @@ static void choose_revision(struct call *c) {
 }
 
 void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    struct rollback *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
+    const Orlop__RollbackRequest *wish = (void *) request;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     (void) what;
+    if (wish->n_services > ROLLBACK_NAMES_MAX) { /* before the copy, which outlasts this turn */
+        reply_status(c, 413, -E2BIG, "a request has at most %d names", ROLLBACK_NAMES_MAX);
+        return;
+    }
+    struct rollback *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
     r->wish = need(arena_copy(&c->arena, request));
     r->names = (struct args){.operands = r->wish->services, .n = (int) r->wish->n_services};
-    if (r->wish->n_services > ROLLBACK_NAMES_MAX) {
-        reply_status(c, 413, -E2BIG, "a request has at most %d names", ROLLBACK_NAMES_MAX);
-    } else if (r->wish->to) {
+    if (r->wish->to) {
         ask_revision(c, r->wish->to, &r->old, apply_old);
     } else {
         q.app = r->wish->app;

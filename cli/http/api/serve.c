@@ -145,6 +145,13 @@ static ProtobufCMessage *read_request(struct call *c, const struct api_call *wha
     return m;
 }
 
+/* Viewers may read without limit. But to parse what all their connections can send at once would take many seconds. */
+static const char *payer_of(const struct call *c, bool socket) {
+    const char *group = http_group(c->http);
+    bool small = !socket && http_body_len(c->http) <= SERVE_SMALL_BODY;
+    return small && str_eq(group, PACE_VIEWERS) ? "" : group;
+}
+
 static void call_handler(struct call *c) {
     const struct admission *in = c->data;
     bool socket = api_call_is_socket(in->what);
@@ -152,7 +159,7 @@ static void call_handler(struct call *c) {
     struct arena a;
     struct pace_work work;
     c->data = NULL;
-    snprintf(c->group, sizeof c->group, "%s", http_group(c->http));
+    snprintf(c->group, sizeof c->group, "%s", payer_of(c, socket));
     if (pace_admit(c->group, clock_mono_ns(), &err) < 0) {
         call_fail(c, &err);
         return;
@@ -174,7 +181,7 @@ static void give_place(struct call *c) {
     unsigned most = admin          ? HTTP_CONNECTIONS_MAX
                     : *who->tenant ? SERVE_OF_TENANT
                                    : SERVE_OF_VIEWERS;
-    if (!http_vouch(c->http, admin ? "" : *who->tenant ? who->tenant : "@viewers", most)) {
+    if (!http_vouch(c->http, admin ? "" : *who->tenant ? who->tenant : PACE_VIEWERS, most)) {
         call_fail(c, &(struct err){.code = -EMFILE,
                                    .text = "too many connections are open with such tokens"});
         return;

@@ -10,6 +10,7 @@
 #include "cli/http/server.h"
 
 enum { SERVE_OF_TENANT = 128, SERVE_OF_VIEWERS = 1024, SERVE_LOGIN_MAX = 1024 };
+enum { SERVE_SMALL_BODY = 4096 }; /* larger ones of viewers are paced */
 
 /* Before the process gives up its rights. Clients of a LISTENER that is not TCP have come by TLS. */
 void serve_prepare(int listener);

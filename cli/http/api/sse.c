@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Streams of answers as server-sent events. As JSON they are several times as large: what the client does not take yet waits
- * as it came, and the bus's window bounds that. */
+ * as it came, and the bus's window bounds that for one of them. */
 #include <errno.h>
 
 #include "cli/cli.h"
@@ -65,10 +65,9 @@ static void write_waiting(struct sse *s) {
         write_message(s, s->waiting.data + at + sizeof len, len);
     }
     if (at) buf_consume(&s->waiting, at);
-    if (s->waiting.len) return;
-    buf_fini(&s->waiting); /* a page that is open for days needs much only at first */
-    buf_init(&s->waiting, CALL_BYTES);
-    if (!s->over || s->ended) return;
+    if (!s->waiting.len) buf_fini(&s->waiting); /* a page needs much only at first */
+    http_keeps(s->call->http, s->waiting.cap);
+    if (s->waiting.len || !s->over || s->ended) return;
     s->ended = true;
     write_end(s);
     http_end(s->call->http);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The pure parts of the HTTP API, and that it has every method. */
+/* The pure parts of the HTTP API, that it has every method, and what a viewer can take of its worker. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,6 +7,11 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #include "cli/docker/dump.h"
 #include "cli/http/api/calls.h"
@@ -14,8 +19,12 @@
 #include "cli/http/api/gate.h"
 #include "cli/http/api/message.h"
 #include "cli/http/api/reply.h"
+#include "cli/http/api/serve.h"
 #include "cli/http/pace.h"
+#include "cli/http/server_internal.h"
 #include "cli/screen/render.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "scheduler/api/methods.h"
 
@@ -101,12 +110,10 @@ static void test_a_tenant_has_an_eighth_of_the_time(void **state) {
     pace_take("a", saved, now);
     assert_int_equal(pace_admit("a", now, &err), 0);
     pace_take("a", 100 * ms, now);
-    pace_take("@viewers", 100 * saved, now);
     pace_take("", 100 * saved, now);
     assert_int_equal(pace_admit("a", now + 799 * ms, &err), -EAGAIN);
     assert_int_equal(pace_admit("a", now + 800 * ms, &err), 0);
     assert_int_equal(pace_admit("b", now, &err), 0);
-    assert_int_equal(pace_admit("@viewers", now, &err), 0);
     assert_int_equal(pace_admit("", now, &err), 0);
 }
 
@@ -138,6 +145,145 @@ static void test_frames_byte_by_byte(void **state) {
     frames_fini(&f);
 }
 
+/* --- a worker whose clients are viewers, with a scheduler that sends logs ------------------------ */
+
+enum { DEADLINE_MS = 120000, SMALL = 256 << 10, LARGE = 4 << 20 };
+
+static struct {
+    uv_loop_t loop;
+    struct bus *bus;
+    struct orlop orlop;
+    struct sockaddr_un at;
+    socklen_t at_len;
+    unsigned streams_over;
+    size_t arena_used; /* by the last call, once it was begun */
+} w;
+
+static void turn(int64_t deadline) {
+    assert_true(clock_mono_ms() < deadline);
+    (void) uv_run(&w.loop, UV_RUN_NOWAIT);
+}
+
+static void on_viewer(void *ctx, struct http_request *r) {
+    assert_true(http_vouch(r, PACE_VIEWERS, SERVE_OF_VIEWERS));
+    serve_ops.request(ctx, r);
+    w.arena_used = ((struct call *) r->ctx)->arena.used;
+}
+
+/* N zeros are three times as long in JSON. */
+static void send_line(struct bus_stream *s, size_t n) {
+    auto_free uint8_t *text = mem_zalloc(n);
+    Orlop__LogLine line = ORLOP__LOG_LINE__INIT, *lines = &line;
+    Orlop__LogBatch batch = ORLOP__LOG_BATCH__INIT;
+    line.text = (ProtobufCBinaryData){n, text};
+    batch.lines = &lines;
+    batch.n_lines = 1;
+    assert_int_equal(bus_send_pb(s, &batch.base), 0);
+}
+
+static void on_stream_over(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) ctx, (void) s, (void) err;
+    w.streams_over++;
+}
+
+static void on_logs(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+                    const uint8_t *body, size_t len) {
+    static const struct bus_stream_ops ops = {.closed = on_stream_over};
+    (void) ctx, (void) c, (void) method, (void) body, (void) len;
+    bus_stream_accept(s, &ops, NULL);
+    send_line(s, SMALL); /* more than the client's socket takes */
+    send_line(s, LARGE);
+    bus_end(s);
+}
+
+static int start_worker(void **state) {
+    static const struct bus_conn_ops scheduler = {.request = on_logs}, nothing = {0};
+    static struct http_ops ops;
+    struct bus_listener *l;
+    char url[32];
+    (void) state;
+    ops = serve_ops;
+    ops.request = on_viewer;
+    assert_int_equal(uv_loop_init(w.orlop.loop = &w.loop), 0);
+    assert_int_equal(bus_new(&w.loop, &w.bus), 0);
+    assert_int_equal(bus_listen(w.bus, "tcp://127.0.0.1:0", &scheduler, NULL, &l, NULL), 0);
+    snprintf(url, sizeof url, "tcp://127.0.0.1:%d", bus_listener_port(l));
+    assert_int_equal(bus_dial(w.bus, url, &nothing, NULL, &w.orlop.conn, NULL), 0);
+    for (int64_t end = clock_mono_ms() + DEADLINE_MS; !bus_conn_is_up(w.orlop.conn);) turn(end);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    w.at.sun_family = AF_UNIX;
+    assert_int_equal(bind(fd, (struct sockaddr *) &w.at, sizeof w.at.sun_family), 0); /* any name */
+    w.at_len = sizeof w.at;
+    assert_int_equal(getsockname(fd, (struct sockaddr *) &w.at, &w.at_len), 0);
+    assert_int_equal(listen(fd, 64), 0);
+    return http_server_new(&w.loop, fd, &ops, &w.orlop, &w.orlop.server, NULL);
+}
+
+static void on_bus_closed(void *ctx) {
+    (void) ctx;
+    w.bus = NULL;
+}
+
+static int stop_worker(void **state) {
+    int64_t end = clock_mono_ms() + DEADLINE_MS;
+    (void) state;
+    bus_close(w.bus, on_bus_closed, NULL);
+    while (w.bus) turn(end);
+    return 0;
+}
+
+/* LINE: the method and the path. The body has NAMES services, or is empty. */
+static int send_request(const char *line, size_t names) {
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct buf body;
+    buf_init(&body, HTTP_BODY_MAX);
+    for (size_t i = 0; i < names; i++) buf_puts(&body, i ? ",\"\"" : "{\"services\":[\"\"");
+    if (names) buf_puts(&body, "]}");
+    assert_int_equal(connect(fd, (struct sockaddr *) &w.at, w.at_len), 0);
+    assert_true(
+        dprintf(fd,
+                "%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer orlop-api-%032d\r\n"
+                "Content-Length: %zu\r\n\r\n%s",
+                line, 0, body.len, buf_str(&body)) > 0);
+    buf_fini(&body);
+    return fd;
+}
+
+static void assert_status(const char *status, const char *line, size_t names) {
+    auto_fd int fd = send_request(line, names);
+    char head[sizeof "HTTP/1.1 200"] = "";
+    int64_t end = clock_mono_ms() + DEADLINE_MS;
+    while (recv(fd, head, sizeof head - 1, MSG_DONTWAIT) < 0) turn(end);
+    assert_string_equal(head + strlen("HTTP/1.1 "), status);
+}
+
+static void test_what_is_refused_for_its_size_is_not_kept(void **state) {
+    (void) state;
+    assert_status("413", "POST /api/v1/rollback", 2000);
+    assert_in_range(w.arena_used, 0, 2000);
+}
+
+static void test_what_streams_fetch_ahead_is_bounded_for_all(void **state) {
+    struct pollfd all[HTTP_KEPT_BYTES / (2 * LARGE) + 1]; /* a buffer doubles */
+    int64_t end = clock_mono_ms() + DEADLINE_MS;
+    (void) state;
+    for (size_t i = 0; i < array_len(all); i++) {
+        all[i] = (struct pollfd){.fd = send_request("GET /api/v1/logs", 0)};
+        while (w.streams_over <= i) turn(end);
+    }
+    int cut_off = poll(all, array_len(all), 0);
+    for (size_t i = 0; i < array_len(all); i++) fd_close(&all[i].fd);
+    assert_in_range(cut_off, 1, array_len(all) - 1);
+}
+
+static void test_viewers_wait_with_large_requests_alone(void **state) {
+    (void) state;
+    pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
+    assert_status("503", "POST /api/v1/app-list", SERVE_SMALL_BODY);
+    assert_status("503", "GET /api/v1/exec", 0);
+    assert_status("400", "POST /api/v1/app-list", 1); /* it was read */
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_has_each_method_for_people),
@@ -147,6 +293,9 @@ int main(void) {
         cmocka_unit_test(test_a_tenant_has_an_eighth_of_the_time),
         cmocka_unit_test(test_hosts),
         cmocka_unit_test(test_frames_byte_by_byte),
+        cmocka_unit_test(test_what_is_refused_for_its_size_is_not_kept),
+        cmocka_unit_test(test_what_streams_fetch_ahead_is_bounded_for_all),
+        cmocka_unit_test(test_viewers_wait_with_large_requests_alone),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, start_worker, stop_worker);
 }
