@@ -11,13 +11,11 @@
 
 /* A request that a dead machine does not take goes to another after a second. One that was sent is not repeated: the copy for
  * that would cost each request a tenth more. Streams and polls may be silent for an hour. */
-static const char common[] = "global\n"
-                             "  stats socket unix@" CONFIG_SOCKET " mode 600 level admin\n"
+static const char common[] = "  stats socket unix@" CONFIG_SOCKET " mode 600 level admin\n"
                              "  chroot root\n"
                              "  uid 65534\n"
                              "  gid 65534\n"
                              "  quiet\n"
-                             "  fd-hard-limit 131072\n"
                              "  hard-stop-after 30s\n"
                              "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
                              "  ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20\n"
@@ -73,11 +71,23 @@ static void write_binds(struct buf *out, const int fds[static 2], const char *op
         if (fds[i] >= 0) buf_printf(out, "  bind fd@%d%s\n", fds[i], options);
 }
 
+/* Else one address could have all connections, and every route would wait. The last quarter is shared out; until then nothing
+ * is counted, as all may come by one other proxy. OTHER: the other frontend. */
+static void write_room(const struct config *c, const char *other, struct buf *out) {
+    buf_printf(out,
+               "  tcp-request connection set-var(sess.other) fe_conn(%s)\n"
+               "  tcp-request connection track-sc0 src,ipmask(32,56) table crowd "
+               "if { fe_conn,add(sess.other) gt %u }\n"
+               "  tcp-request connection reject if { sc0_conn_cur gt 32 }\n",
+               other, c->files / 2 / 4 * 3);
+}
+
 static void write_http(const struct config *c, struct buf *out) {
     char port[16] = "";
     if (c->https_port != ROUTE_HTTPS_PORT) snprintf(port, sizeof port, ":%u", c->https_port);
     buf_puts(out, "frontend http\n");
     write_binds(out, c->fds, "");
+    write_room(c, "https", out);
     buf_puts(out, challenge);
     buf_puts(out, find_route);
     buf_printf(out,
@@ -92,6 +102,7 @@ static void write_http(const struct config *c, struct buf *out) {
 static void write_https(const struct config *c, struct buf *out) {
     buf_puts(out, "frontend https\n");
     write_binds(out, c->fds + 2, " ssl crt-list certificates strict-sni alpn h2,http/1.1");
+    write_room(c, "http", out);
     buf_puts(out, find_route);
     buf_puts(out, pass_on);
     buf_puts(out, "  http-request add-header x-forwarded-proto https\n");
@@ -99,10 +110,12 @@ static void write_https(const struct config *c, struct buf *out) {
 
 void config_write(const struct config *c, struct buf *out) {
     buf_printf(out, HEAD "%u %u\n", c->http_port, c->https_port);
+    buf_printf(out, "global\n  fd-hard-limit %u\n", c->files);
     buf_puts(out, common);
     write_http(c, out);
     write_https(c, out);
     buf_puts(out, no_route);
+    buf_puts(out, "backend crowd\n  stick-table type ipv6 size 32k expire 1m store conn_cur\n");
     for (int i = 0; i < STEPS_BACKENDS; i++) buf_printf(out, "backend b%d\n", i);
 }
 

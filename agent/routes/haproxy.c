@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -236,7 +237,10 @@ static int await_proxy(struct haproxy *h, struct err *err) {
 
 static int start_proxy(struct haproxy *h, struct err *err) {
     char path[PROGRAM_PATH_MAX];
-    struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}};
+    struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}, CONFIG_FILES_MAX};
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max < c.files)
+        c.files = (uint32_t) files.rlim_max;
     int r = find_haproxy(path, err);
     for (size_t i = 0; !r && i < CONFIG_LISTENERS; i++)
         r = listen_on(i % 2 ? AF_INET6 : AF_INET, i < 2 ? c.http_port : c.https_port, &c.fds[i],

@@ -217,9 +217,17 @@ wait_until 10 taken_back || fail "a host that was taken back is served"
 expect_match "why" "does not have that host any more" "$(orlop --tenant acme -p mine why)"
 
 echo "== other ports, a new start, no proxy"
+prlimit --pid "$(holder agent)" --nofile=1024 || fail "prlimit" # the next proxy has room for less than 512
 orlop route set --http-port 8000 --https-port 8443 || fail "route set"
 wait_until 10 shop -f https://shop.test:8443 || fail "nothing on the new port: $(orlop why)"
 expect "to HTTPS" https://shop.test:8443/ "$(curl -s -o /dev/null -w '%{redirect_url}' http://shop.test:8000)"
+python3 - <<'EOF' || fail "one address takes all connections of the proxy"
+import contextlib, socket, subprocess
+crowd = [socket.create_connection(("127.0.0.1", port), 120, ("127.0.0.2", 0)) for port in (8443, 8000) * 300]
+with contextlib.suppress(ConnectionResetError):
+    assert not crowd[-1].recv(99), "the last one was let in"
+subprocess.run(["curl", "-sfo", "/dev/null", "http://plain.test:8000"], check=True)
+EOF
 node_stop
 expect "listeners of a stopped node" "" "$(ss -Hltn)"
 node_start

@@ -173,7 +173,7 @@ static void test_no_spelling_of_the_clients_address_is_passed_on(void **state) {
     struct buf text;
     (void) state;
     buf_init(&text, 1 << 20);
-    config_write(&(struct config){80, 443, {3, -1, 4, -1}}, &text);
+    config_write(&(struct config){80, 443, {3, -1, 4, -1}, CONFIG_FILES_MAX}, &text);
     for (size_t i = 0; i < array_len(lines); i++) assert_non_null(strstr(buf_str(&text), lines[i]));
     buf_fini(&text);
 }
