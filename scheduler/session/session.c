@@ -42,6 +42,7 @@ uint64_t session_acked_idx(const struct session *s) {
 /* Not the node's session any more; its stream may still be about to close. */
 static void detach(struct session *s) {
     list_del(&s->link);
+    if (s->volumes) bus_cancel(s->volumes); /* unanswered, it would keep all of S */
     if (s->agent && s->agent->session == s) {
         s->agent->acked_idx = session_acked_idx(s);
         s->agent->session = NULL;
@@ -190,7 +191,8 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, s
     if (!session_affords(s, AGENTS_SHARE_MESSAGES, len)) return;
     struct arena a;
     arena_init(&a, UP_BUDGET_BYTES);
-    const Orlop__AgentUp *m = arena_unpack(&a, &orlop__agent_up__descriptor, body, len);
+    Orlop__AgentUp *m = arena_unpack(&a, &orlop__agent_up__descriptor, body, len);
+    if (m) pb_forget_unknown(&m->base); /* nothing bounds them where they are kept */
     if (m)
         s->said(s, m);
     else

@@ -53,7 +53,8 @@ struct session {
     uint64_t sync_idx; /* its NodeSync: applied by the node = may be up */
     int64_t synced_ms;
     bool want_full, up_proposed, leased_proposed;
-    bool volumes_asked; /* volumes.h */
+    bool volumes_asked;         /* volumes.h */
+    struct bus_stream *volumes; /* that question; NULL: it is over */
     struct view_sent sent;
     struct list out;          /* struct view_part: packed AgentDown messages */
     struct view_part *answer; /* to the newest heartbeat: it goes before them */

@@ -71,6 +71,7 @@ static void on_volumes(void *ctx, struct bus_stream *stream, const uint8_t *body
 static void on_volumes_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct session *s = ctx;
     (void) stream;
+    s->volumes = NULL;
     if (err->code && err->code != -ECANCELED) s->volumes_asked = false;
     session_unref(s);
 }
@@ -78,11 +79,10 @@ static void on_volumes_closed(void *ctx, struct bus_stream *stream, const struct
 void session_find_volumes(struct session *s) {
     static const struct bus_stream_ops ops = {.data = on_volumes, .closed = on_volumes_closed};
     static const Orlop__VolumeListRequest all = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    struct bus_stream *stream;
-    if (s->volumes_asked || session_over(s)) return;
+    if (s->volumes_asked || s->volumes || session_over(s)) return;
     const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
     if (!n || !n->has_lost) return;
     s->volumes_asked = bus_request_pb(bus_stream_conn(s->stream), ORLOP__METHOD__VOLUME_LIST,
-                                      &all.base, &ops, s, &stream) == 0;
+                                      &all.base, &ops, s, &s->volumes) == 0;
     if (s->volumes_asked) s->refs++;
 }

@@ -500,6 +500,37 @@ static void test_a_volume_is_found_once(void **state) {
     close_stream(&s);
 }
 
+/* The question holds all of its session, and a node may begin one after the other. */
+static void test_a_question_ends_with_its_session(void **state) {
+    (void) state;
+    struct bus_stream first, second;
+    begin_session(&first);
+    sync_is_applied();
+    state_node(&f.sched.state, "n1")->has_lost = true;
+    session_find_volumes(first.ctx);
+    assert_true(f.asked.ops && !f.asked.failed);
+    begin_session(&second);
+    int ended = f.asked.failed;
+    sync_is_applied();
+    close_stream(&f.asked);
+    close_stream(&first);
+    close_stream(&second);
+    assert_int_equal(ended, -ECANCELED);
+}
+
+/* Two bytes of a message take dozens once it is decoded. */
+static void test_unknown_fields_of_a_node_are_not_kept(void **state) {
+    (void) state;
+    struct bus_stream s = {0};
+    ProtobufCMessageUnknownField unknown = {9999, PROTOBUF_C_WIRE_TYPE_VARINT, 1, (uint8_t[]){1}};
+    f.says.base.unknown_fields = &unknown;
+    f.says.base.n_unknown_fields = 1;
+    hello(&s, "n1", NULL);
+    unsigned kept = ((struct session *) s.ctx)->hello->inventory->base.n_unknown_fields;
+    close_stream(&s);
+    assert_int_equal(kept, 0);
+}
+
 /* Each is a note for people, and is held against each subnet that is free. */
 static void test_a_node_reaches_no_more_than_a_machine_can(void **state) {
     static Orlop__Reach all = ORLOP__REACH__INIT, *list[REACH_MAX + 1];
@@ -737,6 +768,8 @@ int main(void) {
         TEST(test_a_node_does_not_keep_all_waiting_by_new_sessions),
         TEST(test_a_node_fills_neither_log_nor_events),
         TEST(test_a_volume_is_found_once),
+        TEST(test_a_question_ends_with_its_session),
+        TEST(test_unknown_fields_of_a_node_are_not_kept),
         TEST(test_a_node_reaches_no_more_than_a_machine_can),
         TEST(test_a_plain_node_has_a_share_of_hellos),
         TEST(test_a_plain_node_has_a_share_of_bytes_and_requests),
