@@ -13,7 +13,10 @@
 #include "runtime/base/words.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/jobs.h"
+#include "scheduler/state/members.h"
 #include "scheduler/state/shares.h"
+
+enum { TALLIES = 251 };
 
 struct event {
     uint64_t number;
@@ -32,8 +35,9 @@ struct event {
 struct events {
     uint64_t next;
     size_t n;
-    struct event **order; /* N of them, the oldest first: a window that moves through ORDERS */
-    uint32_t *whose;      /* the same: 0 is no tenant's */
+    struct event **order;      /* N of them, the oldest first: a window that moves through ORDERS */
+    uint32_t *whose;           /* the same: odd is a tenant's, even a plain node's, 0 nobody's */
+    uint16_t at_most[TALLIES]; /* so many have the owners of each tally together */
     struct event *orders[2 * EVENTS_MAX];
     uint32_t owners[2 * EVENTS_MAX];
     struct event all[EVENTS_MAX];
@@ -44,6 +48,7 @@ int events_new(struct events **ret) {
     if (!e) return -ENOMEM;
     e->next = 0;
     e->n = 0;
+    memset(e->at_most, 0, sizeof e->at_most);
     e->order = e->orders;
     e->whose = e->owners;
     *ret = e;
@@ -173,20 +178,29 @@ static uint32_t owner_of(const char *app) {
     return n ? (uint32_t) str_hash(app, n) | 1 : 0;
 }
 
-/* Which one goes for another of OWNER: the oldest, or of a tenant that has its share the oldest of its own. */
+/* A plain node says as much of itself and its tasks as it likes. */
+static uint32_t owner_of_change(const struct change *c, const char *app) {
+    const struct node *n = c->node;
+    bool plain = n && n->state->n_members && !state_member_on(n->state, n->name);
+    return plain && !tenant_len(app) ? 2 * n->number : owner_of(app);
+}
+
+/* Which one goes for another of OWNER: the oldest, or of who has its share the oldest of its own. */
 static size_t which_goes(const struct events *e, uint32_t owner) {
-    size_t own = 0, first = 0;
-    for (size_t i = e->n; owner && i > 0; i--) {
+    size_t own = 0, first = 0, share = owner & 1 ? shares_one(EVENTS_MAX) : EVENTS_MAX / 2;
+    if (!owner || e->at_most[owner % TALLIES] < share) return 0;
+    for (size_t i = e->n; i > 0; i--) {
         if (e->whose[i - 1] != owner) continue;
         own++;
         first = i - 1;
     }
-    return own >= shares_one(EVENTS_MAX) ? first : 0;
+    return own >= share ? first : 0;
 }
 
 /* The one at AT leaves the order: those before it move up, which are none for the oldest. */
 static struct event *take_out(struct events *e, size_t at) {
     struct event *gone = e->order[at];
+    e->at_most[e->whose[at] % TALLIES]--;
     memmove(e->order + 1, e->order, at * sizeof *e->order);
     memmove(e->whose + 1, e->whose, at * sizeof *e->whose);
     e->order++;
@@ -205,6 +219,7 @@ static struct event *make_room(struct events *e, uint32_t owner) {
     struct event *ev = is_new ? &e->all[e->n] : take_out(e, which_goes(e, owner));
     if (!is_new) mem_free(ev->labels);
     e->whose[e->n] = owner;
+    e->at_most[owner % TALLIES]++;
     return e->order[e->n++] = ev;
 }
 
@@ -270,7 +285,7 @@ void events_tell(struct events *e, const char *kind, int64_t time_ms, const char
 static struct event *note(struct events *e, const struct change *c) {
     char of[TENANT_FULL_MAX];
     const char *app = c->app ? c->app->name : tenant_full(c->tenant ? c->tenant : "", "", of);
-    struct event *ev = make_room(e, owner_of(app));
+    struct event *ev = make_room(e, owner_of_change(c, app));
     *ev = (struct event){
         .number = e->next++, .kind = events_kind(c), .time_ms = c->time_ms, .idx = c->idx};
     const struct service *svc = c->service ? c->service : c->task ? c->task->service : NULL;

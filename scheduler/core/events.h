@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* scheduler/core/events.h - what happened, for people: the last changes.
  *
- * Role     whoever causes many pushes out the oldest ones; a tenant that has its share (api/shares.h) its own.
+ * Role     whoever causes many pushes out the oldest ones; a tenant that has its share (state/shares.h) its own, and so
+ *          does a plain node that has half of them.
  * Thread   [loop].
  * Limits   EVENTS_MAX events; texts are cut at EVENTS_TEXT_MAX. Not durable: begins anew with the
  *          process (what the log brings back after a start is in it, too).

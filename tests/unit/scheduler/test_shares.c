@@ -125,6 +125,21 @@ static void test_a_tenant_has_its_share_of_events(void **state) {
     events_free(e);
 }
 
+static void test_a_plain_node_has_half_of_the_events(void **state) {
+    static char name[] = "plain";
+    static struct state s = {.n_members = 1, .members = {{.node = "first"}}};
+    const struct node n = {.number = 2, .name = name, .state = &s};
+    struct events *e;
+    (void) state;
+    assert_int_equal(events_new(&e), 0);
+    for (int i = 0; i < EVENTS_MAX; i++) note(e, NULL);
+    note(e, "quiet");
+    for (int i = 0; i < 2 * EVENTS_MAX; i++)
+        events_note(e, &(struct change){.kind = CHANGE_NODE_SYNCED, .node = &n});
+    assert_int_equal(count_events(e, "quiet@"), 1);
+    events_free(e);
+}
+
 static void say_size(struct fixture *f, const char *app, size_t bytes) {
     struct spec *p = state_app(&f->state, app)->spec;
     p->bytes = p->sealed_bytes = bytes;
@@ -560,6 +575,7 @@ int main(void) {
                                         tenancy_teardown),
         cmocka_unit_test(test_the_loop_is_free_between_turns_of_tenants),
         cmocka_unit_test(test_requests_are_paced),
+        cmocka_unit_test(test_a_plain_node_has_half_of_the_events),
         cmocka_unit_test(test_a_tenant_has_its_share_of_events),
         cmocka_unit_test_setup_teardown(test_a_rename_is_a_revision_like_others, tenancy_setup,
                                         tenancy_teardown),
