@@ -117,13 +117,27 @@ static const struct node *who_had_it(const struct copy *c, struct sched *s) {
     return n && n != c->on && n->up && is_connected(s, n->name) ? n : NULL;
 }
 
+/* A node that has all places, and may never answer, leaves one more to the others. */
+static bool has_place(const struct copies *c, const char *node) {
+    const char *all_to = NULL;
+    void *value;
+    if (c->open != COPIES_AT_ONCE) return c->open < COPIES_AT_ONCE;
+    for (size_t i = 0; map_next(&c->rows, &i, NULL, &value);) {
+        const struct copy *row = value;
+        if (!row->stream) continue;
+        if (str_eq(row->to, node) || (all_to && !str_eq(row->to, all_to))) return false;
+        all_to = row->to;
+    }
+    return true;
+}
+
 static void ask(struct copy *c, struct sched *s) {
     static const struct bus_stream_ops ops = {.data = on_kept, .closed = on_closed};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     const struct node *n = who_had_it(c, s);
     if (!n) n = copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
     snprintf(c->to, sizeof c->to, "%s", n ? n->name : "");
-    if (!n || c->owner->open >= COPIES_AT_ONCE) return;
+    if (!n || !has_place(c->owner, n->name)) return;
     ref.name = c->digest;
     struct bus_conn *conn = agents_conn(s->agents, n->name);
     if (bus_request_pb(conn, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, c, &c->stream) < 0)

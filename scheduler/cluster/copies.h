@@ -4,7 +4,8 @@
  * Role     an image that came as a file, and from which something runs on one machine alone, is copied to a second one:
  *          else what runs there would end with its machine. Who leads looks now and then, and asks a node to keep it.
  * Thread   [loop].
- * Limits   COPIES_AT_ONCE in the whole cluster; a node takes one while it has no other image to fetch, and room.
+ * Limits   COPIES_AT_ONCE in the whole cluster, and one more while all of them are one node's. A node takes one while it has
+ *          no other image to fetch, and room.
  *          Nothing is stored: the next leader looks again, and who has the image says so.
  */
 #ifndef ORLOP_SCHEDULER_COPIES_H

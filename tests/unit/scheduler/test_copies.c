@@ -67,7 +67,8 @@ static void test_after_refusals_all_nodes_are_asked(void **state) {
 
 static struct {
     int64_t now_ms;
-    Orlop__ImageName file;
+    Orlop__ImageName files[4];
+    size_t n_files;
     const struct bus_stream_ops *ops;
     void *ctx;
     unsigned asked;
@@ -82,7 +83,7 @@ int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
 typeof(images_next) __wrap_images_next;
 const Orlop__ImageName *__wrap_images_next(const struct state *s, size_t *i) {
     (void) s;
-    return (*i)++ ? NULL : &f.file;
+    return *i < f.n_files ? &f.files[(*i)++] : NULL;
 }
 struct bus_conn *__wrap_agents_conn(void *agents, const char *node);
 struct bus_conn *__wrap_agents_conn(void *agents, const char *node) {
@@ -101,6 +102,14 @@ int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMe
 }
 typeof(bus_end) __wrap_bus_end;
 void __wrap_bus_end(struct bus_stream *s) {
+    (void) s;
+}
+typeof(bus_stream_accept) __wrap_bus_stream_accept;
+void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
+    (void) s, (void) ops, (void) ctx;
+}
+typeof(bus_cancel) __wrap_bus_cancel;
+void __wrap_bus_cancel(struct bus_stream *s) {
     (void) s;
 }
 typeof(bus_fail) __wrap_bus_fail;
@@ -129,7 +138,8 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     assert_int_equal(uv_loop_init(s.loop = &loop), 0);
     s.ready = true;
     t.def = &def;
-    f.file = (Orlop__ImageName){
+    f.n_files = 1;
+    f.files[0] = (Orlop__ImageName){
         .digest = digest, .node = *names, .origin = ORLOP__IMAGE_ORIGIN__IMAGE_FILE};
     for (int i = 0; i < 2; i++) {
         nodes[i] = (struct node){.name = names[i], .inventory = &inventory, .up = true};
@@ -154,11 +164,53 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     map_fini(&s.state.tasks);
 }
 
+/* Three images are to go to the silent one, the last to another. */
+static void test_who_has_all_places_holds_up_no_other(void **state) {
+    static char names[3][8] = {"holder", "silent", "other"}, digests[4][2] = {"1", "2", "3", "4"};
+    static struct sched s;
+    Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
+    Orlop__Service services[4];
+    struct node nodes[3];
+    struct task tasks[4];
+    struct spec_service defs[4];
+    struct copies c;
+    uv_loop_t loop;
+    (void) state;
+    assert_int_equal(uv_loop_init(s.loop = &loop), 0);
+    s.ready = true;
+    for (int i = 0; i < 3; i++) {
+        nodes[i] = (struct node){.name = names[i], .inventory = &inventory, .up = true};
+        assert_int_equal(map_set(&s.state.nodes, names[i], &nodes[i]), 0);
+    }
+    f.n_files = 4;
+    for (int i = 0; i < 4; i++) {
+        f.files[i] = (Orlop__ImageName){.digest = digests[i],
+                                        .node = names[1 + i / 3],
+                                        .origin = ORLOP__IMAGE_ORIGIN__IMAGE_FILE};
+        services[i] = (Orlop__Service){.image_digest = digests[i]};
+        defs[i] = (struct spec_service){.def = &services[i]};
+        tasks[i] = (struct task){
+            .node = nodes, .def = &defs[i], .status.state = ORLOP__TASK_STATE__RUNNING};
+        assert_int_equal(map_set(&s.state.tasks, digests[i], &tasks[i]), 0);
+    }
+    copies_init(&c, &s);
+    assert_int_equal(open_after(&c, COPIES_LOOK_MS), COPIES_AT_ONCE + 1);
+    assert_true(copies_asked(&c, "4", "other"));
+    assert_int_equal(open_after(&c, COPIES_LOOK_MS), COPIES_AT_ONCE + 1);
+    copies_close(&c);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    copies_fini(&c);
+    map_fini(&s.state.nodes);
+    map_fini(&s.state.tasks);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_copy_goes_where_what_runs_from_it_can_go),
         cmocka_unit_test(test_after_refusals_all_nodes_are_asked),
         cmocka_unit_test(test_who_does_not_answer_gives_up_its_place),
+        cmocka_unit_test(test_who_has_all_places_holds_up_no_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
