@@ -99,6 +99,7 @@ void cluster_free(struct cluster *c) {
     if (!c) return;
     copies_fini(&c->copies);
     identity_free(c->identity);
+    map_fini(&c->notes);
     pace_fini(&c->renewals);
     pace_fini(&c->strangers);
     mem_free(c);

@@ -62,6 +62,7 @@ struct cluster {
     void *joined_ctx;
     bool asking;
 
+    struct map notes; /* renew.c: those on their way into the log */
     struct pace renewals;
     struct pace strangers; /* what is asked without a role: join.c, forward.c */
 

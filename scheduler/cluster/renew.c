@@ -63,17 +63,50 @@ static int tell_leader(const struct sched *s, const Orlop__StoredPrincipal *p, c
     return leader ? bus_request_pb(leader, ORLOP__METHOD__RENEW, &q.base, ops, ctx, &out) : -EAGAIN;
 }
 
+/* A note that is not in the log yet: each request of its member would make it again. */
+struct open_note {
+    struct cluster *cluster;
+    char what[CERT_NAME_MAX + sizeof " 111"]; /* whose it is, and what kind */
+};
+
+static void note_free(struct open_note *o) {
+    (void) map_del(&o->cluster->notes, o->what);
+    mem_free(o);
+}
+
+static void note_applied(void *ctx, int status, uint64_t idx) {
+    (void) status, (void) idx;
+    note_free(ctx);
+}
+
+static void note_told(void *ctx, struct bus_stream *stream, const struct err *err) {
+    (void) stream, (void) err;
+    note_free(ctx);
+}
+
+static int note_once(struct sched *s, const Orlop__StoredPrincipal *p, const struct note *n) {
+    static const struct bus_stream_ops ops = {.closed = note_told};
+    struct open_note now = {.cluster = s->cluster};
+    snprintf(now.what, sizeof now.what, "%s %d%d%d", p->name, *n->ca != 0, n->n_keys > 0, n->keeps);
+    if (map_get(&s->cluster->notes, now.what)) return 0;
+    struct open_note *o = mem_dup(&now, sizeof now);
+    if (!o) return -ENOMEM;
+    int r = map_set(&s->cluster->notes, o->what, o);
+    if (!r) r = s->ready ? propose(s, p, n, note_applied, o) : tell_leader(s, p, n, &ops, o);
+    if (r < 0) note_free(o);
+    return r;
+}
+
 /* When all have moved to the newest CA, the older one can go. */
 void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca,
                 const uint8_t key[static CERT_KEY_LEN], bool keeps) {
-    static const struct bus_stream_ops nobody = {0};
     struct note n = {.ca = "", .keeps = keeps && s->state.rules >= RULES_ONE_KEY};
     if (identities_keeps_key(p)) n.keeps = false;
     if (!str_eq(p->ca, ca) && str_eq(identities_ca(&s->state)->name, ca)) n.ca = ca;
     if (n.keeps || (keys_count(s) && !p->only_key.len && !identities_has_key(p, key)))
         n.keys[n.n_keys++] = (ProtobufCBinaryData){CERT_KEY_LEN, (uint8_t *) (uintptr_t) key};
     if (!*n.ca && !n.n_keys) return;
-    int r = s->ready ? propose(s, p, &n, NULL, NULL) : tell_leader(s, p, &n, &nobody, NULL);
+    int r = note_once(s, p, &n);
     if (r < 0) log_debug("identity.note", "name=\"%s\" error=%d", p->name, r);
 }
 

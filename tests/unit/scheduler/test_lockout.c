@@ -685,6 +685,30 @@ static void test_nobody_renews_for_all(void **state) {
     members_forget(&ann, false);
 }
 
+/* They are sent together, so that nearly all come before the first is in the log. */
+static void test_what_a_member_repeats_is_noted_once(void **state) {
+    static const struct bus_stream_ops ops = {.closed = crowd_answered};
+    struct members *w = *state;
+    struct who bob = members_join(w, "viewer", "bob");
+    struct client *c = members_dial(&bob);
+    struct crowd crowd = {.open = AT_ONCE};
+    Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
+    struct bus_stream *stream;
+    uint64_t before = members_look_inside(w)->applied_idx;
+    assert_false(keeps_key(w, "bob"));
+    q.keeps_key = true;
+    for (int i = 0; i < AT_ONCE; i++)
+        assert_int_equal(
+            bus_request_pb(client_conn(c), ORLOP__METHOD__RENEW, &q.base, &ops, &crowd, &stream),
+            0);
+    while (crowd.open) client_turn(c);
+    (void) members_token(w, "viewer"); /* behind all of them in the log */
+    assert_true(keeps_key(w, "bob"));
+    assert_in_range(members_look_inside(w)->applied_idx - before, 2, AT_ONCE / 5);
+    client_close(c);
+    members_forget(&bob, false);
+}
+
 /* Somebody without a certificate asks at URL to join with T and KEY, up to N times: is he told to wait? */
 static bool is_held_up(struct members *w, const char *url, struct token *t, const char *key,
                        int n) {
@@ -755,6 +779,7 @@ int main(void) {
         TEST(test_scheduler_passes_on_a_tenants_share_alone),
         TEST(test_roles_do_no_more_than_they_may),
         TEST(test_nobody_renews_for_all),
+        TEST(test_what_a_member_repeats_is_noted_once),
         TEST(test_nobody_joins_without_end),
         TEST(test_copies_of_a_certificate_are_renewed_apart),
     };
