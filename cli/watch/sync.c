@@ -13,6 +13,7 @@
 #include "cli/screen/console.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/sys.h"
 #include "runtime/tree/tar.h"
 
 enum { CHUNK = 4 << 10, HEADER_MAX = 64 << 10 };
@@ -81,6 +82,19 @@ static bool has_gone_with_folder(const struct pack *p, const char *path) {
     return !str_eq(folder, p->t->what->path) && access(folder, F_OK) < 0;
 }
 
+/* That of PATH. A container may be able to write below the watched one, and to put a link to any folder of this
+ * machine in the place of one that has changed. */
+static int open_folder(const struct pack *p, const char *path) {
+    const char *top = p->t->what->path;
+    auto_free char *folder = need(mem_strndup(path, (size_t) (strrchr(path, '/') - path) + 1));
+    bool is_below = str_starts(folder, top); /* else a file is watched */
+    auto_fd int fd = open(is_below ? top : folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return -errno;
+    auto_free char *rest = need(mem_printf("./%s", is_below ? folder + strlen(top) : ""));
+    int r = sys_openat2(fd, rest, O_PATH | O_DIRECTORY | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
+    return r == -ELOOP ? -ENOTDIR : r;
+}
+
 static int put_file(struct pack *p, const char *path) {
     char to[TAR_PATH_MAX];
     struct stat st;
@@ -89,14 +103,17 @@ static int put_file(struct pack *p, const char *path) {
     if (!trigger_target(p->t, path, to, sizeof to))
         return err_say(&p->err, -ENAMETOOLONG, "%.200s is too long", path);
     snprintf(m->path, sizeof m->path, "%s", to + strspn(to, "/"));
-    auto_fd int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    int why = fd < 0 ? errno : 0;
+    const char *name = strrchr(path, '/') + 1;
+    auto_fd int folder = open_folder(p, path);
+    auto_fd int fd =
+        folder < 0 ? -1 : openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int why = folder < 0 ? -folder : fd < 0 ? errno : 0;
     if (why == ENOTDIR || (why == ENOENT && has_gone_with_folder(p, path))) return 0;
     int r = put_folders(p, m->path);
     if (r < 0) return r;
     if (why == ENOENT) return put_gone(p, m);
     if (why == ELOOP) {
-        ssize_t n = readlink(path, m->link, sizeof m->link - 1);
+        ssize_t n = readlinkat(folder, name, m->link, sizeof m->link - 1);
         m->type = '2';
         return n < 0 ? 0 : put_header(p, m); /* gone meanwhile: the next event tells */
     }
@@ -144,6 +161,16 @@ static int pack(struct pack *p, const struct strv *changed) {
     return r;
 }
 
+int sync_pack(const struct trigger *t, const struct strv *changed, int out) {
+    struct pack *p = need(mem_zalloc(sizeof *p));
+    p->t = t;
+    p->out = out;
+    int r = pack(p, changed) < 0 ? cli_fail(EXIT_FAILED, "%s", p->err.text) : 0;
+    strv_fini(&p->folders);
+    mem_free(p);
+    return r;
+}
+
 static int copy_to(struct cli *cli, char *container, int tar) {
     struct client *c = NULL;
     int code = client_open(cli, &c);
@@ -168,14 +195,8 @@ int sync_files(struct cli *cli, const struct trigger *t, const struct strv *chan
     const char *dir = getenv("TMPDIR");
     auto_fd int tar = open(str_empty(dir) ? "/tmp" : dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (tar < 0) return cli_fail(EXIT_FAILED, "a place for the changes: %s", err_text(-errno));
-    struct pack *p = need(mem_zalloc(sizeof *p));
-    p->t = t;
-    p->out = tar;
-    int r = pack(p, changed);
+    int r = sync_pack(t, changed, tar);
     bool packed = r == 0;
-    if (!packed) r = cli_fail(EXIT_FAILED, "%s", p->err.text);
-    strv_fini(&p->folders);
-    mem_free(p);
     for (size_t i = 0; i < containers->n && packed && r != EXIT_INTERRUPTED; i++) {
         int code = copy_to(cli, containers->v[i], tar);
         *ret_reached += !code;

@@ -17,4 +17,7 @@ enum { SYNC_AGAIN = -1 };
 must_use int sync_files(struct cli *cli, const struct trigger *t, const struct strv *changed,
                         const struct strv *containers, size_t *ret_reached);
 
+/* Its tar, into OUT. An exit code. */
+must_use int sync_pack(const struct trigger *t, const struct strv *changed, int out);
+
 #endif

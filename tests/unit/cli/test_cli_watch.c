@@ -11,11 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/watch/sync.h"
 #include "cli/watch/tree.h"
 #include "cli/watch/trigger.h"
 #include "runtime/base/fd.h"
@@ -191,12 +193,46 @@ static void test_who_writes_all_the_time_does_not_hold_it_up(void **state) {
     watch_tree_close(&t);
 }
 
+/* TOP and NAME are below DIR. */
+static bool is_packed(const char *dir, const char *top, const char *name, const char *text) {
+    char watched[256], path[256], tar[8192];
+    snprintf(watched, sizeof watched, "%s/%s", dir, top);
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    const struct compose_watch what = {.path = watched, .target = "/app"};
+    const struct strv changed = {.v = (char *[]){path}, .n = 1};
+    auto_fd int out = memfd_create("tar", MFD_CLOEXEC);
+    assert_int_equal(sync_pack(&(struct trigger){.what = &what}, &changed, out), 0);
+    ssize_t n = pread(out, tar, sizeof tar, 0);
+    assert_true(n > 0);
+    return memmem(tar, (size_t) n, text, strlen(text)) != NULL;
+}
+
+static void test_a_folder_that_has_become_a_link_is_not_followed(void **state) {
+    const char *dir = *state;
+    auto_fd int at = open(dir, O_PATH | O_CLOEXEC);
+    make_dir(dir, "src");
+    make_dir(dir, "src/sub");
+    make_dir(dir, "private");
+    write_file(dir, "src/sub/a", "of the project");
+    write_file(dir, "private/a", "of the machine");
+    assert_int_equal(symlinkat("../private", at, "src/link"), 0);
+    assert_int_equal(symlinkat("src", at, "named"), 0);
+    assert_false(is_packed(dir, "src", "src/link/a", "of the machine"));
+    assert_true(is_packed(dir, "src", "src/link", "../private"));
+    assert_true(is_packed(dir, "src", "src/sub/a", "of the project"));
+    assert_true(is_packed(dir, "named", "named/sub/a", "of the project"));
+    assert_true(is_packed(dir, "named/sub/a", "named/sub/a", "of the project"));
+    assert_true(is_packed(dir, "src", "src/sub/gone", ".wh.gone"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_trigger, setup, teardown),
         cmocka_unit_test_setup_teardown(test_include, setup, teardown),
         cmocka_unit_test_setup_teardown(test_tree, setup, teardown),
         cmocka_unit_test_setup_teardown(test_who_writes_all_the_time_does_not_hold_it_up, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_folder_that_has_become_a_link_is_not_followed, setup,
                                         teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
