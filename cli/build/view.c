@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <openssl/evp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -21,6 +22,16 @@ enum { VIEWS_MAX = 512, READ_BYTES = 64 << 10 };
 
 static char *join(const char *a, const char *b) {
     return need(*a && *b ? mem_printf("%s/%s", a, b) : mem_strdup(*a ? a : b));
+}
+
+/* PATH of the view without links: mem_free. NULL: it is not there, or a link leads out of the context, to what is the
+ * machine's. */
+static char *inside(const struct view *v, const char *path) {
+    auto_free char *whole = join(v->root, path), *full = join(v->context, whole),
+                   *top = realpath(v->context, NULL), *real = realpath(full, NULL);
+    if (!top || !real || !str_starts(real, top)) return NULL;
+    char next = real[strlen(top)];
+    return !next || next == '/' || str_eq(top, "/") ? steal_ptr(&real) : NULL;
 }
 
 static bool is_hidden(const struct view *v, const char *path) {
@@ -54,7 +65,8 @@ static int names_in(const char *dir, struct strv *ret) {
 
 struct layer {
     const struct view *view;
-    const char *dir; /* of all places */
+    const char *real; /* the view's root, without links */
+    const char *dir;  /* of all places */
     unsigned number;
     const char *top; /* of the view: what this layer begins with */
     uint64_t mount;  /* whose files it has: an overlay shows no others */
@@ -110,9 +122,11 @@ static int look(const struct layer *l, const char *path, enum seen *ret);
 /* An overlay does not show what is mounted within its folder: that gets one of its own, on top. */
 static int look_at_mount(const struct layer *l, const char *path, const char *full,
                          enum seen *ret) {
-    int number = new_place(l->dir, full, l->err);
+    auto_free char *source = join(l->real, path);
+    int number = new_place(l->dir, source, l->err);
     if (number < 0) return number;
-    const struct layer inner = {l->view, l->dir, (unsigned) number, path, mount_of(full), l->err};
+    const struct layer inner = {l->view, l->real,        l->dir, (unsigned) number,
+                                path,    mount_of(full), l->err};
     auto_free char *seen = need(mem_printf("%s/%d/seen", l->dir, number)),
                    *to = need(mem_printf("../%u/seen/%s", l->number,
                                          path + strlen(l->top) + (*l->top ? 1 : 0)));
@@ -161,14 +175,16 @@ static int look(const struct layer *l, const char *path, enum seen *ret) {
 }
 
 int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct err *err) {
-    auto_free char *source = join(v->context, v->root);
+    auto_free char *source = inside(v, "");
     enum seen any;
+    if (!source && !*v->root) return err_say(err, -ENOENT, "there is no folder %s", v->context);
+    if (!source) return err_say(err, -ENOENT, "%s has no folder %s", v->context, v->root);
     int number = new_place(dir, source, err);
     if (number < 0) return number;
     char *seen = need(mem_printf("%s/%d/seen", dir, number));
     int r = fd_mkdirs(AT_FDCWD, seen, 0755);
     if (r < 0) (void) err_set(err, r, "make %s", seen);
-    const struct layer l = {v, dir, (unsigned) number, "", mount_of(source), err};
+    const struct layer l = {v, source, dir, (unsigned) number, "", mount_of(source), err};
     if (r == 0) r = look(&l, "", &any);
     if (r == 0)
         *ret_seen = seen;
@@ -187,13 +203,17 @@ static int mount_one(const char *at, struct err *err) {
     if (chdir(at) == 0) n = readlink("source", source, sizeof source - 1);
     if (n < 0) return err_set(err, -errno, "look at %s", at);
     source[n] = 0;
-    if (stat("source", &st) < 0) return err_set(err, -errno, "look at %s", source);
+    /* It had no links when it was looked at: who may write into the context has put one there since. */
+    auto_fd int fd = sys_openat2(AT_FDCWD, source, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return err_set(err, fd < 0 ? fd : -errno, "look at %s", source);
+    auto_free char *opened = need(mem_printf("/proc/self/fd/%d", fd));
     int r = S_ISDIR(st.st_mode) ? mkdir("below", 0755) : 0;
     if (r < 0 && errno != EEXIST) return err_set(err, -errno, "make %s/below", at);
     if (!S_ISDIR(st.st_mode)) {
-        r = sys_mount("source", "seen", NULL, MS_BIND, NULL);
+        r = sys_mount(opened, "seen", NULL, MS_BIND, NULL);
     } else {
-        r = sys_mount("source", "below", NULL, MS_BIND, NULL);
+        r = sys_mount(opened, "below", NULL, MS_BIND, NULL);
         if (r == 0)
             r = sys_mount("overlay", "seen", "overlay", 0,
                           "lowerdir=below,upperdir=hidden,workdir=work");
@@ -287,8 +307,7 @@ static int find(const struct view *v, const char *at, const char *glob, struct s
                    *dir = join(v->context, whole);
     const char *rest = glob + n + strspn(glob + n, "/");
     struct strv names = {0};
-    struct stat st;
-    if (stat(dir, &st) < 0 || !S_ISDIR(st.st_mode)) return 0;
+    if (!view_is_dir(v, at)) return 0;
     int r = names_in(dir, &names);
     if (r < 0) (void) err_set(err, r, "read the folder %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
@@ -310,6 +329,6 @@ int view_find(const struct view *v, const char *glob, struct strv *ret, struct e
 
 bool view_is_dir(const struct view *v, const char *path) {
     struct stat st;
-    auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
-    return stat(full, &st) == 0 && S_ISDIR(st.st_mode);
+    auto_free char *real = inside(v, path);
+    return real && stat(real, &st) == 0 && S_ISDIR(st.st_mode);
 }

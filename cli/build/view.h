@@ -33,7 +33,7 @@ must_use int view_digest(const struct view *v, const char *path, char ret[static
 /* The paths that a COPY of GLOB means, in order; none is no failure. */
 must_use int view_find(const struct view *v, const char *glob, struct strv *ret, struct err *err);
 
-/* Is it a folder? */
+/* Is it a folder? A link that leads out of the context is none. */
 bool view_is_dir(const struct view *v, const char *path);
 
 #endif
