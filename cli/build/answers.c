@@ -8,7 +8,6 @@
 #include "build_internal.h"
 #include "ignore.h"
 #include "runtime/base/fd.h"
-#include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
 #include "view.h"
 
@@ -98,16 +97,12 @@ static int digest_of_stage(struct build *b, const char *stage, const char *text,
     return 0;
 }
 
-static int digest_of_image(struct build *b, const char *name, char ret[static FILES_HEX],
-                           struct err *err) {
-    auto_free char *full = NULL;
-    char hex[IMAGE_HEX_MAX];
+static int digest_of_image(struct build *b, const char *name, char ret[static FILES_HEX]) {
     if (build__give_image(b, name)) return -ECANCELED;
-    int r = image_name_parse(name, &full, hex, err);
-    const Orlop__ImageInfo *m = r == 0 ? build__find_image(b, full, hex) : NULL;
-    if (r == 0 && !m) r = err_say(err, -ENOENT, "image %s is gone", name);
-    if (m) snprintf(ret, FILES_HEX, "%s", m->digest + sizeof "sha256:" - 1);
-    return r;
+    for (size_t i = 0; i < b->given.n; i++)
+        if (str_eq(b->given.v[i], name))
+            snprintf(ret, FILES_HEX, "%s", b->digests.v[i] + sizeof "sha256:" - 1);
+    return 0;
 }
 
 static int digest_of_folder(const char *folder, const char *source, char ret[static FILES_HEX],
@@ -132,10 +127,10 @@ static int digest_of(void *ctx, const char *from, const char *text, const char *
         if (strlen(from) != (size_t) (value - 1 - *c) || strncmp(*c, from, strlen(from)) != 0)
             continue;
         if (*value == '/') return digest_of_folder(value, path, ret, err);
-        if (str_starts(value, image)) return digest_of_image(b, value + sizeof image - 1, ret, err);
+        if (str_starts(value, image)) return digest_of_image(b, value + sizeof image - 1, ret);
         return 0;
     }
-    if (!text) return digest_of_image(b, from, ret, err);
+    if (!text) return digest_of_image(b, from, ret);
     for (size_t i = 0; i < b->known.n; i++)
         if (str_starts(b->known.v[i], from) && b->known.v[i][strlen(from)] == '=') {
             snprintf(ret, FILES_HEX, "%s", b->known.v[i] + strlen(from) + 1);

@@ -238,6 +238,38 @@ bool build_base_has(const struct build_base *b, const Orlop__ImageInfo *image) {
     return json_object_get(b->taken, image->digest) != NULL;
 }
 
+static bool is_digest(const char *text) {
+    char hex[IMAGE_HEX_MAX];
+    return text && str_starts(text, "sha256:") && image_digest_parse(text, hex, NULL) == 0;
+}
+
+static json_t *document_if_here(const struct build_base *b, const char *digest) {
+    struct err err = {0};
+    return is_digest(digest) ? build_base_document(b, digest, &err) : NULL;
+}
+
+void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a) {
+    json_t *manifest = document_if_here(b, image->digest);
+    json_t *config = document_if_here(
+        b, json_string_value(json_object_get(json_object_get(manifest, "config"), "digest")));
+    const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
+    size_t n = json_array_size(diffs), i = 0;
+    image->layers = need(arena_alloc(a, (n + 1) * sizeof *image->layers));
+    for (const char *diff; is_digest(diff = json_string_value(json_array_get(diffs, i))); i++)
+        image->layers[i] = need(arena_strdup(a, diff));
+    image->n_layers = i == n ? n : 0;
+    json_decref(config);
+    json_decref(manifest);
+}
+
+void build_base_sift(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a) {
+    for (size_t i = 0; i < all->n_images; i++) {
+        Orlop__ImageInfo *m = all->images[i];
+        m->n_names = 0;
+        if (m->n_layers || look_at(b, m->digest) == 0) build_base_read_layers(b, m, a);
+    }
+}
+
 int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all, struct err *err) {
     char layer[HEX_LEN + 1];
     b->layers = need(json_array());

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 
 #include "api.pb-c.h"
+#include "proto/arena.h"
 #include "runtime/base/err.h"
 #include "runtime/base/paths.h"
 
@@ -21,6 +22,11 @@ struct build_base {
     json_t *layers, *list;
     json_t *taken; /* keys: digests of the images that the result may be made of */
 };
+
+/* Any node may say anything in a list, and layers become paths here. ALL loses its names, and its layers are read
+ * from this machine's store: none, of an image that is not there. Those of a tenant's that were left out stay so. */
+void build_base_sift(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a);
+void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a);
 
 /* With the layers of ALL that are on this machine and not a tenant's, and no image yet. */
 must_use int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all,

@@ -157,22 +157,32 @@ static int list_images(struct build *b) {
     void *answer;
     int r = client_call(b->client, ORLOP__METHOD__IMAGE_LIST, &q.base,
                         &orlop__image_list_answer__descriptor, &b->arena, &answer);
-    if (!r) b->images = answer;
-    return r;
+    if (r) return r;
+    build_base_sift(&b->base, answer, &b->arena);
+    b->images = answer;
+    return 0;
 }
 
-const Orlop__ImageInfo *build__find_image(const struct build *b, const char *full,
-                                          const char *hex) {
+/* By its digest, else by its name in full: what that means is for the scheduler to say. *RET NULL: it is to be
+ * pulled. An exit code. */
+static int find_image(struct build *b, char *full, const char *hex, const Orlop__ImageInfo **ret) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    struct err err = {0};
+    void *answer = NULL;
+    q.name = full;
+    int r = *hex ? 0
+                 : client_try(b->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
+                              &orlop__image_info__descriptor, &b->arena, &answer, &err);
+    *ret = answer;
+    if (r < 0) return r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "image '%s': %s", full, err.text);
+    auto_free char *digest = need(*ret ? mem_strdup((*ret)->digest) : mem_printf("sha256:%s", hex));
     for (size_t i = 0; i < b->images->n_images; i++) {
         const Orlop__ImageInfo *m = b->images->images[i];
-        if (*hex && str_eq(m->digest + strlen("sha256:"), hex)) return m;
-        for (size_t k = 0; !*hex && k < m->n_names; k++) {
-            auto_free char *name = NULL;
-            if (image_name_parse(m->names[k], &name, NULL, NULL) == 0 && str_eq(name, full))
-                return m;
-        }
+        if (!str_eq(m->digest, digest)) continue;
+        /* A list may leave out those of a tenant's. */
+        *ret = m->n_layers || !build_base_is_private(&b->base, digest) ? m : NULL;
     }
-    return NULL;
+    return 0;
 }
 
 /* What Buildah calls it; a digest stands behind the name without a tag. */
@@ -190,17 +200,22 @@ int build__give_image(struct build *b, const char *name) {
     struct err err = {0};
     if (image_name_parse(name, &full, hex, &err) < 0)
         return cli_fail(EXIT_MANIFEST, "%s: %s", b->what->image, err.text);
-    const Orlop__ImageInfo *m = build__find_image(b, full, hex);
-    if (!m || !m->n_layers || b->what->pull) { /* a list may leave out those of a tenant's */
+    const Orlop__ImageInfo *m = NULL;
+    int r = b->what->pull ? 0 : find_image(b, full, hex, &m);
+    if (r) return r;
+    if (!m) {
         const struct image_pull pull = {.name = name, .quiet = b->quiet};
         bool fresh;
-        int r = image_pull_run(b->client, &pull, &b->arena, &m, &fresh);
+        r = image_pull_run(b->client, &pull, &b->arena, &m, &fresh);
         if (!r) r = list_images(b); /* the result's layers are looked up in it */
         if (r) return r;
     }
     auto_free char *stored = stored_name(full, hex);
-    if (build_base_add(&b->base, m, stored, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    ensure(strv_add(&b->given, name) == 0);
+    Orlop__ImageInfo here = *m;
+    build_base_read_layers(&b->base, &here, &b->arena);
+    if (build_base_add(&b->base, &here, stored, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    ensure(strv_add(&b->given, name) == 0 && strv_add(&b->digests, here.digest) == 0);
     return 0;
 }
 
@@ -386,7 +401,7 @@ static int build_image(struct cli *cli, struct client *c, const struct compose_b
     if (!r && !quiet) fprintf(stderr, "%s: building\n", what->image);
     if (!r) r = run(&b, &names);
     build_base_close(&b.base);
-    struct strv *const lists[] = {&b.given, &b.ignored, &b.folders, &b.known, &names};
+    struct strv *const lists[] = {&b.given, &b.digests, &b.ignored, &b.folders, &b.known, &names};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
     mem_free(b.seen);
     arena_fini(&b.arena);

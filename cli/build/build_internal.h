@@ -31,6 +31,7 @@ struct build {
     const Orlop__ImageListAnswer *images;
     struct build_base base;
     struct strv given;   /* names of images that it may take */
+    struct strv digests; /* of each of those */
     struct strv ignored; /* patterns of the context's .dockerignore */
     struct strv folders; /* call.h */
     struct strv known;   /* "STAGE=DIGEST" */
@@ -41,8 +42,6 @@ struct build {
 must_use int build__give_image(struct build *b,
                                const char *name); /* FROM NAME finds it from now on */
 must_use int build__make(struct build *b);        /* the Dockerfile that is written */
-/* By its name in full, or by its digest. NULL: it is not here. */
-const Orlop__ImageInfo *build__find_image(const struct build *b, const char *full, const char *hex);
 
 /* The folders that it takes from, shown to it without what is left out. */
 must_use int build__open_views(struct build *b, const char *dockerfile, struct err *err);

@@ -22,6 +22,7 @@
 #include "cli/build/folder.h"
 #include "cli/build/ignore.h"
 #include "cli/build/result.h"
+#include "cli/build/view.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/image_name.h"
 #include "runtime/base/mem.h"
@@ -579,6 +580,77 @@ static void test_a_tenants_image_is_no_base_unless_it_is_named(void **state) {
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
+/* A plain node says that an image of this machine has another name, and a layer that is a path. */
+static void test_a_list_says_neither_names_nor_layers(void **state) {
+    char dir[] = "/tmp/orlop-build-XXXXXX", hex[FILES_HEX], config[FILES_HEX], digest[80];
+    struct build_base b = {0};
+    struct err err = {0};
+    struct arena a;
+    (void) state;
+    assert_non_null(mkdtemp(dir));
+    arena_init(&a, 1 << 20);
+    snprintf(b.dir, sizeof b.dir, "%s/base", dir);
+    snprintf(b.images, sizeof b.images, "%s/images", dir);
+    files_sha256("layer", 5, hex);
+    auto_free char *layer = mem_printf("sha256:%s", hex), *out = mem_printf("%s/out", dir),
+                   *text = mem_printf("{\"rootfs\":{\"diff_ids\":[\"%s\"]}}", layer),
+                   *kept = mem_printf("%s/kept", dir);
+    assert_int_equal(files_put(b.images, "", 0, &err, "layers/%s/file", hex), 0);
+    files_sha256(text, strlen(text), config);
+    assert_int_equal(files_put(b.images, text, strlen(text), &err, "blobs/sha256/%s", config), 0);
+    auto_free char *manifest = mem_printf("{\"config\":{\"digest\":\"sha256:%s\"}}", config);
+    files_sha256(manifest, strlen(manifest), hex);
+    assert_int_equal(files_put(b.images, manifest, strlen(manifest), &err, "blobs/sha256/%s", hex),
+                     0);
+    assert_int_equal(files_put(dir, "whole", 5, &err, "kept"), 0);
+    snprintf(digest, sizeof digest, "sha256:%s", hex);
+
+    auto_free char *path = mem_printf("sha256:../../../../../..%s", kept);
+    Orlop__ImageInfo said = ORLOP__IMAGE_INFO__INIT;
+    Orlop__ImageListAnswer all = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    said.digest = digest;
+    said.layers = (char *[]){layer, path};
+    said.n_layers = 2;
+    said.names = (char *[]){(char[]){"debian"}};
+    said.n_names = all.n_images = 1;
+    all.images = (Orlop__ImageInfo *[]){&said};
+    build_base_sift(&b, &all, &a);
+    assert_int_equal(build_base_open(&b, &all, &err), 0);
+    assert_int_equal(build_result_prepare(&b, out, &err), 0);
+    struct stat st;
+    assert_true(stat(kept, &st) == 0 && st.st_size == 5);
+    assert_true(said.n_names == 0 && said.n_layers == 1);
+    assert_string_equal(said.layers[0], layer);
+    build_base_close(&b);
+    arena_fini(&a);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+}
+
+static void test_no_link_leads_out_of_the_context(void **state) {
+    char dir[] = "/tmp/orlop-build-XXXXXX";
+    struct strv none = {0}, found = {0};
+    struct err err = {0};
+    (void) state;
+    assert_non_null(mkdtemp(dir));
+    auto_fd int at = open(dir, O_PATH | O_CLOEXEC);
+    auto_free char *context = mem_printf("%s/app", dir), *views = mem_printf("%s/views", dir),
+                   *seen = NULL;
+    assert_int_equal(files_put(dir, "", 0, &err, "app/sub/a"), 0);
+    assert_int_equal(files_put(dir, "", 0, &err, "app-private/a"), 0);
+    assert_int_equal(symlinkat("../app-private", at, "app/out"), 0);
+    assert_int_equal(symlinkat("sub", at, "app/in"), 0);
+    struct view v = {.context = context, .patterns = &none, .root = "out"};
+    assert_int_equal(view_prepare(&v, views, &seen, &err), -ENOENT);
+    v.root = "in";
+    assert_int_equal(view_prepare(&v, views, &seen, &err), 0);
+    v.root = "";
+    assert_true(view_is_dir(&v, "in") && !view_is_dir(&v, "out"));
+    assert_int_equal(view_find(&v, "*/a", &found, &err), 0);
+    assert_int_equal(found.n, 2);
+    strv_fini(&found);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dockerfile_is_translated),
@@ -595,6 +667,8 @@ int main(void) {
         cmocka_unit_test(test_call_keeps_secrets_out_of_the_arguments),
         cmocka_unit_test(test_call_knows_which_image_is_missing),
         cmocka_unit_test(test_a_tenants_image_is_no_base_unless_it_is_named),
+        cmocka_unit_test(test_a_list_says_neither_names_nor_layers),
+        cmocka_unit_test(test_no_link_leads_out_of_the_context),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
