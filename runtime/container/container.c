@@ -151,6 +151,7 @@ static int fill(struct child *c, const struct request *q, struct launcher *l, st
     };
     int r = fill_process(&c->process, q->spec, q->fds, q->n_fds, err);
     if (r < 0) return r;
+    if (h->stdio) memcpy(c->process.stdio, h->stdio, sizeof c->process.stdio);
     memcpy(c->fds, q->fds, q->n_fds * sizeof *q->fds);
     if (c->last_word_len) memcpy(c->last_word, h->last_word, c->last_word_len);
     for (int i = 0; i < 2; i++) snprintf(c->fifo[i], sizeof c->fifo[i], "%s", q->fifo[i]);

@@ -63,6 +63,7 @@ struct container_host {
     size_t last_word_len;                /* up to CONTAINER_LAST_WORD_MAX */
     const struct container_joins *joins; /* NULL: none */
     const char *stdin_path; /* spec.stdin_open without a terminal: a FIFO; NULL: nobody can write */
+    const int *stdio; /* three, in place of what it would open; -1: that one it does. NULL: all */
     int within; /* pidfd: the sandbox ends with that process, the first of its namespace; 0: none */
     int network; /* of container_make_ahead, for this one sandbox; 0: the child makes its own */
 };

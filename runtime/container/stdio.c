@@ -48,10 +48,11 @@ static int open_input(struct child *c, struct err *err) {
 int stdio__open_fifos(struct child *c, struct err *err) {
     if (c->process.tty) return 0;
     for (int i = 0; i < 2; i++) {
+        if (c->process.stdio[i + 1] >= 0) continue;
         int r = open_fifo(c->fifo[i], &c->process.stdio[i + 1], err);
         if (r < 0) return r;
     }
-    return open_input(c, err);
+    return c->process.stdio[0] < 0 ? open_input(c, err) : 0;
 }
 
 /* The workload may open /dev/stdout again, which checks the owner. Never a device: /dev/null

@@ -5,15 +5,19 @@
  * Its zombie is reaped at once and without a record: as long as it is there, the sandbox's pid 1
  * cannot finish dying. It belongs to its peer's connection: when that breaks, nobody is left to
  * read what it writes, and it is killed, unless it was detached from the first.
+ * Its peer reads no further than what is there at its end: so that is told when its relay has ended, too.
  */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "keeper.h"
 #include "reap.h"
+#include "relay.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -30,7 +34,7 @@ static void exec_leave(struct exec *e) {
 static void exec_drop(struct exec *e) {
     struct keeper *k = e->keeper;
     exec_leave(e);
-    loop_remove(&k->loop, &e->pidfd);
+    fd_close(&e->relay_over);
     share_give(&e->place);
     k->n_execs--;
     loop_free_later(&k->loop, &e->garbage, e);
@@ -88,18 +92,46 @@ static bool go_on(struct exec *e) {
 }
 
 /* The last word to its peer. */
-static void tell_end(struct exec *e, int wait_status) {
+static void tell_end(struct exec *e) {
     resolve(e); /* may cut the peer off: then e->peer is NULL */
     if (!e->started || !e->peer) return;
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__KeeperExecExited x = ORLOP__KEEPER_EXEC_EXITED__INIT;
     x.exec = e->id;
-    x.wait_status = wait_status;
+    x.wait_status = e->wait_status;
     m.what_case = ORLOP__KEEPER_MESSAGE__WHAT_EXEC_EXITED;
     m.exec_exited = &x;
     struct peer *p = e->peer;
     exec_leave(e);
     keeper__send(p, &m, -1);
+}
+
+/* A relay may wait for a pipe's lock as long as its tenant likes: who has killed does not wait with it. */
+static void settle(struct exec *e) {
+    if (e->ended && (!e->relay.ready || e->killed)) tell_end(e);
+    if (!e->pidfd.ready && !e->relay.ready) exec_drop(e);
+}
+
+static void end_with(struct exec *e, int wait_status) {
+    e->ended = true;
+    e->wait_status = wait_status;
+    if (e->relay_over >= 0) (void) eventfd_write(e->relay_over, 1);
+    fd_close(&e->relay_over);
+    settle(e);
+}
+
+static void kill_relay(struct exec *e) {
+    e->killed = true;
+    if (e->relay.ready) (void) sys_pidfd_send_signal(e->relay.fd, SIGKILL);
+}
+
+static void on_relay_end(struct loop_source *s, uint32_t events) {
+    (void) events;
+    struct exec *e = container_of(s, struct exec, relay);
+    struct reaped dead;
+    if (reap_look(P_PIDFD, (id_t) s->fd, &dead) == 1) reap_plain(dead.pid);
+    loop_remove(&e->keeper->loop, s);
+    settle(e);
 }
 
 static void on_exec_end(struct loop_source *s, uint32_t events) {
@@ -108,7 +140,7 @@ static void on_exec_end(struct loop_source *s, uint32_t events) {
     struct reaped dead = {0};
     if (reap_look(P_PIDFD, (id_t) s->fd, &dead) == 0) { /* traced: see watch_process */
         struct process_seen seen = process_see(e->process.pid);
-        if (seen.ended) tell_end(e, seen.wait_status);
+        if (seen.ended) end_with(e, seen.wait_status);
         return;
     }
     if (dead.pid) reap_plain(dead.pid);
@@ -116,8 +148,8 @@ static void on_exec_end(struct loop_source *s, uint32_t events) {
         if (go_on(e)) return;
         dead.wait_status = SIGKILL; /* it, or what it left, was killed; or the report says why */
     }
-    tell_end(e, dead.wait_status);
-    exec_drop(e);
+    loop_remove(&e->keeper->loop, &e->pidfd);
+    end_with(e, dead.wait_status);
 }
 
 static struct exec *exec_find(const struct peer *p, uint64_t id) {
@@ -149,6 +181,34 @@ static int target_of(struct keeper *k, const struct attempt *a, const Orlop__Kee
     return 0;
 }
 
+/* Pipes of the relay take the place of those in STDIO. Output and errors that share one keep their order. */
+static int prepare_relay(int stdio[static 3], struct relay *relay, struct err *err) {
+    struct stat st[3] = {0};
+    for (int i = 0; i < 3; i++) {
+        if (fstat(stdio[i], &st[i]) < 0 || !S_ISFIFO(st[i].st_mode)) continue;
+        bool shared = i == 2 && st[2].st_dev == st[1].st_dev && st[2].st_ino == st[1].st_ino;
+        int r = shared ? 0 : relay_add(relay, i, err);
+        if (r < 0) return r;
+        relay->outer[i] = stdio[i];
+        stdio[i] = relay->far[shared ? 1 : i];
+    }
+    return 0;
+}
+
+static int start_relay(struct exec *e, const struct relay *relay) {
+    if (relay->near[0] < 0 && relay->near[1] < 0 && relay->near[2] < 0) return 0;
+    if ((e->relay_over = eventfd(0, EFD_CLOEXEC)) < 0) return -errno;
+    keeper__hide_memory(e->keeper, true);
+    pid_t pid = relay_start(relay, e->relay_over, false, NULL);
+    if (pid < 0) return pid;
+    int pidfd = sys_pidfd_open(pid, 0); /* our child, and not reaped */
+    int r = pidfd < 0 ? pidfd : loop_add(&e->keeper->loop, &e->relay, pidfd, EPOLLIN, on_relay_end);
+    if (r == 0) return 0;
+    (void) kill(pid, SIGKILL); /* it stays a zombie: to wait for it may be to wait for its tenant */
+    fd_close(&pidfd);
+    return r;
+}
+
 static bool has_place(const struct list *execs, pid_t sandbox, const char *app) {
     size_t n = 0;
     list_each (it, execs) n += list_entry(it, struct exec, place.node)->sandbox == sandbox;
@@ -158,13 +218,14 @@ static bool has_place(const struct list *execs, pid_t sandbox, const char *app) 
 
 /* TAKES the descriptors of PROC, and MASTER. */
 static int exec_add(struct peer *p, const Orlop__KeeperRequest *req, pid_t sandbox,
-                    struct container_process *proc, int master) {
+                    struct container_process *proc, int master, const struct relay *relay) {
     struct keeper *k = p->keeper;
     struct exec *e = mem_zalloc(sizeof *e);
     int r = e ? 0 : -ENOMEM;
     if (e) {
         *e = (struct exec){
             .keeper = k, .peer = p, .id = req->id, .sandbox = sandbox, .master = master};
+        e->relay_over = -1;
         e->detached = req->exec->detached;
         e->process = *proc;
         e->process.status_fd = -1; /* the loop's */
@@ -179,7 +240,9 @@ static int exec_add(struct peer *p, const Orlop__KeeperRequest *req, pid_t sandb
     list_add_tail(&p->execs, &e->in_peer);
     share_take(&k->execs[req->exec->upkeep], &e->place, req->exec->app);
     k->n_execs++;
-    r = loop_add(&k->loop, &e->status, proc->status_fd, EPOLLIN | EPOLLET, on_exec_status);
+    r = start_relay(e, relay);
+    if (r == 0)
+        r = loop_add(&k->loop, &e->status, proc->status_fd, EPOLLIN | EPOLLET, on_exec_status);
     if (r == 0) return 0;
     fd_close(&proc->status_fd);
     e->signal = SIGKILL; /* its end drops it */
@@ -203,24 +266,30 @@ void keeper__exec(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *
     struct container_exec where;
     struct container_process proc;
     struct err err = {0};
+    struct relay relay = RELAY_NONE;
     int master = -1;
     int r = target_of(k, a, x, fds, &where, &err);
+    if (r == 0 && !x->tty && a->start.flags & RECORD_START_RELAYED)
+        r = prepare_relay(where.stdio, &relay, &err);
     if (r == 0) {
         keeper__hide_memory(k, true);
         r = container_exec(x, fds, n_fds, &where, &proc, &master, &err);
         fd_close(&where.devpts_fd);
     }
     if (r == 0) {
-        r = exec_add(p, req, a->start.pid, &proc, master);
+        r = exec_add(p, req, a->start.pid, &proc, master, &relay);
         if (r < 0) err_set(&err, r, "watch the process");
     }
+    relay_close(&relay);
     if (r < 0) keeper__send_failed(p, req->id, r, "keeper", err.text);
 }
 
 void keeper__exec_signal(struct peer *p, const Orlop__KeeperRequest *req) {
     struct exec *e = exec_find(p, req->signal->exec);
     if (e && e->process.handover && e->signal != SIGKILL) e->signal = (int) req->signal->signal;
-    int r = e ? sys_pidfd_send_signal(e->pidfd.fd, req->signal->signal) : -ESRCH;
+    int r = e && !e->ended ? sys_pidfd_send_signal(e->pidfd.fd, req->signal->signal) : -ESRCH;
+    if (e && req->signal->signal == SIGKILL) kill_relay(e);
+    if (e) settle(e);
     if (r < 0)
         keeper__send_failed(p, req->id, r, "signal", r == -ESRCH ? "it has ended" : err_text(r));
     else
@@ -245,6 +314,7 @@ void keeper__execs_abandon(struct peer *p) {
         exec_leave(e);
         if (e->detached) continue;
         e->signal = SIGKILL;
-        (void) sys_pidfd_send_signal(e->pidfd.fd, SIGKILL);
+        if (!e->ended) (void) sys_pidfd_send_signal(e->pidfd.fd, SIGKILL);
+        kill_relay(e);
     }
 }

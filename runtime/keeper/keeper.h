@@ -142,7 +142,10 @@ struct exec {
     uint64_t id;
     struct container_process process;
     int signal; /* for the workload, which is not there yet */
-    bool started, detached;
+    bool started, detached, killed, ended;
+    int wait_status;          /* when it has ended */
+    struct loop_source relay; /* a pidfd, until it is reaped */
+    int relay_over;           /* an eventfd; -1: it has none, or was told */
     struct loop_source pidfd, status;
     int master; /* with tty, for RESIZE */
     struct loop_garbage garbage;
@@ -297,6 +300,8 @@ const char *keeper__stdin_path(const struct keeper *k, const struct attempt *a,
 void keeper__stream_wake(struct keeper *k, struct stream *s);    /* it may have bytes */
 void keeper__pump_turn(struct keeper *k);
 int64_t keeper__pump_deadline_ms(const struct keeper *k); /* 0 = at once, INT64_MAX = none */
+/* Has its relay (relay.h) still got a FIFO open? */
+bool keeper__relay_writes(const struct attempt *a);
 /* It has ended: last bytes, close. On a full disk later. */
 void keeper__streams_finish(struct keeper *k, struct attempt *a);
 void keeper__streams_close(struct keeper *k, struct attempt *a);

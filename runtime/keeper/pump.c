@@ -6,11 +6,8 @@
  * writers all lines of a few milliseconds cost one wake-up together. Requests and exits never wait
  * for that.
  *
- * A container that splices from a silent socket into its FIFO holds the pipe's lock, and we wait with it
- * (container/prepare_project.c); no call asks for that lock without waiting: poll says nothing of it, RWF_NOWAIT
- * is not for FIFOs, and no signal ends the wait. Each cure costs all containers: a socket cannot be opened as
- * /dev/stdout, to a terminal programs write as to a screen, a waiting thread prevents our end and upgrade,
- * a process each takes memory.
+ * A container that holds its FIFO's lock makes us wait with it. A tenant's has a relay for that (relay.h); for all
+ * it would take a process each.
  *
  * A stream is idle (edge-triggered epoll wakes it), ready (has its turn), or waiting (its token
  * bucket is empty, or the disk is full: the bytes stay in the pipe and the container waits:
@@ -20,6 +17,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -136,6 +134,24 @@ static int open_sink(struct keeper *k, struct attempt *a, struct err *err) {
     return r < 0 ? err_set(err, r, "log index in %s", dir) : 0;
 }
 
+static bool has_relay(const struct attempt *a) {
+    return (a->start.flags & (RECORD_START_RELAYED | RECORD_START_TTY)) == RECORD_START_RELAYED;
+}
+
+bool keeper__relay_writes(const struct attempt *a) {
+    for (int i = 0; i < 2 && has_relay(a); i++) {
+        struct pollfd hangup = {.fd = a->out[i].source.fd};
+        if (a->out[i].source.ready && poll(&hangup, 1, 0) == 0) return true;
+    }
+    return false;
+}
+
+/* A FIFO tells its reader that there is no writer only after there was one. */
+static void greet(const char *path) {
+    int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
+    fd_close(&fd);
+}
+
 static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
     char path[PATHS_FULL_MAX];
     keeper__fifo_path(k, s, path);
@@ -147,6 +163,7 @@ static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
     int r = loop_add(&k->pump.loop, &s->source, fd, EPOLLIN | EPOLLET, on_fifo);
     if (r < 0) return err_set(err, r, "watch %s", path);
     fd = -1; /* the loop's */
+    if (has_relay(s->owner)) greet(path);
     s->tokens = STREAM_BURST;
     s->refilled_ms = k->now_ms;
     make_ready(k, s); /* pump once at least: what is in it already wakes nobody */
@@ -299,9 +316,10 @@ static bool streams_in_use(const struct task *t) {
 
 void keeper__streams_finish(struct keeper *k, struct attempt *a) {
     struct task *t = a->task;
-    if (a->terminal.asked) return; /* the answer wakes the stream */
+    if (a->terminal.asked) return;       /* the answer wakes the stream */
+    bool more = keeper__relay_writes(a); /* before the last look at the FIFOs */
     bool out = !t->sink_open || drain(k, &a->out[0]), err = !t->sink_open || drain(k, &a->out[1]);
-    if (!out || !err) return; /* step() comes here again, and so does the next keeper */
+    if (more || !out || !err) return; /* step() comes here again, and so does the next keeper */
     keeper__streams_close(k, a);
     if (!t->sink_open || streams_in_use(t)) return;
     sink_close(&t->sink);

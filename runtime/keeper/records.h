@@ -50,6 +50,7 @@ enum record_start_flag {
     RECORD_START_LEASE = 4,
     RECORD_START_RESUMES = 8,  /* this process only brings the sandbox, from a snapshot's memory */
     RECORD_START_RESUMED = 16, /* the same attempt's second record: this is the sandbox */
+    RECORD_START_RELAYED = 32, /* relay.h */
 };
 
 struct record_start {

@@ -13,6 +13,7 @@
  *              that event instead, if who asked has gone meanwhile.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -22,6 +23,7 @@
 #include "keeper.h"
 #include "proto/defaults.h"
 #include "reap.h"
+#include "relay.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
@@ -147,13 +149,45 @@ static void abort_start(struct attempt *a, int pidfd, int code, const char *phas
     set_failure(a, code, phase, text);
 }
 
+/* The pipes that it gets. */
+static int prepare_relay(const Orlop__SandboxSpec *s, const int *fds, struct relay *relay,
+                         struct err *err) {
+    if (!s->relayed || s->tty) return 0;
+    if (s->attached && s->attached->fd_stdin >= 0) relay->outer[0] = fds[s->attached->fd_stdin];
+    int r = 0;
+    for (int i = relay->outer[0] >= 0 || s->stdin_open ? 0 : 1; r == 0 && i < 3; i++)
+        r = relay_add(relay, i, err);
+    return r;
+}
+
+/* Its streams are open. The FIFO of its input has no end, as the relay has it open for writing, too. */
+static int start_relay(struct keeper *k, struct attempt *a, struct relay relay, int pidfd,
+                       struct err *err) {
+    char path[PATHS_FULL_MAX];
+    int fifo[3] = {-1, -1, -1}, r = 0;
+    for (int i = 0; r == 0 && i < 3; i++) {
+        if (relay.near[i] < 0 || relay.outer[i] >= 0) continue;
+        if (i) relay.readers[i - 1] = a->out[i - 1].source.fd;
+        relay.outer[i] = fifo[i] =
+            open(i ? keeper__fifo_path(k, &a->out[i - 1], path) : keeper__stdin_path(k, a, path),
+                 (i ? O_WRONLY : O_RDWR) | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
+        if (fifo[i] < 0) r = err_set(err, -errno, "open %s", path);
+    }
+    keeper__hide_memory(k, true);
+    if (r == 0) r = relay_start(&relay, pidfd, true, err);
+    for (int i = 0; i < 3; i++) fd_close(&fifo[i]);
+    return r < 0 ? r : 0;
+}
+
 /* Everything after the clone. The log's files are made here and not before: the child needs longer
- * than we do. TAKES all of P. */
+ * than we do. TAKES all of P, and of RELAY. */
 static void adopt_child(struct keeper *k, struct attempt *a, struct container_process *p,
-                        const Orlop__SandboxSpec *spec, const int *fds) {
+                        const Orlop__SandboxSpec *spec, const int *fds, struct relay *relay) {
     struct err err = {0};
     int log = keeper__streams_open(k, a, &err);
     if (log == 0) log = keeper__taps_start(k, a, spec, fds, &err);
+    if (log == 0 && relay->near[1] >= 0) log = start_relay(k, a, *relay, p->pidfd, &err);
+    relay_close(relay); /* before anything of it runs */
     if (p->master >= 0 && log == 0)
         log = keeper__terminal_open(k, a, p->master, &err);
     else
@@ -207,6 +241,7 @@ static void fill_record(const Orlop__SandboxSpec *s, struct record_start *ret) {
     strncpy(ret->cgroup, s->cgroup, sizeof ret->cgroup - 1);
     if (s->tty) ret->flags |= RECORD_START_TTY;
     if (s->lease) ret->flags |= RECORD_START_LEASE;
+    if (s->relayed) ret->flags |= RECORD_START_RELAYED;
     if (s->memory) ret->flags |= RECORD_START_RESUMES;
     if (!s->log) return;
     ret->log_max_bytes = s->log->max_bytes;
@@ -240,22 +275,26 @@ static int spawn(struct keeper *k, struct attempt *a, Orlop__SandboxSpec *spec, 
     if (r == 0) r = find_joined(k, spec->join_ipc, &joins.ipc, err);
     if (r == 0 && spec->lease) r = keeper__fuse(k, err);
     if (r < 0) return r;
+    struct relay relay = RELAY_NONE;
     bool own_pids = !spec->host_pid && !*spec->join_pid;
     struct record_unstarted last_word = records_unstarted_of(&a->start);
     struct container_host host = {.cgroup_parent = k->paths.cgroup,
                                   .joins = &joins,
                                   .stdin_path = input ? keeper__stdin_path(k, a, in) : NULL,
+                                  .stdio = relay.far,
                                   .last_word_fd = k->records.unstarted,
                                   .last_word = &last_word,
                                   .last_word_len = sizeof last_word,
                                   .within = spec->lease && own_pids ? k->fuse.first : 0};
     struct container_process p;
     keeper__hide_memory(k, true);
-    r = container_spawn(spec, fds, n_fds, &host, keeper__fifo_path(k, &a->out[0], out),
-                        keeper__fifo_path(k, &a->out[1], errout), &p, err);
-    if (r < 0) return r;
-    adopt_child(k, a, &p, spec, fds);
-    return 0;
+    r = prepare_relay(spec, fds, &relay, err);
+    if (r == 0)
+        r = container_spawn(spec, fds, n_fds, &host, keeper__fifo_path(k, &a->out[0], out),
+                            keeper__fifo_path(k, &a->out[1], errout), &p, err);
+    if (r == 0) adopt_child(k, a, &p, spec, fds, &relay);
+    relay_close(&relay);
+    return r;
 }
 
 static bool older(const struct attempt *known, const Orlop__SandboxSpec *s) {

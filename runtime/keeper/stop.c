@@ -22,7 +22,7 @@
 #include "runtime/base/sys.h"
 #include "runtime/container/cgroup.h"
 
-enum { UNREAPED_MAX_MS = 10000, UNRECORDED_MAX_MS = 30000 };
+enum { UNREAPED_MAX_MS = 10000, UNRECORDED_MAX_MS = 30000, RELAY_MAX_MS = 5000 };
 
 static void answer_closers(struct task *t) {
     for (size_t i = 0; i < KEEPER_CLOSE_WAITERS_MAX; i++) {
@@ -147,9 +147,15 @@ static void adopted_ended(struct keeper *k, struct attempt *a) {
         await(k, a);
 }
 
+/* Who follows its log ends with it. What a relay brings later still comes into the log. */
+static bool awaits_last_bytes(const struct keeper *k, const struct attempt *a) {
+    bool late = !list_empty(&a->in_awaiting) && k->now_ms - a->awaiting_since_ms > RELAY_MAX_MS;
+    return !late && keeper__relay_writes(a);
+}
+
 static void try_end(struct keeper *k, struct attempt *a) {
     struct reaped dead;
-    int r = reap_look(P_PIDFD, (id_t) pidfd_of(a), &dead);
+    int r = awaits_last_bytes(k, a) ? 0 : reap_look(P_PIDFD, (id_t) pidfd_of(a), &dead);
     if (r == 1) {
         own_child_ended(k, a, &dead);
     } else if (r == -ECHILD) {

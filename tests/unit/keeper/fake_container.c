@@ -112,6 +112,8 @@ int container_spawn(const Orlop__SandboxSpec *spec, const int *fds, size_t n_fds
                     open(stderr_path, O_RDWR | O_CLOEXEC)};
     char *a[STRINGS_MAX], *e[STRINGS_MAX], **argv = terminated(spec->argv, spec->n_argv, a),
                                            **envp = terminated(spec->env, spec->n_env, e);
+    for (int i = 0; host->stdio && i < 3; i++)
+        if (host->stdio[i] >= 0) dup3(host->stdio[i], stdio[i], O_CLOEXEC);
     int master = -1;
     int r = spec->tty ? open_terminal(stdio, &master, err) : 0;
     if (r == 0) r = spawn(argv, envp, stdio, host, ret, err);

@@ -243,6 +243,7 @@ Orlop__KeeperMessage *node_sh(struct node *n, const char *task, uint32_t attempt
     s.fd_seccomp = -1;
     s.cgroup = strdup("none");
     s.tty = n->tty;
+    s.relayed = n->relayed;
     r.what_case = ORLOP__KEEPER_REQUEST__WHAT_START;
     r.start = &s;
     int root = open("/", O_PATH | O_CLOEXEC);

@@ -18,8 +18,9 @@ struct node {
     pid_t anchor;
     struct keeper_client *client;
     uint64_t next_id;
-    bool tty; /* what node_sh starts is on a terminal */
-    struct {  /* exits that came as events */
+    bool tty;     /* what node_sh starts is on a terminal */
+    bool relayed; /* or of a tenant */
+    struct {      /* exits that came as events */
         char task[64];
         uint32_t attempt;
         int wait_status;

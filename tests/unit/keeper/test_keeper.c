@@ -7,15 +7,20 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/ptrace.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "runtime/base/sys.h"
 #include "runtime/keeper/reap.h"
 
 static void test_start_of_a_command_gives_its_output_and_exit_code(void **state) {
@@ -347,6 +352,106 @@ static void test_execs_of_a_tenant_leave_places_to_others_and_to_health_checks(v
     node_stop(&n);
 }
 
+/* A process that has the lock of PID's output until it is killed, as one does that waits for a slow disk. */
+static pid_t hold_output(pid_t pid) {
+    const struct timeval patience = {.tv_sec = LOOKS * 2 / 1000};
+    char path[32];
+    int silent[2];
+    snprintf(path, sizeof path, "/proc/%d/fd/1", (int) pid);
+    pid_t holder = fork();
+    if (holder == 0) {
+        closefrom(3);
+        if (socketpair(AF_UNIX, SOCK_STREAM, 0, silent) == 0 &&
+            setsockopt(silent[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0)
+            (void) splice(silent[0], NULL, open(path, O_WRONLY | O_CLOEXEC), NULL, 1, 0);
+        _exit(0);
+    }
+    wait_state(holder, 'S');
+    return holder;
+}
+
+static void let_go(pid_t holder) {
+    int status = 0;
+    assert_int_equal(kill(holder, SIGKILL), 0);
+    assert_int_equal(waitpid(holder, &status, 0), holder);
+    assert_true(WIFSIGNALED(status)); /* else somebody has waited for it to give up */
+}
+
+static void test_nobody_waits_for_the_lock_of_a_tenants_pipe(void **state) {
+    struct node n;
+    char text[16] = "";
+    int in, out, bytes;
+    uint32_t exec;
+    (void) state;
+    need_node();
+    node_start(&n);
+    n.relayed = true;
+    pid_t holder = hold_output(start_t1(&n, "exec sleep 1000"));
+    node_kill_keeper(&n); /* the next one looks into each FIFO */
+    assert_int_equal(what(node_sh(&n, "1.1.2", 1, "true")), ORLOP__KEEPER_MESSAGE__WHAT_STARTED);
+    let_go(holder);
+    start_exec(&n, "echo $$; read x", &in, &out);
+    assert_true(read(out, text, sizeof text - 1) > 0);
+    text[strcspn(text, "\n")] = 0;
+    assert_int_equal(str_to_u32(text, INT32_MAX, &exec), 0);
+    holder = hold_output((pid_t) exec);
+    assert_int_equal(ioctl(out, FIONREAD, &bytes), 0);
+    let_go(holder);
+    close(in);
+    close(out);
+    node_stop(&n);
+}
+
+/* Of the one container: the anchor's newest child. */
+static pid_t relay_of(const struct node *n) {
+    char path[64];
+    auto_free char *all = NULL;
+    pid_t pid = 0;
+    snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int) n->anchor, (int) n->anchor);
+    assert_int_equal(fd_read_file(AT_FDCWD, path, 4096, &all, NULL), 0);
+    for (char *at = all; *at; at += strspn(at, " ")) pid = (pid_t) strtol(at, &at, 10);
+    assert_true(pid > 0 && pid != node_keeper(n));
+    return pid;
+}
+
+/* The exec writes more than the pipe behind its relay holds, and what it leaves behind keeps its pipes open. */
+static void test_all_output_of_a_tenant_is_there_at_its_end(void **state) {
+    static char got[100000];
+    struct node n;
+    char path[PATHS_FULL_MAX], script[PATHS_FULL_MAX + 64];
+    int in, out;
+    (void) state;
+    need_node();
+    node_start(&n);
+    n.relayed = true;
+    assert_int_equal(mkfifo(paths_state(&n.paths, "go", path), 0600), 0);
+    snprintf(script, sizeof script, "read x <%s; echo last", path);
+    pid_t pid = start_t1(&n, script), relay = relay_of(&n);
+
+    start_exec(&n, "exec 3<&0; read x; read y <&3 & exec head -c $x /dev/zero", &in, &out);
+    assert_true(dprintf(in, "%zu\n", sizeof got) > 0);
+    assert_true(node_pump(&n, 100));
+    assert_int_equal(n.n_exec_exits, 0);
+    assert_int_equal(fd_read_full(out, got, sizeof got), sizeof got);
+    while (!n.n_exec_exits) assert_true(node_pump(&n, 100));
+    close(in);
+    close(out);
+
+    struct pollfd end = {.fd = sys_pidfd_open(pid, 0), .events = POLLIN};
+    int64_t began_ms = clock_mono_ms();
+    assert_int_equal(kill(relay, SIGSTOP), 0);
+    wait_state(relay, 'T');
+    assert_int_equal(fd_write_file(AT_FDCWD, path, "\n"), 0);
+    assert_int_equal(poll(&end, 1, -1), 1);
+    close(end.fd);
+    for (int i = 0; i < 2; i++) keeper_message_free(node_list(&n)); /* a whole turn of its loop */
+    assert_true(n.n_exits == 0 || clock_mono_ms() - began_ms >= 5000); /* RELAY_MAX_MS */
+    assert_int_equal(kill(relay, SIGCONT), 0);
+    node_exit(&n, T1, 1);
+    assert_true(comes_to_say(paths_state(&n.paths, "tasks/" T1 "/log/1.log", path), "last\n"));
+    node_stop(&n);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_start_of_a_command_gives_its_output_and_exit_code),
@@ -362,6 +467,8 @@ int main(void) {
         cmocka_unit_test(test_exec_runs_with_pipes_and_ends_with_its_peer),
         cmocka_unit_test(test_exec_that_is_traced_at_its_end),
         cmocka_unit_test(test_execs_of_a_tenant_leave_places_to_others_and_to_health_checks),
+        cmocka_unit_test(test_nobody_waits_for_the_lock_of_a_tenants_pipe),
+        cmocka_unit_test(test_all_output_of_a_tenant_is_there_at_its_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
