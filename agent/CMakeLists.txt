@@ -46,7 +46,7 @@ add_library(orlop_agent STATIC
   prepare/cdi_apply.c prepare/cgroup_name.c prepare/cleanup.c prepare/confine.c prepare/criu.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
   prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/microvm_task.c
   amend.c usage/process.c usage/usage.c usage/written.c
-  prepare/quota.c prepare/resources.c prepare/room.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)
+  prepare/quota.c prepare/remains.c prepare/resources.c prepare/room.c prepare/spec.c prepare/volume_lock.c prepare/volumes.c)
 set_property(SOURCE session/inventory.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_agent_dns orlop_agent_env orlop_agent_forward
   orlop_agent_images orlop_agent_threads orlop_agent_streams orlop_attach orlop_bus orlop_cgroup orlop_identity orlop_image orlop_keeper_client orlop_lane orlop_lease orlop_mount orlop_net

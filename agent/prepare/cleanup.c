@@ -39,7 +39,10 @@ int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgro
 
 int cleanup_task(const struct paths *p, const char *task, struct err *err) {
     char dir[PREPARE_PATH_MAX];
-    int r = fd_remove_tree(AT_FDCWD, prepare_task_dir(p, task, dir));
+    auto_fd int files = open(prepare_task_dir(p, task, dir), O_PATH | O_DIRECTORY | O_CLOEXEC);
+    /* Who has a folder of its root open can keep that from ever being empty: it is gone all the same (remains.h). */
+    (void) renameat(files, PREPARE_ROOT, files, PREPARE_ROOT ".gone");
+    int r = fd_remove_tree(AT_FDCWD, dir);
     return r < 0 ? err_set(err, r, "remove %s", dir) : 0;
 }
 

@@ -14,6 +14,7 @@
 #include "agent/prepare/etc.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/quota.h"
+#include "agent/prepare/remains.h"
 #include "agent/prepare/volumes.h"
 #include "proto/check.h"
 #include "proto/docker_socket.h"
@@ -119,7 +120,7 @@ static int share_root(const struct mounts *m, const char *volumes, struct err *e
         return 0;
     snprintf(upper, sizeof upper, "%s/" PREPARE_ROOT,
              prepare_task_dir(m->in->paths, task->task, dir));
-    return quota_join(volumes, upper, task->spec->resources->root_bytes, err);
+    return quota_join(m->in->paths, volumes, upper, task->spec->resources->root_bytes, err);
 }
 
 /* The folder of an anonymous volume: by its place in its task, so that a restart finds it again. */
@@ -222,6 +223,8 @@ static int add_made(struct mounts *m, const Orlop__Mount *mount, const Orlop__Vo
 static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir, struct err *err) {
     char source[VOLUMES_PATH_MAX + 8];
     snprintf(source, sizeof source, "%s/_data", dir);
+    int r = str_empty(mount->source) ? 0 : remains_note(m->in->paths, m->in->task, source, err);
+    if (r < 0) return r;
     const struct prepare_bind how = {
         .source = source, .subpath = mount->subpath, .read_only = mount->read_only};
     return add_bind(m, &how, mount->target, err);
@@ -241,7 +244,8 @@ static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *e
     int root = mount->nocopy ? -1 : m->out->fds[m->out->spec.fd_root];
     r = anonymous || v->external
             ? volumes_make(dir, anonymous ? "" : m->in->task->app, root, mount->target, err)
-            : volumes_make_limited(dir, m->in->task->app, root, mount->target, v->size_bytes, err);
+            : volumes_make_limited(m->in->paths, dir, m->in->task->app, root, mount->target,
+                                   v->size_bytes, err);
     return r < 0 ? r : add_data(m, mount, dir, err);
 }
 

@@ -17,6 +17,7 @@
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/quota.h"
+#include "agent/prepare/remains.h"
 #include "agent/prepare/resources.h"
 #include "proto/defaults.h"
 #include "proto/logging.h"
@@ -137,11 +138,13 @@ static int mount_limited(struct prepare *p, const struct writable *w, uint64_t b
                          struct err *err) {
     enum { MORE_BYTES = 4 << 20, MORE_FILES = 256 };
     uint64_t files = tenant_len(p->in->task->app) ? quota_files(bytes) : 0;
-    int r = files ? quota_limit(w->upper, w->work, bytes + MORE_BYTES, files + MORE_FILES, err)
-                  : quota_limit(w->upper, w->work, 0, 0, err);
+    int r = files ? quota_limit(p->in->paths, w->upper, w->work, bytes + MORE_BYTES,
+                                files + MORE_FILES, err)
+                  : quota_limit(p->in->paths, w->upper, w->work, 0, 0, err);
     if (r < 0) return r;
-    r = mount_root(p, w, err);
-    int limited = quota_limit(w->upper, w->work, bytes, files, r < 0 ? NULL : err);
+    r = remains_note(p->in->paths, p->in->task, w->upper, err);
+    if (r == 0) r = mount_root(p, w, err);
+    int limited = quota_limit(p->in->paths, w->upper, w->work, bytes, files, r < 0 ? NULL : err);
     return r < 0 ? r : limited;
 }
 
@@ -179,6 +182,7 @@ static int add_mounts(struct prepare *p, struct err *err) {
     struct mounts m = {
         .in = p->in, .out = p->out, .image = &p->image, .private_dir = p->private_dir, .vm = p->vm};
     int r = mounts_add_service(&m, err);
+    if (r == 0 && !p->vm) r = remains_admit(p->in->paths, p->in->task, err);
     if (r == 0) r = mounts_add_described(&m, p->edits, err);
     if (r == 0) r = mounts_add_files(&m, err);
     if (r == 0) mounts_sort(p->out);
@@ -462,7 +466,7 @@ int prepare_open_root(const struct paths *paths, struct image_store *images,
     if (r == 0 && root->is_new) r = make_writable(dir, &w, err);
     if (r == 0 && access(w.upper, F_OK) < 0)
         r = err_say(err, -ENOENT, "its files are not there any more");
-    if (r == 0 && limits) r = quota_limit(w.upper, w.work, root->bytes, root->files, err);
+    if (r == 0 && limits) r = quota_limit(paths, w.upper, w.work, root->bytes, root->files, err);
     if (r == 0)
         r = prepare_overlay((const char *const *) layers.v, layers.n, w.upper, w.work, w.scratch,
                             err);

@@ -7,6 +7,7 @@
 #include <linux/dqblk_xfs.h>
 #include <linux/fs.h>
 #include <linux/quota.h>
+#include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
@@ -64,24 +65,48 @@ static uint32_t own_project(int dir) {
     return 0;
 }
 
+int quota_read(int home, uint32_t project, struct quota_use *ret) {
+    struct if_dqblk has = {0};
+    int r = call(home, Q_GETQUOTA, project, &has);
+    *ret = (struct quota_use){.bytes = has.dqb_curspace,
+                              .files = has.dqb_curinodes,
+                              .most_bytes = has.dqb_bhardlimit * BLOCK_BYTES};
+    return r < 0 && r != -ENOENT ? r : 0; /* xfs has never heard of it */
+}
+
+const char *quota_note_path(const struct paths *p, uint32_t project,
+                            char buf[static PATHS_FULL_MAX]) {
+    snprintf(buf, PATHS_FULL_MAX, "%s/" QUOTA_NOTES "/%u", p->state, project);
+    return buf;
+}
+
 /* Its own, or else one without files. An earlier directory with its inode, maybe another tenant's, may have left some:
  * links in anonymous volumes, and what is still open. They would take of this one's room. */
-static int project_of(int dir, uint32_t *ret) {
+static int project_of(const struct paths *p, int dir, uint32_t *ret) {
+    char note[PATHS_FULL_MAX];
     struct stat st;
     if ((*ret = own_project(dir))) return 0;
     if (fstat(dir, &st) < 0) return -errno;
     for (uint32_t n = 0; n < PROJECTS_OF_INODE; n++) {
-        struct if_dqblk has = {0};
+        struct quota_use has;
+        struct stat noted;
         *ret = nth_project(st.st_ino, n);
-        int r = call(dir, Q_GETQUOTA, *ret, &has);
-        if (r < 0 && r != -ENOENT) return r; /* xfs has never heard of it */
-        if (!has.dqb_curinodes) return 0;
+        int r = quota_read(dir, *ret, &has);
+        if (r < 0) return r;
+        if (!has.files && lstat(quota_note_path(p, *ret, note), &noted) < 0) return 0;
     }
     return -EUSERS;
 }
 
 static int open_dir(const char *path) {
     return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+int quota_project_at(const char *path, uint32_t *ret) {
+    auto_fd int dir = open_dir(path);
+    if (dir < 0) return -errno;
+    *ret = own_project(dir);
+    return 0;
 }
 
 bool quota_is_offered(const char *path) {
@@ -102,23 +127,23 @@ uint64_t quota_files(uint64_t bytes) {
     return bytes && n < FILES_MIN ? FILES_MIN : n;
 }
 
-static int set_limit(int dir, uint32_t project, uint64_t bytes, uint64_t files) {
+int quota_set(int dir, uint32_t project, uint64_t bytes, uint64_t files) {
     struct if_dqblk limit = {.dqb_bhardlimit = (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES,
                              .dqb_ihardlimit = files,
                              .dqb_valid = QIF_LIMITS};
     return call(dir, Q_SETQUOTA, project, &limit);
 }
 
-int quota_limit(const char *upper, const char *work, uint64_t bytes, uint64_t files,
-                struct err *err) {
+int quota_limit(const struct paths *p, const char *upper, const char *work, uint64_t bytes,
+                uint64_t files, struct err *err) {
     auto_fd int u = open_dir(upper);
     auto_fd int w = open_dir(work);
     if (u < 0 || w < 0) return err_set(err, -errno, "open %s and %s", upper, work);
     uint32_t project = 0;
     int r = check_enforced(u, upper, err);
     if (r < 0) return r;
-    r = project_of(u, &project);
-    if (r == 0) r = set_limit(u, project, bytes, files);
+    r = project_of(p, u, &project);
+    if (r == 0) r = quota_set(u, project, bytes, files);
     if (r == 0) r = set_project(u, project);
     if (r == 0) r = set_project(w, project);
     return r < 0 ? err_set(err, r, "limit what is written to %s", upper) : 0;
@@ -167,14 +192,15 @@ static int move_entry(int dir, const char *name, uint32_t project, int depth, st
 
 /* Each root is another project: what stayed in that of the last one would have its room as well, for each update. DIR
  * itself is marked last, so that an agent that dies meanwhile begins again. */
-int quota_join(const char *path, const char *upper, uint64_t bytes, struct err *err) {
+int quota_join(const struct paths *p, const char *path, const char *upper, uint64_t bytes,
+               struct err *err) {
     struct fsxattr x = {0};
     struct found has = {0};
     auto_fd int u = open_dir(upper);
     auto_fd int dir = open_dir(path);
     uint32_t project = 0;
     if (u < 0 || dir < 0) return err_set(err, -errno, "open %s and %s", upper, path);
-    int r = project_of(u, &project);
+    int r = project_of(p, u, &project);
     if (r == 0 && ioctl(dir, FS_IOC_FSGETXATTR, &x) < 0) r = -errno;
     if (r == 0 && x.fsx_projid && x.fsx_projid != project) r = move_folder(dir, project, 0, &has);
     if (r == -EDQUOT || (r == 0 && (has.bytes > bytes || has.left > quota_files(bytes))))
@@ -186,16 +212,17 @@ int quota_join(const char *path, const char *upper, uint64_t bytes, struct err *
     return r < 0 ? err_set(err, r, "limit what is written to %s", path) : 0;
 }
 
-int quota_limit_volume(const char *path, uint64_t bytes, uint64_t files, struct err *err) {
+int quota_limit_volume(const struct paths *p, const char *path, uint64_t bytes, uint64_t files,
+                       struct err *err) {
     auto_fd int dir = open_dir(path);
     uint32_t project = 0;
     if (dir < 0) return err_set(err, -errno, "open %s", path);
     if (!bytes) /* it may have had a limit */
-        return (project = own_project(dir)) ? set_limit(dir, project, 0, 0) : 0;
+        return (project = own_project(dir)) ? quota_set(dir, project, 0, 0) : 0;
     int r = check_enforced(dir, path, err);
     if (r < 0) return r;
-    r = project_of(dir, &project);
-    if (r == 0) r = set_limit(dir, project, bytes, files);
+    r = project_of(p, dir, &project);
+    if (r == 0) r = quota_set(dir, project, bytes, files);
     if (r == 0) r = set_project(dir, project);
     return r < 0 ? err_set(err, r, "limit what is written to %s", path) : 0;
 }

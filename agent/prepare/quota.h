@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "runtime/base/err.h"
+#include "runtime/base/paths.h"
 
 /* How many files a tenant may have where it has BYTES: as many as an ext4 of that size, so that those of the disk
  * are enough for all. 0: any number. */
@@ -21,16 +21,32 @@ uint64_t quota_files(uint64_t bytes);
 
 /* Both are of one task, and new or limited like this before. BYTES 0: what is made in them counts,
  * without a limit. FILES: 0 = any number. -EOPNOTSUPP: there are no project quotas; the sentence says what to mount. */
-must_use int quota_limit(const char *upper, const char *work, uint64_t bytes, uint64_t files,
-                         struct err *err);
+must_use int quota_limit(const struct paths *p, const char *upper, const char *work, uint64_t bytes,
+                         uint64_t files, struct err *err);
 
 /* What is in DIR, and is made there from now on, takes of the room that UPPER has. -EFBIG: it comes from another root, and
  * has more than BYTES, or more links than there may be files. */
-must_use int quota_join(const char *dir, const char *upper, uint64_t bytes, struct err *err);
+must_use int quota_join(const struct paths *p, const char *dir, const char *upper, uint64_t bytes,
+                        struct err *err);
 
 /* What is written to DIR from now on; 0: as much as the disk has. A task without a limit of its own could give its files
  * to another project: tenants' tasks have one. */
-must_use int quota_limit_volume(const char *dir, uint64_t bytes, uint64_t files, struct err *err);
+must_use int quota_limit_volume(const struct paths *p, const char *dir, uint64_t bytes,
+                                uint64_t files, struct err *err);
+
+/* --- for remains.h. HOME: any directory of the project's file system --- */
+
+#define QUOTA_NOTES                                                                                \
+    "projects" /* in STATE. No new directory gets a project that has a note there. */
+const char *quota_note_path(const struct paths *p, uint32_t project,
+                            char buf[static PATHS_FULL_MAX]);
+
+struct quota_use {
+    uint64_t bytes, files, most_bytes;
+};
+must_use int quota_read(int home, uint32_t project, struct quota_use *ret);
+must_use int quota_set(int home, uint32_t project, uint64_t bytes, uint64_t files);
+must_use int quota_project_at(const char *dir, uint32_t *ret); /* 0: it has none of its own */
 
 /* Are limits enforced where DIR is? */
 bool quota_is_offered(const char *dir);

@@ -44,14 +44,14 @@ struct origin {
     const char *target;
     const void *made; /* by hand: how it was asked for */
     size_t n_made;
-    bool disk;           /* for a micro-VM: the folder stays empty */
-    bool limited;        /* or not any more: */
-    uint64_t size_bytes; /* 0: as much as the disk has */
+    bool disk;                   /* for a micro-VM: the folder stays empty */
+    const struct paths *limited; /* not NULL: it is, or is not any more: */
+    uint64_t size_bytes;         /* 0: as much as the disk has */
 };
 
 static int limit(const char *path, const struct origin *o, struct err *err) {
     uint64_t files = tenant_len(o->app) ? quota_files(o->size_bytes) : 0;
-    return o->limited ? quota_limit_volume(path, o->size_bytes, files, err) : 0;
+    return o->limited ? quota_limit_volume(o->limited, path, o->size_bytes, files, err) : 0;
 }
 
 static int make_new(const char *tmp, const struct origin *o, struct err *err) {
@@ -123,10 +123,10 @@ int volumes_make(const char *dir, const char *app, int root, const char *target,
     return make_alone(dir, &(struct origin){.app = app, .root = root, .target = target}, err);
 }
 
-int volumes_make_limited(const char *dir, const char *app, int root, const char *target,
-                         uint64_t size_bytes, struct err *err) {
+int volumes_make_limited(const struct paths *p, const char *dir, const char *app, int root,
+                         const char *target, uint64_t size_bytes, struct err *err) {
     const struct origin o = {
-        .app = app, .root = root, .target = target, .limited = true, .size_bytes = size_bytes};
+        .app = app, .root = root, .target = target, .limited = p, .size_bytes = size_bytes};
     return make_alone(dir, &o, err);
 }
 

@@ -16,7 +16,7 @@
 
 #include "api.pb-c.h"
 #include "proto/arena.h"
-#include "runtime/base/err.h"
+#include "runtime/base/paths.h"
 #include "runtime/base/str.h"
 
 enum {
@@ -35,8 +35,8 @@ must_use int volumes_make(const char *dir, const char *app, int root, const char
                           struct err *err);
 
 /* The same for a volume that may hold SIZE_BYTES from now on; 0: as much as the disk has. */
-must_use int volumes_make_limited(const char *dir, const char *app, int root, const char *target,
-                                  uint64_t size_bytes, struct err *err);
+must_use int volumes_make_limited(const struct paths *p, const char *dir, const char *app, int root,
+                                  const char *target, uint64_t size_bytes, struct err *err);
 
 /* The same for a micro-VM, which has a disk in place of the folder: where it is, or is to be made. One
  * that has files of containers is refused, as they refuse one with a disk. */

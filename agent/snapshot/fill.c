@@ -121,8 +121,8 @@ static int make_part(const struct fill *f, int dir, struct err *err) {
     if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
     if (r < 0) return err_set(err, r, "make a folder in %s", f->dir);
     snprintf(path, sizeof path, "%s/part", f->dir);
-    return bytes ? quota_limit_volume(path, bytes, tenant_len(f->app) ? quota_files(bytes) : 0, err)
-                 : 0;
+    uint64_t files = tenant_len(f->app) ? quota_files(bytes) : 0;
+    return bytes ? quota_limit_volume(f->paths, path, bytes, files, err) : 0;
 }
 
 /* A micro-VM gets one at each start. */

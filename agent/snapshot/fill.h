@@ -13,6 +13,7 @@
 
 struct fill {
     const Orlop__SwapFill *what; /* its place is checked */
+    const struct paths *paths;
     const char *app;
     const char *dir; /* folders_swap */
     const char

@@ -112,7 +112,7 @@ static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct fil
     if (r == 0 && q->step != ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
         r = check_is_free(j, what->place, err);
     if (r < 0) return r;
-    *ret = (struct fill){.what = what, .app = q->app, .of_clone = q->of_clone};
+    *ret = (struct fill){.what = what, .paths = &c->paths, .app = q->app, .of_clone = q->of_clone};
     ret->dir = core_must(arena_strdup(&j->arena, folders_swap(&c->paths, q->id, what->place, buf)));
     const char *present = what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME
                               ? folders_volume(&c->paths, what->place->volume, buf)

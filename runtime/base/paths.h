@@ -10,6 +10,7 @@
  *   images/          OCI store: blobs/, layers/, index.json     (agent, runtime/image)
  *   tasks/ID/        upper/, work/, log/N.log, log/N.idx        (agent; log/: keeper)
  *   volumes/NAME/    named volumes                              (agent)
+ *   projects/        whose the quotas' projects are             (agent)
  *   ports            those that programs of the machine have    (agent)
  *   agent.lock scheduler.lock    one of each, whatever RUN is
  * RUN (default /run/orlop; ORLOP_RUN_DIR), may vanish at a reboot:

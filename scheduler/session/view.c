@@ -197,6 +197,7 @@ static void add_task(struct build *b, const struct task *t) {
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
     const Orlop__Tenant *tenant = tenants_find(b->r->s, t->spec->app->tenant);
     if (tenant) out->device_bytes = tenant->device_bytes;
+    if (tenant) out->disk_bytes = tenant->disk_bytes;
     if (tenant && !images_are_given(b->r->s, t->def->def))
         out->image_bytes = tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
     add_contents(b, out, t);

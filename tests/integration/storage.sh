@@ -28,7 +28,7 @@ volumes:
 YAML
 mkdir "$ORLOP_STATE_DIR"
 attach() { mount -o "loop$1" disk "$ORLOP_STATE_DIR" && chmod 700 "$ORLOP_STATE_DIR"; }
-test_cleanup() { umount "$ORLOP_STATE_DIR" 2>/dev/null; }
+test_cleanup() { [ -z "${holder-}" ] || { kill "$holder"; wait "$holder"; }; umount "$ORLOP_STATE_DIR" 2>/dev/null; }
 in_() { orlop exec "$@" 2>&1; }
 write() { in_ "$1" dd if=/dev/zero of="$2" bs=1M count="$3"; }
 started() { in_ small awk '{print $22}' /proc/1/stat; }
@@ -109,6 +109,26 @@ on() { # MKFS...: of an empty disk
     expect "what its volume takes" "20.0 MiB/100 MiB" "$(orlop tenant ls --format '{{.Disk}}')"
     of_acme down -v >/dev/null; of_acme volume rm acme_data >/dev/null
     expect "with nothing left" "0 B/100 MiB" "$(orlop tenant ls --format '{{.Disk}}')"
+
+    # What stays open of a removed root counts: here for more than the quota is then.
+    file=held.yaml
+    sed '/^volumes:/,$d; /volumes:/d' sized.yaml >$file
+    out=$(of_acme up -d) || fail "up of acme: $out"
+    wait_until 60 acme_runs || fail "acme does not run: $(of_acme why box)"
+    expect_match "a file to be kept open" "16\+0 records out" "$(fills /held 16)"
+    held=$(echo "$ORLOP_STATE_DIR"/tasks/*/upper/held)
+    sleep inf 8<"$held" &
+    holder=$!
+    of_acme down >/dev/null || fail "down of acme"
+    wait_until 60 test ! -e "$held" || fail "its root stays"
+    orlop tenant update acme --disk 10m >/dev/null || fail "tenant update"
+    sed -i s/20M/4M/ $file
+    of_acme up -d >/dev/null
+    refused() { of_acme why box | grep -q "still take 16 MiB"; }
+    wait_until 60 refused || fail "a start beside removed files: $(of_acme why box)"
+    kill $holder; wait $holder; holder=
+    wait_until 120 acme_runs || fail "acme does not run when they are closed: $(of_acme why box)"
+    of_acme down >/dev/null || fail "down of acme"
     orlop tenant rm acme >/dev/null || fail "tenant rm"
     node_stop
     umount "$ORLOP_STATE_DIR" || fail umount

@@ -79,6 +79,7 @@ as_tenant acme exec -T web sh -c 'rm /dev/mqueue/*'
 as_tenant acme cp queue web:/dev/mqueue/ 2>/dev/null && fail "the agent has made a queue for a tenant"
 # The modes of these files are the machine's.
 expect "a tenant's /proc/meminfo" 1 "$(as_tenant acme exec -T web grep -c ' /proc/meminfo ro,' /proc/self/mountinfo)"
+expect_match "its output is a relay's pipe, not the keeper's FIFO" '^pipe:' "$(as_tenant acme exec -T web readlink /proc/1/fd/1)"
 
 # What ended containers leave with another one counts on.
 cat >left.yaml <<'YAML'

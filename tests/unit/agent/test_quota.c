@@ -18,9 +18,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/cleanup.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/prepare_task.h"
 #include "agent/prepare/quota.h"
+#include "agent/prepare/remains.h"
 #include "agent/prepare/room.h"
 #include "runtime/base/fd.h"
 
@@ -130,12 +132,14 @@ static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
 /* --- a file system with project quotas, on which all is of another project --- */
 
 static char top[32];
+static struct paths paths;
 static const char *going; /* is removed when it has been opened */
 static struct if_dqblk limits_set[4];
 static size_t n_limits_set;
 static uint32_t limited;       /* the last project that got a limit */
 static uint32_t marked;        /* that all directories have */
 static uint32_t with_files[2]; /* projects */
+static uint64_t their_bytes;   /* of each of these */
 
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x);
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x) {
@@ -158,7 +162,8 @@ int __wrap_sys_quotactl_fd(int fd, unsigned command, uint32_t id, void *data) {
         ((struct fs_quota_stat *) data)->qs_flags = FS_QUOTA_PDQ_ENFD;
     } else if (command >> SUBCMDSHIFT == Q_GETQUOTA) {
         if (id != with_files[0] && id != with_files[1]) return -ENOENT; /* as xfs says it */
-        *(struct if_dqblk *) data = (struct if_dqblk){.dqb_curinodes = 1};
+        *(struct if_dqblk *) data = (struct if_dqblk){
+            .dqb_curinodes = 1, .dqb_curspace = their_bytes, .dqb_bhardlimit = 1024};
     } else {
         limited = id;
         if (n_limits_set < array_len(limits_set))
@@ -188,9 +193,10 @@ static int make_top(void **state) {
     (void) state;
     going = NULL;
     marked = 1;
-    n_limits_set = with_files[0] = with_files[1] = 0;
+    their_bytes = n_limits_set = with_files[0] = with_files[1] = 0;
     snprintf(top, sizeof top, "/dev/shm/orlop-quota-XXXXXX");
-    return mkdtemp(top) && chdir(top) == 0 && mkdir("anon", 0700) == 0 ? 0 : -1;
+    if (!mkdtemp(top) || paths_init(&paths, top, top, NULL) < 0) return -1;
+    return chdir(top) == 0 && mkdir("anon", 0700) == 0 ? 0 : -1;
 }
 
 static int drop_top(void **state) {
@@ -203,7 +209,7 @@ static void test_a_file_may_be_removed_while_its_volume_gets_another_root(void *
     (void) state;
     assert_int_equal(fd_replace_file(AT_FDCWD, "anon/file", "x", 1, 0600), 0);
     going = "anon/file";
-    assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), 0);
+    assert_int_equal(quota_join(&paths, "anon", ".", 1 << 20, NULL), 0);
 }
 
 /* They stay in the project of the last root: each update would give room for as many again. */
@@ -215,13 +221,13 @@ static void test_links_in_anonymous_volumes_do_not_pile_up(void **state) {
         snprintf(name, sizeof name, "anon/%d", i);
         assert_int_equal(symlink(text, name), 0);
     }
-    assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), 0);
-    assert_int_equal(quota_join("anon", ".", 100 << 10, NULL), -EFBIG);
+    assert_int_equal(quota_join(&paths, "anon", ".", 1 << 20, NULL), 0);
+    assert_int_equal(quota_join(&paths, "anon", ".", 100 << 10, NULL), -EFBIG);
     for (uint64_t i = 100; i <= quota_files(1 << 20); i++) { /* these take no room */
         snprintf(name, sizeof name, "anon/%d", (int) i);
         assert_int_equal(mkfifo(name, 0600), 0);
     }
-    assert_int_equal(quota_join("anon", ".", 1 << 20, NULL), -EFBIG);
+    assert_int_equal(quota_join(&paths, "anon", ".", 1 << 20, NULL), -EFBIG);
 }
 
 /* A directory with this inode was removed, and has left files behind. */
@@ -230,14 +236,14 @@ static void test_a_new_directory_gets_a_project_without_files_and_keeps_it(void 
     (void) state;
     assert_int_equal(stat("anon", &st), 0);
     with_files[0] = quota_project(st.st_ino);
-    assert_int_equal(quota_limit_volume("anon", 1 << 20, 0, NULL), 0);
+    assert_int_equal(quota_limit_volume(&paths, "anon", 1 << 20, 0, NULL), 0);
     assert_int_not_equal(limited, with_files[0]);
     marked = with_files[1] = limited;
     with_files[0] = limited = 0;
-    assert_int_equal(quota_limit("anon", "anon", 1 << 20, 0, NULL), 0);
+    assert_int_equal(quota_limit(&paths, "anon", "anon", 1 << 20, 0, NULL), 0);
     assert_int_equal(limited, marked);
     limited = 0;
-    assert_int_equal(quota_limit_volume("anon", 0, 0, NULL), 0); /* its limit is lifted */
+    assert_int_equal(quota_limit_volume(&paths, "anon", 0, 0, NULL), 0); /* its limit is lifted */
     assert_int_equal(limited, marked);
 }
 
@@ -247,7 +253,6 @@ static void test_a_tenants_root_has_a_limit_while_it_is_mounted(void **state) {
     Orlop__Resources limits = ORLOP__RESOURCES__INIT;
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
-    struct paths paths;
     const struct prepare_input in = {.task = &task, .paths = &paths, .boot = 1, .attempt = 1};
     struct prepared *out;
     struct err err = {0};
@@ -262,7 +267,6 @@ static void test_a_tenants_root_has_a_limit_while_it_is_mounted(void **state) {
     task.spec = &service;
     task.task = (char[]){"1.1.1"};
     task.app = (char[]){"acme@shop"};
-    assert_int_equal(paths_init(&paths, top, top, &err), 0);
     assert_int_equal(prepare_task_run(&in, &out, &retry, &err), -EINVAL);
     assert_non_null(strstr(err.text, "layers"));
     assert_in_range(limits_set[0].dqb_bhardlimit, (1 << 20) + 1, 2 << 20);
@@ -270,6 +274,70 @@ static void test_a_tenants_root_has_a_limit_while_it_is_mounted(void **state) {
     assert_int_equal(n_limits_set, 2);
     assert_int_equal(limits_set[1].dqb_bhardlimit, 1 << 20);
     assert_int_equal(limits_set[1].dqb_ihardlimit, 65536);
+}
+
+/* DIR, below the state, gets a project with files for TASK. */
+static uint32_t run_with(const Orlop__TaskSpec *task, const char *dir) {
+    char path[PATHS_FULL_MAX];
+    assert_int_equal(fd_mkdirs(AT_FDCWD, paths_state(&paths, dir, path), 0700), 0);
+    assert_int_equal(quota_limit_volume(&paths, path, 1 << 20, 1, NULL), 0);
+    marked = with_files[with_files[0] != 0] = limited;
+    assert_int_equal(remains_note(&paths, task, path, NULL), 0);
+    n_limits_set = 0;
+    return marked;
+}
+
+static void test_what_stays_of_removed_roots_and_volumes_counts_until_it_is_gone(void **state) {
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    struct err err = {0};
+    (void) state;
+    if (unshare(CLONE_NEWNS) < 0) skip();
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    task.app = (char[]){"acme@shop"};
+    task.disk_bytes = 10 << 20;
+    Orlop__TaskSpec other = task;
+    other.app = (char[]){"other@shop"};
+    their_bytes = 11 << 20;
+    (void) run_with(&task, "volumes/acme@data/_data");
+    assert_int_equal(remains_admit(&paths, &task, &err), 0); /* its `size` was larger */
+    assert_int_equal(n_limits_set, 0);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "volumes/acme@data"), 0);
+    assert_int_equal(remains_admit(&paths, &other, &err), 0);
+    assert_int_equal(remains_admit(&paths, &task, &err), -EDQUOT);
+    assert_non_null(strstr(err.text, "still take 11 MiB"));
+    assert_int_equal(limits_set[0].dqb_bhardlimit, 11 << 10);
+
+    their_bytes = 1 << 20; /* small now, and to be filled later */
+    (void) run_with(&task, "tasks/1.1.1/upper");
+    assert_int_equal(mkdir("tasks/1.1.1/upper/busy", 0700), 0);
+    assert_int_equal(mount("test", "tasks/1.1.1/upper/busy", "tmpfs", 0, NULL), 0);
+    assert_int_equal(cleanup_task(&paths, "1.1.1", &err), -EXDEV); /* gone, though never empty */
+    assert_true(umount("tasks/1.1.1/upper.gone/busy") == 0 ||
+                umount("tasks/1.1.1/upper/busy") == 0);
+    assert_int_equal(remains_admit(&paths, &task, &err), 0);
+    assert_int_equal(n_limits_set, 2);
+    assert_int_equal(limits_set[0].dqb_bhardlimit + limits_set[1].dqb_bhardlimit, 10 << 10);
+    assert_int_equal(limits_set[0].dqb_ihardlimit + limits_set[1].dqb_ihardlimit, 65536);
+
+    with_files[0] = with_files[1] = 0;
+    assert_int_equal(remains_admit(&paths, &other, &err), 0);
+    assert_int_equal(rmdir("projects"), 0);
+
+    their_bytes = 12 << 20; /* anonymous volumes that were too large for it */
+    (void) run_with(&task, "tasks/1.1.2/upper");
+    assert_int_equal(remains_admit(&paths, &task, &err), -EDQUOT);
+}
+
+/* Or the next count would take it for the remains of that tenant. */
+static void test_a_project_that_is_noted_goes_to_no_new_directory(void **state) {
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    (void) state;
+    task.app = (char[]){"acme@shop"};
+    task.disk_bytes = 10 << 20;
+    uint32_t noted = run_with(&task, "anon");
+    marked = with_files[0] = 0; /* as another directory with this inode */
+    assert_int_equal(quota_limit_volume(&paths, "anon", 1 << 20, 0, NULL), 0);
+    assert_int_not_equal(limited, noted);
 }
 
 int main(void) {
@@ -283,6 +351,8 @@ int main(void) {
         T(test_links_in_anonymous_volumes_do_not_pile_up),
         T(test_a_new_directory_gets_a_project_without_files_and_keeps_it),
         T(test_a_tenants_root_has_a_limit_while_it_is_mounted),
+        T(test_what_stays_of_removed_roots_and_volumes_counts_until_it_is_gone),
+        T(test_a_project_that_is_noted_goes_to_no_new_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
