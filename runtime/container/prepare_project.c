@@ -47,7 +47,7 @@ static int write_project(int fd) {
 }
 
 /* The kernel holds a pipe's lock while these two wait for a silent socket at their other end, and whoever looks at the pipe
- * waits with them, past any signal: the keeper, for a container's output. A sendfile with an offset, as web servers use it,
+ * waits with them, past any signal: the relay of a container's output. A sendfile with an offset, as web servers use it,
  * reads from no socket. EINVAL is what files answer that cannot do it, so programs go on with read and write. */
 static int write_pipes(int fd) {
     const struct sock_filter prefix[] = {
