@@ -201,12 +201,11 @@ static void done(uv_work_t *w, int status) {
         free_job(j);
 }
 
-static bool is_meant(const Orlop__TaskUsageRequest *q, const struct task *t) {
+static bool is_meant(const Orlop__TaskUsageRequest *q, const struct map *named,
+                     const struct task *t) {
     bool lives = t->st && t->state >= TASK_RUNNING && t->state <= TASK_STOPPING;
     bool files = t->st && (q->sizes || q->changes);
-    for (size_t i = 0; (lives || files) && i < q->n_tasks; i++)
-        if (str_eq(q->tasks[i], t->id)) return true;
-    return lives && !q->n_tasks;
+    return q->n_tasks ? (lives || files) && map_get(named, t->id) : lives;
 }
 
 static bool add_links(struct job *j, const Orlop__TaskSpec *spec, struct sandbox *s) {
@@ -236,24 +235,42 @@ static bool add_task(struct job *j, const struct task *t) {
     return u->task && u->trouble && (s->mounted || !j->changes) && add_links(j, t->st->spec, s);
 }
 
+/* Those of Q's names that are here. A viewer may ask all nodes for any number. */
+static int find_named(const struct rec *rec, const Orlop__TaskUsageRequest *q, struct map *ret) {
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < q->n_tasks; i++) {
+        struct task *t = rec_task(rec, q->tasks[i]);
+        if (t) r = map_set(ret, t->id, t);
+    }
+    return r;
+}
+
+static int add_tasks(struct job *j, const Orlop__TaskUsageRequest *q, const struct map *named) {
+    size_t most = map_len(q->n_tasks ? named : &j->core->rec.tasks) + 1;
+    void *value;
+    j->answer.tasks = arena_alloc(&j->arena, most * sizeof *j->answer.tasks);
+    j->sandboxes = arena_alloc(&j->arena, most * sizeof *j->sandboxes);
+    if (!j->answer.tasks || !j->sandboxes) return -ENOMEM;
+    for (size_t i = 0; map_next(&j->core->rec.tasks, &i, NULL, &value);)
+        if (is_meant(q, named, value) && !add_task(j, value)) return -ENOMEM;
+    return 0;
+}
+
 static int choose(struct job *j, const uint8_t *body, size_t len) {
     const Orlop__TaskUsageRequest *q =
         arena_unpack(&j->arena, &orlop__task_usage_request__descriptor, body, len);
     if (!q) return -EBADMSG;
-    size_t most = map_len(&j->core->rec.tasks) + 1, i = 0;
-    void *value;
+    struct map named = {0};
     j->processes = q->processes;
     j->accepted = q->accepted;
     j->without_values = q->without_values;
     j->sizes = q->sizes;
     j->changes = q->changes;
     if (q->changes && q->without_values) return -EACCES;
-    j->answer.tasks = arena_alloc(&j->arena, most * sizeof *j->answer.tasks);
-    j->sandboxes = arena_alloc(&j->arena, most * sizeof *j->sandboxes);
-    if (!j->answer.tasks || !j->sandboxes) return -ENOMEM;
-    while (map_next(&j->core->rec.tasks, &i, NULL, &value))
-        if (is_meant(q, value) && !add_task(j, value)) return -ENOMEM;
-    return 0;
+    int r = find_named(&j->core->rec, q, &named);
+    if (r == 0) r = add_tasks(j, q, &named);
+    map_fini(&named);
+    return r;
 }
 
 /* A question about containers of several tenants is none of theirs, and does not wait behind what one has asked. */

@@ -69,8 +69,10 @@ void __wrap_core_event(struct core *c, const struct rec_event *ev) {
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
+static Orlop__Method method; /* that is asked for next */
+
 static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
-    requests_open(&agent, s, ORLOP__METHOD__VOLUME_LIST, body, len);
+    requests_open(&agent, s, method, body, len);
 }
 
 static int set_up(void **state) {
@@ -108,23 +110,44 @@ static void on_list(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     streams_append(body, len);
 }
 
+static void ask_cheaply(Orlop__Method what, const ProtobufCMessage *q) {
+    static const struct bus_stream_ops ops = {.data = on_list, .closed = streams_on_closed};
+    struct bus_stream *s;
+    method = what;
+    compared = 0;
+    assert_int_equal(bus_request_pb(streams.conn, what, q, &ops, NULL, &s), 0);
+    bus_end(s);
+    streams_run_until(streams_closed);
+    assert_in_range(compared, 0, EACH * MANY);
+}
+
+static void test_a_question_for_usage_looks_at_its_names_once(void **state) {
+    (void) state;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    char here[] = "1.1.7", elsewhere[] = "2.1.0", *names[MANY];
+    run_with_volumes();
+    for (size_t i = 0; i < MANY; i++) names[i] = i < MANY - 2 ? elsewhere : here;
+    q.tasks = names;
+    q.n_tasks = MANY;
+    ask_cheaply(ORLOP__METHOD__TASK_USAGE, &q.base);
+    Orlop__TaskUsageAnswer *m =
+        orlop__task_usage_answer__unpack(NULL, streams.out_len, (const uint8_t *) streams.out);
+    assert_non_null(m);
+    assert_int_equal(m->n_tasks, 1);
+    assert_string_equal(m->tasks[0]->task, here);
+    orlop__task_usage_answer__free_unpacked(m, NULL);
+}
+
 static void test_a_list_of_volumes_looks_at_the_tasks_once(void **state) {
     (void) state;
-    static const struct bus_stream_ops ops = {.data = on_list, .closed = streams_on_closed};
     const Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    struct bus_stream *s;
     char path[128];
     run_with_volumes();
     for (unsigned i = 1; i <= MANY; i++) { /* the last is nobody's */
         snprintf(path, sizeof path, "%s/volumes/acme@v%u/_data", streams.dir, i);
         assert_int_equal(fd_mkdirs(AT_FDCWD, path, 0700), 0);
     }
-    compared = 0;
-    assert_int_equal(
-        bus_request_pb(streams.conn, ORLOP__METHOD__VOLUME_LIST, &q.base, &ops, NULL, &s), 0);
-    bus_end(s);
-    streams_run_until(streams_closed);
-    assert_in_range(compared, 0, EACH * MANY);
+    ask_cheaply(ORLOP__METHOD__VOLUME_LIST, &q.base);
     Orlop__VolumeListAnswer *m =
         orlop__volume_list_answer__unpack(NULL, streams.out_len, (const uint8_t *) streams.out);
     assert_non_null(m);
@@ -199,6 +222,7 @@ static void test_a_halt_saves_no_time_on_a_tenants_links(void **state) {
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
+        T(test_a_question_for_usage_looks_at_its_names_once),
         T(test_a_list_of_volumes_looks_at_the_tasks_once),
         T(test_volumes_that_wait_for_their_removal_cost_an_event_little),
         T(test_who_shares_a_namespace_costs_an_event_little),
