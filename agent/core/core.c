@@ -172,6 +172,7 @@ void core_init(struct core *c, const struct core_ops *ops, void *ctx) {
     struct rec_input in = {.tasks = astore_tasks(c->store),
                            .services = astore_services(c->store),
                            .facts = astore_facts(c->store),
+                           .volumes_gone = astore_volumes_gone(c->store),
                            .boot = astore_info(c->store)->boot};
     rec_init(&c->rec, &in, trace, c);
 }

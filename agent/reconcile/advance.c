@@ -44,12 +44,20 @@ static bool dependencies_hold_back(struct rec *r, struct task *t) {
     return true;
 }
 
-/* Comparisons, at most, to find out what T waits for. */
+static size_t borrowed_volumes(const Orlop__Service *s) {
+    size_t n = 0;
+    for (size_t i = 0; i < s->n_mounts; i++) n += *s->mounts[i]->of_service != 0;
+    return n;
+}
+
+/* Comparisons, at most, to find out what T waits for: here, and on the loop before it is prepared (actions.c). */
 static int64_t cost_of_look(const struct rec *r, const struct task *t) {
     const Orlop__TaskSpec *s = t->st->spec;
     size_t tasks = map_len(&r->tasks), dependencies = t->run.first ? 0 : s->spec->n_depends_on;
-    return (int64_t) (tasks * (1 + s->n_addresses * s->n_addresses + s->n_volumes) +
-                      dependencies * (tasks + map_len(r->in.services)));
+    size_t services = map_len(r->in.services);
+    size_t each = 1 + s->n_addresses * s->n_addresses + s->n_volumes + borrowed_volumes(s->spec);
+    return (int64_t) (tasks * each + dependencies * (tasks + services) + services +
+                      s->n_volumes * r->in.volumes_gone->n);
 }
 
 /* That is asked anew at each event, and a tenant chooses how many wait, and for how much. So beyond its share they

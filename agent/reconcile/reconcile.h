@@ -146,6 +146,7 @@ struct rec_input {
     const struct map *tasks;    /* struct astore_task */
     const struct map *services; /* struct astore_object: ViewService */
     const struct map *facts;    /* key "app/service" */
+    const struct strv *volumes_gone;
     uint64_t boot;
 };
 

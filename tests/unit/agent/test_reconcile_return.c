@@ -188,6 +188,41 @@ static void test_reboot_tenants_tasks_with_much_to_look_at_take_turns(void **sta
     }
 }
 
+/* Of MANY like T, so many are prepared in one step. */
+static size_t prepared_at_once(struct world_task t, size_t many) {
+    char id[32];
+    t.id = id;
+    t.app = "acme@shop";
+    t.service = "web";
+    t.restart = ALWAYS;
+    for (size_t i = 0; i < many; i++) {
+        snprintf(id, sizeof id, "1.1.%zu", i);
+        world_want(&w, &t);
+    }
+    world_restart(&w, 2);
+    world_list(&w, NULL, 0);
+    return preparing_of(t.app);
+}
+
+enum { AT_ONCE = REC_LOOKS_AHEAD_MS * REC_LOOKS_PER_MS };
+
+/* For each of these, all tasks are searched before it is prepared. */
+static void test_reboot_tenants_tasks_with_borrowed_volumes_take_turns(void **state) {
+    (void) state;
+    enum { MANY = 100 };
+    size_t n = prepared_at_once((struct world_task){.borrows = LIMIT_MOUNTS}, MANY);
+    assert_in_range(n, 1, AT_ONCE / (MANY * LIMIT_MOUNTS) + 1);
+}
+
+static void test_reboot_tenants_tasks_take_turns_while_many_volumes_go(void **state) {
+    (void) state;
+    enum { MANY = 150, GOING = 8192 };
+    for (size_t i = 0; i < GOING; i++)
+        assert_int_equal(strv_add(&w.tables.volumes_gone, "acme@old"), 0);
+    size_t n = prepared_at_once((struct world_task){.volume = "acme@data"}, MANY);
+    assert_in_range(n, 1, AT_ONCE / GOING + 1);
+}
+
 static const struct world_task init_task = {.id = "1.1.0", .service = "init"};
 static const struct world_task needs_init = {.id = "1.2.0",
                                              .service = "web",
@@ -601,6 +636,8 @@ int main(void) {
         T(test_crash_does_not_wait_for_a_dependency_without_replicas),
         T(test_reboot_ends_restart_no),
         T(test_reboot_tenants_tasks_with_much_to_look_at_take_turns),
+        T(test_reboot_tenants_tasks_with_borrowed_volumes_take_turns),
+        T(test_reboot_tenants_tasks_take_turns_while_many_volumes_go),
         T(test_reboot_knows_what_was_healthy_until_it_is_again),
         T(test_keeper_restart_sends_again_what_was_not_answered),
         T(test_stray_is_killed_and_deleted_in_silence),

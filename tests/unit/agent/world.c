@@ -29,7 +29,8 @@ static void trace(void *ctx, const struct task *t, const char *from, const char 
 }
 
 static void init_rec(struct world *w, uint64_t boot) {
-    struct rec_input in = {&w->tables.tasks, &w->tables.services, &w->tables.facts, boot};
+    struct rec_input in = {&w->tables.tasks, &w->tables.services, &w->tables.facts,
+                           &w->tables.volumes_gone, boot};
     rec_init(&w->rec, &in, trace, w);
 }
 
@@ -142,6 +143,7 @@ void world_want(struct world *w, const struct world_task *t) {
     Orlop__Volume volume = ORLOP__VOLUME__INIT, *volumes[] = {&volume};
     Orlop__Port port = ORLOP__PORT__INIT, *ports[] = {&port};
     Orlop__Hook hook = ORLOP__HOOK__INIT, *hooks[] = {&hook};
+    Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[LIMIT_MOUNTS];
     spec.task = text(t->id);
     spec.app = text(t->app ? t->app : "app");
     spec.service = text(t->service);
@@ -162,6 +164,9 @@ void world_want(struct world *w, const struct world_task *t) {
         service.n_depends_on = t->depends_times ? t->depends_times : 1;
         for (size_t i = 0; i < service.n_depends_on; i++) deps[i] = &dep;
     }
+    mount.of_service = text("db");
+    service.mounts = mounts;
+    while (service.n_mounts < t->borrows) mounts[service.n_mounts++] = &mount;
     if (t->fenced) service.on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
     if (t->microvm) service.isolation = text("microvm");
     service.pre_stop = hooks;

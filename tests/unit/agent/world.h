@@ -36,6 +36,7 @@ struct world_task {
     size_t depends_times; /* unset: once */
     uint32_t address;
     const char *volume;
+    size_t borrows;     /* volumes of the service db */
     const char *shares; /* the service whose network it has */
     uint64_t assigned_idx;
     const char *root;
