@@ -95,6 +95,8 @@ static bool parse_server(const char *text, struct sockaddr_storage *ret, dns_own
         return true;
     }
     if (uv_ip6_addr(text, 53, &v6) != 0) return false;
+    bool mapped = IN6_IS_ADDR_V4MAPPED(&v6.sin6_addr);
+    if (mapped && own && own(arg, ntohl(v6.sin6_addr.s6_addr32[3]))) return false;
     memcpy(ret, &v6, sizeof v6);
     return true;
 }

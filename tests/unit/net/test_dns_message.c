@@ -199,6 +199,7 @@ static void test_resolv_conf_gives_servers_that_are_not_ours(void **state) {
         3);
     assert_int_equal(s[0].ss_family, AF_INET);
     assert_int_equal(s[1].ss_family, AF_INET6);
+    assert_int_equal(dns_upstream_servers("nameserver ::ffff:10.80.0.1", s, own, NULL), 0);
     assert_int_equal(dns_upstream_servers("", s, own, NULL), 0);
     assert_int_equal(dns_upstream_servers("nameserver", s, own, NULL), 0);
     assert_int_equal(dns_upstream_servers("nameserver \n", s, own, NULL), 0);
