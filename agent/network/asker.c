@@ -8,20 +8,32 @@
 #include "proto/value.h"
 #include "runtime/base/str.h"
 
-enum { LINK_LOCAL_LEN = 16 };
+enum { LINK_LOCAL_LEN = 16, PLACES_MAX = 8192 };
 static const uint32_t link_local = 0xa9fe0000; /* 169.254.0.0 */
 
 /* A later task of its slot has another address. One that has ended has its own until it is gone: who shares its
  * network asks by it. */
-const Orlop__TaskSpec *asker_find(const struct map *tasks, uint32_t address) {
-    void *value;
-    for (size_t i = 0; map_next(tasks, &i, NULL, &value);) {
-        const struct astore_task *t = value;
-        bool gone = t->end && t->end->gone;
-        for (size_t k = 0; !gone && k < t->spec->n_addresses; k++)
-            if (t->spec->addresses[k]->address == address) return t->spec;
+static bool has_address(const struct astore_task *t, uint32_t address) {
+    bool gone = t->end && t->end->gone;
+    for (size_t k = 0; !gone && k < t->spec->n_addresses; k++)
+        if (t->spec->addresses[k]->address == address) return true;
+    return false;
+}
+
+/* For each question, of which a tenant sends as many as it likes: so first where the task was last time. */
+const Orlop__TaskSpec *asker_find(const struct map *tasks, struct map *places, uint32_t address) {
+    char key[STR_IPV4_MAX];
+    void *t;
+    size_t at = (uintptr_t) map_get(places, str_from_ipv4(address, key));
+    if (!map_next(tasks, &at, NULL, &t) || !has_address(t, address)) {
+        at = 0;
+        do
+            if (!map_next(tasks, &at, NULL, &t)) return NULL;
+        while (!has_address(t, address));
+        if (map_len(places) == PLACES_MAX) map_fini(places);
+        (void) !map_set(places, key, (void *) (uintptr_t) (at - 1)); /* else it is searched again */
     }
-    return NULL;
+    return ((const struct astore_task *) t)->spec;
 }
 
 static bool is_in(uint32_t address, uint32_t subnet, uint32_t prefix_len) {

@@ -13,8 +13,9 @@
 #include "proto/pools.h"
 #include "runtime/base/map.h"
 
-/* Of TASKS (struct astore_task) the one that has ADDRESS now; NULL: none. */
-const Orlop__TaskSpec *asker_find(const struct map *tasks, uint32_t address);
+/* Of TASKS (struct astore_task) the one that has ADDRESS now; NULL: none. PLACES: begins as {0}, and is kept from
+ * call to call; map_fini. */
+const Orlop__TaskSpec *asker_find(const struct map *tasks, struct map *places, uint32_t address);
 
 /* NETWORKS: struct astore_object. *RET borrows from TASK. How many; 0: the host's are asked. */
 size_t asker_servers(const Orlop__TaskSpec *task, const struct map *networks,

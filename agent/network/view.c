@@ -39,6 +39,7 @@ struct aview {
     char plain[256]; /* machines to which nothing is encrypted */
     int open_handles;
     char *servers[CHECK_NAMESERVERS_MAX]; /* of the task that asks */
+    struct map askers;                    /* asker_find's */
 
     /* On its way to the kernel: the network's thread has these until `applied`. */
     struct akernel_job job;
@@ -430,7 +431,7 @@ bool aview_all_links_exist(const Orlop__TaskSpec *task, const char *sandbox) {
 static void describe(void *arg, uint32_t address, struct agent_dns_task *ret) {
     struct aview *v = arg;
     const struct astore *s = v->core->store;
-    const Orlop__TaskSpec *t = asker_find(astore_tasks(s), address);
+    const Orlop__TaskSpec *t = asker_find(astore_tasks(s), &v->askers, address);
     if (!t) return;
     ret->app = t->app;
     ret->servers = v->servers;
@@ -470,6 +471,7 @@ void aview_close(struct aview *v) {
     ensure(!v->busy && !v->crowd_busy);
     v->closing = true;
     faults_fini(&v->faults);
+    map_fini(&v->askers);
     agent_dns_close(v->dns, NULL, NULL);
     v->open_handles = 2;
     uv_close((uv_handle_t *) &v->retry, on_closed);

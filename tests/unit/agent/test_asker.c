@@ -70,14 +70,35 @@ static void test_a_task_that_has_ended_has_its_address_until_it_is_gone(void **s
     Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT;
     Orlop__TaskStatus end = ORLOP__TASK_STATUS__INIT;
     struct astore_task t = {.spec = &spec, .end = &end};
-    struct map tasks = {0};
+    struct map tasks = {0}, places = {0};
     own.address = 0x0a500009;
     spec.addresses = addresses;
     spec.n_addresses = 1;
     assert_int_equal(map_set(&tasks, "1.1.0", &t), 0);
-    assert_ptr_equal(asker_find(&tasks, own.address), &spec);
+    assert_ptr_equal(asker_find(&tasks, &places, own.address), &spec);
     end.gone = true;
-    assert_null(asker_find(&tasks, own.address));
+    assert_null(asker_find(&tasks, &places, own.address));
+    map_fini(&places);
+    map_fini(&tasks);
+}
+
+static void test_who_asks_again_is_not_searched_for(void **state) {
+    (void) state;
+    Orlop__TaskAddress own = ORLOP__TASK_ADDRESS__INIT, *addresses[] = {&own};
+    Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT, other = ORLOP__TASK_SPEC__INIT;
+    struct astore_task before = {.spec = &other}, t = {.spec = &spec};
+    struct map tasks = {0}, places = {0};
+    own.address = 0x0a500009;
+    spec.addresses = other.addresses = addresses;
+    spec.n_addresses = 1;
+    assert_int_equal(map_set(&tasks, "1.1.0", &before), 0);
+    assert_int_equal(map_set(&tasks, "1.1.1", &t), 0);
+    assert_ptr_equal(asker_find(&tasks, &places, own.address), &spec);
+    other.n_addresses = 1; /* a search would end here */
+    assert_ptr_equal(asker_find(&tasks, &places, own.address), &spec);
+    assert_ptr_equal(map_del(&tasks, "1.1.1"), &t);
+    assert_ptr_equal(asker_find(&tasks, &places, own.address), &other);
+    map_fini(&places);
     map_fini(&tasks);
 }
 
@@ -85,6 +106,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_tenants_nameserver_is_one_that_it_reaches),
         cmocka_unit_test(test_a_task_that_has_ended_has_its_address_until_it_is_gone),
+        cmocka_unit_test(test_who_asks_again_is_not_searched_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
