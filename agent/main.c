@@ -394,6 +394,10 @@ static void heartbeat_answered(void *ctx, int64_t sent_ms, bool lease) {
     alease_answered(a->lease, sent_ms, lease);
 }
 
+static void heard_of_tenants(void *ctx) {
+    ports_survey(((struct agent *) ctx)->ports, clock_mono_ms());
+}
+
 static Orlop__ImageUse *images_taken(void *ctx, uint64_t *ret_serial) {
     struct agent *a = ctx;
     return a->image_requests ? agent_images_use(a->image_requests, ret_serial) : NULL;
@@ -406,6 +410,7 @@ static Orlop__ProxyStatus *proxy_status(void *ctx) {
 static const struct asession_ops session_ops = {.proxy = proxy_status,
                                                 .members = heard_members,
                                                 .answered = heartbeat_answered,
+                                                .tenants = heard_of_tenants,
                                                 .image_use = images_taken};
 
 static struct bus_conn *leader(void *ctx) {

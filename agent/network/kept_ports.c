@@ -2,6 +2,7 @@
 #include "agent/network/kept_ports.h"
 
 #include <inttypes.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,6 +31,22 @@ void kept_ports_note(struct kept_ports *k, uint32_t protocol, uint32_t number, c
     struct kept_port *x = place_for(k, protocol, number, at);
     *x = (struct kept_port){.protocol = protocol, .number = number, .seen_mono_ms = now_mono_ms};
     snprintf(x->at, sizeof x->at, "%s", at);
+}
+
+/* No tenant gets those below, and the nameserver has two sockets for each network there. */
+static void note_table(struct kept_ports *k, uint32_t protocol, const struct portholder_table *t,
+                       int64_t now_mono_ms) {
+    for (size_t i = 0; i < t->n; i++)
+        if (t->v[i].port >= IPPORT_RESERVED)
+            kept_ports_note(k, protocol, t->v[i].port, t->v[i].at, now_mono_ms);
+}
+
+void kept_ports_note_all(struct kept_ports *k, const struct portholders *seen,
+                         int64_t now_mono_ms) {
+    for (size_t i = k->n; i-- > 0;)
+        if (!is_recent(&k->v[i], now_mono_ms)) k->v[i] = k->v[--k->n];
+    note_table(k, IPPROTO_TCP, &seen->tcp, now_mono_ms);
+    note_table(k, IPPROTO_UDP, &seen->udp, now_mono_ms);
 }
 
 bool kept_ports_has(const struct kept_ports *k, uint32_t protocol, uint32_t number,

@@ -18,7 +18,7 @@
 enum {
     KEPT_PORTS_MINUTES = 10,
     KEPT_PORTS_MS = KEPT_PORTS_MINUTES * 60000,
-    KEPT_PORTS_MAX = 128,
+    KEPT_PORTS_MAX = 1024,
     KEPT_PORTS_TEXT_MAX = KEPT_PORTS_MAX * (PORTS_AT_MAX + 16)
 };
 
@@ -36,6 +36,8 @@ struct kept_ports {
 /* A program listens there. */
 void kept_ports_note(struct kept_ports *k, uint32_t protocol, uint32_t number, const char *at,
                      int64_t now_mono_ms);
+/* Programs listen at all of SEEN. What was free for long is forgotten: the text would bring it back. */
+void kept_ports_note_all(struct kept_ports *k, const struct portholders *seen, int64_t now_mono_ms);
 /* Was there a program a moment ago that leaves no place for one more at HOST_IP ("" = any)? */
 bool kept_ports_has(const struct kept_ports *k, uint32_t protocol, uint32_t number,
                     const char *host_ip, int64_t now_mono_ms);

@@ -33,10 +33,17 @@ static void address_text(const char *host_ip, char ret[static PORTS_AT_MAX]) {
         snprintf(ret + 8 * i, PORTS_AT_MAX - 8 * (size_t) i, "%08X", words[i]);
 }
 
-/* IPv4 addresses have a prefix in the tables of IPv6. */
+static bool is_every(const char *at) {
+    return !at[strspn(at, "0")];
+}
+
+/* WANT is of its own family alone, as the proxy binds it. A program's "::" may be of IPv4, too. */
 static bool conflicts(const char *have, const char *want) {
-    return strspn(want, "0") == strlen(want) || strspn(have, "0") == strlen(have) ||
-           str_ends(have, want);
+    static const char mapped[] = "0000000000000000FFFF0000";
+    if (!*have || !*want) return true;
+    if (str_starts(have, mapped)) have += sizeof mapped - 1;
+    if (is_every(have)) return strlen(have) >= strlen(want);
+    return strlen(have) == strlen(want) && (is_every(want) || str_eq(have, want));
 }
 
 bool portholder_meets(const char *at, const char *host_ip) {
@@ -147,6 +154,20 @@ bool portholder_find(struct portholders *all, uint32_t protocol, const char *hos
         return true;
     }
     return !t->whole;
+}
+
+void portholders_read(struct portholders *all) {
+    (void) table_of(all, true);
+    (void) table_of(all, false);
+}
+
+void portholders_drop(struct portholders *all, uint32_t protocol, const char *host_ip,
+                      uint32_t port) {
+    char address[PORTS_AT_MAX];
+    struct portholder_table *t = protocol == IPPROTO_TCP ? &all->tcp : &all->udp;
+    address_text(host_ip, address);
+    for (size_t i = t->n; i-- > 0;)
+        if (t->v[i].port == port && conflicts(t->v[i].at, address)) t->v[i] = t->v[--t->n];
 }
 
 void portholders_fini(struct portholders *all) {

@@ -28,6 +28,10 @@ struct portholders {
     struct portholder_table tcp, udp;
 };
 void portholders_fini(struct portholders *all);
+void portholders_read(struct portholders *all); /* [pool] Both tables. */
+/* [any] Take those out of what was read that leave no place for another one at HOST_IP. */
+void portholders_drop(struct portholders *all, uint32_t protocol, const char *host_ip,
+                      uint32_t port);
 
 /* [pool] Does somebody listen on PROTOCOL PORT at HOST_IP ("" = any)? RET: who, "nginx (pid 123)"; "" = it is not known.
  * AT: the address, as /proc/net has it; "" = as RET. */

@@ -54,8 +54,10 @@ struct ports {
     bool closing, searching;
     bool unsettled; /* the proxy may still work by an older list */
     uv_work_t search;
-    struct port found[LIMIT_PORTS]; /* refused or left out, on their way through the pool */
+    struct port found[LIMIT_PORTS]; /* in the pool: those refused or left out; for a survey, all */
     size_t n_found;
+    struct portholders seen; /* by a survey */
+    int64_t survey_mono_ms;  /* of the next */
     struct kept_ports kept;
     char file[PATHS_FULL_MAX]; /* has them, too: */
     char saved[KEPT_PORTS_TEXT_MAX];
@@ -119,10 +121,10 @@ static void load_kept(struct ports *p) {
 
 /* The next search writes them down. */
 static void note_kept(struct ports *p) {
-    char text[KEPT_PORTS_TEXT_MAX];
+    static char text[KEPT_PORTS_TEXT_MAX]; /* [loop] */
     kept_ports_write(&p->kept, text);
     if (str_eq(text, p->saved)) return;
-    memcpy(p->saved, text, sizeof text);
+    memcpy(p->saved, text, strlen(text) + 1);
     p->unsaved = true;
 }
 
@@ -149,6 +151,50 @@ static void leave_out(struct ports *p) {
                 x->left_out = kept_ports_has(&p->kept, x->protocol, x->number, x->host_ip, now);
         }
     }
+}
+
+/* The proxy's sockets are no program's. Where one has a wanted port, the search finds it. */
+static void drop_wanted(struct ports *p, const struct port *v, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        portholders_drop(&p->seen, v[i].protocol, v[i].host_ip, v[i].number);
+}
+
+static void survey(uv_work_t *w) {
+    struct ports *p = container_of(w, struct ports, search);
+    portholders_read(&p->seen);
+    drop_wanted(p, p->found, p->n_found);
+}
+
+static void save(uv_work_t *w) {
+    save_kept(container_of(w, struct ports, search));
+}
+
+static void saved(uv_work_t *w, int status) {
+    struct ports *p = container_of(w, struct ports, search);
+    (void) status;
+    p->searching = false;
+    p->core->jobs--;
+}
+
+static void survey_done(uv_work_t *w, int status) {
+    struct ports *p = container_of(w, struct ports, search);
+    drop_wanted(p, p->list, p->n); /* those that have come meanwhile */
+    kept_ports_note_all(&p->kept, &p->seen, clock_mono_ms());
+    portholders_fini(&p->seen);
+    note_kept(p);
+    (void) status;
+    p->core->jobs--;
+    core_queue(p->core, CORE_LOOKS, "(ports)", w, save, saved);
+}
+
+void ports_survey(struct ports *p, int64_t now_mono_ms) {
+    if (p->searching || p->unsettled || p->core->stop != CORE_RUNS) return;
+    if (now_mono_ms < p->survey_mono_ms) return;
+    p->survey_mono_ms = now_mono_ms + PORTS_SURVEY_MS;
+    p->n_found = p->n;
+    memcpy(p->found, p->list, p->n * sizeof *p->list);
+    p->searching = true;
+    core_queue(p->core, CORE_LOOKS, "(ports)", &p->search, survey, survey_done);
 }
 
 /* ---- the answer ---- */

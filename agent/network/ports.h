@@ -18,7 +18,7 @@
 
 struct ports;
 
-enum { PORTS_RETRY_MS = 2000 };
+enum { PORTS_RETRY_MS = 2000, PORTS_SURVEY_MS = 15000 };
 
 enum ports_answer { PORTS_HELD, PORTS_UNKNOWN, PORTS_REFUSED };
 
@@ -29,6 +29,9 @@ void ports_close(struct ports *p);
 
 /* The services of the view changed. */
 void ports_update(struct ports *p);
+/* Again and again while the cluster has tenants. Each PORTS_SURVEY_MS it notes what programs have, also where nobody
+ * wants the port yet: one may ask for it while its program restarts. */
+void ports_survey(struct ports *p, int64_t now_mono_ms);
 /* Does this node send what comes for PORT to tasks? Not before the proxy holds it: until then it may be a
  * program's of this machine, which a forward would take it from. When that changes, the services that publish
  * it are among the store's changes, and ANSWERED is called. */

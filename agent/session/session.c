@@ -156,6 +156,7 @@ static void on_answer(struct asession *s, const Orlop__HeartbeatAnswer *h) {
         s->ops->answered(s->ctx, s->sent_ms[h->n % SESSION__SENT], h->fence);
         s->leased = h->fence;
     }
+    if (s->ops->tenants && h->tenants) s->ops->tenants(s->ctx);
     uint64_t idx = astore_info(s->core->store)->idx;
     bool busy = s->sets.storing || !list_empty(&s->sets.waiting) || s->stage != S_SYNCED;
     if (busy || h->n != s->n_heartbeat) return;

@@ -36,6 +36,8 @@ struct asession_ops {
     /* The heartbeat that was sent at SENT_MS (CLOCK_BOOTTIME) was answered. LEASE: there are other machines,
      * which run our tasks when we are not heard. Only once the session's set is stored. NULL allowed. */
     void (*answered)(void *ctx, int64_t sent_ms, bool lease);
+    /* May be NULL. With each answer to a heartbeat, while the cluster has tenants. */
+    void (*tenants)(void *ctx);
     /* May be NULL. As agent_images_use. */
     Orlop__ImageUse *(*image_use)(void *ctx, uint64_t *ret_serial);
     /* May be NULL. As aroutes_status. */

@@ -139,6 +139,7 @@ static void answer_heartbeat(void *ctx, int status) {
         /* It overtakes what waits here, which the agent must not take for lost. */
         a.last_idx = list_empty(&s->out) ? s->sent_idx : s->acked_idx;
         a.fence = map_len(&sched->state.nodes) > 1; /* else nobody else would run its tasks */
+        a.tenants = map_len(&sched->state.tenants) > 0;
         a.unleased = (!n->up && s->acked_idx < s->sync_idx) ||
                      !agents__keeps_lease(s->agent, clock_mono_ms()); /* I14 */
         m.what_case = ORLOP__AGENT_DOWN__WHAT_ANSWER;

@@ -89,6 +89,7 @@ wait_until 30 grep -q "lost the connection" "$test_dir/forward.0.err" || fail "n
 expect "after the scheduler's restart" second "$(get 80)"
 
 echo "== a tenant has its own, and a share"
+wait_until 30 grep -qs "^6 7670 " "$test_dir/1/state/ports" || fail "no note of the ports that programs have, and no tenant wants yet"
 WORD=acme expect_code 0 orlop --context acme up
 forward acme web 0:80
 expect "a tenant's" acme "$(get "$port")"

@@ -538,6 +538,41 @@ static void test_a_program_that_restarts_loses_no_port_to_a_tenant(void **state)
     proxy_end();
 }
 
+static void want_as_tenant(struct set *s, uint32_t number) {
+    begin(s, false);
+    make_web(s, 1);
+    make_task(s);
+    publish(s, number, "", 1);
+    of_tenant(s);
+    assert_int_equal(astore_stage_wanted(core.store, &s->w, NULL), 0);
+    assert_int_equal(astore_flush(core.store, NULL), 0);
+    apply();
+    char why[ERR_TEXT_MAX];
+    while (ports_ask(ports, &s->task, why) == PORTS_UNKNOWN || core.jobs) turn();
+}
+
+static void test_a_port_is_kept_that_nobody_wanted_before_the_restart(void **state) {
+    (void) state;
+    char why[ERR_TEXT_MAX] = "";
+    struct set s;
+    proxy_begin();
+    want_as_tenant(&s, 9003);
+    auto_fd int proxys = bind_udp(9003);
+    auto_fd int programs = bind_udp(9004);
+    ports_survey(ports, clock_mono_ms());
+    while (core.jobs) turn();
+    fd_close(&programs);
+    fd_close(&proxys);
+    want_as_tenant(&s, 9004);
+    enum ports_answer of_program = ports_ask(ports, &s.task, why);
+    want_as_tenant(&s, 9003);
+    enum ports_answer its_own = ports_ask(ports, &s.task, why);
+    proxy_end();
+    assert_int_equal(of_program, PORTS_REFUSED);
+    assert_non_null(strstr(why, "9004/udp belonged to a program"));
+    assert_int_equal(its_own, PORTS_HELD);
+}
+
 static uv_sem_t may_end;
 
 static void look_long(uv_work_t *w) {
@@ -591,6 +626,7 @@ static void test_a_port_is_kept_until_it_was_free_for_long(void **state) {
     assert_true(kept_ports_has(&k, TCP, 5432, "127.0.0.3", AFTER - 1));
     assert_true(kept_ports_has(&k, TCP, 6379, "", AFTER - 1));
     assert_false(kept_ports_has(&k, TCP, 6379, "127.0.0.3", AFTER - 1));
+    assert_false(kept_ports_has(&k, TCP, 5432, "::", AFTER - 1)); /* both can listen */
     assert_false(kept_ports_has(&k, IPPROTO_UDP, 5432, "", AFTER - 1));
     assert_false(kept_ports_has(&k, TCP, 5432, "", AFTER));
     kept_ports_write(&k, text);
@@ -607,6 +643,8 @@ static void test_a_port_is_kept_until_it_was_free_for_long(void **state) {
         kept_ports_note(&k, IPPROTO_UDP, i + 1, any, 3000 + i);
     assert_int_equal(k.n, KEPT_PORTS_MAX);
     assert_false(kept_ports_has(&k, TCP, 6379, "", 3000)); /* it was seen least lately */
+    kept_ports_note_all(&later, &(struct portholders){0}, AFTER);
+    assert_int_equal(later.n, 0);
 }
 
 static void ports_answered(void *ctx) {
@@ -669,6 +707,7 @@ int main(void) {
         cmocka_unit_test(test_a_port_too_many_is_refused),
         cmocka_unit_test(test_a_port_is_forwarded_while_no_program_has_it),
         cmocka_unit_test(test_a_program_that_restarts_loses_no_port_to_a_tenant),
+        cmocka_unit_test(test_a_port_is_kept_that_nobody_wanted_before_the_restart),
         cmocka_unit_test(test_the_search_for_a_holder_is_not_behind_viewers),
         cmocka_unit_test(test_a_port_is_kept_until_it_was_free_for_long)};
     return cmocka_run_group_tests(tests, setup, teardown);
