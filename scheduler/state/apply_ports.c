@@ -124,10 +124,12 @@ static void ports_fini(struct ports *x) {
     arena_fini(&x->arena);
 }
 
-/* With mode: host each node has its own: then it is a matter of where they run (rule_belongs). */
+/* With mode: host each node has its own: then it is a matter of where they run (rule_belongs). Not between strangers: one that
+ * waits for the node would have the port as soon as the other's container stops. */
 static bool exclude(const struct ports *x, const struct published *a, const Orlop__Port *b) {
-    bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1;
     bool strangers = is_strangers(x, a->app);
+    bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1 &&
+                 !(strangers && x->s->rules >= RULES_PORTS_OF_OTHERS);
     return !apart && (strangers || !x->of_strangers) &&
            rule_ports_meet(x->s, a->port, b, strangers);
 }

@@ -266,6 +266,16 @@ static bool grows(const struct state *s, const struct app *old, const Orlop__App
     return false;
 }
 
+/* The same of published ports. */
+static bool publishes_more(const struct app *old, const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const struct spec_service *was =
+            old && !old->removing ? spec_find(old->spec, app->services[i]->name) : NULL;
+        if (app->services[i]->n_ports > (was ? was->def->n_ports : 0)) return true;
+    }
+    return false;
+}
+
 /* Add the named volumes that quota_sum has not. */
 static int add_volumes(const struct state *s, const char *tenant, struct quota_change next,
                        struct quota_use *u, struct quota_volumes *ret) {
@@ -284,6 +294,7 @@ static int sum_all(const struct state *s, const char *tenant, struct balance *b)
     quota_sum(s, tenant, NULL, &b->has);
     quota_left(s, tenant, NULL, false, &b->left);
     add_left(&b->has, &b->left);
+    b->has.ports += quota_left_ports(s, tenant, NULL);
     return add_volumes(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
 }
 
@@ -323,8 +334,10 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     add_app(s, &b.wants, app);
     const struct quota_change next = {.app = app};
     bool more = grows(s, old, app);
+    uint64_t kept_ports = publishes_more(old, app) ? quota_left_ports(s, t->name, app) : 0;
+    b.wants.ports += kept_ports;
     /* Whose quota was lowered gets below it step by step: with fewer replicas, and no more of anything. */
-    if (!more && s->rules >= RULES_LESS_IS_ALLOWED) {
+    if (!more && !kept_ports && s->rules >= RULES_LESS_IS_ALLOWED) {
         struct balance less = {.t = t, .wants = b.wants, .adds_nothing = true};
         struct quota_use before = {0};
         quota_sum(s, t->name, NULL, &before);
@@ -361,6 +374,7 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     if (r < 0) return r;
     quota_sum(s, t->name, NULL, &b.wants);
     add_oneoff(&b.wants, a, p, service);
+    if (d->n_ports) b.wants.ports += quota_left_ports(s, t->name, NULL);
     b.yielded_bytes = history_bytes(a, d->oneoff);
     return weigh(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
 }

@@ -130,3 +130,28 @@ void quota_left(const struct state *s, const char *tenant, const Orlop__App *nex
             add_service(ret, svc, is_next ? next : NULL, piles);
     }
 }
+
+/* Of A, as APP has its services. */
+static uint64_t kept_ports(const struct app *a, const Orlop__App *app) {
+    uint64_t n = 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const struct service *svc = map_get(&a->services, app->services[i]->name);
+        const struct spec_service *back =
+            svc && svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
+        if (back) n += beyond(back->def->n_ports, app->services[i]->n_ports);
+    }
+    return n;
+}
+
+uint64_t quota_left_ports(const struct state *s, const char *tenant, const Orlop__App *next) {
+    uint64_t n = 0;
+    void *value;
+    if (s->rules < RULES_BACK_IN_QUOTA) return 0;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const Orlop__App *app = a->spec->app;
+        if (str_eq(app->tenant, tenant))
+            n += kept_ports(a, next && str_eq(app->name, next->name) ? next : app);
+    }
+    return n;
+}

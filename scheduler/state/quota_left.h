@@ -25,6 +25,9 @@ struct quota_left {
 void quota_left(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
                 struct quota_left *ret);
 
+/* The ports that updates of TENANT keep for the way back, beyond those of the newest revisions. NEXT as above. */
+uint64_t quota_left_ports(const struct state *s, const char *tenant, const Orlop__App *next);
+
 /* What SVC has of the disk as a one-off that has ended. */
 uint64_t quota_left_files(const struct service *svc);
 

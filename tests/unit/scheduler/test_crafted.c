@@ -467,6 +467,26 @@ static void publish_8080(struct shop *s, bool host) {
     s->web.n_ports = s->web.replicas = 1;
 }
 
+static void test_the_ports_that_an_update_keeps_count(void **state) {
+    struct fixture *f = *state;
+    struct shop s, next;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.ports = 1;
+    assert_int_equal(tenancy_set(f, t, false).code, 0);
+    tenancy_shop_init(&s, "acme");
+    tenancy_shop_init(&next, "acme");
+    publish_8080(&s, false);
+    assert_non_null(fail_small(f, &s, 1)->update.good);
+    publish_8080(&next, false);
+    next.port.published++;
+    next.app.name = next.network.name = "next";
+    assert_non_null(strstr(tenancy_up(f, &next).text, "ports of tenant acme: 2 of 1; 1 in use"));
+    next.app.name = s.app.name;
+    next.network.name = s.network.name;
+    assert_int_equal(tenancy_run_once(f, &next, "once").code, -EDQUOT);
+    assert_string_equal(tenancy_up(f, &next).text, ""); /* in the place of the one that it has */
+}
+
 /* It serves on while what depends on it ends, and its port is free for others. */
 static void test_nothing_goes_back_to_what_was_removed(void **state) {
     struct fixture *f = *state;
@@ -527,6 +547,8 @@ static void test_a_port_of_a_node_is_for_who_was_placed_with_it(void **state) {
     tenancy_run_task(f, "other@shop", 1);
     publish_8080(&s, true);
     other.web.image = "image:2"; /* an update as such takes no port away */
+    assert_int_equal(tenancy_up(f, &s).code, -EADDRINUSE); /* it would wait for the other's end */
+    f->state.rules = RULES_PORTS_OF_OTHERS - 1;
     assert_string_equal(tenancy_up(f, &s).text, "");
     assert_string_equal(tenancy_up(f, &other).text, "");
     assert_int_equal(ports_told(n, "acme@shop"), 0);
@@ -711,6 +733,7 @@ int main(void) {
         T(test_a_service_goes_back_within_the_quotas),
         T(test_what_has_gone_back_is_scaled_as_it_is),
         T(test_nothing_goes_back_to_what_was_removed),
+        T(test_the_ports_that_an_update_keeps_count),
         T(test_a_port_of_a_node_is_for_who_was_placed_with_it),
         T(test_no_container_is_entered_that_sees_one_which_may_do_more),
         T(test_runs_by_hand_have_a_share_of_the_memory),
