@@ -52,6 +52,7 @@ static void tell(struct sched *s, struct row *r, const char *tenant, enum times_
         [TIMES_WAITERS] =
             "the scheduler's time: who follows its logs or waits for news hears later",
         [TIMES_PLANS] = "the scheduler's time: its containers are placed and replaced later",
+        [TIMES_SWAPS] = "the scheduler's time: its rollbacks, clones and moves go on later",
     };
     int64_t now = clock_mono_ms();
     if (r->told_ms && now - r->told_ms < TELL_MS) return;

@@ -17,6 +17,7 @@ enum times_kind {
     TIMES_REQUESTS, /* with what its changes take when they are applied */
     TIMES_WAITERS,  /* who follows logs or events, or waits for news */
     TIMES_PLANS,
+    TIMES_SWAPS, /* the looks at its rollbacks, clones and moves */
     TIMES__COUNT,
 };
 

@@ -8,6 +8,7 @@
 #include "mover.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+#include "scheduler/core/times.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/swaps.h"
 #include "snapshot_api.pb-c.h"
@@ -22,6 +23,7 @@ struct swap_phase {
     bool back;
     bool left; /* the swap has gone on, and this goes with its last user */
     bool proposing;
+    bool put_off;          /* its tenant has had its share of time */
     size_t users;          /* streams and proposals */
     int64_t not_before_ms; /* of the next proposal */
     struct map nodes;      /* struct swap_node */
@@ -211,7 +213,8 @@ static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
 }
 
 void swapper_look(struct snapshots *x) {
-    const struct sched *s = x->sched;
+    struct sched *s = x->sched;
+    struct times_work work;
     const Orlop__Swap *w;
     const char *app;
     void *value;
@@ -221,9 +224,19 @@ void swapper_look(struct snapshots *x) {
         if (!w || w->id != p->id || w->phase != p->phase || w->back != p->back)
             leave_phase(map_del(&x->swaps, app));
     }
+    /* For all before any is looked at: else a tenant's first swap could take the time of its others for ever. */
     for (size_t i = 0; s->ready && (w = snaps_next_swap(&s->state, &i));) {
         struct swap_phase *p = map_get(&x->swaps, w->app);
-        if (!snaps_swap_is_over(w)) look_at_swap(p ? p : enter_swap_phase(x, w), w);
+        if (snaps_swap_is_over(w)) continue;
+        if (!p) p = enter_swap_phase(x, w);
+        p->put_off = times_wait_ms(s, w->app, TIMES_SWAPS) > 0;
+    }
+    for (size_t i = 0; s->ready && map_next(&x->swaps, &i, &app, &value);) {
+        struct swap_phase *p = value;
+        if (p->put_off) continue;
+        times_begin(&work, app);
+        look_at_swap(p, snaps_swap(&s->state, app));
+        times_end(s, &work, TIMES_SWAPS);
     }
 }
 

@@ -17,6 +17,7 @@
 #include "scheduler/snapshot/copying.h"
 #include "scheduler/snapshot/create.h"
 #include "scheduler/snapshot/file.h"
+#include "scheduler/snapshot/swapper.h"
 #include "scheduler/snapshot/sweeps.h"
 #include "scheduler/snapshot/taking.h"
 #include "scheduler/snapshot/timetable.h"
@@ -177,6 +178,27 @@ static void test_a_tenants_schedules_keep_to_its_share_of_time(void **state) {
     timetable_fini(&x);
 }
 
+static void test_a_tenants_swaps_keep_to_its_share_of_time(void **state) {
+    struct fixture *f = *state;
+    Orlop__Swap w = ORLOP__SWAP__INIT;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    w.app = "acme@gone";
+    w.phase = ORLOP__SWAP__PHASE__STARTING;
+    assert_int_equal(snaps__set_swap(&f->state, &w), 0);
+    lead(f);
+    times_take(&sched, "acme@", TIMES_SWAPS, INT64_C(3600000000000));
+    swapper_look(&x);
+    assert_string_equal(swapper_waiting(&x, w.app), "");
+    times_fini(&sched);
+    swapper_look(&x);
+    assert_string_equal(swapper_waiting(&x, w.app), "the app was removed before it ran");
+    assert_int_equal(map_len(&sched.tenants_times), 1);
+    sched.ready = false;
+    swapper_look(&x);
+    map_fini(&x.swaps);
+    times_fini(&sched);
+}
+
 static void add_node(struct fixture *f, const char *name, bool of_scheduler) {
     struct node *n;
     assert_int_equal(state__add_node(&f->state, name, &n), 0);
@@ -250,6 +272,7 @@ int main(void) {
         TEST(test_no_node_says_what_kind_a_container_is),
         TEST(test_a_silent_node_fails_the_snapshot_of_a_schedule),
         TEST(test_a_tenants_schedules_keep_to_its_share_of_time),
+        TEST(test_a_tenants_swaps_keep_to_its_share_of_time),
         TEST(test_no_node_draws_the_parts_of_others),
         TEST(test_an_import_goes_where_all_its_services_may),
     };

@@ -135,14 +135,14 @@ static void test_tenants_together_leave_time(void **state) {
     times_take(&sched, "acme@", TIMES_PLANS, HOUR_NS);
     assert_in_range(times_wait_ms(&sched, "acme@", TIMES_PLANS), 7 * HOUR_MS, 8 * HOUR_MS);
     times_take(&sched, "globex@", TIMES_PLANS, 1);
-    for (char name[] = "a"; *name < 'e'; ++*name) { /* six tenants: 24 parts */
+    for (char name[] = "a"; *name < 'e'; ++*name) { /* six tenants: 32 parts */
         Orlop__Tenant t = tenancy_tenant(name);
         char of[] = {*name, '@', 0};
         assert_int_equal(tenants_restore(&sched.state, &t, NULL), 0);
         times_take(&sched, of, TIMES_PLANS, 1);
     }
     times_take(&sched, "globex@", TIMES_PLANS, HOUR_NS);
-    assert_in_range(times_wait_ms(&sched, "globex@", TIMES_PLANS), 23 * HOUR_MS, 24 * HOUR_MS);
+    assert_in_range(times_wait_ms(&sched, "globex@", TIMES_PLANS), 31 * HOUR_MS, 32 * HOUR_MS);
 }
 
 static void test_applying_counts_for_whose_app_it_is(void **state) {
