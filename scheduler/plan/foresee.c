@@ -40,15 +40,8 @@ static int apply(struct state *s, int64_t now_ms, Orlop__Entry **entries, size_t
 
 /* Others wait for its end. */
 static bool is_job(const struct service *svc) {
-    const struct app *a = svc->app;
-    for (size_t i = 0; i < a->spec->app->n_services; i++) {
-        const Orlop__Service *s = a->spec->app->services[i];
-        for (size_t k = 0; k < s->n_depends_on; k++)
-            if (s->depends_on[k]->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED &&
-                str_eq(s->depends_on[k]->service, svc->name))
-                return true;
-    }
-    return false;
+    const struct spec_service *def = spec_find(svc->app->spec, svc->name);
+    return def && def->awaited;
 }
 
 /* What the node of T says next, when all goes well. False: nothing. */
@@ -162,13 +155,27 @@ int foresee_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct e
     return refused.code;
 }
 
+/* Of one round. For each dependency the tasks of that service are looked at, unless there is a note of them (gate.h). */
+static size_t steps_of(const struct app *a) {
+    enum { LOOKS_A_STEP = 16 };
+    size_t looks = 0;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const Orlop__Service *def = a->spec->app->services[i];
+        for (size_t k = 0; k < def->n_depends_on; k++) {
+            const struct service *d = map_get(&a->services, def->depends_on[k]->service);
+            if (d) looks += 1 + (d->n_slots < GATE_MEMO_TASKS ? d->n_slots : GATE_MEMO_TASKS);
+        }
+    }
+    return a->n_tasks + map_len(&a->services) + looks / LOOKS_A_STEP;
+}
+
 /* One plan for each of APPS, and what their nodes say. > 0: something has happened. */
 static int round_of(struct state *s, struct map *apps, int64_t now_ms, size_t *steps) {
     const char *app;
     int any = 0;
     for (size_t i = 0; map_next(apps, &i, &app, NULL);) {
         const struct app *a = state_app(s, app);
-        if (a) *steps += a->n_tasks + map_len(&a->services);
+        if (a) *steps += steps_of(a);
         int planned = foresee_plan(s, app, now_ms, apps, NULL);
         int said = planned < 0 ? 0 : foresee_report(s, app, now_ms);
         if (planned < 0 || said < 0) return planned < 0 ? planned : said;

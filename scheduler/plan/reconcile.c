@@ -277,15 +277,13 @@ static bool lives(const struct service *svc) {
     return false;
 }
 
-static int mark_dependencies(const struct service *svc, struct map *needed, bool *changed) {
+static int mark_dependencies(const struct service *svc, struct map *needed) {
     const struct spec_service *def = spec_find(state_spec_of(svc), svc->name);
     if (!def && !list_empty(&svc->tasks)) /* removed: what its newest task says */
         def = list_entry(svc->tasks.prev, struct task, service_link)->def;
     for (size_t i = 0; def && i < def->def->n_depends_on; i++) {
-        const char *name = def->def->depends_on[i]->service;
-        if (map_get(needed, name)) continue;
-        if (map_set(needed, name, needed) < 0) return -ENOMEM;
-        *changed = true;
+        struct service *d = map_get(&svc->app->services, def->def->depends_on[i]->service);
+        if (d && !map_get(needed, d->name) && map_set(needed, d->name, d) < 0) return -ENOMEM;
     }
     return 0;
 }
@@ -293,17 +291,14 @@ static int mark_dependencies(const struct service *svc, struct map *needed, bool
 /* Services on which one that leaves too, and still lives, depends, be it through others: they wait
  * for it. Each wait ends with that one's grace period; a node that is down is not waited for. */
 static int mark_needed(const struct app *a, struct map *needed) {
-    bool changed = true;
-    while (changed) { /* at most once for each level of dependencies */
-        changed = false;
-        void *value;
-        for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-            const struct service *svc = value;
-            if (!leaving(svc) || (!lives(svc) && !map_get(needed, svc->name))) continue;
-            if (mark_dependencies(svc, needed, &changed) < 0) return -ENOMEM;
-        }
-    }
-    return 0;
+    void *svc;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);)
+        if (leaving(svc) && lives(svc)) r = mark_dependencies(svc, needed);
+    /* The map is its own queue: it keeps the order, and nothing is deleted. */
+    for (size_t i = 0; !r && map_next(needed, &i, NULL, &svc);)
+        if (leaving(svc)) r = mark_dependencies(svc, needed);
+    return r;
 }
 
 /* In a large app these come first, and as a rule fill the plan: so the tasks of the others are not looked at for each one. */

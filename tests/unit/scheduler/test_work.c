@@ -12,6 +12,8 @@
 
 #include "proto/check.h"
 #include "runtime/base/image_name.h"
+#include "scheduler/plan/foresee.h"
+#include "scheduler/plan/plan.h"
 #include "scheduler/snapshot/clone.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/volname.h"
@@ -179,12 +181,62 @@ static void test_two_changes_together_are_no_more_work_than_one_may_be(void **st
     assert_non_null(strstr(why.text, "each counted for every service"));
 }
 
+enum { CHAIN = 400 };
+
+/* CHAIN services of acme, of which each waits for the end of the one before. The last one runs. */
+static void up_chain(struct fixture *f) {
+    static Orlop__Service services[CHAIN], *list[CHAIN];
+    static Orlop__Dependency needs[CHAIN], *need_list[CHAIN];
+    static char names[CHAIN][8];
+    struct shop *s = &big.shop;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(s, "acme");
+    s->web.n_networks = s->app.n_networks = s->web.n_mounts = 0;
+    for (unsigned i = 0; i < CHAIN; i++) {
+        *(list[i] = &services[i]) = s->web;
+        snprintf(services[i].name = names[i], sizeof names[i], "s%u", i);
+        services[i].replicas = i == CHAIN - 1;
+        orlop__dependency__init(need_list[i] = &needs[i]);
+        needs[i].service = names[i];
+        needs[i].condition = ORLOP__DEPENDENCY__CONDITION__COMPLETED;
+        services[i].depends_on = i ? &need_list[i - 1] : NULL;
+        services[i].n_depends_on = i > 0;
+    }
+    s->app.services = list;
+    s->app.n_services = CHAIN;
+    assert_string_equal(tenancy_up(f, s).text, "");
+    tenancy_run_task_of(f, state_service(&f->state, "acme@shop", names[CHAIN - 1]), 1);
+}
+
+static void test_a_dry_run_does_not_hold_each_service_against_each(void **state) {
+    struct fixture *f = *state;
+    up_chain(f);
+    compared = 0;
+    assert_int_equal(foresee_report(&f->state, "acme@shop", f->state.now_ms), 0);
+    assert_in_range(compared, 0, 20 * CHAIN);
+}
+
+static void test_a_chain_that_leaves_is_gone_through_once(void **state) {
+    struct fixture *f = *state;
+    struct plan p;
+    up_chain(f);
+    struct app *a = state_app(&f->state, "acme@shop");
+    a->removing = true;
+    plan_init(&p, &f->state, f->state.now_ms, 0);
+    compared = 0;
+    assert_int_equal(plan_app(&p, a), 0);
+    assert_in_range(compared, 0, 20 * CHAIN);
+    plan_fini(&p);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_logins_times_images_hold_up_nobody),
         TEST(test_a_clone_does_not_hold_each_mount_against_each_volume),
         TEST(test_placeholders_are_not_filled_in_for_each_name),
+        TEST(test_a_dry_run_does_not_hold_each_service_against_each),
+        TEST(test_a_chain_that_leaves_is_gone_through_once),
         TEST(test_two_changes_together_are_no_more_work_than_one_may_be),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
