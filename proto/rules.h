@@ -35,7 +35,7 @@
  *          there are webhooks
  *          tokens for the HTTP API
  *          a move that is called off ends the successor that has no node yet
- *          a port is one tenant's however its address is written, also at rest; a one-off never runs again; a tenant's
+ *          a port is one tenant's whatever its address or mode, also at rest; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
  *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
  *          no update goes back to an app that was being removed
