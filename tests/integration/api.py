@@ -238,19 +238,23 @@ def check_deploy():
     page.until(lambda: "sent" not in page.rows["app"])
 
 
+def new_tenant(name):
+    """With a share of time of its own."""
+    orlop("tenant", "create", name, "--isolation", "any", "--requests", "0")
+    return with_token("--tenant", name, "--role", "admin")
+
+
 def check_costly_files():
-    orlop("tenant", "create", "costly", "--isolation", "any", "--requests", "0")
-    costly, before, name = with_token("--tenant", "costly", "--role", "admin"), workers(), "x" * 400_000
+    first, second, before, name = new_tenant("costly"), new_tenant("costlier"), workers(), "x" * 400_000
     missing = "services:\n" + "".join(f"  s{i}: {{image: absent, pull_policy: never}}\n" for i in range(200))
-    refused("a long name in many issues", 422, "cannot read", costly.ask("deploy", {"name": "a", "compose": [name], "files": {name: missing}}))
+    refused("a long name in many issues", 422, "cannot read", first.ask("deploy", {"name": "a", "compose": [name], "files": {name: missing}}))
     again = "services: {s: {image: i, labels: {" + "".join(f"k{i}: v," for i in range(30_000)) + "}}}\n" + "--- {}\n" * 30_000
-    refused("many documents", 422, "too long to read", costly.ask("deploy", {"name": "a", "files": {"compose.yaml": again}}))
+    refused("many documents", 422, "too long to read", second.ask("deploy", {"name": "a", "files": {"compose.yaml": again}}))
     same("the workers", before, workers())
 
 
 def check_share_of_time():
-    orlop("tenant", "create", "busy", "--isolation", "any", "--requests", "0")
-    busy = with_token("--tenant", "busy", "--role", "admin")
+    busy = new_tenant("busy")
     costly = WebSocket.frame({"none": [{}] * 200_000})  # made once: while we work, the tenant's time grows again
 
     def uses_it_up():
