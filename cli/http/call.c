@@ -78,8 +78,9 @@ static void end_ask(struct ask *a) {
     uv_close((uv_handle_t *) &a->timer, on_timer_closed);
 }
 
+/* Each step waits for its group's time: many calls are let in before the first is paid, and a call may have many steps. */
 static void go_on(struct call *c) {
-    if (!list_empty(&c->asks) || !c->next) return;
+    if (!list_empty(&c->asks) || !c->next || (!c->err.code && call_owes(c))) return;
     void (*next)(struct call *) = c->next;
     c->next = NULL;
     if (c->err.code)
@@ -269,6 +270,14 @@ static struct list waiting = {&waiting, &waiting}; /* calls: for their group's t
 
 static bool begin_feed(struct call *c);
 
+static void go_on_later(struct call *c) {
+    struct pace_work work;
+    pace_begin(&work, c->group);
+    go_on(c);
+    http_keeps(c->http, c->arena.used);
+    pace_end(&work);
+}
+
 static void look_at_waiting(uv_timer_t *t) {
     struct list due;
     (void) t;
@@ -277,6 +286,7 @@ static void look_at_waiting(uv_timer_t *t) {
     while (!list_empty(&due)) {
         struct call *c = list_entry(due.next, struct call, waits);
         list_del(&c->waits);
+        if (c->next) go_on_later(c);
         if (c->feed && !c->feed->stream && !begin_feed(c)) continue;
         if (http_waiting(c->http) <= CALL_AHEAD) call_drained(c);
         if (c->writable) c->writable(c);

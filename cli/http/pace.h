@@ -3,7 +3,7 @@
  *
  * Role     all clients of a port wait on one loop. A tenant has an eighth of its processor time, and what it has not used of
  *          that lately, at once. What work takes is known afterwards, so the next request is refused until that is paid,
- *          and streams wait.
+ *          and streams and requests under way wait.
  * Thread   [loop].
  * See      scheduler/core/times.h: the same, there
  */

@@ -156,7 +156,8 @@ static struct {
     struct sockaddr_un at;
     socklen_t at_len;
     unsigned streams_over;
-    size_t arena_used; /* by the last call, once it was begun */
+    struct call *call; /* the last one */
+    size_t arena_used; /* by it, once it was begun */
 } w;
 
 static void turn(int64_t deadline) {
@@ -167,7 +168,8 @@ static void turn(int64_t deadline) {
 static void on_viewer(void *ctx, struct http_request *r) {
     assert_true(http_vouch(r, PACE_VIEWERS, SERVE_OF_VIEWERS));
     serve_ops.request(ctx, r);
-    w.arena_used = ((struct call *) r->ctx)->arena.used;
+    w.call = r->ctx;
+    w.arena_used = w.call->arena.used;
 }
 
 /* N zeros are three times as long in JSON. */
@@ -189,7 +191,13 @@ static void on_stream_over(void *ctx, struct bus_stream *s, const struct err *er
 static void on_logs(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
                     const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_stream_over};
-    (void) ctx, (void) c, (void) method, (void) body, (void) len;
+    static const Orlop__Empty nothing = ORLOP__EMPTY__INIT;
+    (void) ctx, (void) c, (void) method, (void) body;
+    if (len > SERVE_SMALL_BODY) { /* meanwhile others have used up the time */
+        pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
+        bus_answer_pb(s, &nothing.base);
+        return;
+    }
     bus_stream_accept(s, &ops, NULL);
     send_line(s, SMALL); /* more than the client's socket takes */
     send_line(s, LARGE);
@@ -249,12 +257,16 @@ static int send_request(const char *line, size_t names) {
     return fd;
 }
 
-static void assert_status(const char *status, const char *line, size_t names) {
-    auto_fd int fd = send_request(line, names);
+static void assert_answer(const char *status, int fd) {
     char head[sizeof "HTTP/1.1 200"] = "";
     int64_t end = clock_mono_ms() + DEADLINE_MS;
     while (recv(fd, head, sizeof head - 1, MSG_DONTWAIT) < 0) turn(end);
     assert_string_equal(head + strlen("HTTP/1.1 "), status);
+}
+
+static void assert_status(const char *status, const char *line, size_t names) {
+    auto_fd int fd = send_request(line, names);
+    assert_answer(status, fd);
 }
 
 static void test_what_is_refused_for_its_size_is_not_kept(void **state) {
@@ -276,6 +288,17 @@ static void test_what_streams_fetch_ahead_is_bounded_for_all(void **state) {
     assert_in_range(cut_off, 1, array_len(all) - 1);
 }
 
+static void test_a_request_under_way_waits_for_its_time(void **state) {
+    int64_t end = clock_mono_ms() + DEADLINE_MS;
+    (void) state;
+    w.call = NULL;
+    auto_fd int fd = send_request("POST /api/v1/task-list", SERVE_SMALL_BODY);
+    while (!w.call || !list_empty(&w.call->asks)) turn(end);
+    assert_false(http_is_answered(w.call->http));
+    pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * -1000000, clock_mono_ns());
+    assert_answer("200", fd);
+}
+
 static void test_viewers_wait_with_large_requests_alone(void **state) {
     (void) state;
     pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
@@ -295,6 +318,7 @@ int main(void) {
         cmocka_unit_test(test_frames_byte_by_byte),
         cmocka_unit_test(test_what_is_refused_for_its_size_is_not_kept),
         cmocka_unit_test(test_what_streams_fetch_ahead_is_bounded_for_all),
+        cmocka_unit_test(test_a_request_under_way_waits_for_its_time),
         cmocka_unit_test(test_viewers_wait_with_large_requests_alone),
     };
     return cmocka_run_group_tests(tests, start_worker, stop_worker);
