@@ -10,6 +10,7 @@
 #include "runtime/base/str.h"
 
 enum { FIELDS = 5, EVERY_MAX_S = 366 * ZONE_DAY_S, ALL_HOURS = (1 << 24) - 1 };
+enum { HORIZON_S = 41 * 366 * ZONE_DAY_S }; /* each date falls on each weekday in 40 years */
 
 /* --- the text -------------------------------------------------------------------------------- */
 
@@ -157,11 +158,11 @@ static int first_minute(const struct schedule *s, int from) {
     return -1;
 }
 
-/* The first time from SHOWN on that it names, as if clocks never jumped. Each date falls on each weekday in 40 years. */
-static int64_t next_shown(const struct schedule *s, int64_t shown) {
+/* The first time from SHOWN on that it names, as if clocks never jumped. It may say BEFORE for one that is no earlier. */
+static int64_t next_shown(const struct schedule *s, int64_t shown, int64_t before) {
     int64_t minute = zone_floor(shown + 59, 60), days = zone_floor(minute, ZONE_DAY_S / 60);
     int from = (int) (minute - days * (ZONE_DAY_S / 60));
-    for (;; from = 0) {
+    for (; days * ZONE_DAY_S < before; from = 0) {
         struct zone_date d = zone_date(days);
         int64_t end = zone_days((struct zone_date){d.year, d.month + 1, 1});
         for (; s->months >> d.month & 1 && days < end; days++, d.day++, from = 0) {
@@ -170,6 +171,7 @@ static int64_t next_shown(const struct schedule *s, int64_t shown) {
         }
         days = end;
     }
+    return before;
 }
 
 /* The clocks have been put back, and showed the same before. */
@@ -178,14 +180,17 @@ static bool is_repeated(const struct zone *z, int64_t t, int32_t offset_s) {
     return before > offset_s && zone_offset(z, t - (before - offset_s), NULL) == before;
 }
 
+/* A tenant writes its zone itself, with clocks that may go back and forth, or jump over every moment: so each stretch is
+ * searched once, and not for ever. */
 static int64_t next_by_clocks(const struct schedule *s, int64_t after) {
     bool even = s->hours == ALL_HOURS;
-    int64_t shown = 0, searched = INT64_MAX;
-    for (int64_t t = after; t <= ZONE_LAST_S;) { /* from one change of the clocks to the next */
+    int64_t last = after < ZONE_LAST_S - HORIZON_S ? after + HORIZON_S : ZONE_LAST_S;
+    for (int64_t t = after; t <= last;) { /* from one change of the clocks to the next */
         int64_t until;
         int32_t offset_s = zone_offset(&s->zone, t, &until);
+        if (until > last) until = last + 1;
         int64_t from = (t > after ? t : after + 1) + offset_s;
-        if (from < searched || from > shown) shown = next_shown(s, searched = from);
+        int64_t shown = next_shown(s, from, until + ZONE_DAY_S); /* more than any offset */
         int64_t at = shown - offset_s;
         if (at < until && (even || !is_repeated(&s->zone, at, offset_s))) return at;
         if (at >= until && !even && shown < until + zone_offset(&s->zone, until, NULL))

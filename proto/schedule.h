@@ -30,7 +30,7 @@ struct schedule {
 /* ZONE (NULL: UTC) is borrowed for as long as *RET is used. -EINVAL, also for a day that never comes. */
 must_use int schedule_parse(const char *text, const Orlop__Zone *zone, struct schedule *ret,
                             struct err *err);
-/* The first moment after T; INT64_MAX: there is none up to ZONE_LAST_S. */
+/* The first moment after T; INT64_MAX: there is none in 41 years, or up to ZONE_LAST_S. */
 int64_t schedule_next(const struct schedule *s, int64_t t);
 /* The last moment after FROM and up to TO; 0: there is none. It costs the same after a year as after an hour. */
 int64_t schedule_last(const struct schedule *s, int64_t from, int64_t to);

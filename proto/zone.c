@@ -132,7 +132,13 @@ static int32_t by_rule(const struct zone *z, int64_t t, int64_t *until) {
 int32_t zone_offset(const struct zone *z, int64_t t, int64_t *ret_until) {
     int64_t until = INT64_MAX;
     size_t i = 0, n = z->def ? z->def->n_offset_s : 0;
-    while (i < n && z->def->until_unix_s[i] <= t) i++;
+    for (size_t end = n; i < end;) { /* the first change after T */
+        size_t middle = i + (end - i) / 2;
+        if (z->def->until_unix_s[middle] <= t)
+            i = middle + 1;
+        else
+            end = middle;
+    }
     if (i < n) until = z->def->until_unix_s[i];
     int32_t offset_s = i < n           ? z->def->offset_s[i]
                        : z->has_summer ? by_rule(z, t, &until)

@@ -56,6 +56,7 @@ static void test_fields(void **state) {
             NULL);
     moments("0 0 31 * *", NULL, "2027-01-31 00:00", "2027-03-31", "2027-05-31", NULL);
     moments("0 0 29 2 *", NULL, "2096-03-01 00:00", "2104-02-29", NULL);
+    moments("0 0 29 2 */7", "Europe/Berlin", "2088-03-01 00:00", "2128-02-29", NULL);
     moments("0 0 * * fri-sun", NULL, "2027-01-01 00:00", "2027-01-02", "2027-01-03", "2027-01-08",
             NULL);
     moments("0 0 * * 7", NULL, "2027-01-01 00:00", "2027-01-03", NULL);
@@ -169,6 +170,28 @@ static void test_the_last_one(void **state) {
     assert_int_equal(schedule_next(&s, ZONE_LAST_S), INT64_MAX);
 }
 
+/* Its clocks leave out New Year's Day for 50 years. They could do so up to the year 9999, and a scheduler would look that far. */
+static void test_no_zone_makes_the_search_long(void **state) {
+    enum { CHANGES = 100, HALF_S = ZONE_DAY_S / 2 };
+    int64_t untils[CHANGES];
+    int32_t offsets[CHANGES];
+    Orlop__Zone z = ORLOP__ZONE__INIT;
+    struct schedule s;
+    (void) state;
+    for (int i = 0; i < CHANGES; i++) {
+        untils[i] =
+            zone_days((struct zone_date){2030 + i / 2, i % 2 ? 7 : 1, 1}) * ZONE_DAY_S + HALF_S;
+        offsets[i] = i % 2 ? HALF_S : -HALF_S;
+    }
+    z.until_unix_s = untils;
+    z.offset_s = offsets;
+    z.n_until_unix_s = z.n_offset_s = CHANGES;
+    z.rule = (char *) "UTC0";
+    assert_int_equal(schedule_parse("* * 1 1 *", &z, &s, NULL), 0);
+    assert_int_equal(schedule_next(&s, utc("2029-06-01 00:00")), INT64_MAX);
+    assert_int_equal(schedule_next(&s, utc("2040-06-01 00:00")), utc("2080-01-01 00:00"));
+}
+
 static void test_what_is_no_zone(void **state) {
     static const char *const names[] = {
         "", "Europe", "Mars/Olympus", "../../../etc/passwd", "Europe/../UTC", "localtime"};
@@ -195,6 +218,7 @@ int main(void) {
         cmocka_unit_test(test_zones_are_as_the_c_library_has_them),
         cmocka_unit_test(test_once_a_day),
         cmocka_unit_test(test_the_last_one),
+        cmocka_unit_test(test_no_zone_makes_the_search_long),
         cmocka_unit_test(test_what_is_no_zone),
     };
     arena_init(&arena, 16 << 20);
