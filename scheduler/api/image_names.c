@@ -45,6 +45,8 @@ static char *full_name(const char *text) {
 /* Should this be lost: the apps have the digest, too. */
 static void keep(struct sched *s, const char *full, const char *digest, const char *node,
                  Orlop__ImageOrigin origin) {
+    char hex[IMAGE_HEX_MAX];
+    if (*digest && image_digest_parse(digest, hex, NULL) < 0) return; /* a node may say megabytes */
     const Orlop__ImageName *was = images_find(&s->state, full);
     bool same = was && str_eq(was->digest, digest) && was->origin == origin;
     if (same && (str_eq(was->node, node) || !*digest || agents_conn(s->agents, was->node))) return;

@@ -243,11 +243,13 @@ static void test_taken_node_has_one_place_for_an_image(void **state) {
     client_close(c);
 }
 
+static char *_Atomic imported;
+
 static bool says_imported_often(struct bus_stream *s, uint32_t method) {
     enum { N = 100 };
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
     char texts[N][16], *names[N];
-    m.digest = evil;
+    m.digest = imported;
     m.names = names;
     m.n_names = N;
     for (int round = 0; method == ORLOP__METHOD__IMAGE_IMPORT && round < 2; round++) {
@@ -261,12 +263,26 @@ static bool says_imported_often(struct bus_stream *s, uint32_t method) {
     return method == ORLOP__METHOD__IMAGE_IMPORT;
 }
 
+/* How long the log is, with all that was proposed so far. */
+static uint64_t log_length(struct members *w) {
+    const Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    const Orlop__AppStatusAnswer *m;
+    (void) members_token(w, "node");
+    members_must(w, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, &m);
+    return m->version->idx;
+}
+
 static void test_taken_node_fills_no_log_by_an_import(void **state) {
     struct members *w = *state;
     Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     const void *answer;
     two.taken.says = says_imported_often;
     q.node = two.taken.name;
+    uint64_t before = log_length(w);
+    imported = "no digest, and as long as it likes";
+    members_must(w, ORLOP__METHOD__IMAGE_IMPORT, &q.base, &orlop__image_info__descriptor, &answer);
+    assert_true(log_length(w) - before < 64);
+    imported = evil;
     members_must(w, ORLOP__METHOD__IMAGE_IMPORT, &q.base, &orlop__image_info__descriptor, &answer);
     (void) members_token(w, "node"); /* behind them in the log */
     assert_int_equal(names_kept(w)->n_images, 64);
