@@ -9,16 +9,25 @@
 #include "route.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/str.h"
+#include "scope.h"
 
 /* A step that has just ended may be read by some nodes and not yet by others: their sum would dip. */
 enum { HISTORY_SETTLE_MS = 2000, HISTORY_SILENT_MAX = 1000 };
 
 struct history_call {
     const Orlop__UsageHistoryRequest *request;
+    Orlop__UsageHistoryRequest of_nodes;
     struct series sums;
     char *silent[HISTORY_SILENT_MAX];
     size_t n_silent;
 };
+
+/* Nodes know a tenant by its name, which another one may have had within the hour. */
+static void narrow_to_own_time(struct sched *s, Orlop__UsageHistoryRequest *q) {
+    int64_t age_s = (sched_now_ms(s) - scope_since_ms(s, q->app)) / 1000 + 1;
+    if (age_s < (q->seconds ? q->seconds : SERIES_POINTS * SERIES_STEP_MS / 1000))
+        q->seconds = (uint32_t) age_s;
+}
 
 static void begin_sums(struct gather *g) {
     struct history_call *h = g->ctx;
@@ -26,6 +35,8 @@ static void begin_sums(struct gather *g) {
     uint32_t settle_ms = step_ms < HISTORY_SETTLE_MS ? step_ms : HISTORY_SETTLE_MS;
     series_init(&h->sums, h->request, &g->arena, step_ms, (clock_unix_ms() - settle_ms) / step_ms,
                 series_points(h->request, step_ms));
+    h->of_nodes = *h->request;
+    narrow_to_own_time(g->sched, &h->of_nodes);
 }
 
 /* A tenant hears of no node that has nothing of its own. */
@@ -106,6 +117,6 @@ void api__usage_history(struct sched *s, struct bus_stream *stream, const Protob
         g->arena.exhausted = true;
     if (*q.node) gather_add(g, q.node);
     for (size_t i = 0; !*q.node && map_next(&s->state.nodes, &i, &node, NULL);) gather_add(g, node);
-    gather_ask(g, ORLOP__METHOD__USAGE_HISTORY, (const void *) h->request,
+    gather_ask(g, ORLOP__METHOD__USAGE_HISTORY, &h->of_nodes.base,
                &orlop__usage_history_answer__descriptor);
 }

@@ -138,6 +138,14 @@ int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena *a, struc
     return r;
 }
 
+int64_t scope_since_ms(const struct sched *s, const char *app) {
+    char name[TENANT_NAME_MAX];
+    size_t len = tenant_len(sched_payer(s, app));
+    snprintf(name, sizeof name, "%.*s", len ? (int) len - 1 : 0, app);
+    const Orlop__Tenant *t = tenants_find(&s->state, name);
+    return t ? t->created_unix_ms + 1 : 0;
+}
+
 int scope_pass_on(struct arena *a, struct scope *ret) {
     if (!*ret->tenant) return 0;
     Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;

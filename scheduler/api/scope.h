@@ -32,6 +32,9 @@ must_use int scope_open(const struct sched *s, const struct bus_peer *peer, stru
 /* Before the handler of a request has it. -EPERM: it names another tenant; -EINVAL: the lists of its app are too long. */
 must_use int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena *a,
                         struct err *why);
+/* For a handler that answers from what is remembered under the name APP: before this, it was of a tenant that is gone, and had
+ * the name of the one that asks. 0: who asks may see all. */
+int64_t scope_since_ms(const struct sched *s, const char *app);
 /* As it goes to the scheduler that leads. */
 must_use int scope_pass_on(struct arena *a, struct scope *ret);
 

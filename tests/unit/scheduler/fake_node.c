@@ -11,6 +11,7 @@
 #include "agent.pb-c.h"
 #include "fake_node.h"
 #include "members.h"
+#include "metrics.pb-c.h"
 #include "runtime/base/mem.h"
 
 enum { BEAT_MS = 1000 };
@@ -124,6 +125,12 @@ static void on_up(void *ctx, struct bus_conn *c) {
 
 static const struct bus_stream_ops ignored = {0};
 
+static void note_history(struct fake_node *n, const uint8_t *body, size_t len) {
+    Orlop__UsageHistoryRequest *q = orlop__usage_history_request__unpack(NULL, len, body);
+    if (q) n->seconds = q->seconds;
+    orlop__usage_history_request__free_unpacked(q, NULL);
+}
+
 static void note_pull(struct fake_node *n, const uint8_t *body, size_t len) {
     struct arena a;
     arena_init(&a, 1 << 20);
@@ -141,6 +148,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     (void) c;
     n->asked++;
     if (method == ORLOP__METHOD__IMAGE_PULL) note_pull(n, body, len);
+    if (method == ORLOP__METHOD__USAGE_HISTORY) note_history(n, body, len);
     if (n->mute) {
         bus_stream_accept(s, &ignored, NULL);
         return;

@@ -36,6 +36,7 @@ struct fake_node {
     atomic_bool synced;
     atomic_uint asked, passwords;
     atomic_ullong image_bytes; /* of the last IMAGE_PULL */
+    atomic_uint seconds;       /* of the last USAGE_HISTORY */
 };
 
 void node_start(struct fake_node *n);

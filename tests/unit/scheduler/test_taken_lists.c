@@ -236,6 +236,56 @@ static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
     members_forget(&mallory, false);
 }
 
+static void make_and_remove_acme(struct members *w) {
+    Orlop__NetworkCreateRequest create = ORLOP__NETWORK_CREATE_REQUEST__INIT;
+    Orlop__NetworkRemoveRequest remove = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
+    Orlop__TenantRemoveRequest end = ORLOP__TENANT_REMOVE_REQUEST__INIT;
+    Orlop__Network n = ORLOP__NETWORK__INIT;
+    Orlop__RequestId id;
+    const void *answer;
+    (void) members_token(w, "tenant");
+    create.request = remove.request = end.request = &id;
+    create.network = &n;
+    remove.name = n.key = n.name = "former";
+    end.name = "acme";
+    const struct {
+        uint32_t method;
+        const ProtobufCMessage *q;
+        const char *tenant;
+    } steps[] = {{ORLOP__METHOD__NETWORK_CREATE, &create.base, "acme"},
+                 {ORLOP__METHOD__NETWORK_REMOVE, &remove.base, "acme"},
+                 {ORLOP__METHOD__TENANT_REMOVE, &end.base, ""}};
+    for (size_t i = 0; i < array_len(steps); i++) {
+        client_act_for(w->root, steps[i].tenant);
+        client_request_id(w->root, &id);
+        members_must(w, steps[i].method, steps[i].q, &orlop__write_answer__descriptor, &answer);
+    }
+}
+
+static void test_a_tenant_hears_nothing_of_one_that_had_its_name(void **state) {
+    struct members *w = *state;
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__EventBatch *m = NULL;
+    const void *answer;
+    struct err err;
+    make_and_remove_acme(w);
+    struct who ada = members_join(w, "tenant", "ada");
+    struct client *c = members_dial(&ada);
+    (void) members_ask(w, c, ORLOP__METHOD__EVENTS, &q.base, &orlop__event_batch__descriptor, &m,
+                       &err);
+    assert_null(m);
+    two.own.says = two.taken.says = says_error;
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__USAGE_HISTORY, &q.base,
+                                 &orlop__usage_history_answer__descriptor, &answer, &err),
+                     0);
+    assert_int_not_equal(two.own.seconds, 0); /* that is the whole hour */
+    client_act_for(w->root, "acme");
+    members_must(w, ORLOP__METHOD__EVENTS, &q.base, &orlop__event_batch__descriptor, &m);
+    assert_string_equal(m->events[0]->name, "former");
+    client_close(c);
+    members_forget(&ada, false);
+}
+
 /* Whose place it takes, at that one's cost in time it is served. */
 static void test_a_viewer_takes_no_place_of_a_tenant(void **state) {
     static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_flood_closed};
@@ -487,6 +537,7 @@ int main(void) {
         TWO(test_taken_node_writes_no_escape_to_a_terminal),
         TEST(test_silent_node_holds_nobody_up),
         TWO(test_a_tenant_has_few_lists_of_all_nodes_at_once),
+        TWO(test_a_tenant_hears_nothing_of_one_that_had_its_name),
         TWO(test_a_viewer_takes_no_place_of_a_tenant),
         TWO(test_taken_node_adds_no_row_that_nobody_asked_for),
         TEST(test_a_list_of_tasks_ends_where_it_is_too_large),
