@@ -40,10 +40,17 @@ static int count_names(const ProtobufCMessage *m, bool of_tenant, struct err *wh
     return r;
 }
 
+/* A viewer or a container of no tenant reads: no rate holds for these. */
+static bool is_onlooker(const struct method *m, const struct scope *q) {
+    return !q->own && (q->looks || *q->task) && m->need == NEED_READ;
+}
+
 static size_t budget_of(const struct method *m, const struct scope *q) {
     bool has_app = m->number == ORLOP__METHOD__APP_APPLY || m->number == ORLOP__METHOD__APP_RUN ||
                    m->number == ORLOP__METHOD__DRY_RUN;
     if (m->need == NEED_NOTHING) return API_STRANGER_BYTES;
+    if (is_onlooker(m, q) && m->by == BY_NODE && m->number != ORLOP__METHOD__LOGS)
+        return API_ONLOOKER_BYTES;
     return (q->own || q->looks || *q->task) && !has_app ? API_TENANT_BYTES : API_BUDGET_BYTES;
 }
 
@@ -93,11 +100,12 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
     s->for_another = !q->own;
+    s->for_onlooker = is_onlooker(m, q);
     if (r == 0)
         m->handler(s, stream, req);
     else
         bus_fail(stream, r, "%s", why.code ? why.text : "the request does not decode");
-    s->for_another = false;
+    s->for_another = s->for_onlooker = false;
     arena_fini(&arena);
     times_end(s, &work, TIMES_REQUESTS);
 }

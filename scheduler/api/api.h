@@ -23,6 +23,7 @@ enum {
     API_TENANT_BYTES =
         4
         << 20, /* decoded, of a request without an app in it, of viewers and containers too: some are kept for long */
+    API_ONLOOKER_BYTES = 1 << 20,  /* the same, of what these two ask all nodes: each keeps it */
     API_STRANGER_BYTES = 64 << 10, /* names and a key */
     API_LOGS_MAX = 256,
     API_LOGS_BYTES = 32 << 20,

@@ -184,7 +184,8 @@ struct round {
     bool all;                  /* not one that was named */
     uint32_t method;
     const struct route_kind *kind;
-    route_then then; /* NULL: the client is answered */
+    struct route_kind as_it_is; /* KIND, where there is one node */
+    route_then then;            /* NULL: the client is answered */
     void *ctx;
     const char *by;     /* who has done it first */
     struct arena arena; /* the request, names of nodes, answers */
@@ -199,7 +200,7 @@ struct round {
     struct err left_out; /* what a plain node has failed with, where that fails nobody else */
     struct part *parts;  /* they come last, when it is known what fits */
     size_t n_parts;
-    struct share share; /* of a tenant's list; `app` says of all rounds whose they are */
+    struct share share; /* of a tenant's list or an onlooker; `app` says whose any round is */
 };
 
 /* M's text of that name; NULL: it has none. */
@@ -523,6 +524,17 @@ static bool admits(const struct sched *s, struct bus_stream *stream, const Proto
     return false;
 }
 
+/* RET: under which name its place is counted. False: STREAM was told that there is none. */
+static bool admits_onlooker(const struct round *how, struct bus_stream *stream,
+                            char ret[static TENANT_NAME_MAX]) {
+    bool quick = row_of(how->sched, how->method)->node == NODE_QUICK;
+    size_t most = quick ? ROUTE_ONLOOKERS_QUICK : ROUTE_ONLOOKERS_SLOW;
+    snprintf(ret, TENANT_NAME_MAX, "%s", quick ? "quick" : "slow");
+    if (share_count(&how->sched->rounds, ret).app < most) return true;
+    bus_fail(stream, -EAGAIN, "viewers and containers ask all nodes too much at once: ask again");
+    return false;
+}
+
 /* HOW: all that the round begins with. ONLY: one node; else HERE, if it is connected, is asked first. */
 static void begin(const struct round *how, struct bus_stream *stream, const ProtobufCMessage *req,
                   const char *only, const char *here) {
@@ -530,8 +542,10 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     char **tenant = text_of(req, "tenant"), of[TENANT_NAME_MAX + 1] = "";
     if (tenant && *sched_payer(how->sched, *tenant))
         snprintf(of, sizeof of, "%.*s@", TENANT_NAME_MAX - 1, *tenant);
-    bool counts = *of && how->kind->merge; /* it keeps what all have said until the last one has */
-    if (*of && !admits(how->sched, stream, req, of, counts)) {
+    bool is_list = *of && how->kind->merge; /* it keeps what all have said until the last one has */
+    bool onlooker = how->sched->for_onlooker;
+    if (onlooker ? !admits_onlooker(how, stream, of)
+                 : *of && !admits(how->sched, stream, req, of, is_list)) {
         if (how->then) how->then(how->ctx, NULL, &(struct route_result){0});
         return;
     }
@@ -539,6 +553,7 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     if (here && !agents_conn(how->sched->agents, here)) here = NULL;
     struct round *r = mem_zalloc(sizeof *r);
     if (r) *r = *how;
+    if (r && how->kind == &how->as_it_is) r->kind = &r->as_it_is;
     if (!r || prepare(r, req, only, here) < 0) {
         if (r) arena_fini(&r->arena);
         mem_free(r);
@@ -547,7 +562,7 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
         return;
     }
     share_take(&r->sched->rounds, &r->share, of);
-    if (!counts) share_give(&r->share);
+    if (!is_list && !onlooker) share_give(&r->share);
     r->client = stream;
     r->look.data = r;
     (void) uv_timer_init(r->sched->loop, &r->look); /* cannot fail, nor can its start */
@@ -559,9 +574,11 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
 
 void route_all_from(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
                     const ProtobufCMessage *req, const struct route_kind *kind) {
-    const struct round how = {.sched = s, .all = true, .method = method, .kind = kind};
-    if (map_len(&s->state.nodes) <= 1 && !kind->done &&
-        !kind->narrow) /* its answer is the answer */
+    struct round how = {.sched = s, .all = true, .method = method, .kind = kind};
+    bool alone = map_len(&s->state.nodes) <= 1 && !kind->done && !kind->narrow;
+    how.as_it_is = (struct route_kind){.answer = kind->answer, .first = true};
+    if (alone) how.kind = &how.as_it_is; /* its answer is the answer */
+    if (alone && !s->for_onlooker)       /* joined streams are counted nowhere */
         route_one(s, stream, "", method, req);
     else if (any_node(s, false))
         begin(&how, stream, req, NULL, node);

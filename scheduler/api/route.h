@@ -18,6 +18,8 @@ enum { ROUTE_AT_ONCE = 16, ROUTE_SILENT_MS = BUS_DEAD_MS, ROUTE_SLOW_MS = 600000
 /* What a tenant asks is sent to each node: it is a name, or for a list the ids of its containers. */
 enum { ROUTE_TENANT_BYTES = 4 << 10, ROUTE_TENANT_LIST_BYTES = 256 << 10 };
 enum { ROUTE_LISTS_MAX = 128, ROUTE_LISTS_OF_ONE = 16 }; /* of tenants, at a time */
+/* Of viewers and containers of no tenant together, until the nodes have answered: these do the work also for who has gone. */
+enum { ROUTE_ONLOOKERS_QUICK = 256, ROUTE_ONLOOKERS_SLOW = 4 };
 
 /* The node of the machine where STREAM's client is; NULL: it is not one of ours. */
 const char *route_here(const struct sched *s, struct bus_stream *stream);

@@ -83,7 +83,8 @@ struct sched {
 
     struct list log_readers; /* requests for logs, api/logs.c */
     size_t n_log_readers;
-    bool for_another; /* the request at hand is of none of a tenant's own people: sched_payer */
+    bool for_another;  /* the request at hand is of none of a tenant's own people: sched_payer */
+    bool for_onlooker; /* it only reads, for a viewer or a container of no tenant: api/route.h */
     struct sched_dry_runs dry_runs;
     struct map tenants_requests;     /* tenant -> what it has asked lately: api/requests.h */
     struct map tenants_times;        /* tenant -> what it has had of the loop's time: times.h */
@@ -94,7 +95,7 @@ struct sched {
     struct map tenants_images; /* tenant -> what registries have given it: api/image_given.h */
     struct list event_readers; /* api/events.c */
     struct list gatherings;    /* struct share: api/gather.h */
-    struct list rounds;        /* struct share: tenants' lists of all nodes, api/route.c */
+    struct list rounds;        /* struct share: what tenants and onlookers ask all nodes */
     struct map boards;         /* tenant -> its overview, while somebody reads it: api/overview.c */
     unsigned listings;         /* api/listing.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */

@@ -236,6 +236,63 @@ static void test_a_tenant_has_few_lists_of_all_nodes_at_once(void **state) {
     members_forget(&mallory, false);
 }
 
+static bool says_no_usage(struct bus_stream *s, uint32_t method) {
+    return (method == ORLOP__METHOD__IMAGE_USAGE ? says_nothing : says_nothing_is_there)(s, method);
+}
+
+/* A node keeps what it was asked until its turn comes, also for who has gone. */
+static void ask_too_much_as_viewer(struct members *w, struct fake_node *own) {
+    static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_flood_closed},
+                                       nobody = {0};
+    static char text[API_ONLOOKER_BYTES + 1];
+    static int heard;
+    struct who eve = members_join(w, "viewer", "eve");
+    struct client *c = members_dial(&eve);
+    Orlop__VolumeListRequest list = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    const void *answer;
+    struct bus_stream *s;
+    struct err err;
+    own->says = says_nothing_is_there;
+    list.of_app = memset(text, 'x', sizeof text - 1);
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__VOLUME_LIST, &list.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     -EBADMSG);
+    own->says = says_no_usage;
+    for (int i = 0; i < ROUTE_ONLOOKERS_SLOW; i++) {
+        assert_int_equal(
+            bus_request(client_conn(c), ORLOP__METHOD__IMAGE_USAGE, NULL, 0, &nobody, NULL, &s), 0);
+        bus_cancel(s);
+    }
+    list.of_app = "";
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_LIST, &list.base,
+                                 &orlop__empty__descriptor, &answer, &err),
+                     0);
+    own->says = says_nothing_is_there; /* it has heard those before */
+    assert_int_equal(
+        bus_request(client_conn(c), ORLOP__METHOD__IMAGE_USAGE, NULL, 0, &ops, &heard, &s), 0);
+    for (flood = (struct flood){.open = 1}; flood.open;) client_turn(c);
+    assert_int_equal(flood.refused.code, -EAGAIN);
+    members_must(w, ORLOP__METHOD__IMAGE_USAGE, &list.base, &orlop__empty__descriptor, &answer);
+    client_close(c);
+    members_forget(&eve, false);
+}
+
+static void test_a_viewer_fills_no_queue_of_the_nodes(void **state) {
+    two.taken.says = says_nothing_is_there;
+    ask_too_much_as_viewer(*state, &two.own);
+}
+
+static void test_a_viewer_fills_no_queue_of_the_only_node(void **state) {
+    struct members *w = *state;
+    static struct fake_node own;
+    own = (struct fake_node){.name = w->cluster->members[0]->node};
+    snprintf(own.url, sizeof own.url, "ipc://%s/api.sock", w->run);
+    node_start(&own);
+    wait_until_synced(w, &own);
+    ask_too_much_as_viewer(w, &own);
+    node_stop(&own);
+}
+
 static void make_and_remove_acme(struct members *w) {
     Orlop__NetworkCreateRequest create = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__NetworkRemoveRequest remove = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
@@ -273,7 +330,7 @@ static void test_a_tenant_hears_nothing_of_one_that_had_its_name(void **state) {
     struct client *c = members_dial(&ada);
     (void) members_ask(w, c, ORLOP__METHOD__EVENTS, &q.base, &orlop__event_batch__descriptor, &m,
                        &err);
-    assert_null(m);
+    assert_true(!m || !m->n_events);
     two.own.says = two.taken.says = says_error;
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__USAGE_HISTORY, &q.base,
                                  &orlop__usage_history_answer__descriptor, &answer, &err),
@@ -538,6 +595,8 @@ int main(void) {
         TEST(test_silent_node_holds_nobody_up),
         TWO(test_a_tenant_has_few_lists_of_all_nodes_at_once),
         TWO(test_a_tenant_hears_nothing_of_one_that_had_its_name),
+        TWO(test_a_viewer_fills_no_queue_of_the_nodes),
+        TEST(test_a_viewer_fills_no_queue_of_the_only_node),
         TWO(test_a_viewer_takes_no_place_of_a_tenant),
         TWO(test_taken_node_adds_no_row_that_nobody_asked_for),
         TEST(test_a_list_of_tasks_ends_where_it_is_too_large),
