@@ -20,7 +20,8 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-enum { TABLE_MAX = 8 << 20, TCP_LISTENING = 0x0a, UDP_UNCONNECTED = 0x07, COMM_MAX = 32 };
+enum { SOCKETS_MAX = 1 << 16, LINE_BYTES = 512 };
+enum { TCP_LISTENING = 0x0a, UDP_UNCONNECTED = 0x07, COMM_MAX = 32 };
 
 /* HOST_IP as the tables have addresses. "", and all zeros: every address. */
 static void address_text(const char *host_ip, char ret[static PORTS_AT_MAX]) {
@@ -60,28 +61,31 @@ static bool add(struct portholder_table *t, const struct portholder_socket *s) {
     return true;
 }
 
-/* Those of FILE that are in STATE. False: there are too many sockets to look at. */
-static bool read_table(struct portholder_table *t, const char *file, unsigned state) {
-    auto_free char *text = NULL;
-    int r = fd_read_file(AT_FDCWD, file, TABLE_MAX, &text, NULL);
-    if (r < 0) return r == -ENOENT; /* without IPv6 it has no table */
-    char *save = NULL;
-    for (char *line = strtok_r(text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
+/* Anybody makes as many connections as he likes. They come behind the listeners, and are not read. */
+bool portholder__read(struct portholder_table *t, const char *file, unsigned state) {
+    char line[LINE_BYTES];
+    bool whole = true;
+    FILE *f = fopen(file, "re");
+    if (!f) return errno == ENOENT; /* without IPv6 it has no table */
+    while (whole && fgets(line, sizeof line, f)) {
         struct portholder_socket s = {0};
         unsigned st;
         int n = sscanf(line, " %*u: %32[0-9A-F]:%x %*[0-9A-F]:%*x %x %*s %*s %*s %*u %*u %" SCNu64,
                        s.at, &s.port, &st, &s.inode);
-        if (n == 4 && st == state && s.inode && !add(t, &s)) return false;
+        if (n == 4 && st != state && state == TCP_LISTENING) break;
+        if (n == 4 && st == state && s.inode) whole = t->n < SOCKETS_MAX && add(t, &s);
     }
-    return true;
+    whole = whole && !ferror(f);
+    (void) fclose(f);
+    return whole;
 }
 
 static struct portholder_table *table_of(struct portholders *all, bool tcp) {
     struct portholder_table *t = tcp ? &all->tcp : &all->udp;
     unsigned state = tcp ? TCP_LISTENING : UDP_UNCONNECTED;
     if (!t->read)
-        t->whole = read_table(t, tcp ? "/proc/net/tcp" : "/proc/net/udp", state) &&
-                   read_table(t, tcp ? "/proc/net/tcp6" : "/proc/net/udp6", state);
+        t->whole = portholder__read(t, tcp ? "/proc/net/tcp" : "/proc/net/udp", state) &&
+                   portholder__read(t, tcp ? "/proc/net/tcp6" : "/proc/net/udp6", state);
     t->read = true;
     return t;
 }

@@ -40,4 +40,7 @@ bool portholder_find(struct portholders *all, uint32_t protocol, const char *hos
 /* [any] Does who listens AT an address leave no place for another one at HOST_IP? */
 bool portholder_meets(const char *at, const char *host_ip);
 
+/* Adds the sockets in STATE of FILE, a table of /proc/net. False: not all of them. */
+bool portholder__read(struct portholder_table *t, const char *file, unsigned state);
+
 #endif

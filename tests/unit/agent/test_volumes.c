@@ -392,6 +392,24 @@ static void test_holder_of_a_port_is_named(void **state) {
     portholders_fini(&all);
 }
 
+/* Anybody can leave that many in TIME_WAIT. */
+static void test_holder_is_found_among_many_connections(void **state) {
+    (void) state;
+    static const char line[] =
+        "%4d: 0100007F:1538 00000000:0000 %02X 00000000:00000000 00:00000000 "
+        "00000000     0        0 %-60d\n";
+    struct portholders all = {0};
+    FILE *f = fopen(in_dir("tcp"), "we");
+    assert_non_null(f);
+    fputs("  sl  local_address rem_address   st\n", f);
+    for (int i = 0; i < 60000; i++) fprintf(f, line, i, i ? 0x06 : 0x0a, i ? 0 : 4711);
+    assert_int_equal(fclose(f), 0);
+    assert_true(portholder__read(&all.tcp, in_dir("tcp"), 0x0a));
+    assert_int_equal(all.tcp.n, 1);
+    assert_int_equal(all.tcp.v[0].port, 5432);
+    portholders_fini(&all);
+}
+
 static int listen_at(uint32_t address, uint16_t port) {
     struct sockaddr_in a = {
         .sin_family = AF_INET, .sin_addr.s_addr = htonl(address), .sin_port = htons(port)};
@@ -447,6 +465,7 @@ int main(void) {
         T(test_made_by_hand_and_again_only_as_before),
         T(test_a_disk_waits_for_no_other),
         T(test_holder_of_a_port_is_named),
+        T(test_holder_is_found_among_many_connections),
         T(test_a_new_disk_is_a_plain_file),
         T(test_a_tenants_external_volume_gets_no_disk_of_any_size),
         T(test_users_of_the_node_reach_no_volume),
