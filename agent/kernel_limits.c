@@ -31,6 +31,8 @@ static const struct {
     {.name = "fs/pipe-user-pages-soft", .value = 1 << 30, .none = true},
     {.name = "fs/file-max", .value = INT64_MAX},  /* systemd does so, too */
     {.name = "kernel/pty/max", .value = 1 << 20}, /* as many as there can be */
+    /* Each mount of a task that is prepared counts as one. Who has set 0 wants none. */
+    {.name = "user/max_mnt_namespaces", .value = 1 << 22, .none = true},
     {.name = ARP_TABLE, .value = 1 << 16},
     {.name = "net/ipv4/tcp_max_orphans", .value = 1 << 22}, /* beyond it connections are reset */
     {.name = "net/ipv4/ipfrag_high_thresh", .value = 128 << 20}, /* see runtime/net/rules.c */

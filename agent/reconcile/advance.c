@@ -87,7 +87,8 @@ static bool held_back(struct rec *r, struct task *t) {
                     "waits for a scheduler: with `on_partition: stop` another machine may run it");
         return true;
     }
-    if (!has_turn(r, t)) return true;
+    const uint8_t *preparing = rec__preparing(r, t);
+    if ((preparing && *preparing >= REC_PREPARES) || !has_turn(r, t)) return true;
     const struct task *holder = rec__blocker(r, t);
     if (holder) {
         char text[ERR_TEXT_MAX];

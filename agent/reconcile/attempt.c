@@ -46,6 +46,11 @@ uint32_t *rec__crowd(struct rec *r, const struct task *t) {
                   : &r->starting[str_hash(app, strlen(app)) % REC_CROWDS];
 }
 
+uint8_t *rec__preparing(struct rec *r, const struct task *t) {
+    const char *app = t->st->spec->app;
+    return tenant_len(app) ? &r->preparing[str_hash(app, tenant_len(app)) % REC_TENANTS] : NULL;
+}
+
 void rec__move(struct rec *r, struct task *t, enum task_state to, const char *why) {
     Orlop__TaskState wire = task_wire_state(t);
     bool was_running = t->state == TASK_RUNNING;
@@ -55,6 +60,9 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
     if (from == TASK_STARTING) *rec__crowd(r, t) -= t->links;
     t->links = to == TASK_STARTING ? rec__links(t) : 0;
     if (to == TASK_STARTING) *rec__crowd(r, t) += t->links;
+    uint8_t *preparing =
+        from == TASK_PREPARING || to == TASK_PREPARING ? rec__preparing(r, t) : NULL;
+    if (preparing) *preparing = (uint8_t) (*preparing + (to == TASK_PREPARING ? 1 : -1));
     t->state_since_ms = r->now_ms;
     t->deadline_ms = deadline_of(r, t);
     bool bounded = to == TASK_PREPARING || to == TASK_STARTING || to == TASK_DRAINING ||

@@ -18,6 +18,7 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
 uint32_t rec__links(const struct task *t); /* 1 where it has none */
 uint32_t *rec__crowd(struct rec *r,
                      const struct task *t); /* those of its app or tenant that are STARTING */
+uint8_t *rec__preparing(struct rec *r, const struct task *t); /* of its tenant; NULL: it has none */
 void rec__say(struct task *t, const char *fmt, ...) printf_like(2, 3); /* the reason */
 
 /* Its end is decided: END with the reason that was said; to SAVING, or to CLOSING when something

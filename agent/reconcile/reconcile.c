@@ -137,6 +137,7 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         return;
     }
     t->pending &= ~(unsigned) TASK_PENDING_START;
+    if (ev->error == -EBUSY) rec__discard(r, t); /* it may not have been sent, and has its mounts */
     t->run.made = MADE_NOTHING;
     if (ev->error == -ESHUTDOWN) {
         rec__say(t, "was stopped");

@@ -25,6 +25,8 @@ enum {
     REC_START_MS = 30000,
     /* Links of an app, or of a tenant, that are made at a time. More wait for each other in the kernel, and so do all apps. */
     REC_STARTS = 32,
+    /* Tasks of a tenant that are prepared at a time. Each holds a descriptor for each mount until it starts. */
+    REC_PREPARES = 64,
     REC_CROWDS = 256,
     /* What the waiting tasks of one tenant may compare with others: about a tenth of the loop's time. */
     REC_LOOKS_PER_MS = 10000,
@@ -162,6 +164,7 @@ struct rec {
     uint64_t view_idx;
     int64_t now_ms;
     uint32_t starting[REC_CROWDS + REC_TENANTS]; /* by a hash of the app, or of its tenant */
+    uint8_t preparing[REC_TENANTS];              /* by a hash of the tenant */
     int64_t looked[REC_TENANTS]; /* by a hash of the tenant: its turns are given out up to there */
     struct rec_actions *out;
     rec_trace_cb trace;

@@ -47,7 +47,10 @@ static void test_limits_of_all_containers_are_raised_and_never_lowered(void **st
     assert_int_equal(fd_mkdirs(dir, "net/ipv4/neigh/default", 0700), 0);
     put(dir, "net/ipv4/neigh/default/gc_thresh3", "1024\n");
     put(dir, "net/ipv4/ipfrag_high_thresh", "4194304\n");
+    assert_int_equal(fd_mkdirs(dir, "user", 0700), 0);
+    put(dir, "user/max_mnt_namespaces", "15000\n");
     kernel_limits_raise(dir, record); /* the others are not there */
+    has(dir, "user/max_mnt_namespaces", "4194304");
     has(dir, "net/ipv4/ipfrag_high_thresh", "134217728");
     has(dir, "net/ipv4/neigh/default/gc_thresh3", "65536");
     has(dir, "fs/epoll/max_user_watches", "2147483647");

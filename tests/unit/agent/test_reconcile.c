@@ -73,6 +73,36 @@ static void test_a_tenant_takes_no_starts_of_others_by_a_name(void **state) {
     world_forget(&w);
 }
 
+/* The kernel counts the mounts of all that are prepared together, and the agent's descriptors. */
+static void test_a_tenant_keeps_few_tasks_prepared(void **state) {
+    (void) state;
+    enum { ALL = REC_PREPARES + 2 };
+    char id[16];
+    world_list(&w, NULL, 0);
+    for (unsigned i = 0; i <= ALL; i++) {
+        snprintf(id, sizeof id, "1.1.%u", i);
+        world_want(&w, &(struct world_task){
+                           .id = id, .service = "web", .app = i == ALL ? "other@a" : "acme@a"});
+    }
+    assert_int_equal(count("other@a", TASK_PREPARING), 1);
+    assert_int_equal(count("acme@a", TASK_PREPARING), REC_PREPARES);
+    world_simple(&w, REC_EV_PREPARED, "1.1.0");
+    assert_int_equal(count("acme@a", TASK_PREPARING), REC_PREPARES);
+    assert_int_equal(count("acme@a", TASK_WAITING), 1);
+    world_forget(&w);
+    /* Nor does one keep its mounts that could not be sent to the keeper. */
+    world_event(&w, (struct rec_event){.kind = REC_EV_START_FAILED,
+                                       .task = "1.1.0",
+                                       .attempt = 1,
+                                       .error = -EBUSY,
+                                       .phase = "agent",
+                                       .text = "too long"});
+    world_expect(&w, "1.1.0 starting>waiting busy\n"
+                     "1.1.0 ! discard\n"
+                     "1.1.0 = 1.1 PREPARING\n"
+                     "1.1.0 ! clean 1\n");
+}
+
 static void test_task_stop_drains_signals_closes_and_is_gone(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -651,6 +681,7 @@ int main(void) {
         T(test_task_wanted_is_started),
         T(test_a_crowd_starts_one_after_the_other),
         T(test_a_tenant_takes_no_starts_of_others_by_a_name),
+        T(test_a_tenant_keeps_few_tasks_prepared),
         T(test_task_stop_drains_signals_closes_and_is_gone),
         T(test_task_stop_every_wait_has_its_bound),
         T(test_task_stopped_before_its_start_is_closed_first),

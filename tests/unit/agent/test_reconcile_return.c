@@ -216,7 +216,7 @@ static void test_reboot_tenants_tasks_with_borrowed_volumes_take_turns(void **st
 
 static void test_reboot_tenants_tasks_take_turns_while_many_volumes_go(void **state) {
     (void) state;
-    enum { MANY = 150, GOING = 8192 };
+    enum { MANY = 150, GOING = 4 * 8192 }; /* so many that fewer than REC_PREPARES have a turn */
     for (size_t i = 0; i < GOING; i++)
         assert_int_equal(strv_add(&w.tables.volumes_gone, "acme@old"), 0);
     size_t n = prepared_at_once((struct world_task){.volume = "acme@data"}, MANY);
