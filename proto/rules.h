@@ -35,7 +35,7 @@
  *          there are webhooks
  *          tokens for the HTTP API
  *          a move that is called off ends the successor that has no node yet
- *          a port is one tenant's whatever its address or mode, also at rest; a one-off never runs again; a tenant's
+ *          a port is one tenant's whatever its address or mode, also at rest, but administrators keep theirs; a one-off never runs again; a tenant's
  *          addresses count as it has them; its updates go back within its quotas
  *          one-offs do not come back with an app whose removal is taken back; no task is given up on a node that returns
  *          no update goes back to an app that was being removed
@@ -45,6 +45,7 @@
  *          a task that was told to stop is no failed attempt, and ends a row of them
  *          a tenant's one-offs count for its disk until they are removed; a tenant that is gone makes no secret or network
  *          an app whose own subnets leave nothing of the pool for its other networks is refused
+ *          of the containers that a tenant's replica has, the largest counts, for the disk also when it has ended
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -108,6 +109,7 @@ enum {
     RULES_ENDED_COUNT = 7,
     RULES_GONE_MAKES_NOTHING = 7,
     RULES_POOL_IS_LEFT = 7,
+    RULES_LARGEST_COUNTS = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

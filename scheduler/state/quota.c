@@ -185,6 +185,9 @@ static void name_left(const struct balance *b, const struct line *l, char *ret, 
     else if (disk && left->ended)
         snprintf(ret, size, ", also by %s, which has ended: `orlop rm` removes it",
                  state_task_name(left->ended, name));
+    else if (disk && left->larger)
+        snprintf(ret, size, ", also by older files of %s: `orlop stop` and `rm` remove them",
+                 state_task_name(left->larger, name));
     else if (left->n && l->is_held)
         snprintf(ret, size, ", also by %s%s, not gone yet", state_task_name(left->one, name), more);
 }

@@ -8,32 +8,35 @@
 /* What a service has a place for: so many replicas, each with so much. */
 struct places {
     uint32_t last;
-    uint64_t cpu_millis, memory_bytes;
+    uint64_t cpu_millis, memory_bytes, disk_bytes;
 };
 
 static bool is_global(const Orlop__Service *d) {
     return d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
 }
 
-static void widen(struct places *p, const Orlop__Service *d, uint32_t last) {
+static void widen(struct places *p, const struct state *s, const Orlop__Service *d, uint32_t last) {
     const Orlop__Resources *r = d->resources;
+    uint64_t disk_bytes = quota_disk_of_task(s, d);
     if (last > p->last) p->last = last;
     if (r && r->cpu_limit_millis > p->cpu_millis) p->cpu_millis = r->cpu_limit_millis;
     if (r && r->memory_limit_bytes > p->memory_bytes) p->memory_bytes = r->memory_limit_bytes;
+    if (disk_bytes > p->disk_bytes) p->disk_bytes = disk_bytes;
 }
 
 /* As the newest revision says, also while an older one serves in its place; and as NEXT will. */
 static struct places places_of(const struct service *svc, const Orlop__App *next) {
+    const struct state *s = svc->app->state;
     struct places p = {0};
-    uint32_t last_node = state_nodes_max(svc->app->state);
+    uint32_t last_node = state_nodes_max(s);
     bool is_wanted = !svc->removed && !svc->app->removing && !rule_oneoff_over(svc);
     const struct spec_service *w = is_wanted ? spec_find(state_newest_spec(svc), svc->name) : NULL;
-    if (w) widen(&p, w->def, rule_replicas(svc));
-    if (rule_gone_back(svc)) widen(&p, rule_gone_back(svc)->def, 0); /* add_back counts that */
+    if (w) widen(&p, s, w->def, rule_replicas(svc));
+    if (rule_gone_back(svc)) widen(&p, s, rule_gone_back(svc)->def, 0); /* add_back counts that */
     for (size_t i = 0; next && i < next->n_services; i++) {
         const Orlop__Service *d = next->services[i];
         if (str_eq(d->name, svc->name))
-            widen(&p, d, is_global(d) && d->replicas ? last_node : d->replicas);
+            widen(&p, s, d, is_global(d) && d->replicas ? last_node : d->replicas);
     }
     return p;
 }
@@ -76,11 +79,11 @@ static void add_back(struct quota_left *l, const struct service *svc, const Orlo
         struct places is = {0}, counted = {0};
         if (!str_eq(d->name, svc->name)) continue;
         uint64_t n = is_global(d) && d->replicas ? map_len(&s->nodes) : d->replicas;
-        widen(&is, back, 0);
-        widen(&counted, d, 0);
+        widen(&is, s, back, 0);
+        widen(&counted, s, d, 0);
         add_times(&l->cpu_millis, beyond(is.cpu_millis, counted.cpu_millis), n);
         add_times(&l->memory_bytes, beyond(is.memory_bytes, counted.memory_bytes), n);
-        add_times(&l->disk_bytes, beyond(quota_disk_of_task(s, back), quota_disk_of_task(s, d)), n);
+        add_times(&l->disk_bytes, beyond(is.disk_bytes, counted.disk_bytes), n);
     }
 }
 
@@ -91,30 +94,57 @@ uint64_t quota_left_files(const struct service *svc) {
     return quota_disk_of_task(svc->app->state, t->def->def);
 }
 
+/* A node keeps root and logs of a task for as long as the state has it: a smaller limit removes no data. */
+static void add_larger_files(struct quota_left *l, const struct task *t, struct places *counted) {
+    uint64_t bytes = quota_disk_of_task(t->service->app->state, t->def->def);
+    if (!t->node || !t->node->up || rule_forgotten(t) || bytes <= counted->disk_bytes) return;
+    add_times(&l->disk_bytes, bytes - counted->disk_bytes, 1);
+    counted->disk_bytes = bytes;
+    if (!l->larger || strcmp(t->id, l->larger->id) < 0) l->larger = t;
+}
+
+/* True: T has more than was COUNTED for its replica. */
+static bool add_larger(struct quota_left *l, const struct task *t, const Orlop__Resources *r,
+                       struct places *counted) {
+    uint64_t cpu = beyond(r->cpu_limit_millis, counted->cpu_millis);
+    uint64_t memory = beyond(r->memory_limit_bytes, counted->memory_bytes);
+    add(l, t, 0, cpu, memory);
+    counted->cpu_millis += cpu;
+    counted->memory_bytes += memory;
+    return cpu || memory;
+}
+
+/* The tasks of one slot, from T, its newest. */
+static void add_slot(struct quota_left *l, const struct task *t, struct places p, bool piles) {
+    static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
+    const bool is_wanted = t->slot <= p.last, largest = rules_are(t->service, RULES_LARGEST_COUNTS);
+    bool has_newest = false, has_ending = false, has_larger = false;
+    for (; t; t = t->older) {
+        const Orlop__Resources *r = t->def->def->resources ? t->def->def->resources : &none;
+        bool has_place = is_wanted && (!has_newest || rule_lives(t) || !has_ending);
+        if (is_there(t) && !has_place) {
+            if (!piles || is_wanted) add(l, t, 1, r->cpu_limit_millis, r->memory_limit_bytes);
+            continue;
+        }
+        if (is_wanted && !piles && largest) add_larger_files(l, t, &p);
+        if (!is_there(t)) continue;
+        has_ending |= has_newest && !rule_lives(t);
+        has_newest = true;
+        if (!piles && (largest || !has_larger)) has_larger = add_larger(l, t, r, &p);
+    }
+}
+
 static void add_service(struct quota_left *l, const struct service *svc, const Orlop__App *next,
                         bool piles) {
-    static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const struct places p = places_of(svc, next);
-    struct slots newest = {0}, ending = {0}, larger = {0};
     if (!piles && rule_gone_back(svc)) add_back(l, svc, rule_gone_back(svc)->def, next);
     if (!piles && quota_left_files(svc)) {
         add_times(&l->disk_bytes, quota_left_files(svc), 1);
         if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
     }
-    for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) {
+    list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        const Orlop__Resources *r = t->def->def->resources ? t->def->def->resources : &none;
-        if (!is_there(t)) continue;
-        bool has_place = t->slot <= p.last && (slots_add(&newest, t->slot) || rule_lives(t) ||
-                                               slots_add(&ending, t->slot));
-        if (!has_place && (!piles || t->slot <= p.last)) {
-            add(l, t, 1, r->cpu_limit_millis, r->memory_limit_bytes);
-        } else if (has_place && !piles && !slots_has(&larger, t->slot)) {
-            uint64_t cpu = beyond(r->cpu_limit_millis, p.cpu_millis);
-            uint64_t memory = beyond(r->memory_limit_bytes, p.memory_bytes);
-            add(l, t, 0, cpu, memory);
-            if (cpu || memory) slots_add(&larger, t->slot);
-        }
+        if (!t->newer) add_slot(l, t, p, piles);
     }
 }
 

@@ -4,6 +4,7 @@
  * Role     a program may take a day to end, and an update that has failed leaves an older revision to serve:
  *          so they count until nothing of them is left. What a replica has in its own place does not, so that who
  *          has all he may have can still update: the newest container, one that serves beside it, and one that ends.
+ *          Where one of them is larger than the replica is to be, the difference counts: of the disk also after its end.
  *          A one-off that has ended keeps its root and its logs until it is removed. A node that is down gives nobody less room.
  * Thread   [loop]. Pure.
  */
@@ -18,6 +19,7 @@ struct quota_left {
     size_t n;
     const struct task
         *ended; /* the oldest of the one-offs that have files alone; NULL: there are none */
+    const struct task *larger; /* one with more files than its replica is to have; NULL: none */
 };
 
 /* Of TENANT. NEXT: the app that is to take the place of the one by its name (NULL: none); what that change itself

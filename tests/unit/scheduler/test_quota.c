@@ -305,6 +305,25 @@ static void test_an_older_revision_that_serves_counts_as_it_is(void **state) {
     assert_int_equal(tenancy_up(f, &more).code, 0);
 }
 
+static void test_the_largest_of_a_replicas_containers_counts(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    struct quota_use u;
+    fill_quota(f, &s);
+    tenancy_run_task(f, "acme@shop", 1);
+    s.web.replicas = 1;
+    s.resources.cpu_limit_millis = 101;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tell_to_end(tenancy_run_task(f, "acme@shop", 1));
+    s.resources.cpu_limit_millis = 100;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(u.cpu_millis, 500);
+    f->state.rules = RULES_LARGEST_COUNTS - 1;
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(u.cpu_millis, 101);
+}
+
 /* `down` leaves volumes: they count until somebody removes them. */
 static void test_volumes_count_without_their_app(void **state) {
     struct fixture *f = *state;
@@ -435,6 +454,26 @@ static void test_the_files_of_a_one_off_count_after_its_end(void **state) {
     assert_non_null(strstr(why.text, "also by first, which has ended"));
     assert_int_equal(tenancy_scale(f, "acme@shop", 1).code, -EDQUOT);
     s.web.image = "image:2";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+static void test_a_smaller_root_gives_no_room_while_the_larger_is_there(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    open_small_disk(f, &s);
+    s.web.replicas = 1;
+    s.resources.root_bytes = UINT64_C(2000) << 20;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *large = tenancy_run_task(f, "acme@shop", 1);
+    s.resources.root_bytes = 100 << 20;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    s.resources.root_bytes = 0;
+    call_it(&s, "second", "second_default", "second_data");
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    end(f, large);
+    assert_non_null(
+        strstr(tenancy_up(f, &s).text, "2030 MiB in use, also by older files of shop-web-1"));
+    assert_int_equal(state__delete_task(&f->state, large), 0);
     assert_int_equal(tenancy_up(f, &s).code, 0);
 }
 
@@ -700,6 +739,10 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_who_is_at_the_limit_updates, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_an_older_revision_that_serves_counts_as_it_is,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_the_largest_of_a_replicas_containers_counts,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_smaller_root_gives_no_room_while_the_larger_is_there,
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_volumes_count_without_their_app, tenancy_setup,
                                         tenancy_teardown),
