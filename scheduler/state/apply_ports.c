@@ -30,6 +30,7 @@ struct published {
 struct ports {
     const struct state *s;
     const struct spec *own;
+    const struct spec *kept; /* the present revision of an administrator's app; NULL: none */
     struct arena arena;
     struct index by_number;
     bool no_memory;
@@ -113,6 +114,7 @@ static int ports_init(struct ports *x, const struct state *s, const struct spec 
         const struct app *a = value;
         if (a->removing) continue;
         bool same = is_same_app(a->spec->app, own->app); /* a new revision takes its place */
+        if (same && !tenant_len(a->name) && s->rules >= RULES_PORTS_OF_OTHERS) x->kept = a->spec;
         if (!same || is_oneoffs(own)) add_app(x, a, resting || is_strangers(x, a->spec->app));
         add_besides(x, a, same && !is_oneoffs(own));
     }
@@ -124,6 +126,18 @@ static void ports_fini(struct ports *x) {
     arena_fini(&x->arena);
 }
 
+/* An older release may have given PORT to a tenant as well. It is that one which has to choose another. */
+static bool is_kept(const struct ports *x, const Orlop__Port *port) {
+    for (size_t i = 0; x->kept && i < x->kept->app->n_services; i++)
+        for (size_t k = 0; k < x->kept->app->services[i]->n_ports; k++) {
+            const Orlop__Port *p = x->kept->app->services[i]->ports[k];
+            if (key_of(p) == key_of(port) && p->host == port->host &&
+                str_eq(p->host_ip, port->host_ip))
+                return true;
+        }
+    return false;
+}
+
 /* With mode: host each node has its own: then it is a matter of where they run (rule_belongs). Not between strangers: one that
  * waits for the node would have the port as soon as the other's container stops. */
 static bool exclude(const struct ports *x, const struct published *a, const Orlop__Port *b) {
@@ -131,7 +145,7 @@ static bool exclude(const struct ports *x, const struct published *a, const Orlo
     bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1 &&
                  !(strangers && x->s->rules >= RULES_PORTS_OF_OTHERS);
     return !apart && (strangers || !x->of_strangers) &&
-           rule_ports_meet(x->s, a->port, b, strangers);
+           rule_ports_meet(x->s, a->port, b, strangers) && !(strangers && is_kept(x, b));
 }
 
 /* Who has PORT; other than the port itself. */

@@ -559,6 +559,32 @@ static void test_a_port_of_a_node_is_for_who_was_placed_with_it(void **state) {
     assert_int_equal(ports_told(n, "acme@shop"), 1);
 }
 
+static void test_an_administrator_keeps_a_port_that_a_tenant_has_too(void **state) {
+    struct fixture *f = *state;
+    struct shop s, admins;
+    struct node *second;
+    assert_int_equal(state__add_node(&f->state, "second", &second), 0);
+    assert_int_equal(state__take_inventory(second, NULL), 0);
+    tenancy_shop_init(&s, "acme");
+    tenancy_shop_init(&admins, "");
+    publish_8080(&s, true);
+    publish_8080(&admins, true);
+    f->state.rules = RULES_PORTS_OF_OTHERS - 1;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    tenancy_run_task(f, "acme@shop", 1);
+    assert_string_equal(tenancy_up(f, &admins).text, "");
+    f->state.rules = RULES_NEWEST;
+    assert_string_equal(tenancy_up(f, &admins).text, "");
+    admins.web.image = "image:2";
+    assert_string_equal(tenancy_up(f, &admins).text, "");
+    assert_int_equal(tenancy_up(f, &s).code, -EADDRINUSE);
+    admins.port.host = false;
+    assert_int_equal(tenancy_up(f, &admins).code, -EADDRINUSE);
+    admins.port.host = true;
+    admins.app.name = admins.network.name = "next";
+    assert_int_equal(tenancy_up(f, &admins).code, -EADDRINUSE);
+}
+
 /* --- docker_api: app ------------------------------------------------------------------------- */
 
 static int enter(const struct task *own, const struct task *t) {
@@ -735,6 +761,7 @@ int main(void) {
         T(test_nothing_goes_back_to_what_was_removed),
         T(test_the_ports_that_an_update_keeps_count),
         T(test_a_port_of_a_node_is_for_who_was_placed_with_it),
+        T(test_an_administrator_keeps_a_port_that_a_tenant_has_too),
         T(test_no_container_is_entered_that_sees_one_which_may_do_more),
         T(test_runs_by_hand_have_a_share_of_the_memory),
         T(test_constraints_are_few_and_short),
