@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "proto/constraint.h"
-#include "proto/join.h"
 #include "proto/microvm.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -112,30 +111,25 @@ bool place__is_mate(const struct task *t) {
     return t->holds && !rule_final(t) && t->node->up;
 }
 
-static bool joins(const struct spec_service *mate, const struct service *svc) {
-    const char *joined[JOIN_MAX];
-    size_t n = join_services(mate->def, joined);
-    for (size_t i = 0; i < n; i++)
-        if (str_eq(joined[i], svc->name)) return true;
-    return false;
+static const struct spec_sharer *sharers_of(const struct service *svc) {
+    const struct spec_service *now = state_def_in(svc->app->spec, svc);
+    return now ? now->sharers : NULL;
 }
 
 bool place__is_joined(const struct place *p) {
-    const struct spec_service *now = state_def_in(p->svc->app->spec, p->svc);
-    return now && now->shared;
+    return sharers_of(p->svc) != NULL;
 }
 
 /* Who shares its namespaces comes to the same node, and must be able to. */
 static int mates_belong(const struct place *p, const struct node *n, struct err *why) {
     const struct spec *spec = p->svc->app->spec;
     int r = 0;
-    for (size_t i = 0; i < spec->app->n_services && !r; i++) {
+    for (const struct spec_sharer *o = sharers_of(p->svc); o && !r; o = o->next) {
         char what[STAY_TEXT_MAX];
-        if (!joins(&spec->services[i], p->svc)) continue;
-        const struct service *mate = map_get(&p->svc->app->services, spec->services[i].def->name);
+        const struct service *mate = map_get(&p->svc->app->services, o->def->def->name);
         if (!mate) continue;
-        const struct node *home = stay_home(p->s, mate, spec, &spec->services[i], p->slot, what);
-        r = rule_allows(n, &spec->services[i], why);
+        const struct node *home = stay_home(p->s, mate, spec, o->def, p->slot, what);
+        r = rule_allows(n, o->def, why);
         if (!r && home && home != n)
             r = err_say(why, -ENOSPC, "%s shares with %s, and %s is on node %s", mate->name,
                         p->svc->name, what, home->name);
@@ -147,11 +141,10 @@ const struct node *place__home(const struct place *p, bool joined) {
     char what[STAY_TEXT_MAX];
     const struct node *home = stay_home(p->s, p->svc, p->spec, p->def, p->slot, what);
     const struct spec *spec = p->svc->app->spec;
-    for (size_t i = 0; joined && !home && i < spec->app->n_services; i++) {
-        const struct spec_service *def = &spec->services[i];
-        const struct service *mate =
-            joins(def, p->svc) ? map_get(&p->svc->app->services, def->def->name) : NULL;
-        if (mate) home = stay_home(p->s, mate, spec, def, p->slot, what);
+    for (const struct spec_sharer *o = joined ? sharers_of(p->svc) : NULL; o && !home;
+         o = o->next) {
+        const struct service *mate = map_get(&p->svc->app->services, o->def->def->name);
+        if (mate) home = stay_home(p->s, mate, spec, o->def, p->slot, what);
     }
     return home;
 }

@@ -151,11 +151,13 @@ static int look_at_nodes(struct search *s) {
     size_t found = 0;
     void *n;
     if (sole) return consider(s, sole);
+    if (s->p->preempting.in_vain == PREEMPT_PLAN_MAX) return 0;
     for (size_t i = 0; found < PREEMPT_NODES_MAX && map_next(&s->x.s->nodes, &i, NULL, &n);) {
         int r = consider(s, n);
         if (r < 0) return r;
         found += (size_t) r;
     }
+    s->p->preempting.in_vain += !s->best.node && tenant_len(s->x.svc->app->name);
     return 0;
 }
 

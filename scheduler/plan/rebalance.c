@@ -5,20 +5,13 @@
 
 #include "place.h"
 #include "proto/join.h"
-#include "runtime/base/str.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
 
 static bool is_joined(const struct service *svc) {
-    const Orlop__App *app = svc->app->spec->app;
+    const struct spec_service *now = state_def_in(svc->app->spec, svc);
     const char *joined[JOIN_MAX];
-    for (size_t i = 0; i < app->n_services; i++) {
-        size_t n = join_services(app->services[i], joined);
-        if (n && str_eq(app->services[i]->name, svc->name)) return true;
-        for (size_t k = 0; k < n; k++)
-            if (str_eq(joined[k], svc->name)) return true;
-    }
-    return false;
+    return now && (now->sharers || join_services(now->def, joined));
 }
 
 static bool may_move(const struct task *t) {

@@ -7,16 +7,21 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-/* Of a run that was removed, or of something else, a name may still be there. */
+enum { LAST_STEP = 1 << 14 };
+
+/* Of a run that was removed, or of something else, a name may still be there. A tenant can take thousands, and each is held
+ * against all its services: so the steps double, and are few. The last name is left to be refused. */
 static uint64_t free_names(const struct service *job, char service[static STATE_NAME_MAX],
                            char container[static STATE_NAME_MAX]) {
     const struct app *a = job->app;
     char full[TENANT_FULL_MAX];
-    for (uint64_t n = job->job.runs + 1;; n++) {
+    for (uint64_t step = 1;; step *= 2) {
+        uint64_t n = job->job.runs + step;
         snprintf(service, STATE_NAME_MAX, "run-%lu-%lu", (unsigned long) job->id,
                  (unsigned long) n);
         snprintf(container, STATE_NAME_MAX, "%.63s-%.63s-run-%lu", tenant_bare(a->name), job->name,
                  (unsigned long) n);
+        if (step == LAST_STEP) return n ? n : 1;
         if (n && !map_get(&a->services, service) &&
             !state_task_named(a->state, tenant_beside(a->name, container, full)))
             return n;

@@ -55,7 +55,7 @@ uint32_t preemption_rank(const struct claimant *c, const struct service *victim)
 /* It would not come back by itself, or not alone. */
 static bool is_fixed(const struct task *t) {
     const char *joined[JOIN_MAX];
-    return t->service->oneoff || spec_is_global(t->def) || t->def->shared ||
+    return t->service->oneoff || spec_is_global(t->def) || t->def->sharers ||
            join_services(t->def->def, joined);
 }
 

@@ -241,18 +241,24 @@ static struct spec_service *service_of(const struct spec *p, const char *name) {
 }
 
 /* What others say of a service. */
-static void note_uses(const struct spec *p, const Orlop__Service *s) {
+static int note_uses(struct spec *p, const struct spec_service *user) {
+    const Orlop__Service *s = user->def;
     const char *joined[JOIN_MAX];
     size_t n = join_services(s, joined);
     for (size_t i = 0; i < n; i++) {
         struct spec_service *of = service_of(p, joined[i]);
-        if (of) of->shared = true;
+        if (!of) continue;
+        struct spec_sharer *first = arena_alloc(&p->arena, sizeof *first);
+        if (!first) return -ENOMEM;
+        *first = (struct spec_sharer){user, of->sharers};
+        of->sharers = first;
     }
     for (size_t i = 0; i < s->n_depends_on; i++) {
         struct spec_service *of = service_of(p, s->depends_on[i]->service);
         if (of && s->depends_on[i]->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED)
             of->once = of->awaited = true;
     }
+    return 0;
 }
 
 static const char *pattern_of(struct spec *p, const Orlop__Volume *v, const Orlop__Service *d) {
@@ -330,6 +336,7 @@ int spec_seal(struct spec *p) {
         r = map_set(&p->by_name, s->def->name, s);
         if (r < 0) return r;
     }
-    for (size_t i = 0; i < p->app->n_services; i++) note_uses(p, p->app->services[i]);
+    for (size_t i = p->app->n_services; i--;)
+        if (note_uses(p, &p->services[i]) < 0) return -ENOMEM;
     return note_templates(p);
 }

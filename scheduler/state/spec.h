@@ -21,15 +21,21 @@
  * revision can come to: a copy of what was decoded never fails for its size. */
 enum { SPEC_HASH_MAX = 33, SPEC_BUDGET_BYTES = 512 << 20 };
 
+/* A service that runs in the namespaces of another. */
+struct spec_sharer {
+    const struct spec_service *def;
+    const struct spec_sharer *next;
+};
+
 struct spec_service {
     const Orlop__Service *def;
+    const struct spec_sharer *sharers; /* in the manifest's order; NULL: none */
     char hash[SPEC_HASH_MAX];
     size_t task_bytes;  /* of what a node is told of each task: the definition and what it uses */
     size_t ended_bytes; /* the same once it has ended: without secrets and configs */
     size_t view_bytes;  /* of what all nodes are told of it, but for its replicas */
     bool once;          /* runs once and is done: a job, or others wait for its end */
     bool awaited;       /* the latter */
-    bool shared;        /* others run in its namespaces */
     bool for_managers;  /* by its docker.sock, its node is an administrator */
 };
 

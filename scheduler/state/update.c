@@ -43,7 +43,7 @@ static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
 static const char *keeps_to_itself(const struct spec_service *s, bool moves, bool newer) {
     const Orlop__Service *def = s->def;
     const char *joined[JOIN_MAX];
-    if (newer && !moves && s->shared) return "the namespaces that others share";
+    if (newer && !moves && s->sharers) return "the namespaces that others share";
     if (newer && !moves && join_services(def, joined)) return "the namespaces that it shares";
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];

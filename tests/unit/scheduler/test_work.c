@@ -14,14 +14,18 @@
 #include "runtime/base/image_name.h"
 #include "scheduler/plan/foresee.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/plan/preempt.h"
 #include "scheduler/snapshot/clone.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/job_app.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/volname.h"
 #include "tenancy.h"
 
 enum { SERVICES = 40, MOUNTS = 100, APPS = 4 };
 
-static size_t compared, parsed, filled;
+static size_t compared, parsed, filled, ranked;
+__typeof__(preemption_may_take) __real_preemption_may_take, __wrap_preemption_may_take;
 __typeof__(template_gives_volume) __real_template_gives_volume, __wrap_template_gives_volume;
 __typeof__(strcmp) __real_strcmp, __wrap_strcmp;
 __typeof__(image_name_parse) __real_image_name_parse, __wrap_image_name_parse;
@@ -39,6 +43,11 @@ int __wrap_image_name_parse(const char *name, char **ret, char *ret_hex, struct 
 bool __wrap_template_gives_volume(const char *name, const char *service, const char *volume) {
     filled++;
     return __real_template_gives_volume(name, service, volume);
+}
+
+bool __wrap_preemption_may_take(const struct claimant *c, const struct task *victim) {
+    ranked++;
+    return __real_preemption_may_take(c, victim);
 }
 
 static char *word(const char *head, size_t n) {
@@ -229,6 +238,96 @@ static void test_a_chain_that_leaves_is_gone_through_once(void **state) {
     plan_fini(&p);
 }
 
+/* CHAIN services of acme with one replica each, not yet brought up. */
+static Orlop__Service *make_many(struct fixture *f) {
+    static Orlop__Service services[CHAIN], *list[CHAIN];
+    static char names[CHAIN][8];
+    struct shop *s = &big.shop;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(s, "acme");
+    s->web.n_networks = s->app.n_networks = s->web.n_mounts = 0;
+    s->web.replicas = 1;
+    for (unsigned i = 0; i < CHAIN; i++) {
+        *(list[i] = &services[i]) = s->web;
+        snprintf(services[i].name = names[i], sizeof names[i], "s%u", i);
+    }
+    s->app.services = list;
+    s->app.n_services = CHAIN;
+    return services;
+}
+
+static void test_a_run_does_not_try_each_name_that_is_taken(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__Schedule daily = ORLOP__SCHEDULE__INIT;
+    Orlop__AppRunRequest r;
+    char names[CHAIN][32];
+    struct arena a;
+    daily.text = "@daily";
+    daily.keep = 1;
+    services[0].schedule = &daily;
+    services[0].replicas = 0;
+    for (unsigned i = 1; i < CHAIN; i++)
+        snprintf(services[i].container_name = names[i], sizeof names[i], "shop-s0-run-%u", i);
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    for (unsigned i = 1; i < CHAIN; i++)
+        tenancy_run_task_of(f, state_service(&f->state, "acme@shop", services[i].name), 1);
+    arena_init(&a, 1 << 20);
+    compared = 0;
+    assert_int_equal(job_app_make(state_service(&f->state, "acme@shop", "s0"), 0, &a, &r), 0);
+    assert_in_range(compared, 0, 20 * CHAIN);
+    assert_true(r.app->services[0]->oneoff->run >= CHAIN);
+    arena_fini(&a);
+}
+
+/* An administrator has CHAIN containers on the node, and acme's wait for a place. Returns what a plan for these costs. */
+static size_t plan_many(struct fixture *f) {
+    struct shop other;
+    struct plan p;
+    struct map apps = {0};
+    tenancy_shop_init(&other, "");
+    other.web.replicas = CHAIN;
+    assert_string_equal(tenancy_up(f, &other).text, "");
+    for (uint32_t slot = 1; slot <= CHAIN; slot++) tenancy_run_task(f, "shop", slot);
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    assert_int_equal(foresee_plan(&f->state, "acme@shop", f->state.now_ms, &apps, NULL), 1);
+    plan_init(&p, &f->state, f->state.now_ms, 0);
+    compared = ranked = 0;
+    assert_int_equal(plan_app(&p, state_app(&f->state, "acme@shop")), 0);
+    assert_int_equal(p.n, 0);
+    plan_fini(&p);
+    return compared;
+}
+
+static void test_who_shares_a_namespace_is_not_looked_for_on_each_node(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__Dependency needs[CHAIN], *list[CHAIN];
+    Orlop__Placement nowhere = ORLOP__PLACEMENT__INIT;
+    nowhere.constraints = (char *[]){"node.id == none"};
+    nowhere.n_constraints = 1;
+    for (unsigned i = 1; i < CHAIN; i += 2) {
+        orlop__dependency__init(list[i] = &needs[i]);
+        needs[i].service = services[i].network_of = services[i - 1].name;
+        needs[i].condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+        services[i].depends_on = &list[i];
+        services[i].n_depends_on = 1;
+        services[i].placement = &nowhere;
+    }
+    assert_in_range(plan_many(f), 0, 50 * CHAIN);
+}
+
+static void test_few_services_search_all_nodes_for_room_in_vain(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__Choice choice = ORLOP__CHOICE__INIT;
+    choice.priority = 1;
+    big.shop.resources.cpu_reservation_millis = 500;
+    for (unsigned i = 0; i < CHAIN; i++) services[i].choice = &choice;
+    (void) plan_many(f);
+    assert_in_range(ranked, CHAIN, PREEMPT_PLAN_MAX * CHAIN);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -237,6 +336,9 @@ int main(void) {
         TEST(test_placeholders_are_not_filled_in_for_each_name),
         TEST(test_a_dry_run_does_not_hold_each_service_against_each),
         TEST(test_a_chain_that_leaves_is_gone_through_once),
+        TEST(test_a_run_does_not_try_each_name_that_is_taken),
+        TEST(test_who_shares_a_namespace_is_not_looked_for_on_each_node),
+        TEST(test_few_services_search_all_nodes_for_room_in_vain),
         TEST(test_two_changes_together_are_no_more_work_than_one_may_be),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
