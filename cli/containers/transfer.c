@@ -38,9 +38,8 @@ static int unpack(const char *from, const char *path, bool owners, int in) {
 }
 
 static int pass(const char *from, int in, int out) {
-    char name[TREE_NAME_MAX];
     struct err err = {0};
-    int r = tree_pass(in, out, tree_name_of(from, name), &err);
+    int r = tree_pass(in, out, from, &err);
     if (r == -ENODATA || r == -EPIPE) return EXIT_FAILED; /* that end has said why */
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : EXIT_OK;
 }

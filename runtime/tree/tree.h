@@ -42,8 +42,8 @@ struct tree_unpack {
 /* -ENODATA: not all of it came, or nothing. */
 must_use int tree_unpack(const struct tree_unpack *u, size_t *ret_left_out, struct err *err);
 
-/* The tar goes from IN to OUT, both borrowed, as far as it has nothing beside NAME, which is as tree_unpack's. */
-must_use int tree_pass(int in, int out, const char *name, struct err *err);
+/* The tar goes from IN to OUT, both borrowed, as far as it is that of PATH (sieve.h). */
+must_use int tree_pass(int in, int out, const char *path, struct err *err);
 
 /* What PATH is called in a tar: "/a/b" and "/a/b/" are b; what ends in "/." or is the root itself is ".", which means
  * what is in it. The result is BUF, or constant. */

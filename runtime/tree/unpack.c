@@ -22,7 +22,6 @@ enum { CHUNK = 128 << 10 };
 
 struct unpacker {
     const struct tree_unpack *how;
-    int pass; /* -1, or where it goes instead of being unpacked */
     bool placed;
     int dir;                 /* without a root: the folder that gets all */
     char base[TAR_PATH_MAX]; /* with one: its path there */
@@ -176,16 +175,10 @@ static int say(struct unpacker *u, int code, const char *what) {
     return err_set(u->err, code, "%s %s", what, u->path);
 }
 
-static int pass_on(struct unpacker *u, const void *data, size_t n) {
-    int r = u->pass < 0 ? 0 : fd_write_all(u->pass, data, n);
-    return r < 0 ? err_set(u->err, r, "pass the tar on") : 0;
-}
-
 static int read_all(struct unpacker *u, void *to, size_t n) {
     ssize_t got = fd_read_full(u->how->in, to, n);
     if (got < 0) return err_set(u->err, (int) got, "read the tar");
-    return (size_t) got == n ? pass_on(u, to, n)
-                             : err_say(u->err, -ENODATA, "the tar ends too early");
+    return (size_t) got == n ? 0 : err_say(u->err, -ENODATA, "the tar ends too early");
 }
 
 /* OUT -1: it is passed over. */
@@ -314,13 +307,10 @@ static int check_asked(struct unpacker *u, const char *path) {
     return err_say(u->err, -EBADMSG, "'%.100s' has come, which was not asked for", path);
 }
 
-/* BLOCK is its header. */
-static int take_asked(struct unpacker *u, const uint8_t block[static TAR_BLOCK]) {
+static int take_asked(struct unpacker *u) {
     int r = check_asked(u, u->m.path);
     if (r == 0 && u->m.type == '1') r = check_asked(u, u->m.link);
-    if (r < 0 || u->pass < 0) return r < 0 ? r : take_member(u);
-    r = pass_on(u, block, TAR_BLOCK);
-    return r < 0 ? r : take_content(u, -1);
+    return r < 0 ? r : take_member(u);
 }
 
 /* 1: there was a member. */
@@ -334,38 +324,25 @@ static int next(struct unpacker *u) {
     if (r == 0) r = tar_get(block, &u->m, u->err);
     if (r <= 0) return r;
     if (strchr("xgLK", u->m.type)) {
-        r = pass_on(u, block, sizeof block);
-        if (r == 0) r = learn(u);
+        r = learn(u);
     } else {
         tar_apply(&u->extra, &u->m);
-        r = take_asked(u, block);
+        r = take_asked(u);
     }
     return r < 0 ? r : 1;
 }
 
-static int run(const struct tree_unpack *how, int pass, size_t *ret_left_out, struct err *err) {
-    static const char end[2 * TAR_BLOCK];
+int tree_unpack(const struct tree_unpack *how, size_t *ret_left_out, struct err *err) {
     struct unpacker *u = mem_zalloc(sizeof *u);
     if (!u) return err_set(err, -ENOMEM, "copy");
     u->how = how;
     u->err = err;
     u->dir = -1;
-    u->pass = pass;
     int r;
     while ((r = next(u)) > 0) continue;
     while (r == 0 && read(how->in, u->chunk, CHUNK) > 0) continue; /* who sends may not be done */
-    if (r == 0) r = pass_on(u, end, sizeof end);
     *ret_left_out = u->left_out;
     fd_close(&u->dir);
     mem_free(u);
     return r;
-}
-
-int tree_unpack(const struct tree_unpack *how, size_t *ret_left_out, struct err *err) {
-    return run(how, -1, ret_left_out, err);
-}
-
-int tree_pass(int in, int out, const char *name, struct err *err) {
-    size_t none;
-    return run(&(struct tree_unpack){.in = in, .root = -1, .name = name}, out, &none, err);
 }

@@ -18,6 +18,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "runtime/tree/sieve.h"
 #include "runtime/tree/tar.h"
 #include "runtime/tree/tree.h"
 
@@ -124,11 +125,16 @@ static void member(struct buf *b, char type, const char *path, const char *link,
     assert_int_equal(buf_add(b, zeros, tar_padding(strlen(text))), 0);
 }
 
-static int take(struct buf *b, int root, const char *to, struct err *err) {
+/* As the file "tar". */
+static void keep(struct buf *b) {
     static const char end[2 * TAR_BLOCK];
     assert_int_equal(buf_add(b, end, sizeof end), 0);
     assert_int_equal(fd_replace_file(AT_FDCWD, "tar", b->data, b->len, 0600), 0);
     buf_reset(b);
+}
+
+static int take(struct buf *b, int root, const char *to, struct err *err) {
+    keep(b);
     auto_fd int in = open("tar", O_RDONLY | O_CLOEXEC);
     return unpack(in, root, to, err);
 }
@@ -187,6 +193,7 @@ static void test_takes_nothing_beside_what_was_asked_for(void **state) {
     put("passed/.profile", "safe");
     asked = "logs";
     for (size_t i = 0; i < array_len(others); i++) {
+        member(&b, '5', "logs/", "", "");
         member(&b, '0', "logs/a", "", "wanted");
         member(&b, others[i].type, others[i].path, others[i].link, "");
         assert_int_equal(take(&b, -1, "in", &err), -EBADMSG);
@@ -194,8 +201,9 @@ static void test_takes_nothing_beside_what_was_asked_for(void **state) {
         assert_int_equal(pass(&err), -EBADMSG);
     }
     memset(path + strlen(path), 'n', 200); /* with a header of its own */
+    member(&b, '5', "logs/", "", "");
     member(&b, '0', path, "", "long");
-    member(&b, '1', "logs/b", path, "");
+    member(&b, '2', "logs/b", path + strlen("logs/"), "");
     assert_int_equal(take(&b, -1, "in", &err), 0);
     assert_int_equal(pass(&err), 0);
     asked = NULL;
@@ -204,6 +212,74 @@ static void test_takes_nothing_beside_what_was_asked_for(void **state) {
     holds("in/.profile", "safe");
     holds("passed/.profile", "safe");
     buf_fini(&b);
+}
+
+/* Who gets what has passed may follow links, as in a container's root, or read a header in another way. */
+static void test_passes_only_what_a_folder_can_be(void **state) {
+    static const struct {
+        char type;
+        const char *path, *text;
+    } others[][2] = {{{'0', "logs/up/.profile", "changed"}},
+                     {{'5', "logs/up/", ""}, {'0', "logs/up/.profile", "changed"}},
+                     {{'5', "logs/./", ""}},
+                     {{'5', "logs/../", ""}},
+                     {{'5', "logs/a/", "a folder has no bytes"}},
+                     {{'0', "logs/a/", "nor has what is called like one"}},
+                     {{'1', "logs/a", ""}}};
+    struct buf b;
+    struct err err = {0}, cut = {0};
+    (void) state;
+    buf_init(&b, 1 << 20);
+    assert_int_equal(mkdir("root", 0755), 0);
+    put("root/.profile", "safe");
+    auto_fd int root = open("root", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    for (size_t i = 0; i < array_len(others); i++) {
+        member(&b, '5', "logs/", "", "");
+        member(&b, '2', "logs/up", "/", "");
+        for (size_t k = 0; k < 2 && others[i][k].type; k++)
+            member(&b, others[i][k].type, others[i][k].path, "logs/up", others[i][k].text);
+        keep(&b);
+        auto_fd int in = open("tar", O_RDONLY | O_CLOEXEC);
+        auto_fd int out = open("out", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        int r = tree_pass(in, out, "logs", &err);
+        assert_int_equal(lseek(out, 0, SEEK_SET), 0);
+        int unpacked = unpack(out, root, "/", &cut);
+        holds("root/.profile", "safe");
+        assert_int_equal(r, -EBADMSG);
+        assert_int_equal(unpacked, -ENODATA);
+    }
+    buf_fini(&b);
+}
+
+static void test_what_was_packed_passes_in_any_pieces(void **state) {
+    static const char *const paths[][2] = {{"/a/", "a"}, {"/a/.", "."}};
+    char name[210] = "a/b/";
+    struct err err = {0};
+    (void) state;
+    memset(name + 4, 'n', 200);
+    assert_int_equal(mkdir("a", 0755) | mkdir("a/b", 0755) | mkdir("a/c", 0755), 0);
+    assert_int_equal(symlink(name, "a/c/link"), 0);
+    put(name, "long");
+    put("a/empty", "");
+    for (size_t i = 0; i < array_len(paths); i++) {
+        auto_free char *tar = NULL;
+        size_t len, left_out;
+        struct buf passed;
+        auto_fd int top = open("a", O_PATH | O_CLOEXEC);
+        auto_fd int out = open("tar", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        const struct tree_pack how = {.top = top, .name = paths[i][1], .out = out};
+        assert_int_equal(tree_pack(&how, &left_out, &err), 0);
+        assert_int_equal(fd_read_file(AT_FDCWD, "tar", 1 << 20, &tar, &len), 0);
+        struct tree_sieve *s = tree_sieve_new(paths[i][0]);
+        buf_init(&passed, len);
+        for (size_t at = 0; at < len; at++)
+            assert_int_equal(tree_sieve_add(s, tar + at, 1, &passed, &err),
+                             at + 1 >= len - TAR_BLOCK);
+        assert_int_equal(passed.len, len);
+        assert_memory_equal(passed.data, tar, len);
+        buf_fini(&passed);
+        tree_sieve_free(s);
+    }
 }
 
 /* `tar c a/b/file` names no folder by itself. */
@@ -357,6 +433,9 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_goes_where_cp_puts_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_never_leaves, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_takes_nothing_beside_what_was_asked_for, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_passes_only_what_a_folder_can_be, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_what_was_packed_passes_in_any_pieces, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_makes_folders_that_are_not_named, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_stays_in_the_root, set_up, tear_down),
