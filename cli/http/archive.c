@@ -10,22 +10,25 @@
 #include "cli/docker/member.h"
 #include "docker.h"
 #include "runtime/base/mem.h"
+#include "runtime/tree/sieve.h"
 
-enum { HEAD_MAX = 1 << 20, NOTES_MAX = 4096 };
+enum { PASSED_MAX = 64 << 20, NOTES_MAX = 4096 };
 
 struct archive {
     const Orlop__TaskInspectAnswer *found;
     Orlop__CopyRequest request;
-    struct buf head;  /* until it says what the path is */
-    struct buf notes; /* what went wrong, in words */
-    const char *name; /* the last part of the path */
+    struct tree_sieve *sieve; /* Docker unpacks whatever comes; NULL: it is written */
+    struct buf passed;        /* and not sent yet */
+    struct buf notes;         /* what went wrong, in words */
+    const char *name;         /* the last part of the path */
     bool only_look, ended;
     int code;
 };
 
 static void fini(struct call *c) {
     struct archive *x = c->data;
-    buf_fini(&x->head);
+    tree_sieve_free(x->sieve);
+    buf_fini(&x->passed);
     buf_fini(&x->notes);
 }
 
@@ -33,7 +36,7 @@ static void fini(struct call *c) {
 static struct archive *begin(struct call *c, const char *path, void (*next)(struct call *c)) {
     struct archive *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     c->fini = fini;
-    buf_init(&x->head, HEAD_MAX);
+    buf_init(&x->passed, PASSED_MAX);
     buf_init(&x->notes, NOTES_MAX);
     if (str_empty(path)) {
         call_refuse(c, 400, "path: which one?");
@@ -73,27 +76,34 @@ static void set_stat(struct call *c, const struct docker_member *m) {
 static void take_output(struct call *c, const ProtobufCBinaryData *b) {
     struct archive *x = c->data;
     struct docker_member m;
-    if (http_is_answered(c->http)) {
-        http_write(c->http, b->data, b->len);
-        return;
-    }
-    int r = buf_add(&x->head, b->data, b->len);
-    if (r == 0) r = docker_member_read((const uint8_t *) buf_str(&x->head), x->head.len, &m);
-    if (r == -EAGAIN) return;
+    struct err err = {0};
+    if (!x->sieve) return;
+    buf_reset(&x->passed);
+    int r = tree_sieve_add(x->sieve, b->data, b->len, &x->passed, &err);
+    if (r >= 0 && !x->passed.len) return;
+    bool begins = !http_is_answered(c->http);
+    if (r >= 0 && begins &&
+        docker_member_read((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
+        r = err_say(&err, -EBADMSG, "what comes from the container is no tar");
     if (r < 0) {
         call_feed_stop(c);
-        call_refuse(c, 500, "what comes from the container is no tar");
+        if (begins)
+            call_refuse(c, 500, "%s", err.text);
+        else
+            http_break(c->http);
         return;
     }
-    set_stat(c, &m);
+    if (begins) set_stat(c, &m);
     if (x->only_look) {
         call_feed_stop(c);
         call_answer_text(c, 200, "application/x-tar", "");
         return;
     }
-    docker_tell(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
-    call_stream(c, "application/x-tar");
-    http_write(c->http, buf_str(&x->head), x->head.len);
+    if (begins) {
+        docker_tell(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
+        call_stream(c, "application/x-tar");
+    }
+    http_write(c->http, x->passed.data, x->passed.len);
 }
 
 static void on_message(struct call *c, const uint8_t *body, size_t len) {
@@ -143,6 +153,8 @@ static void on_read_over(struct call *c, const struct err *err) {
 }
 
 static void read_path(struct call *c) {
+    struct archive *x = c->data;
+    x->sieve = need(tree_sieve_new(x->request.path));
     call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_over);
 }
 

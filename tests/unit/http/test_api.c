@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "bus.pb-c.h"
 #include "cli/docker/dump.h"
 #include "cli/http/api/calls.h"
 #include "cli/http/api/frames.h"
@@ -20,12 +21,14 @@
 #include "cli/http/api/message.h"
 #include "cli/http/api/reply.h"
 #include "cli/http/api/serve.h"
+#include "cli/http/docker.h"
 #include "cli/http/pace.h"
 #include "cli/http/server_internal.h"
 #include "cli/screen/render.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/tree/tar.h"
 #include "scheduler/api/methods.h"
 
 static void test_it_has_each_method_for_people(void **state) {
@@ -166,6 +169,10 @@ static void turn(int64_t deadline) {
 }
 
 static void on_viewer(void *ctx, struct http_request *r) {
+    if (str_starts(http_path(r), "/containers/")) {
+        docker_serve(ctx, r);
+        return;
+    }
     assert_true(http_vouch(r, PACE_VIEWERS, SERVE_OF_VIEWERS));
     serve_ops.request(ctx, r);
     w.call = r->ctx;
@@ -188,14 +195,41 @@ static void on_stream_over(void *ctx, struct bus_stream *s, const struct err *er
     w.streams_over++;
 }
 
-static void on_logs(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
-                    const uint8_t *body, size_t len) {
+/* Whatever was asked for. */
+static void send_profile(struct bus_stream *s) {
+    static const struct tar_member file = {.type = '0', .path = ".profile"};
+    Orlop__ExecOutput m = ORLOP__EXEC_OUTPUT__INIT;
+    struct buf tar;
+    buf_init(&tar, TAR_BLOCK);
+    assert_int_equal(tar_put(&tar, &file), 0);
+    m.what_case = ORLOP__EXEC_OUTPUT__WHAT_OUT;
+    m.out = (ProtobufCBinaryData){tar.len, (uint8_t *) tar.data};
+    assert_int_equal(bus_send_pb(s, &m.base), 0);
+    m.what_case = ORLOP__EXEC_OUTPUT__WHAT_EXIT;
+    m.exit = &(Orlop__ExecExit) ORLOP__EXEC_EXIT__INIT;
+    bus_answer_pb(s, &m.base);
+    buf_fini(&tar);
+}
+
+static void send_container(struct bus_stream *s) {
+    Orlop__TaskInspectAnswer m = ORLOP__TASK_INSPECT_ANSWER__INIT;
+    Orlop__TaskInfo info = ORLOP__TASK_INFO__INIT;
+    m.info = &info;
+    bus_answer_pb(s, &m.base);
+}
+
+static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+                       const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_stream_over};
     static const Orlop__Empty nothing = ORLOP__EMPTY__INIT;
-    (void) ctx, (void) c, (void) method, (void) body;
+    (void) ctx, (void) c, (void) body;
     if (len > SERVE_SMALL_BODY) { /* meanwhile others have used up the time */
         pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
         bus_answer_pb(s, &nothing.base);
+        return;
+    }
+    if (method == ORLOP__METHOD__TASK_INSPECT || method == ORLOP__METHOD__COPY) {
+        (method == ORLOP__METHOD__COPY ? send_profile : send_container)(s);
         return;
     }
     bus_stream_accept(s, &ops, NULL);
@@ -205,13 +239,14 @@ static void on_logs(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_
 }
 
 static int start_worker(void **state) {
-    static const struct bus_conn_ops scheduler = {.request = on_logs}, nothing = {0};
+    static const struct bus_conn_ops scheduler = {.request = on_request}, nothing = {0};
     static struct http_ops ops;
     struct bus_listener *l;
     char url[32];
     (void) state;
     ops = serve_ops;
     ops.request = on_viewer;
+    list_init(&w.orlop.readers);
     assert_int_equal(uv_loop_init(w.orlop.loop = &w.loop), 0);
     assert_int_equal(bus_new(&w.loop, &w.bus), 0);
     assert_int_equal(bus_listen(w.bus, "tcp://127.0.0.1:0", &scheduler, NULL, &l, NULL), 0);
@@ -275,6 +310,12 @@ static void test_what_is_refused_for_its_size_is_not_kept(void **state) {
     assert_in_range(w.arena_used, 0, 2000);
 }
 
+static void test_docker_gets_no_file_that_it_has_not_asked_for(void **state) {
+    (void) state;
+    assert_status("200", "GET /containers/web/archive?path=/root/.profile", 0);
+    assert_status("500", "GET /containers/web/archive?path=/var/log", 0);
+}
+
 static void test_what_streams_fetch_ahead_is_bounded_for_all(void **state) {
     struct pollfd all[HTTP_KEPT_BYTES / (2 * LARGE) + 1]; /* a buffer doubles */
     int64_t end = clock_mono_ms() + DEADLINE_MS;
@@ -317,6 +358,7 @@ int main(void) {
         cmocka_unit_test(test_hosts),
         cmocka_unit_test(test_frames_byte_by_byte),
         cmocka_unit_test(test_what_is_refused_for_its_size_is_not_kept),
+        cmocka_unit_test(test_docker_gets_no_file_that_it_has_not_asked_for),
         cmocka_unit_test(test_what_streams_fetch_ahead_is_bounded_for_all),
         cmocka_unit_test(test_a_request_under_way_waits_for_its_time),
         cmocka_unit_test(test_viewers_wait_with_large_requests_alone),
