@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "dockerfile.h"
 #include "files.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
@@ -145,6 +146,42 @@ static void amend_config(json_t *config, size_t n_layers) {
     (void) json_object_del(json_object_get(config, "config"), "Volumes"); /* -1: it has none */
 }
 
+static int check_list(const json_t *triggers, const char *name, struct err *err) {
+    const json_t *one;
+    size_t i;
+    json_array_foreach(triggers, i, one) {
+        const char *s = json_string_value(one);
+        if (s && !dockerfile_is_plain_trigger(s))
+            return err_say(err, -EPERM, "image %s: 'ONBUILD %.100s' is not supported", name, s);
+    }
+    return 0;
+}
+
+/* To Buildah keys are the same in any case. */
+static int check_triggers(json_t *config, const char *name, struct err *err) {
+    const char *outer, *key;
+    json_t *part, *value;
+    int r = 0;
+    json_object_foreach(config, outer, part) {
+        json_object_foreach(part, key, value) {
+            if (r == 0 && strcasecmp(key, "OnBuild") == 0) r = check_list(value, name, err);
+        }
+    }
+    return r;
+}
+
+/* With other keys Buildah might take it for one of schema 1, which has a config in it. */
+static void trim_manifest(json_t *manifest) {
+    const char *key;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(manifest, next, key, value) {
+        if (!str_eq(key, "schemaVersion") && !str_eq(key, "mediaType") && !str_eq(key, "config") &&
+            !str_eq(key, "layers") && !str_eq(key, "annotations"))
+            ensure(json_object_del(manifest, key) == 0);
+    }
+}
+
 static json_t *image_of(const char *id, const char *name, const char *layer, const char *manifest,
                         const char *config) {
     char sum[HEX_LEN + 1];
@@ -210,7 +247,9 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
     json_t *config = digest ? build_base_document(b, digest, err) : NULL;
     if (config) {
         amend_config(config, image->n_layers);
-        r = put_image(b, manifest, config, name, layer, err);
+        trim_manifest(manifest);
+        r = check_triggers(config, name, err);
+        if (r == 0) r = put_image(b, manifest, config, name, layer, err);
     } else if (r == 0) {
         r = -EBADMSG;
     }

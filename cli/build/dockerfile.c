@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dockerfile.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>
@@ -253,6 +254,32 @@ int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,
     mem_free(r.shell);
     if (e < 0) dockerfile_fini(ret);
     return e;
+}
+
+/* ---- ONBUILD of an image ---- */
+
+/* A name with a colon may be a file of this machine to Buildah: "tarball:/path". */
+static bool is_plain_option(const char *s, size_t n) {
+    bool from = str_starts(s, "--from=");
+    for (size_t i = 0; i < n; i++)
+        if (!isgraph((unsigned char) s[i]) || strchr(from ? "\"'\\$:" : "\"'\\", s[i]))
+            return false;
+    return from || str_starts(s, "--chown=") || str_starts(s, "--chmod=") ||
+           str_starts(s, "--link");
+}
+
+bool dockerfile_is_plain_trigger(const char *s) {
+    size_t n = 0;
+    for (const char *at = s; *at; at++)
+        if ((unsigned char) *at < ' ' && *at != '\t') return false;
+    while (isalpha((unsigned char) s[n])) n++;
+    if (!n || !isblank((unsigned char) s[n])) return false;
+    if (strncasecmp(s, "FROM", n) == 0 || strncasecmp(s, "ONBUILD", n) == 0) return false;
+    for (s += n; *(s += strspn(s, " \t")) == '-'; s += n) {
+        n = strcspn(s, " \t");
+        if (!is_plain_option(s, n)) return false;
+    }
+    return *s != '\\'; /* it would go on in the next one */
 }
 
 void dockerfile_fini(struct dockerfile *d) {

@@ -86,6 +86,10 @@ must_use int dockerfile_translate(const char *text, const struct dockerfile_asks
                                   struct dockerfile *ret, struct err *err);
 void dockerfile_fini(struct dockerfile *d);
 
+/* Buildah runs what ONBUILD of an image says as it stands, and makes folders of this machine for its mounts. True: it is one
+ * instruction, without options but --chown, --chmod, --link, and --from with a name alone. */
+bool dockerfile_is_plain_trigger(const char *trigger);
+
 /* A LINE of Buildah's about such a text, as the file has it: without what is said for Buildah alone. */
 void dockerfile_plain(char *line);
 

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,13 +13,14 @@
 #include "cli/cli.h"
 #include "files.h"
 #include "ignore.h"
+#include "origin.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/program.h"
 #include "runtime/base/sys.h"
 
-enum { SECRET_MAX = 1 << 20, DEPTH_MAX = 256 };
+enum { SECRET_MAX = 1 << 20, MOUNTINFO_MAX = 64 << 20, DEPTH_MAX = 256 };
 
 static const char left_file[] =
     "orlop-left"; /* in the bundle: what a mount needed, and was not there */
@@ -141,6 +143,52 @@ static int place_mounts(json_t *config, int root, struct buf *left, struct err *
     return r;
 }
 
+/* ---- nothing of this machine ---- */
+
+static bool is_own(const char *mountinfo, const char *bundle, const char *path) {
+    auto_free char *real = realpath(path, NULL);
+    struct statx x;
+    if (!real || statx(AT_FDCWD, real, 0, STATX_TYPE | STATX_MNT_ID, &x) < 0) return false;
+    const struct origin o = {real, x.stx_mnt_id, S_ISDIR(x.stx_mode)};
+    return origin_is_own(mountinfo, bundle, &o);
+}
+
+/* A VOLUME is an overlay on its folder of the image. A path that is mounted on itself is Buildah's choice, as /sys. */
+static bool shows_own(const char *mountinfo, const char *bundle, const json_t *mount) {
+    static const char lower[] = "lowerdir=";
+    const char *source = text(mount, "source");
+    const json_t *one;
+    size_t i;
+    json_array_foreach(json_object_get(mount, "options"), i, one) {
+        const char *s = json_string_value(one);
+        if (!s || !str_starts(s, lower)) continue;
+        if (strpbrk(s, ",:\\") || !is_own(mountinfo, bundle, s + sizeof lower - 1)) return false;
+    }
+    return *source != '/' || str_eq(source, text(mount, "destination")) ||
+           is_own(mountinfo, bundle, source);
+}
+
+/* Buildah lets a step write to the cgroups that it sees, which may be those of others. */
+static int confine_mounts(const char *bundle, const json_t *config, struct err *err) {
+    auto_free char *mountinfo = NULL, *real = realpath(bundle, NULL);
+    json_t *m;
+    size_t i;
+    if (!real) return err_set(err, -errno, "look at %s", bundle);
+    int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mountinfo, NULL);
+    if (r < 0) return err_set(err, r, "read the table of mounts");
+    json_array_foreach(json_object_get(config, "mounts"), i, m) {
+        const char *to = text(m, "destination"), *mark = marked(to);
+        if (!shows_own(mountinfo, real, m))
+            return err_say(err, -EPERM, "the mount at %s leads out of the build, to this machine",
+                           mark ? mark + 2 : to);
+        if (!str_starts(text(m, "type"), "cgroup")) continue;
+        json_t *options =
+            json_pack("[s, s, s, s, s]", "rprivate", "nosuid", "noexec", "nodev", "ro");
+        ensure(json_object_set_new(m, "options", options) == 0);
+    }
+    return 0;
+}
+
 static int prepare(const char *bundle, struct err *err) {
     auto_free char *path = need(mem_printf("%s/config.json", bundle));
     json_t *config = json_load_file(path, 0, NULL);
@@ -152,6 +200,7 @@ static int prepare(const char *bundle, struct err *err) {
     buf_init(&left, 1 << 20);
     buf_printf(&left, "%s\n", root);
     int r = fd < 0 || !env ? err_say(err, -EBADMSG, "Buildah's %s is damaged", path) : 0;
+    if (r == 0) r = confine_mounts(bundle, config, err);
     if (r == 0) r = place_mounts(config, fd, &left, err);
     if (r == 0 && str_empty(home)) r = set_variable(env, "HOME", "/");
     if (r == 0) r = files_put(bundle, buf_str(&left), left.len, err, "%s", left_file);

@@ -84,6 +84,18 @@ expect_match "the step before" "Using cache" "$out"
 expect "what is left of builds" "cache lock tmp" "$(echo $(ls "$ORLOP_STATE_DIR/build"))"
 expect_code 0 orlop -f killed.yaml build
 
+# A step gets nothing of this machine: no cgroup to write to, no folder by a link, or by what an image has others do.
+mkdir outside linked && echo ours >outside/file && ln -s "$test_dir/outside" linked/link
+folder() { orlop build -t "$1" --network none -f - linked <<<"$2"; }
+expect_code 1 folder linked $'FROM busybox\nRUN --mount=source=link,target=/m cat /m/file'
+expect_match "a link" "the mount at /m leads out of the build|resolving mountpoints" "$out" # a newer Buildah's own
+expect_code 0 folder parent "FROM busybox
+RUN ! grep -E ' cgroup2? rw' /proc/mounts
+ONBUILD RUN --mount=type=cache,id=../../../../outside,target=/m cat /m/file"
+expect_code 1 folder child "FROM parent"
+expect_match "a trigger" "image docker.io/library/parent:latest: 'ONBUILD RUN --mount.*' is not supported" "$out"
+expect_code 0 orlop image rm parent
+
 # A cache that builds on an image which is gone would fail every build: it goes, too.
 mkdir -p root/bin && cp "$(command -v busybox)" root/bin/sh && orlop image import -q root gone >/dev/null || fail "import"
 printf 'services: {a: {build: {context: other, network: none, dockerfile_inline: "FROM gone\\nRUN echo x >/x\\n"}}}\n' >gone.yaml

@@ -21,6 +21,7 @@
 #include "cli/build/files.h"
 #include "cli/build/folder.h"
 #include "cli/build/ignore.h"
+#include "cli/build/origin.h"
 #include "cli/build/result.h"
 #include "cli/build/view.h"
 #include "runtime/base/fd.h"
@@ -484,6 +485,72 @@ static void test_call_knows_which_image_is_missing(void **state) {
     }
 }
 
+/* ---- what an image may ask for ---- */
+
+static void test_a_trigger_has_plain_options_alone(void **state) {
+    static const char *const plain[] = {
+        "RUN npm ci --from=a:b", "copy --chown=$U:1 --chmod=755 . /app",
+        "COPY --link --from=builder /a /b", "ENV\tA=b", "RUN [\"a\"]"};
+    static const char *const others[] = {"RUN --mount=type=cache,target=/a true",
+                                         "RUN\t--network=host true",
+                                         "RUN --mo\\unt=x true",
+                                         "COPY --chown=0\u00a0--from=dir:/ a b",
+                                         "COPY --chown=\"a b\" --from=dir:/ a b",
+                                         "COPY --from=tarball:/a a b",
+                                         "COPY --from=$V a b",
+                                         "RUN true\nRUN --mount=x true",
+                                         "RUN \\",
+                                         "ONBUILD RUN --mount=x true",
+                                         "from tarball:/a",
+                                         "#escape=x",
+                                         ""};
+    (void) state;
+    for (size_t i = 0; i < array_len(plain); i++)
+        if (!dockerfile_is_plain_trigger(plain[i])) fail_msg("%s", plain[i]);
+    for (size_t i = 0; i < array_len(others); i++)
+        if (dockerfile_is_plain_trigger(others[i])) fail_msg("%s", others[i]);
+}
+
+/* STATE is "/a b", and the context lies on the machine's root, which is an overlay. */
+static void test_a_step_mounts_what_is_of_its_build(void **state) {
+    static const char table[] =
+        "1 0 0:1 / / rw - overlay overlay rw\n"
+        "2 1 8:1 /sub /a\\040b rw shared:1 - ext4 /dev/sda1 rw\n"
+        "3 2 8:1 /sub/build/cache/overlay /a\\040b/build/cache/overlay rw - ext4 x rw\n"
+        "4 3 0:4 / /a\\040b/build/cache/overlay/1/merged rw - overlay overlay rw\n"
+        "5 2 0:1 /app /a\\040b/build/7/views/0/below rw - overlay overlay rw\n"
+        "6 2 0:6 / /a\\040b/build/7/views/0/seen rw - overlay overlay rw\n"
+        "7 2 0:7 / /a\\040b/tasks/1/root rw - overlay overlay rw\n"
+        "8 1 0:8 / /dev/shm rw - tmpfs tmpfs rw\n";
+    static const struct {
+        const char *bound;
+        bool folder, own;
+    } cases[] = {
+        {"0:4 /dist", true, true},
+        {"0:6 /", true, true},
+        {"8:1 /sub/build/tmp/buildah-cache/root", true, true},
+        {"8:1 /sub/build/cache/overlay-containers/1/userdata/secrets/s", false, true},
+        {"0:8 /buildah123", false, true},
+        {"0:1 /", true, false},
+        {"0:1 /app/.env", false, false},
+        {"0:7 /", true, false},
+        {"0:8 /", true, false},
+        {"8:1 /sub/build/7/runtime", false, false},
+        {"8:1 /sub/build/tmp/buildah1", true, false},
+        {"8:1 /sub/build/cache/overlay/2/diff", true, false},
+        {"8:1 /build/tmp/buildah-cache/root", true, false},
+    };
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        const struct origin o = {"/a b/build/tmp/buildah1/mnt/t", 9, cases[i].folder};
+        auto_free char *all =
+            mem_printf("%s9 2 %s /a\\040b/build/tmp/buildah1/mnt/t rw - overlay x rw\n", table,
+                       cases[i].bound);
+        if (origin_is_own(all, "/a b/build/tmp/buildah1", &o) != cases[i].own)
+            fail_msg("%s", cases[i].bound);
+    }
+}
+
 /* ---- the result ---- */
 
 /* TAKES TEXT. Its digest, mem_free. */
@@ -667,6 +734,8 @@ int main(void) {
         cmocka_unit_test(test_call_keeps_secrets_out_of_the_arguments),
         cmocka_unit_test(test_call_knows_which_image_is_missing),
         cmocka_unit_test(test_a_tenants_image_is_no_base_unless_it_is_named),
+        cmocka_unit_test(test_a_trigger_has_plain_options_alone),
+        cmocka_unit_test(test_a_step_mounts_what_is_of_its_build),
         cmocka_unit_test(test_a_list_says_neither_names_nor_layers),
         cmocka_unit_test(test_no_link_leads_out_of_the_context),
     };
