@@ -4,9 +4,11 @@
 #include "agent/dns/dns.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -14,12 +16,14 @@
 #include "agent/dns/table.h"
 #include "agent/dns/upstream.h"
 #include "proto/tenant.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/list.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
 enum { PORT = 53, BACKLOG = 64, IDLE_MS = 10000, AGAIN_MS = 100 };
+enum { TENANTS = 1024, PARTS = 8, MS_NS = 1000000 };
 
 struct agent_dns {
     uv_loop_t *loop;
@@ -28,6 +32,8 @@ struct agent_dns {
     struct list listeners;
     struct dns_kept kept; /* their sockets */
     uint64_t asked;
+    int64_t
+        paid_ns[TENANTS];  /* by a hash of the tenant: its work has used up the time until then */
     unsigned open_handles; /* listeners' and clients' */
     bool closing;
     agent_dns_task_cb task_at; /* NULL: the host's servers for all */
@@ -44,8 +50,10 @@ struct listener {
     uv_udp_t udp;
     uv_tcp_t tcp;
     uv_timer_t again;      /* somebody has connected, and is not accepted yet */
-    unsigned open_handles; /* 3 to 0 = freed */
-    bool closing;
+    uv_timer_t rest;       /* datagrams are read again */
+    int64_t *paid_ns;      /* NULL: of no tenant */
+    unsigned open_handles; /* 4 to 0 = freed */
+    bool started, closing;
     struct list jobs; /* of UDP askers */
     struct list clients;
     unsigned n_clients;
@@ -87,6 +95,27 @@ static void maybe_closed(struct agent_dns *d) {
     if (closed) closed(arg);
 }
 
+/* --- a tenant's share of the loop --- */
+
+/* It chooses what a question costs, and at how many gateways it asks. By the processor's time: what holds up the
+ * agent is not its doing. */
+static int64_t work_begins(const struct listener *l) {
+    return l->paid_ns ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
+}
+
+static void work_ends(const struct listener *l, int64_t began_ns) {
+    if (!l->paid_ns) return;
+    int64_t now_ns = (int64_t) uv_now(l->dns->loop) * MS_NS;
+    if (*l->paid_ns < now_ns) *l->paid_ns = now_ns;
+    *l->paid_ns += PARTS * (clock__ns(CLOCK_THREAD_CPUTIME_ID) - began_ns);
+}
+
+static uint64_t rest_ms(const struct listener *l) {
+    uint64_t paid = l->paid_ns ? (uint64_t) (*l->paid_ns / MS_NS) : 0;
+    uint64_t ahead = uv_now(l->dns->loop) + PARTS * DNS_TENANT_WORK_MS;
+    return paid > ahead ? paid - ahead : 0;
+}
+
 /* --- answering --- */
 
 static void send_udp(struct listener *l, const struct sockaddr_in *to, uint8_t *message, size_t n) {
@@ -100,21 +129,19 @@ static void client_close(struct client *c);
 
 static void job_free(struct job *j) {
     dns_upstream_cancel(j->ask);
-    if (j->client) {
+    if (j->client)
         j->client->job = NULL;
-    } else {
+    else
         list_del(&j->node);
-    }
     mem_free(j);
 }
 
 static void reply_to(struct listener *l, struct client *c, const struct sockaddr_in *from,
                      uint8_t *message, size_t n) {
-    if (c) {
+    if (c)
         client_answer(c, message, n);
-    } else {
+    else
         send_udp(l, from, message, n);
-    }
 }
 
 static void reply_code(struct listener *l, struct client *c, const struct sockaddr_in *from,
@@ -209,6 +236,8 @@ static void on_udp_alloc(uv_handle_t *h, size_t want, uv_buf_t *buf) {
     *buf = uv_buf_init((char *) l->dns->receive, sizeof l->dns->receive);
 }
 
+static void on_rested(uv_timer_t *timer);
+
 static void on_udp(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const struct sockaddr *from,
                    unsigned flags) {
     struct listener *l = udp->data;
@@ -217,8 +246,18 @@ static void on_udp(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const struct s
     if (l->closing || n <= 0 || !from || from->sa_family != AF_INET || (flags & UV_UDP_PARTIAL))
         return;
     memcpy(&asker, from, sizeof asker);
+    int64_t began_ns = work_begins(l);
     (void) question(l, NULL, &asker, (const uint8_t *) buf->base, (size_t) n, answer,
                     sizeof answer);
+    work_ends(l, began_ns);
+    if (!rest_ms(l)) return;
+    (void) uv_udp_recv_stop(udp);
+    (void) uv_timer_start(&l->rest, on_rested, rest_ms(l), 0);
+}
+
+static void on_rested(uv_timer_t *timer) {
+    struct listener *l = timer->data;
+    ensure(uv_udp_recv_start(&l->udp, on_udp_alloc, on_udp) == 0); /* it was, and is bound */
 }
 
 /* --- TCP --- */
@@ -237,9 +276,14 @@ static void on_client_closed(uv_handle_t *h) {
     maybe_closed(d);
 }
 
+/* What a tenant does not read would stay in the kernel after the close, and count for nobody. */
 static void client_close(struct client *c) {
+    int fd, unread;
     if (c->closing) return;
     c->closing = true;
+    if (c->listener->paid_ns && uv_fileno((uv_handle_t *) &c->tcp, &fd) == 0 &&
+        ioctl(fd, SIOCOUTQ, &unread) == 0 && unread > DNS_UDP_MAX)
+        (void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger));
     if (c->job) job_free(c->job);
     uv_close((uv_handle_t *) &c->tcp, on_client_closed);
     uv_close((uv_handle_t *) &c->idle, on_client_closed);
@@ -251,16 +295,22 @@ static void on_idle(uv_timer_t *timer) {
 
 static void client_next(struct client *c);
 
+static void on_client_rested(uv_timer_t *timer) {
+    (void) uv_timer_start(timer, on_idle, IDLE_MS, IDLE_MS);
+    client_next(timer->data);
+}
+
 static void on_written(uv_write_t *w, int status) {
     struct client *c = w->data;
     if (c->closing) return;
     mem_free(c->out);
     c->out = NULL;
-    if (status < 0) {
+    if (status < 0)
         client_close(c);
-        return;
-    }
-    client_next(c);
+    else if (rest_ms(c->listener))
+        (void) uv_timer_start(&c->idle, on_client_rested, rest_ms(c->listener), 0);
+    else
+        client_next(c);
 }
 
 static void client_answer(struct client *c, const uint8_t *message, size_t n) {
@@ -314,8 +364,10 @@ static void client_next(struct client *c) {
     memmove(c->in, c->in + 2 + size, c->in_len);
     auto_free uint8_t *answer = mem_alloc(DNS_MESSAGE_MAX);
     struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(c->address)};
+    int64_t began_ns = work_begins(c->listener);
     if (!answer || !question(c->listener, c, &from, data, size, answer, DNS_MESSAGE_MAX))
         client_close(c);
+    work_ends(c->listener, began_ns);
 }
 
 static bool peer_address(const uv_tcp_t *tcp, uint32_t *ret) {
@@ -392,6 +444,7 @@ static void make_room(const struct agent_dns *d, const struct listener *only, si
 static void on_again(uv_timer_t *timer) {
     struct listener *l = timer->data;
     uv_stream_t *s = (uv_stream_t *) &l->tcp;
+    int64_t began_ns = work_begins(l);
     struct client *c = mem_zalloc(sizeof *c);
     if (!c || client_init(l, c) < 0) {
         mem_free(c);
@@ -401,12 +454,15 @@ static void on_again(uv_timer_t *timer) {
     if (uv_accept(s, (uv_stream_t *) &c->tcp) < 0 || !peer_address(&c->tcp, &c->address) ||
         uv_timer_start(&c->idle, on_idle, IDLE_MS, IDLE_MS) < 0) {
         client_close(c);
+        work_ends(l, began_ns);
         return;
     }
+    if (l->paid_ns) (void) uv_send_buffer_size((uv_handle_t *) &c->tcp, &(int){DNS_MESSAGE_MAX});
     c->asked = ++l->dns->asked;
     c->party = party_of(l->dns, c->address);
     make_room(l->dns, l, DNS_CLIENTS_PER_NETWORK_MAX);
     make_room(l->dns, NULL, DNS_CLIENTS_MAX);
+    work_ends(l, began_ns);
     if (!c->closing) client_next(c);
 }
 
@@ -414,7 +470,7 @@ static void on_again(uv_timer_t *timer) {
  * before 1.45 libuv goes on while somebody waits, which may be for ever. */
 static void on_connection(uv_stream_t *s, int status) {
     struct listener *l = s->data;
-    if (status == 0 && !l->closing) (void) uv_timer_start(&l->again, on_again, 0, 0);
+    if (status == 0 && !l->closing) (void) uv_timer_start(&l->again, on_again, rest_ms(l), 0);
 }
 
 /* --- listeners --- */
@@ -436,6 +492,7 @@ static void listener_close(struct listener *l) {
     uv_close((uv_handle_t *) &l->udp, on_listener_closed);
     uv_close((uv_handle_t *) &l->tcp, on_listener_closed);
     uv_close((uv_handle_t *) &l->again, on_listener_closed);
+    uv_close((uv_handle_t *) &l->rest, on_listener_closed);
 }
 
 /* A socket bound to port 53 of ADDRESS, whether a device has it or not. */
@@ -459,8 +516,9 @@ static int bound_socket(int type, uint32_t address, int *ret) {
 
 /* From the first view on; what has been asked before waits in the sockets. */
 static int listener_start(struct listener *l) {
+    if (l->started) return 0;
+    l->started = true;
     int r = uv_udp_recv_start(&l->udp, on_udp_alloc, on_udp);
-    if (r == UV_EALREADY) return 0;
     return r < 0 ? r : uv_listen((uv_stream_t *) &l->tcp, BACKLOG, on_connection);
 }
 
@@ -469,7 +527,7 @@ static int listener_new(struct agent_dns *d, uint32_t gateway, int *udp, int *tc
                         struct listener **ret) {
     struct listener *l = mem_zalloc(sizeof *l);
     if (!l) return -ENOMEM;
-    *l = (struct listener){.dns = d, .gateway = gateway, .open_handles = 3};
+    *l = (struct listener){.dns = d, .gateway = gateway, .open_handles = 4};
     list_init(&l->jobs);
     list_init(&l->clients);
     int r = uv_udp_init(d->loop, &l->udp);
@@ -478,11 +536,11 @@ static int listener_new(struct agent_dns *d, uint32_t gateway, int *udp, int *tc
         return r;
     }
     r = uv_tcp_init(d->loop, &l->tcp);
-    ensure(r == 0); /* without a family it makes no socket yet */
-    r = uv_timer_init(d->loop, &l->again);
-    ensure(r == 0); /* documented never to fail */
-    l->udp.data = l->tcp.data = l->again.data = l;
-    d->open_handles += 3;
+    ensure(r == 0);                           /* without a family it makes no socket yet */
+    (void) uv_timer_init(d->loop, &l->again); /* documented never to fail */
+    (void) uv_timer_init(d->loop, &l->rest);
+    l->udp.data = l->tcp.data = l->again.data = l->rest.data = l;
+    d->open_handles += l->open_handles;
     list_add_tail(&d->listeners, &l->node);
     r = uv_udp_open(&l->udp, *udp);
     if (r == 0) *udp = -1;
@@ -516,6 +574,7 @@ static int listen_for(struct agent_dns *d, const Orlop__ViewNetwork *n) {
     int r = l ? 0 : listener_bind(d, n->gateway, &l);
     if (r < 0) return r;
     l->network = n->id;
+    l->paid_ns = *n->tenant ? &d->paid_ns[str_hash(n->tenant, strlen(n->tenant)) % TENANTS] : NULL;
     r = listener_start(l);
     if (r < 0) listener_close(l);
     return r;

@@ -9,6 +9,7 @@
  * Thread   [loop]
  * Limits   DNS_CLIENTS_MAX TCP connections, DNS_CLIENTS_PER_NETWORK_MAX of one network: above that one of
  *          the asker or tenant with the most is closed, the one that was quiet for longest; answers live 5 s.
+ *          A tenant's networks together get an eighth of the loop's time, DNS_TENANT_WORK_MS at once: the rest waits.
  * See      tests/unit/net/test_dns.c
  */
 #ifndef ORLOP_AGENT_DNS_DNS_H
@@ -19,7 +20,7 @@
 #include "agent.pb-c.h"
 #include "runtime/base/err.h"
 
-enum { DNS_CLIENTS_MAX = 256, DNS_CLIENTS_PER_NETWORK_MAX = 32 };
+enum { DNS_CLIENTS_MAX = 256, DNS_CLIENTS_PER_NETWORK_MAX = 32, DNS_TENANT_WORK_MS = 5 };
 
 struct agent_dns;
 

@@ -640,6 +640,83 @@ static void test_a_tenant_has_a_rate_of_questions(void **state) {
     assert_int_equal(ask(BLOG_1, GW_A, "example.org", DNS_A)->rcode, OK);
 }
 
+/* Is asked once for each connection and each name outside, and makes that cost more than a tenant may use at once. */
+static void take_long(void *arg, uint32_t address, struct agent_dns_task *ret) {
+    (void) ret;
+    if (address != WEB_1) return;
+    int64_t until =
+        clock__ns(CLOCK_THREAD_CPUTIME_ID) + (DNS_TENANT_WORK_MS + 1) * INT64_C(1000000);
+    while (clock__ns(CLOCK_THREAD_CPUTIME_ID) < until) continue;
+    *(int *) arg += 1;
+}
+
+static void make_a_tenants(Orlop__ViewNetwork *n) {
+    static char tenant[] = "acme";
+    n->tenant = tenant;
+    assert_int_equal(apply(NULL), 0);
+}
+
+static void test_a_tenant_has_a_share_of_the_loop(void **state) {
+    (void) state;
+    enum { QUESTIONS = 3 };
+    uint8_t buf[512];
+    int begun = 0;
+    make_a_tenants(w.view->networks.v[0]);
+    agent_dns_set_tasks(w.dns, take_long, &begun);
+    auto_fd int fd = socket_of(SOCK_DGRAM, WEB_1, GW_A);
+    size_t n = wire_query(buf, 0x4711, "example.org", DNS_A, 0);
+    for (int i = 0; i < QUESTIONS; i++) assert_int_equal(send(fd, buf, n, 0), n);
+    while (!begun) uv_run(&w.loop, UV_RUN_NOWAIT);
+    assert_int_equal(begun, 1);
+    assert_int_equal(apply(NULL), 0); /* a view that comes meanwhile */
+    assert_int_equal(ask(PROXY_B, GW_B, "web", DNS_A)->addresses[0], VIP_WEB);
+    for (int i = 0; i < QUESTIONS; i++) { /* they have waited, no more */
+        wait_for(fd);
+        assert_true(recv(fd, buf, sizeof buf, 0) > 0);
+    }
+}
+
+/* By the loop's own clock: each but the first has waited for the rest that the one before has cost. */
+static void test_a_tenants_share_counts_by_tcp_too(void **state) {
+    (void) state;
+    enum { REST_MS = 8 * (DNS_TENANT_WORK_MS + 1), STEPS = 4 };
+    uint8_t buf[512];
+    int begun = 0;
+    make_a_tenants(w.view->networks.v[0]);
+    agent_dns_set_tasks(w.dns, take_long, &begun);
+    uint64_t began_ms = uv_now(&w.loop);
+    int fds[2];
+    for (size_t i = 0; i < array_len(fds); i++) fds[i] = socket_of(SOCK_STREAM, WEB_1, GW_A);
+    while (begun < 2) uv_run(&w.loop, UV_RUN_ONCE);
+    assert_true(uv_now(&w.loop) - began_ms >= REST_MS - 8 * DNS_TENANT_WORK_MS);
+    write_resolv(""); /* answered at once */
+    size_t n = wire_query(buf + 2, 0x4711, "example.org", DNS_A, 0);
+    dns_put16(buf, (uint16_t) n);
+    for (int i = 2; i < STEPS; i++) assert_int_equal(send(fds[0], buf, 2 + n, 0), 2 + n);
+    while (begun < STEPS) uv_run(&w.loop, UV_RUN_ONCE);
+    assert_true(uv_now(&w.loop) - began_ms >= (STEPS - 1) * REST_MS - 8 * DNS_TENANT_WORK_MS);
+    for (size_t i = 0; i < array_len(fds); i++) close(fds[i]);
+}
+
+/* Else they stay in the kernel for as long as the asker is there, as the agent's memory. */
+static void test_answers_that_nobody_reads_go_with_their_connection(void **state) {
+    (void) state;
+    uint8_t buf[512];
+    int small = 1;
+    view_replicas(w.view->services.v[0], IP(10, 80, 1, 0), 700);
+    make_a_tenants(w.view->networks.v[0]);
+    auto_fd int fd = socket_of(SOCK_STREAM, WEB_1, GW_A);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof small), 0);
+    size_t n = wire_query(buf + 2, 0x4711, "tasks.web", DNS_A, 0);
+    dns_put16(buf, (uint16_t) n);
+    for (int i = 0; i < 12; i++) assert_int_equal(send(fd, buf, 2 + n, 0), 2 + n);
+    wait_for(fd);
+    for (int i = 0; i < 32; i++) uv_run(&w.loop, UV_RUN_NOWAIT);
+    assert_int_equal(agent_dns_apply(w.dns, NULL, 0, NULL, 0, NULL), 0);
+    struct pollfd reset = {.fd = fd};
+    assert_int_equal(poll(&reset, 1, 15000), 1);
+}
+
 int main(void) {
     if (geteuid() != 0) {
         printf("skipped: network namespaces need root\n");
@@ -672,6 +749,9 @@ int main(void) {
         T(test_one_is_accepted_in_a_turn),
         T(test_a_tenants_many_addresses_leave_room_by_tcp),
         T(test_a_tenant_has_a_rate_of_questions),
+        T(test_a_tenant_has_a_share_of_the_loop),
+        T(test_a_tenants_share_counts_by_tcp_too),
+        T(test_answers_that_nobody_reads_go_with_their_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
