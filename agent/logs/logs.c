@@ -31,6 +31,7 @@
 enum {
     REQUEST_BUDGET = 1 << 20,
     APPEAR_MS = 250,
+    REMOVED_LOOK_MS = 1000,
     TURN_BATCHES = 16, /* waking the readers of another request costs more than a batch */
     TASK_TEXT_MAX = 64,
     LINE_HEAD_MAX = 128, /* task, time and lengths of a line as it is sent */
@@ -61,7 +62,9 @@ struct request {
     size_t held;   /* of all sources */
     bool awake;    /* counted in the logs' AWAKE */
     unsigned turn; /* batches in a row */
-    bool opening;  /* the job is in the pool */
+    uint64_t removed,
+        stays;    /* bytes in removed files at the last look; and at the one before, too */
+    bool opening; /* the job is in the pool */
     bool finished;
     size_t handles;
     uv_work_t work;
@@ -80,9 +83,10 @@ struct logs {
     struct logwatch *watch;
     struct list requests, ready;
     size_t n_requests, n_readers;
-    size_t held;    /* bytes of lines that the readers of all requests keep */
-    size_t awake;   /* readers that may keep what makes reading fast, too */
-    uv_idle_t idle; /* active while a request is ready */
+    size_t held;     /* bytes of lines that the readers of all requests keep */
+    size_t awake;    /* readers that may keep what makes reading fast, too */
+    uv_idle_t idle;  /* active while a request is ready */
+    uv_timer_t look; /* while tenants read */
     bool closing, idle_closed;
     /* the batch under construction */
     Orlop__LogLine lines[LOGS_BATCH_LINES];
@@ -449,6 +453,41 @@ static void on_idle(uv_idle_t *h) {
     one_batch(q);
 }
 
+/* ---- files that are gone ---- */
+
+static uint64_t stays_of_tenant(const struct logs *l, const char *app) {
+    uint64_t sum = 0;
+    list_each (it, &l->requests) {
+        const struct request *q = list_entry(it, struct request, node);
+        if (q->stays && tenant_same(app, q->job.share.app)) sum += q->stays;
+    }
+    return sum;
+}
+
+/* A reader keeps its file on the disk, where no quota counts it once it is rotated away; and its client chooses for
+ * how long. Who is out of it by the next look was only a little behind. */
+static void on_look(uv_timer_t *t) {
+    struct logs *l = container_of(t, struct logs, look);
+    bool any = false;
+    list_each (it, &l->requests) {
+        struct request *q = list_entry(it, struct request, node);
+        uint64_t bytes = 0;
+        if (!tenant_len(q->job.share.app)) continue;
+        any = true;
+        for (size_t i = 0; !q->opening && i < q->n_sources; i++)
+            if (q->sources[i].reader) bytes += log_reader_removed(q->sources[i].reader);
+        q->stays = bytes < q->removed ? bytes : q->removed;
+        q->removed = bytes;
+    }
+    list_each (it, &l->requests) {
+        struct request *q = list_entry(it, struct request, node);
+        if (!q->stays || stays_of_tenant(l, q->job.share.app) <= LOGS_REMOVED_BYTES) continue;
+        q->stays = 0;
+        finish(q, err_say(&q->err, -EBUSY, "the log was removed before it was read: ask again"));
+    }
+    if (!any) uv_timer_stop(t);
+}
+
 /* ---- the stream ---- */
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -519,6 +558,8 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
     q->opening = true;
     threads_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "",
                   &q->work, open_all, on_opened);
+    if (tenant_len(q->job.share.app) && !uv_is_active((uv_handle_t *) &l->look))
+        uv_timer_start(&l->look, on_look, REMOVED_LOOK_MS, REMOVED_LOOK_MS);
 }
 
 /* A tenant has an eighth of the readers, all of them three quarters. */
@@ -591,6 +632,7 @@ int logs_new(uv_loop_t *loop, const char *state_dir, const struct logs_ops *ops,
         mem_free(l);
         return r;
     }
+    (void) uv_timer_init(loop, &l->look);
     *ret = l;
     return 0;
 }
@@ -601,6 +643,11 @@ static void on_idle_closed(uv_handle_t *h) {
     maybe_free_logs(l);
 }
 
+static void on_look_closed(uv_handle_t *h) {
+    struct logs *l = container_of((uv_timer_t *) h, struct logs, look);
+    uv_close((uv_handle_t *) &l->idle, on_idle_closed);
+}
+
 void logs_close(struct logs *l) {
     if (!l || l->closing) return;
     l->closing = true;
@@ -609,5 +656,6 @@ void logs_close(struct logs *l) {
         if (q->stream && !q->finished) bus_fail(q->stream, ESHUTDOWN, "the agent ends");
         q->finished = true;
     }
-    uv_close((uv_handle_t *) &l->idle, on_idle_closed);
+    uv_idle_stop(&l->idle);
+    uv_close((uv_handle_t *) &l->look, on_look_closed);
 }

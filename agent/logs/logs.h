@@ -26,6 +26,7 @@ enum {
     LOGS_READERS_MAX = 4096, /* in all of them together; less than 1 KiB each, while they wait */
     LOGS_AWAKE_MAX = 64, /* 20 KiB more each, while they are read, and lines that are not whole */
     LOGS_HELD_BYTES = 16 << 20,
+    LOGS_REMOVED_BYTES = 64 << 20, /* of files that are gone, and that a tenant's readers stay in */
     LOGS_BATCH_LINES = 256,
     LOGS_BATCH_STEPS = 2048, /* through what is not sent: then the loop has its turn */
     LOGS_BATCH_BYTES = 256 * 1024,

@@ -571,6 +571,15 @@ int log_reader_dir(const struct log_reader *r) {
     return r->dir;
 }
 
+static uint64_t size_if_removed(int fd) {
+    struct stat st;
+    return fd >= 0 && fstat(fd, &st) == 0 && st.st_nlink == 0 ? (uint64_t) st.st_size : 0;
+}
+
+uint64_t log_reader_removed(const struct log_reader *r) {
+    return size_if_removed(r->data) + size_if_removed(r->index);
+}
+
 const char *log_reader_damage(const struct log_reader *r) {
     return *r->damage ? r->damage : NULL;
 }

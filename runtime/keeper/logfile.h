@@ -111,6 +111,8 @@ bool log_reader_missed(struct log_reader *r);
  * NULL, moves and stays valid until the next call of log_reader_next. The bytes that are still
  * held: of LINE and of lines that are not whole yet. */
 size_t log_reader_rest(struct log_reader *r, struct log_line *line);
+/* The bytes that stay on the disk only because it is in a file that was removed. */
+uint64_t log_reader_removed(const struct log_reader *r);
 /* A sentence about the first damage that was met so far; NULL = none. */
 const char *log_reader_damage(const struct log_reader *r);
 /* The directory, to be watched: IN_MODIFY, IN_CREATE, IN_MOVED_TO. Stays the reader's. */

@@ -262,6 +262,26 @@ static void test_logs_slow_reader_gets_all_in_the_end(void **state) {
     sink_close(&a);
 }
 
+/* Else each reader that does not read would keep a file that no quota counts. */
+static void test_logs_of_a_tenant_keep_little_of_what_is_removed(void **state) {
+    (void) state;
+    static char line[50001];
+    char dir[160];
+    memset(line, 'x', sizeof line - 2);
+    line[sizeof line - 2] = '\n';
+    struct sink a = writer_of("2.1.1");
+    for (int i = 0; i < 60; i++) put(&a, LOG_STDOUT, line, i);
+    streams.hold = true;
+    ask_logs((const char *[]){"2.1.1"}, 1, false, -1);
+    streams_run_until(streams_held_a_window);
+    assert_int_equal(ftruncate(a.data, LOGS_REMOVED_BYTES), 0); /* the index makes it more */
+    sink_close(&a);
+    snprintf(dir, sizeof dir, "%s/tasks/2.1.1", streams.dir);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+    streams_run_until(streams_closed);
+    assert_int_equal(streams.err.code, -EBUSY);
+}
+
 /* ---- many followers, counted only ---- */
 
 enum { FOLLOWERS = 16, THEIR_TASKS = 60 };
@@ -434,6 +454,7 @@ int main(void) {
         T(test_logs_that_are_left_out_do_not_hold_up_the_loop),
         T(test_logs_of_an_unknown_task_are_refused),
         T(test_logs_slow_reader_gets_all_in_the_end),
+        T(test_logs_of_a_tenant_keep_little_of_what_is_removed),
         T(test_logs_that_are_waited_for_cost_little),
         T(test_logs_of_a_tenant_leave_readers_to_others),
         T(test_logs_with_long_unfinished_lines_share_a_limit),
