@@ -109,7 +109,7 @@ static void answer_changes(struct call *c) {
     for (size_t i = 0; u && i < u->n_changes; i++) {
         char *text = u->changes[i];
         str_make_printable(text, "");
-        if (*text)
+        if (*text == 'A' || *text == 'C' || *text == 'D') /* a node may say anything */
             ensure(json_array_append_new(list, json_pack("{s:s, s:i}", "Path", text + 1, "Kind",
                                                          *text == 'D' ? 2 : *text == 'A')) == 0);
     }
