@@ -15,7 +15,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-enum { AGAIN_MS = 200, PATIENCE_MS = 10000, WAITING_LOOK_MS = 50 };
+enum { AGAIN_MS = 200, PAUSES_MAX = 16, PATIENCE_MS = 10000, WAITING_LOOK_MS = 50 };
 
 /* One question. It outlives its call until the stream and the timer are closed. */
 struct ask {
@@ -139,6 +139,12 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
         a->orlop->coming += len;
 }
 
+/* Sending is not paid for: a group's large requests, all refused for its rate, would fill the way that all share. */
+static uint64_t pause_ms(const struct ask *a) {
+    size_t pauses = 1 + (*a->call->group ? a->request_len / CALL_AHEAD : 0);
+    return AGAIN_MS * (pauses < PAUSES_MAX ? pauses : PAUSES_MAX);
+}
+
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct ask *a = ctx;
     (void) s;
@@ -154,7 +160,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     a->unsure = a->unsure || unsure_is(err);
     a->orlop->coming -= a->got.len; /* it is starting */
     buf_reset(&a->got);
-    (void) uv_timer_start(&a->timer, on_again, AGAIN_MS, 0);
+    (void) uv_timer_start(&a->timer, on_again, pause_ms(a), 0);
 }
 
 static const struct bus_stream_ops ask_ops = {on_data, NULL, NULL, on_closed};

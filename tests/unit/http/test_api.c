@@ -159,8 +159,9 @@ static struct {
     struct sockaddr_un at;
     socklen_t at_len;
     unsigned streams_over;
-    struct call *call; /* the last one */
-    size_t arena_used; /* by it, once it was begun */
+    uint64_t refused_ms, again_ms; /* of the loop: a large request came, and came again */
+    struct call *call;             /* the last one */
+    size_t arena_used;             /* by it, once it was begun */
 } w;
 
 static void turn(int64_t deadline) {
@@ -218,14 +219,38 @@ static void send_container(struct bus_stream *s) {
     bus_answer_pb(s, &m.base);
 }
 
+/* One is of no kind. */
+static void send_changes(struct bus_stream *s) {
+    Orlop__TaskUsage one = ORLOP__TASK_USAGE__INIT;
+    Orlop__TaskUsageAnswer m = ORLOP__TASK_USAGE_ANSWER__INIT;
+    one.changes = (char *[]){(char[]){"\u00e9/x"}, (char[]){"A/y"}};
+    one.n_changes = 2;
+    m.tasks = (Orlop__TaskUsage *[]){&one};
+    m.n_tasks = 1;
+    bus_answer_pb(s, &m.base);
+}
+
+static void refuse_once(struct bus_stream *s) {
+    *(w.refused_ms ? &w.again_ms : &w.refused_ms) = uv_now(&w.loop);
+    bus_fail(s, w.again_ms ? -ENOENT : -EAGAIN, "no");
+}
+
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_stream_over};
     static const Orlop__Empty nothing = ORLOP__EMPTY__INIT;
     (void) ctx, (void) c, (void) body;
+    if (len > CALL_AHEAD) {
+        refuse_once(s);
+        return;
+    }
     if (len > SERVE_SMALL_BODY) { /* meanwhile others have used up the time */
         pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
         bus_answer_pb(s, &nothing.base);
+        return;
+    }
+    if (method == ORLOP__METHOD__TASK_USAGE) {
+        send_changes(s);
         return;
     }
     if (method == ORLOP__METHOD__TASK_INSPECT || method == ORLOP__METHOD__COPY) {
@@ -329,6 +354,18 @@ static void test_what_streams_fetch_ahead_is_bounded_for_all(void **state) {
     assert_in_range(cut_off, 1, array_len(all) - 1);
 }
 
+static void test_a_node_that_lies_about_changes_ends_no_worker(void **state) {
+    (void) state;
+    assert_status("200", "GET /containers/a/changes", 0);
+}
+
+static void test_a_large_request_is_sent_again_less_often(void **state) {
+    (void) state;
+    assert_status("404", "POST /api/v1/task-list", CALL_AHEAD / 2);
+    pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * -1000000, clock_mono_ns()); /* for the next */
+    assert_true(w.again_ms - w.refused_ms >= 400);
+}
+
 static void test_a_request_under_way_waits_for_its_time(void **state) {
     int64_t end = clock_mono_ms() + DEADLINE_MS;
     (void) state;
@@ -360,6 +397,8 @@ int main(void) {
         cmocka_unit_test(test_what_is_refused_for_its_size_is_not_kept),
         cmocka_unit_test(test_docker_gets_no_file_that_it_has_not_asked_for),
         cmocka_unit_test(test_what_streams_fetch_ahead_is_bounded_for_all),
+        cmocka_unit_test(test_a_large_request_is_sent_again_less_often),
+        cmocka_unit_test(test_a_node_that_lies_about_changes_ends_no_worker),
         cmocka_unit_test(test_a_request_under_way_waits_for_its_time),
         cmocka_unit_test(test_viewers_wait_with_large_requests_alone),
     };
