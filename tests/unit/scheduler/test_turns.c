@@ -145,23 +145,41 @@ static void test_tenants_together_leave_time(void **state) {
     assert_in_range(times_wait_ms(&sched, "globex@", TIMES_PLANS), 31 * HOUR_MS, 32 * HOUR_MS);
 }
 
-static void test_applying_counts_for_whose_app_it_is(void **state) {
-    struct fixture *f = *state;
-    Orlop__AppRestartRequest r = ORLOP__APP_RESTART_REQUEST__INIT;
+static void apply_one(Orlop__Entry__WhatCase what, void *body) {
     Orlop__Entry e = ORLOP__ENTRY__INIT, *list = &e;
     Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
     size_t len;
-    start(f, 2);
-    r.request = tenancy_request(f);
-    r.app = "acme@shop";
-    e.what_case = ORLOP__ENTRY__WHAT_APP_RESTART;
-    e.app_restart = &r;
+    e.what_case = what;
+    e.app_restart = body; /* all members of the union are pointers to messages */
     b.entries = &list;
     b.n_entries = 1;
     auto_free uint8_t *data = pb_pack(&b.base, &len);
     sched_store_ops.apply(&sched, sched.state.applied_idx + 1, data, len);
+}
+
+static void test_applying_counts_for_whose_app_it_is(void **state) {
+    struct fixture *f = *state;
+    Orlop__AppRestartRequest r = ORLOP__APP_RESTART_REQUEST__INIT;
+    start(f, 2);
+    r.request = tenancy_request(f);
+    r.app = "acme@shop";
+    apply_one(ORLOP__ENTRY__WHAT_APP_RESTART, &r);
     assert_non_null(map_get(&sched.tenants_times, "acme"));
     assert_int_equal(map_len(&sched.tenants_times), 1);
+}
+
+/* It makes no plans, and names of apps never run out. */
+static void test_a_follower_forgets_an_app_that_is_gone(void **state) {
+    Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
+    Orlop__EntryAppDelete e = ORLOP__ENTRY_APP_DELETE__INIT;
+    start(*state, 2);
+    sched.ready = false;
+    r.request = tenancy_request(*state);
+    r.app = e.app = "acme@shop";
+    apply_one(ORLOP__ENTRY__WHAT_APP_REMOVE, &r);
+    apply_one(ORLOP__ENTRY__WHAT_APP_DELETE, &e);
+    assert_null(state_app(&sched.state, e.app));
+    assert_null(map_get(&sched.apps, e.app));
 }
 
 struct counted {
@@ -628,6 +646,7 @@ int main(void) {
         T(test_a_large_request_counts_for_more),
         T(test_tenants_together_leave_time),
         T(test_applying_counts_for_whose_app_it_is),
+        T(test_a_follower_forgets_an_app_that_is_gone),
         T(test_waiters_are_put_off_and_come_first_then),
         T(test_an_app_that_fills_plans_keeps_nobody_waiting),
         T(test_plans_are_put_off),
