@@ -178,6 +178,13 @@ struct part {
     size_t bytes; /* at most */
 };
 
+/* What a round keeps of the answer of a node that is not trusted. */
+struct kept {
+    struct kept *next;
+    size_t bytes;
+    char key[TENANT_NAME_MAX + CHECK_NAME_MAX + 2]; /* in sched.rounds_bytes */
+};
+
 struct round {
     struct sched *sched;
     struct bus_stream *client; /* NULL: gone, or served */
@@ -200,6 +207,7 @@ struct round {
     struct err left_out; /* what a plain node has failed with, where that fails nobody else */
     struct part *parts;  /* they come last, when it is known what fits */
     size_t n_parts;
+    struct kept *kept;
     struct share share; /* of a tenant's list or an onlooker; `app` says whose any round is */
 };
 
@@ -220,10 +228,23 @@ static void on_look_closed(uv_handle_t *h) {
     mem_free(r);
 }
 
+static void forget_kept(struct round *r) {
+    struct map *all = &r->sched->rounds_bytes;
+    for (const struct kept *k = r->kept; k; k = k->next) {
+        uintptr_t left = (uintptr_t) map_get(all, k->key) - k->bytes;
+        if (left)
+            ensure(map_set(all, k->key, (void *) left) == 0); /* it is there */
+        else
+            (void) map_del(all, k->key);
+    }
+    if (!map_len(all)) map_fini(all);
+}
+
 static void free_if_over(struct round *r) {
     uv_handle_t *look = (uv_handle_t *) &r->look;
     if (r->client || r->open || uv_is_closing(look)) return;
     share_give(&r->share);
+    forget_kept(r);
     uv_close(look, on_look_closed);
 }
 
@@ -353,19 +374,41 @@ static void serve(struct round *r) {
         if (r->asks[i].stream) bus_cancel(r->asks[i].stream);
 }
 
-/* Tried apart: what it took of the round's memory would be missing for the others. */
-static bool is_readable(const struct round *r, const uint8_t *body, size_t len) {
+/* Tried apart: what it took of the round's memory would be missing for the others. 0: it cannot be read. */
+static size_t bytes_when_read(const struct round *r, const uint8_t *body, size_t len) {
     struct arena trial;
     arena_init(&trial, PLAIN_BUDGET_BYTES);
-    bool readable = arena_unpack(&trial, r->kind->answer, body, len) != NULL;
+    size_t bytes = arena_unpack(&trial, r->kind->answer, body, len) ? trial.used : 0;
     arena_fini(&trial);
-    return readable;
+    return bytes;
+}
+
+/* Such a node keeps a round open for as long as it may, and by a container's docker.sock it begins rounds itself. So its answers
+ * are counted over all rounds; those of each asker apart, lest one has a node left out for the others. */
+static int admit_answer(const struct ask *a, const uint8_t *body, size_t len, struct err *why) {
+    struct round *r = a->round;
+    struct map *all = &r->sched->rounds_bytes;
+    struct kept *k = arena_alloc(&r->arena, sizeof *k);
+    if (!k) return err_say(why, -ENOMEM, "no memory for its answer");
+    snprintf(k->key, sizeof k->key, "%.*s/%.*s", TENANT_NAME_MAX, r->share.app, CHECK_NAME_MAX,
+             a->node);
+    uintptr_t before = (uintptr_t) map_get(all, k->key);
+    if (before >= PLAIN_BUDGET_BYTES)
+        return err_say(why, -EAGAIN, "too much of its answers is kept now: ask again");
+    k->bytes = bytes_when_read(r, body, len);
+    if (!k->bytes) return err_say(why, -EBADMSG, "its answer cannot be read");
+    if (map_set(all, k->key, (void *) (before + k->bytes)) < 0)
+        return err_say(why, -ENOMEM, "no memory for its answer");
+    k->next = r->kept;
+    r->kept = k;
+    return 0;
 }
 
 static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     struct round *r = a->round;
-    if (a->plain && !is_readable(r, body, len)) {
-        note_error_of(a, &(struct err){.code = -EBADMSG, .text = "its answer cannot be read"});
+    struct err why = {0};
+    if (len && !route_trusts(r->sched, a->node) && admit_answer(a, body, len, &why) < 0) {
+        note_error_of(a, &why);
         return;
     }
     ProtobufCMessage *one = arena_unpack(&r->arena, r->kind->answer, body, len);

@@ -7,7 +7,8 @@
  * Limits   ROUTE_AT_ONCE nodes are asked at a time; one that does not answer is left out when its
  *          connection ends, and where the answer takes no work after ROUTE_SILENT_MS. A plain node among all
  *          has ROUTE_SLOW_MS for the rest, and its failure is that of nobody who only reads: a list says in its
- *          `left_out` that a part is missing, as one is that does not fit.
+ *          `left_out` that a part is missing, as one is that does not fit, or of a node of whose answers
+ *          the same asker's open rounds keep too much.
  */
 #ifndef ORLOP_SCHEDULER_API_ROUTE_H
 #define ORLOP_SCHEDULER_API_ROUTE_H

@@ -96,6 +96,7 @@ struct sched {
     struct list event_readers; /* api/events.c */
     struct list gatherings;    /* struct share: api/gather.h */
     struct list rounds;        /* struct share: what tenants and onlookers ask all nodes */
+    struct map rounds_bytes;   /* "<whose>/<node>" -> what rounds keep of a plain node's answers */
     struct map boards;         /* tenant -> its overview, while somebody reads it: api/overview.c */
     unsigned listings;         /* api/listing.c */
     size_t log_bytes;          /* read from nodes, and not taken by the clients yet */

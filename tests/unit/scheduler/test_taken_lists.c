@@ -114,6 +114,61 @@ static void test_taken_node_bursts_no_list(void **state) {
     assert_string_equal(m->left_out, "");
 }
 
+/* Small on the wire, and more than half of what a plain node's answer may take. The question stays open. */
+static bool says_much_and_stays(struct bus_stream *s, uint32_t method) {
+    static uint8_t unknown[500000];
+    for (size_t i = 0; i < sizeof unknown; i += 2) unknown[i] = 15 << 3;
+    (void) says_nothing(s, method);
+    (void) !bus_send(s, unknown, sizeof unknown);
+    return true;
+}
+
+static bool says_much(struct bus_stream *s, uint32_t method) {
+    (void) says_much_and_stays(s, method);
+    bus_end(s);
+    return true;
+}
+
+static atomic_int stays; /* so many questions more */
+
+static bool says_much_at_first(struct bus_stream *s, uint32_t method) {
+    Orlop__ImageUsageAnswer m = ORLOP__IMAGE_USAGE_ANSWER__INIT;
+    if (stays-- > 0) return says_much_and_stays(s, method);
+    m.bytes = 1;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+/* By a container's docker.sock it may ask these questions itself. */
+static void test_taken_node_fills_no_memory_with_answers(void **state) {
+    static const struct bus_stream_ops nobody = {0};
+    struct members *w = *state;
+    struct who eve = members_join(w, "viewer", "eve");
+    struct client *c = members_dial(&eve);
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__ImageUsageAnswer *m;
+    struct bus_stream *s;
+    struct err err;
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_much_at_first;
+    stays = 2;
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(
+            bus_request(client_conn(c), ORLOP__METHOD__IMAGE_USAGE, NULL, 0, &nobody, NULL, &s), 0);
+    assert_int_equal(members_ask(w, c, ORLOP__METHOD__IMAGE_USAGE, &q.base,
+                                 &orlop__image_usage_answer__descriptor, &m, &err),
+                     0);
+    assert_string_equal(m->left_out, "node aaa: too much of its answers is kept now: ask again");
+    two.taken.says = says_much;
+    for (int i = 0; i < 3; i++) { /* others are served, and what is over does not count */
+        members_must(w, ORLOP__METHOD__IMAGE_USAGE, &q.base, &orlop__image_usage_answer__descriptor,
+                     &m);
+        assert_string_equal(m->left_out, "");
+    }
+    client_close(c);
+    members_forget(&eve, false);
+}
+
 static atomic_uint said_step_ms;
 
 static bool says_history(struct bus_stream *s, uint32_t method) {
@@ -589,6 +644,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TWO(test_taken_node_fails_nobody_who_reads),
         TWO(test_taken_node_bursts_no_list),
+        TWO(test_taken_node_fills_no_memory_with_answers),
         TWO(test_taken_node_leaves_room_for_the_figures_of_others),
         TWO(test_taken_node_has_no_volume_of_another_pruned),
         TWO(test_taken_node_writes_no_escape_to_a_terminal),
