@@ -29,21 +29,22 @@ struct gathering {
     const ProtobufCMessageDescriptor *answer;
     struct strv nodes;
     size_t next, open;
-    bool complete;
+    bool complete, onlooker;
     struct gather_slot slots[GATHER_AT_ONCE];
 };
 
 static const struct bus_stream_ops nobody_listens = {0};
 
-/* What the gatherings of all that are like OF keep: of its tenant, and of all tenants or of none. */
-static bool has_bytes(const struct sched *s, const char *of) {
-    size_t own = 0, group = 0;
+/* What the gatherings of all that are like OF keep: of its tenant, and of all tenants or of none. An onlooker stops
+ * early enough that its last one leaves room for an administrator's. */
+static bool has_bytes(const struct sched *s, const char *of, bool onlooker) {
+    size_t own = 0, group = 0, most = onlooker ? GATHERINGS_BYTES / 4 : GATHERINGS_BYTES / 2;
     list_each (it, &s->gatherings) {
         const struct gathering *x = list_entry(it, struct gathering, share.node);
         if (tenant_same(x->share.app, of)) own += x->g.arena.used;
         if (!tenant_len(x->share.app) == !tenant_len(of)) group += x->g.arena.used;
     }
-    return group < GATHERINGS_BYTES / 2 && (!tenant_len(of) || own < shares_one(GATHERINGS_BYTES));
+    return group < most && (!tenant_len(of) || own < shares_one(GATHERINGS_BYTES));
 }
 
 static void on_gathering_closed(uv_handle_t *h) {
@@ -107,7 +108,7 @@ static void on_node_answer(void *ctx, struct bus_stream *stream, const uint8_t *
     struct arena a;
     (void) stream;
     if (!slot->node) return;
-    if (!has_bytes(x->g.sched, x->share.app)) x->g.arena.exhausted = true;
+    if (!has_bytes(x->g.sched, x->share.app, x->onlooker)) x->g.arena.exhausted = true;
     times_begin(&work, x->share.app);
     arena_init(&a, GATHER_ANSWER_BYTES);
     tell_heard(slot, arena_unpack(&a, x->answer, body, len));
@@ -164,7 +165,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
                                                  .closed = on_client_closed};
     of = sched_payer(s, of);
     if (!share_is_free(&s->gatherings, of, GATHERINGS_MAX / 2, shares_one(GATHERINGS_MAX)) ||
-        !has_bytes(s, of)) {
+        !has_bytes(s, of, s->for_onlooker)) {
         bus_fail(stream, -EAGAIN, "too many figures are asked for at once: ask again");
         return NULL;
     }
@@ -172,6 +173,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
     if (x) {
         x->g = (struct gather){.sched = s, .client = stream};
         x->ops = ops;
+        x->onlooker = s->for_onlooker;
         arena_init(&x->g.arena, GATHER_BYTES);
         share_take(&s->gatherings, &x->share, of);
         ensure(uv_timer_init(s->loop, &x->timer) == 0);

@@ -20,6 +20,7 @@
 #include "proto/limits.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/api/gather.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/api/methods.h"
 #include "scheduler/api/requests.h"
@@ -636,6 +637,24 @@ static void test_tenants_leave_places_for_copies(void **state) {
     for (size_t i = 0; i < array_len(apps); i++) assert_in_range(got[i], 1, MANY - 1);
 }
 
+/* Each keeps its figures for as long as its client does not read them. */
+static void test_viewers_leave_memory_for_figures(void **state) {
+    static const struct gather_ops none = {.size = 1};
+    struct gather *g;
+    void *open[GATHERINGS_MAX];
+    size_t n = 0;
+    start(*state, 2);
+    for (sched.for_onlooker = true; (g = gather_open(&sched, client, "", &none));) {
+        g->arena.used = GATHER_BYTES - 1;
+        open[n++] = seen.ctx;
+    }
+    sched.for_onlooker = false;
+    g = gather_open(&sched, client, "", &none);
+    if (g) open[n++] = seen.ctx;
+    while (n) seen.ops->closed(open[--n], client, &(struct err){0});
+    assert_non_null(g);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -660,6 +679,7 @@ int main(void) {
         T(test_no_place_is_given_beside_an_older_scheduler),
         T(test_no_pools_are_set_beside_an_older_scheduler),
         T(test_tenants_leave_places_for_copies),
+        T(test_viewers_leave_memory_for_figures),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
