@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "check_bounds.h"
+#include "join.h"
+#include "runtime/base/str.h"
 
 static int check_size(const Orlop__App *a, const char *what, const char *name, size_t bytes,
                       struct err *err) {
@@ -31,6 +33,34 @@ static int check_contents(const Orlop__App *a, const char *what, Orlop__Content 
     int r = 0;
     for (size_t i = 0; i < n && !r; i++)
         r = check_size(a, what, v[i]->name, packed(v[i]) - v[i]->data.len, err);
+    return r;
+}
+
+/* Those that share a namespace of the service NAME. */
+static int check_sharers_of(const Orlop__App *a, const char *name, struct err *err) {
+    size_t sharers = 0, needs = 0;
+    for (size_t i = 0; i < a->n_services; i++) {
+        const Orlop__Service *s = a->services[i];
+        const char *joined[JOIN_MAX];
+        size_t n = join_services(s, joined);
+        while (n && !str_eq(joined[n - 1], name)) n--;
+        if (!n) continue;
+        sharers++;
+        needs += s->n_mounts + (s->placement ? s->placement->n_constraints : 0);
+    }
+    int r = check_count(a, "services in the namespaces of one", sharers, CHECK_TENANT_SHARERS, err);
+    return r ? r
+             : check_count(a, "mounts and constraints of services in the namespaces of one", needs,
+                           CHECK_TENANT_SHARERS_NEEDS, err);
+}
+
+static int check_sharers(const Orlop__App *a, struct err *err) {
+    int r = 0;
+    for (size_t i = 0; i < a->n_services && !r; i++) {
+        const char *joined[JOIN_MAX];
+        for (size_t n = join_services(a->services[i], joined); n && !r; n--)
+            r = check_sharers_of(a, joined[n - 1], err);
+    }
     return r;
 }
 
@@ -67,6 +97,7 @@ int check__tenants_definitions(const Orlop__App *a, struct err *err) {
         mentions += s->n_networks + s->n_mounts + s->n_secrets + s->n_configs;
     }
     if (!r) r = check_planning(a, err);
+    if (!r) r = check_sharers(a, err);
     if (!r) r = check_contents(a, "secret", a->secrets, a->n_secrets, err);
     if (!r) r = check_contents(a, "config", a->configs, a->n_configs, err);
     if (!r)
