@@ -71,7 +71,10 @@ static void trouble_of_end(const struct task *t, struct err *ret) {
 static void waiting_of(struct describe *d, const struct task *t, struct err *ret) {
     if (d->waiting_def != t->def || t->more->preemption) {
         d->waiting = (struct err){0};
-        enum gate g = gate_check_with(&d->gates, d->s, t->service, t->def, &d->waiting);
+        enum gate g = d->open_def == t->def
+                          ? GATE_OPEN
+                          : gate_check_with(&d->gates, d->s, t->service, t->def, &d->waiting);
+        if (g == GATE_OPEN) d->open_def = t->def;
         int r =
             g == GATE_OPEN ? plan_waiting_behind_gate(d->s, t, d->acked_idx, &d->waiting) : -EAGAIN;
         if (r == -ENOMEM) err_set(&d->waiting, r, "look");

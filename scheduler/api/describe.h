@@ -27,6 +27,7 @@ struct describe {
     const struct spec_service
         *waiting_def; /* what the last PENDING task was told is for all of its spec */
     struct err waiting;
+    const struct spec_service *open_def; /* the last one whose gate was open */
     struct gate_memo gates;
     size_t repeated_bytes; /* describe_repeats */
 };

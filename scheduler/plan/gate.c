@@ -92,11 +92,11 @@ static enum gate check_one(struct gate_memo *m, const struct state *s, const str
 
 /* What ran last in some slot of SVC was as DEF says, and is only to be started anew. */
 static bool restarts(const struct service *svc, const struct spec_service *def) {
+    const uint32_t replicas = rule_replicas(svc);
     struct slots seen = {0};
     for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) { /* newest first */
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot > rule_replicas(svc) || !rule_started(t) || !slots_add(&seen, t->slot))
-            continue;
+        if (t->slot > replicas || !rule_started(t) || !slots_add(&seen, t->slot)) continue;
         if ((t->renew || t->generation < svc->current_from) && str_eq(t->def->hash, def->hash))
             return true;
     }
@@ -116,6 +116,7 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         return GATE_WAITS;
     }
     enum gate worst = svc->oneoff && jobs_waits(svc, why) ? GATE_WAITS : GATE_OPEN;
+    bool is_restart = false; /* once it has been found to be one */
     for (size_t i = 0; i < def->def->n_depends_on; i++) {
         const Orlop__Dependency *dep = def->def->depends_on[i];
         const struct service *d = map_get(&svc->app->services, dep->service);
@@ -126,8 +127,10 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         if (dep->optional && g == GATE_NEVER) g = GATE_OPEN;
         if (g <= worst) continue;
         /* What stays as it is holds up no restart, whatever state it is in. */
-        if (d->restarted_idx != svc->restarted_idx && !update_is_under_way(d) && restarts(svc, def))
-            continue;
+        if (d->restarted_idx != svc->restarted_idx && !update_is_under_way(d)) {
+            is_restart = is_restart || restarts(svc, def);
+            if (is_restart) continue;
+        }
         worst = g;
         if (why) *why = one;
     }
