@@ -180,8 +180,19 @@ static bool ended_badly(const struct task *t) {
     return st->state == ORLOP__TASK_STATE__FAILED || st->state == ORLOP__TASK_STATE__REJECTED;
 }
 
+/* The tasks that judge an update depend on the same, whose tasks are gone through once for all of them. */
+struct disturbed {
+    bool known, is;
+};
+
+static bool is_disturbed(struct disturbed *d, const struct task *t, int64_t now_ms,
+                         int64_t *wake_ms) {
+    if (!d->known) *d = (struct disturbed){true, update_is_disturbed(t, now_ms, wake_ms)};
+    return d->is;
+}
+
 static bool fails(const struct state *s, const struct task *t, int64_t now_ms, bool waits,
-                  int64_t *wake_ms) {
+                  struct disturbed *d, int64_t *wake_ms) {
     const struct task_status *st = &t->status;
     if (rule_final(t)) return !rule_went_with_node(t) && ended_badly(t);
     if (st->failures >= UPDATE_FAILURES) return true;
@@ -190,7 +201,7 @@ static bool fails(const struct state *s, const struct task *t, int64_t now_ms, b
         return st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
                !(rules_are(t->service, RULES_SERVING_STAYS) &&
                  now_ms < t->created_ms + UPDATE_PROGRESS_MS &&
-                 update_is_disturbed(t, now_ms, wake_ms));
+                 is_disturbed(d, t, now_ms, wake_ms));
     if (!t->node ? waits : !t->node->up) return false;
     int64_t since = t->created_ms > s->node_up_ms ? t->created_ms : s->node_up_ms;
     if (t->service->update.since_ms > since) since = t->service->update.since_ms;
@@ -258,6 +269,7 @@ static void describe_last(const struct wish *w, const struct slots *failed,
 void update_count(const struct state *s, const struct service *svc, int64_t now_ms, bool waits,
                   struct update_count *ret) {
     struct slots failed = {0};
+    struct disturbed disturbed = {0};
     *ret = (struct update_count){.wake_ms = INT64_MAX};
     const struct wish wish = rule_wish(svc);
     for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
@@ -268,7 +280,7 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
         ret->away += done && !spec_is_global(newest->def); /* rule_active has not counted those */
         if (t && update_stands(t, now_ms, &ret->wake_ms)) {
             ret->standing++;
-        } else if (t && fails(s, t, now_ms, waits, &ret->wake_ms)) {
+        } else if (t && fails(s, t, now_ms, waits, &disturbed, &ret->wake_ms)) {
             ret->failed += slots_add(&failed, slot);
             done = true;
         }
@@ -287,7 +299,8 @@ void update_has_no_place(const struct service *svc, const char *why, struct upda
 static bool has_failed(const struct state *s, const struct task *t) {
     int64_t wake_ms = INT64_MAX;
     return t->want == ORLOP__WANT__WANT_RUN && rule_current(t) &&
-           !update_stands(t, s->now_ms, NULL) && fails(s, t, s->now_ms, false, &wake_ms);
+           !update_stands(t, s->now_ms, NULL) &&
+           fails(s, t, s->now_ms, false, &(struct disturbed){0}, &wake_ms);
 }
 
 uint64_t update_budget(const struct state *s, const struct service *svc, const struct task *but) {
