@@ -24,8 +24,8 @@ void choice_note(struct choice *c, const char *fmt, ...) {
 }
 
 static bool is_chosen(const struct choice *c, const char *service, uint32_t slot) {
-    return !c->snap.n_services || (lists_has(c->snap.services, c->snap.n_services, service) &&
-                                   (!c->snap.slot || c->snap.slot == slot));
+    return !c->snap.n_services ||
+           (map_get(&c->services, service) && (!c->snap.slot || c->snap.slot == slot));
 }
 
 /* NULL: no memory. */
@@ -202,6 +202,8 @@ static int choose(struct choice *c, const struct app *a, char *const *services, 
     for (size_t i = 0; (slot || n < a->spec->app->n_services) && i < n; i++)
         LISTS_ADD_WORD(&c->arena, &c->snap, services, services[i]);
     int r = c->arena.exhausted ? -ENOMEM : check_app_is_quiet(a->state, a->name, why);
+    for (size_t i = 0; !r && i < c->snap.n_services; i++)
+        r = map_set(&c->services, c->snap.services[i], c);
     for (size_t i = 0; !r && i < a->spec->app->n_services; i++)
         r = add_service(c, map_get(&a->services, a->spec->services[i].def->name),
                         &a->spec->services[i], why);
@@ -223,6 +225,7 @@ int choice_make_with_memory(struct choice *c, const struct app *a, char *const *
 }
 
 void choice_fini(struct choice *c) {
+    map_fini(&c->services);
     map_fini(&c->nodes);
     map_fini(&c->volumes);
     map_fini(&c->tasks);

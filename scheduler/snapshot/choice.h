@@ -14,13 +14,14 @@ enum { CHOICE_NOTES_MAX = 32 };
 
 struct choice {
     struct arena arena;
-    struct spec *spec;  /* pinned */
-    Orlop__Snap snap;   /* without its name and its parts */
-    struct map nodes;   /* name -> Orlop__CaptureRequest */
-    struct map volumes; /* full names */
-    struct map tasks;   /* ids of those that stand still */
-    bool unfrozen;      /* nobody has to */
-    bool memory;        /* beside the own files of each container */
+    struct spec *spec;   /* pinned */
+    Orlop__Snap snap;    /* without its name and its parts */
+    struct map services; /* those of `snap` */
+    struct map nodes;    /* name -> Orlop__CaptureRequest */
+    struct map volumes;  /* full names */
+    struct map tasks;    /* ids of those that stand still */
+    bool unfrozen;       /* nobody has to */
+    bool memory;         /* beside the own files of each container */
 };
 
 /* Of A; of N SERVICES (0: all); with SLOT, of that container of the one. choice_fini, whatever it returns. */

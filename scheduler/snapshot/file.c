@@ -165,8 +165,9 @@ static int fit_services(struct arrival_row *w, struct err *why) {
     return 0;
 }
 
-/* It gets all parts, also of services that constraints keep off it. */
-static bool may_see_all(const struct arrival_row *w, const struct node *n) {
+/* It gets all parts, also of services that constraints keep off it. ASKED: the numbers of those that may not. */
+static bool may_see_all(const struct arrival_row *w, const struct node *n, struct slots *asked) {
+    if (!slots_add(asked, n->number)) return false;
     for (size_t i = 0; i < w->app->spec->app->n_services; i++)
         if (rule_allows(n, &w->app->spec->services[i], NULL) < 0) return false;
     return true;
@@ -177,19 +178,20 @@ static const struct node *node_of_app(const struct arrival_row *w) {
     const Orlop__Snap *from = w->content->snap;
     const struct state *s = w->app->state;
     char name[TENANT_FULL_MAX];
+    struct slots asked = {0};
     bool is_placed = false;
     void *svc;
     for (size_t i = 0; i < from->n_parts; i++) {
         tenant_beside(w->app->name, tenant_bare(from->parts[i]->place->volume), name);
         const char *home = volname_in(w->app->spec, name) ? stay_node(s, name) : NULL;
         const struct node *n = home ? state_node(s, home) : NULL;
-        if (n && n->up && may_see_all(w, n)) return n;
+        if (n && n->up && may_see_all(w, n, &asked)) return n;
         is_placed |= n && n->up;
     }
     for (size_t i = 0; map_next(&w->app->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct node *n = list_entry(it, struct task, service_link)->node;
-            if (n && n->up && may_see_all(w, n)) return n;
+            if (n && n->up && may_see_all(w, n, &asked)) return n;
             is_placed |= n && n->up;
         }
     return is_placed ? snap_trusted_node(s) : NULL;

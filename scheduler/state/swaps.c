@@ -35,23 +35,15 @@ bool swaps_has_anonymous(const struct task *t) {
     return t != NULL;
 }
 
-static bool uses_a_fill(const Orlop__Swap *w, const struct task *t) {
-    char buf[TEMPLATE_VOLUME_MAX];
-    for (size_t i = 0; i < t->def->def->n_mounts; i++) {
-        const char *name = mounted_name(t->spec, t->def->def, t->slot, i, buf);
-        for (size_t k = 0; *name && k < w->n_fills; k++)
-            if (str_eq(w->fills[k]->place->volume, name)) return true;
-    }
-    return false;
-}
-
 /* A one-off cannot be stopped and started again: it is waited for while the others still run. */
-static int check_ended(const Orlop__Swap *w, const struct service *svc, struct err *why) {
+static int check_ended(const struct service *svc, const struct map *filled, struct err *why) {
     char name[STATE_NAME_MAX];
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (t->node && !t->node->up) continue; /* one that has files to swap is waited for itself */
-        if (svc->held ? t->holds || !rule_final(t) : svc->oneoff && t->holds && uses_a_fill(w, t))
+        if (svc->held
+                ? t->holds || !rule_final(t)
+                : svc->oneoff && t->holds && swaps_mounts(t->spec, t->def->def, t->slot, filled))
             return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
     }
     return 0;
@@ -88,17 +80,22 @@ static bool is_started_by(const Orlop__Swap *w, const char *service) {
 int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms, struct err *why) {
     const struct app *a = state_app(s, w->app);
     bool starts = w->phase == ORLOP__SWAP__PHASE__STARTING;
+    struct map filled = {0}; /* volumes */
     void *value;
     int r = 0;
     if (starts && (!a || a->removing))
         return w->back ? 0 : err_say(why, -EAGAIN, "the app was removed before it ran");
+    for (size_t i = 0; !starts && !r && i < w->n_fills; i++)
+        if (*w->fills[i]->place->volume)
+            r = map_set(&filled, w->fills[i]->place->volume, w->fills[i]);
     for (size_t i = 0; a && !r && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (!starts)
-            r = check_ended(w, svc, why);
+            r = check_ended(svc, &filled, why);
         else if (is_started_by(w, svc->name))
             r = check_arrived(w, svc, now_ms, why);
     }
+    map_fini(&filled);
     return r;
 }
 

@@ -11,7 +11,7 @@
 
 enum { SWAPS_PROVEN_MS = 5000 }; /* so long the new state runs before the old one goes */
 
-/* 0: as far as tasks go, the phase of W is over. Else -EAGAIN. */
+/* 0: as far as tasks go, the phase of W is over. Else -EAGAIN, or -ENOMEM. */
 must_use int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
                              struct err *why);
 /* -EBUSY: one of APP is between its beginning and its revision. */
