@@ -12,13 +12,20 @@
 
 #include "proto/check.h"
 #include "runtime/base/image_name.h"
+#include "scheduler/api/describe.h"
 #include "scheduler/plan/foresee.h"
+#include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/preempt.h"
+#include "scheduler/snapshot/choice.h"
 #include "scheduler/snapshot/clone.h"
+#include "scheduler/snapshot/file.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/job_app.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/swaps.h"
+#include "scheduler/state/tables.h"
+#include "scheduler/state/update.h"
 #include "scheduler/state/volname.h"
 #include "tenancy.h"
 
@@ -51,7 +58,7 @@ bool __wrap_preemption_may_take(const struct claimant *c, const struct task *vic
 }
 
 static char *word(const char *head, size_t n) {
-    static char words[10 * MOUNTS][32];
+    static char words[12 * MOUNTS][32];
     static size_t next;
     assert_true(next < array_len(words));
     snprintf(words[next], sizeof words[next], "%s%zu", head, n);
@@ -328,6 +335,169 @@ static void test_few_services_search_all_nodes_for_room_in_vain(void **state) {
     assert_in_range(ranked, CHAIN, PREEMPT_PLAN_MAX * CHAIN);
 }
 
+/* The first N of SERVICES are needed by S. */
+static void need(Orlop__Service *s, const Orlop__Service *services, size_t n) {
+    static Orlop__Dependency needs[CHAIN], *list[CHAIN];
+    for (size_t i = 0; i < n; i++) {
+        orlop__dependency__init(list[i] = &needs[i]);
+        needs[i].service = services[i].name;
+        needs[i].condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+    }
+    s->depends_on = list;
+    s->n_depends_on = n;
+}
+
+/* All replicas of acme's service NAME run. */
+static struct service *run_all(struct fixture *f, const char *name) {
+    struct service *svc = state_service(&f->state, "acme@shop", name);
+    for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) tenancy_run_task_of(f, svc, slot);
+    return svc;
+}
+
+static void test_few_share_the_namespaces_of_one(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__Placement how = ORLOP__PLACEMENT__INIT;
+    char *constraints[CHECK_TENANT_CONSTRAINTS];
+    for (size_t i = 1; i < CHAIN; i++) {
+        need(&services[i], services, 1);
+        *(i % 2 ? &services[i].network_of : &services[i].ipc_of) = services[0].name;
+    }
+    big.shop.app.n_services = CHECK_TENANT_SHARERS + 2;
+    assert_non_null(strstr(tenancy_up(f, &big.shop).text, "65 services in the namespaces of one"));
+    big.shop.app.n_services--;
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+
+    for (size_t i = 0; i < array_len(constraints); i++) constraints[i] = "node.id != a";
+    how.constraints = constraints;
+    how.n_constraints = array_len(constraints);
+    for (size_t i = 0; i < CHECK_TENANT_SHARERS_NEEDS / how.n_constraints; i++)
+        services[i + 1].placement = &how;
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    services[1].n_mounts = 1;
+    assert_non_null(strstr(tenancy_up(f, &big.shop).text, "257 mounts and constraints"));
+    big.shop.app.tenant = "";
+    big.shop.app.n_services = CHAIN;
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+}
+
+static void test_a_restart_is_not_looked_for_with_each_dependency(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f), *last = &services[CHAIN - 1];
+    need(last, services, CHAIN - 1);
+    last->replicas = CHAIN;
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    struct service *svc = run_all(f, last->name);
+    state_newest(svc, 1)->renew = true;
+    svc->restarted_idx = f->state.applied_idx;
+    compared = 0;
+    assert_int_equal(gate_check(&f->state, svc, rule_wanted(svc), NULL), GATE_OPEN);
+    assert_in_range(compared, 0, 20 * CHAIN);
+
+    struct describe d = {.s = &f->state};
+    compared = 0;
+    for (uint32_t slot = 1; slot <= CHAIN; slot++) { /* nor with each that waits for its slot */
+        struct task *next;
+        struct err why;
+        char id[16];
+        snprintf(id, sizeof id, "2.2.%u", slot);
+        assert_int_equal(state__add_task(&f->state, svc, id, slot, svc->app->spec, &next), 0);
+        next->status.state = ORLOP__TASK_STATE__PENDING;
+        describe_trouble(&d, next, &why);
+        assert_int_equal(why.code, -EBUSY);
+    }
+    assert_in_range(compared, 0, 40 * CHAIN);
+}
+
+static void test_an_update_counts_dependencies_once_for_all_that_are_unhealthy(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    struct update_count c;
+    need(&services[1], services, 1);
+    services[0].replicas = services[1].replicas = CHAIN;
+    big.shop.app.n_services = 2;
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    run_all(f, services[0].name);
+    struct service *svc = run_all(f, services[1].name);
+    for (uint32_t slot = 1; slot <= CHAIN; slot++)
+        state_newest(svc, slot)->status.health = ORLOP__HEALTH__HEALTH_UNHEALTHY;
+    compared = 0;
+    update_count(&f->state, svc, 0, false, &c);
+    assert_in_range(compared, 0, 20 * CHAIN);
+    assert_int_equal(c.failed, 0); /* what they need has only just come */
+    update_count(&f->state, svc, UPDATE_PROGRESS_MS - 1, false, &c);
+    assert_int_equal(c.failed, CHAIN);
+}
+
+static void test_a_snapshot_does_not_go_through_its_services_for_each_mount(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    char *names[CHAIN - 1];
+    struct choice c;
+    for (size_t i = 0; i < array_len(names); i++) names[i] = services[i].name;
+    big.shop.mount.source = "";
+    big.shop.mount.of_service = names[CHAIN - 2];
+    services[0].n_mounts = 1;
+    services[0].replicas = 10 * CHAIN;
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    const struct app *a = state_app(&f->state, "acme@shop");
+    compared = 0;
+    assert_int_equal(choice_make(&c, a, names, array_len(names), 0, NULL), 0);
+    assert_in_range(compared, 0, CHAIN * CHAIN); /* their list is made once */
+    assert_int_equal(c.snap.n_left_out, 0);
+    choice_fini(&c);
+}
+
+static void test_an_import_asks_each_node_once(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__Placement here = ORLOP__PLACEMENT__INIT, nowhere = here;
+    Orlop__SnapImportRequest q = ORLOP__SNAP_IMPORT_REQUEST__INIT;
+    Orlop__SnapFileContent content = ORLOP__SNAP_FILE_CONTENT__INIT;
+    Orlop__Snap snap = ORLOP__SNAP__INIT;
+    Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
+    struct arena a;
+    char *node;
+    here.constraints = (char *[]){"node.id == node"};
+    nowhere.constraints = (char *[]){"node.id == none"};
+    here.n_constraints = nowhere.n_constraints = 1;
+    for (size_t i = 0; i < CHAIN; i++) services[i].placement = i < CHAIN - 1 ? &here : &nowhere;
+    services[0].replicas = CHAIN;
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    run_all(f, services[0].name);
+    q.tenant = "acme";
+    snap.app = "acme@shop";
+    content.snap = &snap;
+    arena_init(&a, 1 << 20);
+    compared = 0;
+    assert_int_equal(snap_file_row(&a, &f->state, &q, &content, &e, &node, NULL), -ENOENT);
+    assert_in_range(compared, CHAIN, 20 * CHAIN);
+    arena_fini(&a);
+}
+
+static void test_a_swap_does_not_hold_each_mount_against_each_fill(void **state) {
+    struct fixture *f = *state;
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SwapFill fill = ORLOP__SWAP_FILL__INIT, *fills[CHAIN];
+    Orlop__Swap w = ORLOP__SWAP__INIT;
+    make_big(f);
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    assert_string_equal(tenancy_run_once(f, &big.shop, "once").text, "");
+    run_all(f, "once");
+    place.volume = "acme@unused";
+    fill.place = &place;
+    for (size_t i = 0; i < CHAIN; i++) fills[i] = &fill;
+    w.app = "acme@shop";
+    w.phase = ORLOP__SWAP__PHASE__STAGING;
+    w.fills = fills;
+    w.n_fills = CHAIN;
+    compared = 0;
+    assert_int_equal(swaps_may_go_on(&f->state, &w, 0, NULL), 0);
+    assert_in_range(compared, 0, 20 * CHAIN);
+    place.volume = "acme@v7";
+    assert_int_equal(swaps_may_go_on(&f->state, &w, 0, NULL), -EAGAIN);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -340,6 +510,12 @@ int main(void) {
         TEST(test_who_shares_a_namespace_is_not_looked_for_on_each_node),
         TEST(test_few_services_search_all_nodes_for_room_in_vain),
         TEST(test_two_changes_together_are_no_more_work_than_one_may_be),
+        TEST(test_few_share_the_namespaces_of_one),
+        TEST(test_a_restart_is_not_looked_for_with_each_dependency),
+        TEST(test_an_update_counts_dependencies_once_for_all_that_are_unhealthy),
+        TEST(test_a_snapshot_does_not_go_through_its_services_for_each_mount),
+        TEST(test_an_import_asks_each_node_once),
+        TEST(test_a_swap_does_not_hold_each_mount_against_each_fill),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
