@@ -77,7 +77,8 @@ bool session_over(const struct session *s) {
 
 /* True: P has gone, and is freed. */
 static bool hand_over(struct session *s, struct view_part *p) {
-    int r = session_over(s) ? -EAGAIN : bus_send(s->stream, p->data, p->len);
+    bool ended = list_empty(&s->link); /* one that waits for a leader has no agent either */
+    int r = ended ? -EAGAIN : bus_send(s->stream, p->data, p->len);
     if (r < 0 && r != -EAGAIN) session_fail(s, r, "a message to the node cannot be sent");
     if (r < 0) return false;
     list_del(&p->link);

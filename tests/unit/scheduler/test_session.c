@@ -37,6 +37,7 @@ struct bus_stream {
     int failed;
     bool full;               /* it has no credit */
     unsigned sets, answers;  /* that it was sent */
+    unsigned members;        /* the same */
     unsigned sets_at_answer; /* when the last one came */
     uint64_t last_idx;       /* as that has it */
 };
@@ -94,6 +95,7 @@ int bus_send(struct bus_stream *s, const void *body, size_t len) {
         s->sets_at_answer = s->sets;
         s->last_idx = m->answer->last_idx;
     }
+    s->members += m->what_case == ORLOP__AGENT_DOWN__WHAT_MEMBERS;
     orlop__agent_down__free_unpacked(m, NULL);
     return 0;
 }
@@ -262,6 +264,27 @@ static void test_who_is_not_known_gets_no_session_of_the_leader(void **state) {
     session_lead(s.ctx);
     assert_int_equal(s.failed, -EKEYREVOKED);
     assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_NODE_REGISTER], 0);
+    close_stream(&s);
+}
+
+static const Orlop__Members *one_member(void *ctx, struct arena *a) {
+    static Orlop__Member one = ORLOP__MEMBER__INIT, *list[] = {&one};
+    static Orlop__Members all = ORLOP__MEMBERS__INIT;
+    (void) ctx, (void) a;
+    all.members = list;
+    all.n_members = 1;
+    return &all;
+}
+
+/* Who leads may have joined while the node was off. */
+static void test_a_follower_tells_who_the_schedulers_are(void **state) {
+    (void) state;
+    struct bus_stream s = {.conn.peer.uid = 0};
+    agents_know_members(f.agents, one_member, NULL);
+    hello(&s, "n1", NULL);
+    assert_int_equal(s.members, 1);
+    agents_tell_members(f.agents);
+    assert_int_equal(s.members, 2);
     close_stream(&s);
 }
 
@@ -762,6 +785,7 @@ static void test_a_lease_is_proposed_once_at_a_time(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_who_is_not_known_gets_no_session_of_the_leader),
+        TEST(test_a_follower_tells_who_the_schedulers_are),
         TEST(test_the_incarnation_is_raised_once_for_a_node),
         TEST(test_a_restore_is_over_when_all_have_been_here),
         TEST(test_a_plain_node_is_what_it_was_when_it_joined),
