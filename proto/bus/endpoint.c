@@ -113,6 +113,8 @@ static bool is_too_late(const struct shake *h) {
            h->wire->deadline_ms - clock_mono_ms() < WIRE_SHAKE_MS / 2;
 }
 
+static void on_broken(void *owner, int code, const char *text);
+
 static void on_received(void *owner) {
     struct shake *h = owner;
     struct wire_bytes *in = &h->wire->tls->in;
@@ -122,7 +124,11 @@ static void on_received(void *owner) {
     }
     h->wire->recv_mail.overtakes = ++h->pieces <= SHAKE_PIECES;
     h->bytes += bytes_left(in);
-    if (h->refused || h->bytes > SHAKE_BYTES) {
+    if (!h->refused && h->bytes > SHAKE_BYTES) {
+        on_broken(h, -EPROTO, "its handshake is too long");
+        return;
+    }
+    if (h->refused) {
         in->at = in->len;
         if (h->bytes > SHAKE_BYTES || wire_receive(h->wire, 0) < 0) shake_end(h);
         return;

@@ -19,11 +19,11 @@ static size_t held_by(const struct bus_conn *c) {
     return waits(c) ? c->wire->out.cap + c->wire->pending.cap : 0;
 }
 
-static size_t held_by_shared(const struct bus *b) {
+static size_t held_by_all(const struct bus *b, bool shared) {
     size_t held = 0;
     list_each (at, &b->conns) {
         const struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (waits(c) && is_shared(c)) held += held_by(c);
+        if (waits(c) && is_shared(c) == shared) held += held_by(c);
     }
     return held;
 }
@@ -33,14 +33,14 @@ bool queues__take_answer(const struct bus_conn *c, size_t len) {
     if (len <= ANSWER_LARGE) return bus_conn_queued(c) + len <= ANSWERS_QUEUE;
     if (bus_conn_queued(c) + len > ANSWERS_LARGE_QUEUE) return false;
     return !is_shared(c) || c->bus->pool.held <= SHARED_BYTES / 2 ||
-           held_by_shared(c->bus) <= SHARED_BYTES / 2;
+           held_by_all(c->bus, true) <= SHARED_BYTES / 2;
 }
 
 /* One client's request may go to every node. Answers alone do not come so far, so who leaves them unread stops no request. */
 bool queues__take_request(const struct bus_conn *c, size_t len) {
     enum { MOST = SHARED_BYTES - SHARED_BYTES / 4 };
     if (!c->listener || len <= ERR_TEXT_MAX || !is_shared(c)) return true;
-    return c->bus->pool.held <= MOST || held_by_shared(c->bus) <= MOST;
+    return c->bus->pool.held <= MOST || held_by_all(c->bus, true) <= MOST;
 }
 
 static void count_by_name(const struct bus *b) {
@@ -85,10 +85,9 @@ static void end_hoarders(struct bus *b) {
 void queues__keep_bounded(struct bus *b) {
     end_hoarders(b);
     while (b->pool.held > BUS_QUEUE_BYTES) {
-        size_t held = held_by_shared(b);
-        bool shared = held > SHARED_BYTES;
+        bool shared = held_by_all(b, true) > SHARED_BYTES;
         struct bus_conn *first = NULL;
-        if (!shared && b->pool.held - held <= BUS_QUEUE_BYTES) return;
+        if (!shared && held_by_all(b, false) <= BUS_QUEUE_BYTES) return;
         count_by_name(b);
         list_each (at, &b->conns) {
             struct bus_conn *c = list_entry(at, struct bus_conn, link);

@@ -507,6 +507,23 @@ static void test_who_fills_the_queues_by_many_connections_goes_first(void **stat
     identity_free(ann);
 }
 
+/* As a follower has, on its way to the leader. */
+static void test_a_long_queue_to_whom_we_have_dialed_ends_no_client(void **state) {
+    static const struct bus_conn_ops ops = {0};
+    struct rig *r = *state;
+    struct bus_conn *leader;
+    rig_listen(r);
+    struct bus_conn *client = dial_more(r, node, NULL);
+    assert_int_equal(bus_dial(r->server, r->url, &ops, NULL, &leader, NULL), 0);
+    assert_true(rig_until(r, have_come, &(unsigned){2}));
+    assert_non_null(wire_reserve(leader->wire, QUEUE_HARD + 1));
+    assert_non_null(wire_reserve(client->wire, 1));
+    queues__keep_bounded(r->server);
+    assert_true(bus_conn_is_up(client));
+    bus_conn_close(leader); /* what was reserved is no frame */
+    bus_conn_close(client);
+}
+
 /* Who gives credit for what it has not read makes the queue of its session as long as it likes. */
 static void test_a_node_that_reads_nothing_has_no_answer_to_others_refused(void **state) {
     struct rig *r = *state;
@@ -693,6 +710,38 @@ static void test_a_handshake_that_has_waited_too_long_is_not_begun(void **state)
     assert_int_equal(r->ups, 0);
 }
 
+static bool has_a_caller(struct rig *r, void *arg) {
+    int *fds = arg;
+    (void) r;
+    if (fds[1] < 0) fds[1] = accept4(fds[0], NULL, NULL, SOCK_CLOEXEC);
+    return fds[1] >= 0;
+}
+
+/* What answers there sends a long ServerHello, a byte in each record. */
+static void test_a_handshake_without_end_is_dialed_again(void **state) {
+    static const uint8_t head[] = {2, 0, 0x40, 0};
+    static uint8_t records[8000][6];
+    struct rig *r = *state;
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof at;
+    struct err err = {0};
+    for (size_t i = 0; i < array_len(records); i++)
+        memcpy(records[i], (uint8_t[]){22, 3, 3, 0, 1, i < sizeof head ? head[i] : 0}, 6);
+    int fds[] = {socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), -1};
+    assert_int_equal(bind(fds[0], (struct sockaddr *) &at, len), 0);
+    assert_int_equal(listen(fds[0], 1), 0);
+    assert_int_equal(getsockname(fds[0], (struct sockaddr *) &at, &len), 0);
+    snprintf(r->url, sizeof r->url, "tls://127.0.0.1:%d", ntohs(at.sin_port));
+    assert_int_equal(bus_new(&r->loop, &r->client), 0);
+    assert_int_equal(bus_set_identity(r->client, r->client_id, &err), 0);
+    assert_true(rig_try_dial(r, &err));
+    assert_true(rig_until(r, has_a_caller, fds));
+    assert_int_equal(write(fds[1], records, sizeof records), sizeof records);
+    assert_true(rig_until(r, dial_failed, NULL));
+    fd_close(&fds[0]);
+    fd_close(&fds[1]);
+}
+
 static void test_no_memory_to_encrypt_ends_the_connection(void **state) {
     struct rig *r = *state;
     rig_listen(r);
@@ -742,6 +791,8 @@ int main(void) {
         T(test_connections_of_a_name_share_their_streams),
         T(test_who_fills_the_queues_by_many_connections_goes_first),
         T(test_a_node_that_reads_nothing_has_no_answer_to_others_refused),
+        T(test_a_long_queue_to_whom_we_have_dialed_ends_no_client),
+        T(test_a_handshake_without_end_is_dialed_again),
         T(test_ids_of_streams_make_no_long_chain),
         T(test_strangers_of_one_address_end_no_other),
         T(test_handshakes_of_one_address_end_no_other),
