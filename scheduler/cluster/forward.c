@@ -47,7 +47,7 @@ bool cluster_leader_hears_askers(const struct cluster *c) {
     return c->sched->state.rules >= RULES_ASKERS || peers_hears_askers(c, v.leader);
 }
 
-/* What needs no role counts for nobody's share, and the way to the leader is everybody's, and Raft's: so each address has a pace.
+/* What needs no role counts for nobody's share, and the way to the leader is everybody's: so each address has a pace.
  * The HTTP API's worker bounds its strangers itself: with one pace for all of them, each could keep the others out. */
 static bool may_pass(struct cluster *c, const struct bus_conn *from, uint32_t method,
                      const uint8_t *body, size_t len) {
@@ -61,6 +61,12 @@ static bool may_pass(struct cluster *c, const struct bus_conn *from, uint32_t me
     if (method == ORLOP__METHOD__JOIN && join_is_invited(c->sched, body, len)) return true;
     memset(ip.v6 + sizeof ip.v6 / 2, 0, sizeof ip.v6 / 2);
     return pace_admits(&c->strangers, host_from_ip(&ip, who), clock_mono_ns());
+}
+
+/* Tenants and nodes pay for their bytes. A viewer has no share: with its largest request the queue stays below what the bus takes. */
+static bool has_room(const struct bus_conn *leader, const struct bus_conn *from) {
+    enum { VIEWERS_QUEUE = 4 << 20 };
+    return bus_conn_peer(from).role != ROLE_VIEWER || bus_conn_queued(leader) < VIEWERS_QUEUE;
 }
 
 void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
@@ -79,7 +85,8 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
         say_nobody_leads(c, stream, &v);
         return;
     }
-    if (!may_pass(c, bus_stream_conn(stream), method, body, len) ||
+    if (!has_room(leader, bus_stream_conn(stream)) ||
+        !may_pass(c, bus_stream_conn(stream), method, body, len) ||
         bus_request(leader, method, body, len, &nobody, NULL, &out) < 0) {
         bus_fail(stream, -EAGAIN, "the scheduler that leads takes no more requests now");
         return;

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <stdio.h>
 
 #include "bus.pb-c.h"
@@ -63,12 +64,18 @@ static void test_all_nodes_at_once_get_theirs_one_after_the_other(void **state) 
 
 struct bus_conn {
     struct bus_peer peer;
+    size_t queued;
 };
 struct bus_stream {
     struct bus_conn conn;
     int relayed;
 };
 
+static struct bus_conn leader;
+
+size_t bus_conn_queued(const struct bus_conn *c) {
+    return c->queued;
+}
 struct bus_conn *bus_stream_conn(struct bus_stream *s) {
     return &s->conn;
 }
@@ -80,7 +87,9 @@ struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
 }
 int bus_request(struct bus_conn *c, uint32_t method, const void *body, size_t len,
                 const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) c, (void) method, (void) body, (void) len, (void) ops, (void) ctx;
+    (void) method, (void) body, (void) ops, (void) ctx;
+    if (c->queued >= 16 << 20) return -ENOBUFS; /* bus.h */
+    c->queued += len;
     *ret = NULL;
     return 0;
 }
@@ -106,7 +115,6 @@ bool cluster_is_headless(const struct store_view *v) {
     return !v->leader;
 }
 struct bus_conn *peers_conn(const struct cluster *c, uint64_t id) {
-    static struct bus_conn leader;
     (void) c, (void) id;
     return &leader;
 }
@@ -144,12 +152,30 @@ static void test_visitors_of_the_http_api_keep_no_other_from_logging_in(void **s
     assert_int_equal(passed_on(ORLOP__METHOD__TOKEN_EXCHANGE, true), ASKED);
 }
 
+/* The leader reads nothing meanwhile. */
+static void test_a_viewer_leaves_others_their_way_to_the_leader(void **state) {
+    (void) state;
+    static struct sched s;
+    static struct cluster c = {.sched = &s};
+    struct bus_stream viewer = {.conn.peer = {.uid = (uid_t) -1, .role = ROLE_VIEWER}};
+    struct bus_stream tenant = {.conn.peer = {.uid = (uid_t) -1, .role = ROLE_TENANT}};
+    s.store = (void *) &s;
+    for (size_t len = 1; len <= BUS_FRAME_MAX; len *= 2)
+        for (int i = 0; i < 2; i++)
+            cluster_forward(&c, &viewer, ORLOP__METHOD__APP_LIST, NULL, len);
+    cluster_forward(&c, &tenant, ORLOP__METHOD__APP_APPLY, NULL, BUS_FRAME_MAX);
+    leader.queued = 0;
+    assert_true(viewer.relayed > 0);
+    assert_int_equal(tenant.relayed, 1);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_member_leaves_room_to_the_others),
         cmocka_unit_test(test_all_nodes_at_once_get_theirs_one_after_the_other),
         cmocka_unit_test(test_whatever_needs_no_role_goes_to_the_leader_at_a_pace),
         cmocka_unit_test(test_visitors_of_the_http_api_keep_no_other_from_logging_in),
+        cmocka_unit_test(test_a_viewer_leaves_others_their_way_to_the_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
