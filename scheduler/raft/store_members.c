@@ -30,10 +30,11 @@ static size_t voters(const struct store *s) {
 
 /* --- confirmations --------------------------------------------------------------------------- */
 
+/* It opens a stream that was refused, too: followers have nothing else to say to each other. */
 static void send_plain(struct store *s, uint64_t to, Orlop__RaftMessage *m) {
     struct rpc_out out;
     m->term = s->raft.current_term;
-    if (links_is_up(&s->links, to) && rpc_pack(m, &out) == 0) links_send(&s->links, to, &out, NULL);
+    if (rpc_pack(m, &out) == 0) links_send(&s->links, to, &out, NULL);
 }
 
 static void ask_voters(struct store *s) {
