@@ -16,13 +16,15 @@ enum {
     PEERS_LED_MS = 300,   /* who leads is heard each 50 ms */
 };
 
-/* A standing connection to another scheduler. */
+/* The standing connections to another scheduler. */
 struct peer {
     struct member member;  /* whom we dial, as in the book */
     struct bus_conn *conn; /* NULL: this place is free */
     int64_t since_ms;      /* of the dial, or of its success */
     bool up;
-    bool hears_askers; /* it has said so on this connection */
+    struct bus_conn *requests; /* a second one, for all but Raft; it ends with the first */
+    int64_t requests_ms;       /* of its dial */
+    bool hears_askers;         /* it has said so on this connection */
 };
 
 /* What the parts tell cluster.c, which knows them all. */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* A connection to each other scheduler. The bus dials for ever, but TCP's own patience is too long for
  * us: after a cut it tries again only after seconds. So what does not come up, or is silent, is begun
- * anew each second. */
+ * anew each second.
+ * Requests have a second one: behind the megabytes that people may send, Raft would take us for silent. */
 #include "peers.h"
 
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include "book.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
+#include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
 static struct peer *peer_of(struct cluster *c, const struct bus_conn *conn) {
@@ -22,12 +24,21 @@ static void connect_store(struct cluster *c, const struct peer *p, struct bus_co
     if (c->sched->store && p->member.id) store_connect(c->sched->store, p->member.id, conn);
 }
 
+static bool is_answered_by(const struct peer *p, const struct bus_conn *conn) {
+    struct bus_peer who = bus_conn_peer(conn);
+    return bus_conn_is_up(conn) && who.role == ROLE_SCHEDULER && str_eq(who.name, p->member.node);
+}
+
+static bool takes_requests(const struct peer *p) {
+    return p->up && p->requests && is_answered_by(p, p->requests);
+}
+
 static void on_up(void *ctx, struct bus_conn *conn) {
     struct cluster *c = ctx;
     struct peer *p = peer_of(c, conn);
     if (!p) return; /* hung up meanwhile */
     struct bus_peer who = bus_conn_peer(conn);
-    if (who.role != ROLE_SCHEDULER || !str_eq(who.name, p->member.node)) {
+    if (!is_answered_by(p, conn)) {
         log_warn("cluster.peer", "address=\"%s\" wanted=\"%s\" answers=\"%s\" role=%s",
                  p->member.address, p->member.node, who.name, role_name(who.role));
         return;
@@ -52,15 +63,32 @@ static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
 
 static const struct bus_conn_ops ops = {.up = on_up, .down = on_down};
 
-static void dial(struct cluster *c, struct peer *p) {
+/* NULL: it is tried again. */
+static struct bus_conn *dial_one(struct cluster *c, const struct peer *p) {
     char url[sizeof p->member.address + 8];
     struct err err = {0};
+    struct bus_conn *conn;
     snprintf(url, sizeof url, "tls://%s", p->member.address);
+    if (bus_dial(c->sched->bus, url, &ops, c, &conn, &err) == 0) return conn;
+    log_warn("cluster.peer", "node=\"%s\" error=\"%s\"", p->member.node, err.text);
+    return NULL;
+}
+
+static void close_requests(struct peer *p) {
+    if (p->requests) bus_conn_close(steal_ptr(&p->requests));
+}
+
+static void dial_requests(struct cluster *c, struct peer *p) {
+    close_requests(p);
+    p->requests_ms = clock_mono_ms();
+    p->requests = dial_one(c, p);
+}
+
+static void dial(struct cluster *c, struct peer *p) {
     p->up = false;
     p->since_ms = clock_mono_ms();
-    if (bus_dial(c->sched->bus, url, &ops, c, &p->conn, &err) == 0) return;
-    p->conn = NULL;
-    log_warn("cluster.peer", "node=\"%s\" error=\"%s\"", p->member.node, err.text);
+    p->conn = dial_one(c, p);
+    dial_requests(c, p);
 }
 
 static void hang_up(struct cluster *c, struct peer *p) {
@@ -68,6 +96,7 @@ static void hang_up(struct cluster *c, struct peer *p) {
     p->conn = NULL; /* its last callbacks concern nobody */
     connect_store(c, p, NULL);
     if (conn) bus_conn_close(conn);
+    close_requests(p);
 }
 
 static bool is_heard(const struct store_view *v, uint64_t id) {
@@ -86,6 +115,8 @@ static void on_beat(uv_timer_t *t) {
         if (!*p->member.node) continue;
         int64_t patience = p->up ? PEERS_DIAL_MS + STORE_SILENT_MS : PEERS_DIAL_MS;
         if (p->up) c->ops->peer_beat(c, &p->member, p->conn);
+        if (p->up && !takes_requests(p) && now - p->requests_ms >= PEERS_DIAL_MS)
+            dial_requests(c, p);
         if (p->conn && now - p->since_ms < patience) continue;
         if (p->conn && p->up && is_heard(&v, p->member.id)) continue;
         hang_up(c, p);
@@ -169,6 +200,7 @@ bool peers_hears_askers(const struct cluster *c, uint64_t id) {
 
 struct bus_conn *peers_conn(const struct cluster *c, uint64_t id) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
-        if (c->peers[i].up && c->peers[i].member.id == id) return c->peers[i].conn;
+        if (takes_requests(&c->peers[i]) && c->peers[i].member.id == id)
+            return c->peers[i].requests;
     return NULL;
 }

@@ -244,6 +244,43 @@ static void start_three(struct world *w) {
     for (int i = 1; i <= SCHEDULERS; i++) wait_for(w, i, SCHEDULERS, 0);
 }
 
+static bool hears_all(struct world *w, int i) {
+    struct arena a;
+    Orlop__MemberListAnswer *answer;
+    Orlop__Empty r = ORLOP__EMPTY__INIT;
+    struct err err = {0};
+    size_t n = 0;
+    arena_init(&a, 1 << 20);
+    int e = client_try(client_of(w, i), ORLOP__METHOD__MEMBER_LIST, &r.base,
+                       &orlop__member_list_answer__descriptor, &a, (void **) &answer, &err);
+    for (size_t k = 0; e == 0 && k < answer->n_members; k++) n += answer->members[k]->heard != 0;
+    arena_fini(&a);
+    return n == SCHEDULERS;
+}
+
+/* That others have made to I. */
+static size_t count_connections(int i) {
+    char established[16];
+    auto_free char *table = NULL;
+    size_t n = 0;
+    snprintf(established, sizeof established, ":%04X 01 ", PORT + i);
+    assert_int_equal(fd_read_file(AT_FDCWD, "/proc/self/net/tcp", 1 << 20, &table, NULL), 0);
+    for (const char *at = table; (at = strstr(at, established)); at++) n++;
+    return n;
+}
+
+/* Each has a connection for Raft, and one for requests. Followers hear each other, too: also one that was still joining
+ * when the other first spoke. */
+static void wait_for_peers(struct world *w, int i) {
+    int64_t end = clock_mono_ms() + PATIENCE_MS;
+    while (!hears_all(w, i) || count_connections(i) != (size_t) 2 * (SCHEDULERS - 1)) {
+        if (clock_mono_ms() > end)
+            fail_msg("m%d hears all: %d; by %zu connections", i, hears_all(w, i),
+                     count_connections(i));
+        (void) client_wait(client_of(w, i), 20);
+    }
+}
+
 /* --- tests ----------------------------------------------------------------------------------- */
 
 static void test_cluster_of_three_answers_whoever_is_asked(void **state) {
@@ -251,6 +288,7 @@ static void test_cluster_of_three_answers_whoever_is_asked(void **state) {
     start_three(w);
     for (int i = 1; i <= SCHEDULERS; i++) write_to(w, i, i);
     for (int i = 1; i <= SCHEDULERS; i++) assert_int_equal(count(w, i), 1 + SCHEDULERS);
+    for (int i = 1; i <= SCHEDULERS; i++) wait_for_peers(w, i);
 }
 
 /* Asked is always another one than who dies. */
