@@ -113,8 +113,10 @@ static bool use_own(const json_t *found, struct migration *p, struct source *s) 
     if (shape_flag(found, "Stack") || *directory != '/' || !*files) return false;
     s->place = new_place(directory);
     add_labelled(json_object_get(s->place, "Files"), directory, files);
-    add_labelled(json_object_get(s->place, "EnvFiles"), directory,
-                 found_label(first, FOUND_PROJECT ".environment_file"));
+    /* Compose sets this label only with --env-file: else it may be the image's. */
+    const char *env = found_label(first, FOUND_PROJECT ".environment_file");
+    if (!str_eq(env, found_label(found_image(found, first), FOUND_PROJECT ".environment_file")))
+        add_labelled(json_object_get(s->place, "EnvFiles"), directory, env);
     Orlop__App *app = load_app(found, s, NULL, &notes, &wrong);
     if (app) describe_differences(found, app, &wrong);
     if (!wrong.n) s->app = app;

@@ -8,10 +8,12 @@
 #include <cmocka.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/migrate/describe.h"
 #include "cli/migrate/ours.h"
 #include "cli/migrate/plan.h"
+#include "cli/migrate/source.h"
 #include "runtime/base/fd.h"
 
 static struct {
@@ -306,6 +308,31 @@ static void test_no_node_chooses_the_folder_that_is_emptied(void **state) {
     assert_null(ours_folder_of(&p, &all, name)); /* it is on another machine */
 }
 
+static bool reads_env_file(void) {
+    struct source s;
+    bool reads = false;
+    migration_fini(&t.plan);
+    assert_int_equal(source_choose(&(struct cli){0}, t.found, "compose.yaml", &t.plan, &s), 0);
+    source_fini(&s);
+    for (size_t i = 0; i < t.plan.notes.n; i++)
+        reads |= strstr(t.plan.notes.v[i], "/nowhere/chosen.env") != NULL;
+    return reads;
+}
+
+/* A container has the labels of its image. */
+static void test_no_image_chooses_an_env_file(void **state) {
+    static const char key[] = FOUND_PROJECT ".environment_file";
+    (void) state;
+    found_sort_project(t.found, json_object_get(t.found, "All"));
+    json_t *first = json_array_get(json_object_get(t.found, "Containers"), 0);
+    json_t *labels = json_object_get(json_object_get(first, "Config"), "Labels");
+    json_object_set_new(labels, key, json_string("/nowhere/chosen.env"));
+    assert_true(reads_env_file());
+    json_object_set_new(found_image(t.found, first), "Labels",
+                        json_pack("{s:s}", key, "/nowhere/chosen.env"));
+    assert_false(reads_env_file());
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_no_node_chooses_the_folder_that_is_emptied),
@@ -313,6 +340,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_differences_are_named, with_project, end),
         cmocka_unit_test_setup_teardown(test_other_ways_to_the_node_are_differences, with_project,
                                         end),
+        cmocka_unit_test_setup_teardown(test_no_image_chooses_an_env_file, with_project, end),
         cmocka_unit_test_setup_teardown(test_project_steps, with_project, end),
         cmocka_unit_test_setup_teardown(test_project_obstacles, with_project, end),
         cmocka_unit_test_setup_teardown(test_stack, with_stack, end),
