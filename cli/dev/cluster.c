@@ -139,7 +139,8 @@ struct joining {
 
 static int join(struct cli *cli, void *ctx) {
     struct joining *j = ctx;
-    char *argv[] = {(char[]){"join"}, j->address, (char[]){"--token"}, j->token, NULL};
+    auto_free char *token = need(mem_strdup(j->token)); /* it is overwritten */
+    char *argv[] = {(char[]){"join"}, j->address, (char[]){"--token"}, token, NULL};
     return cmd_join(cli, 4, argv);
 }
 

@@ -66,3 +66,13 @@ int ask_passphrase(const char *file, bool twice, char **ret) {
     }
     return r;
 }
+
+int ask_token(const char *given, char **ret) {
+    if (!str_eq(given, "-")) {
+        *ret = need(mem_strdup(given));
+        memset((char *) (uintptr_t) given, 'x', strlen(given));
+        return 0;
+    }
+    int r = isatty(STDIN_FILENO) ? ask_line("Token: ", true, "--token", ret) : read_word("-", ret);
+    return r || **ret ? r : cli_fail(EXIT_USAGE, "the token is empty");
+}

@@ -15,6 +15,9 @@
 must_use int ask_line(const char *question, bool secret, const char *otherwise, char **ret);
 /* The first line of FILE; "-": of the standard input; NULL: it is asked for, and TWICE to be sure. The same. */
 must_use int ask_passphrase(const char *file, bool twice, char **ret);
+/* GIVEN: that of `--token`, which is overwritten there, where all users of the machine can read it; "-": it is asked for,
+ * or is the standard input. The same. */
+must_use int ask_token(const char *given, char **ret);
 void ask_forget(char *secret); /* NULL allowed */
 
 #endif

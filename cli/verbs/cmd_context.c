@@ -11,6 +11,7 @@
 #include "cli/link/admission.h"
 #include "cli/link/context.h"
 #include "cli/link/docker_context.h"
+#include "cli/screen/ask.h"
 #include "cli/screen/rows.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
@@ -134,14 +135,17 @@ static int create(const char *name, const char *host, const char *token) {
 static int context_create(struct cli *cli, int argc, char **argv) {
     const char *host = NULL, *token = NULL;
     struct args args;
-    const struct opt opts[] = {
-        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler"},
-        {0, "token", "TOKEN", OPT_TEXT, &token, "of role admin or viewer, or of a tenant"},
-        {0}};
+    const struct opt opts[] = {{0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler"},
+                               {0, "token", "TOKEN", OPT_TEXT, &token,
+                                "of role admin or viewer, or of a tenant; -: type it"},
+                               {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = host && token ? create(args.operands[0], host, token)
+    char *own = NULL;
+    r = host && token ? ask_token(token, &own)
                       : args_wrong(&create_usage, "--host and --token are needed");
+    if (!r) r = create(args.operands[0], host, own);
+    ask_forget(own);
     mem_free(args.operands);
     return r;
 }

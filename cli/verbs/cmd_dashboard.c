@@ -22,6 +22,7 @@ int cmd_dashboard(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
+    if (cli->tenant && !*cli->tenant) return args_wrong(&usage, "--tenant needs a name");
     r = dashboard_open(cli, &wish, &d);
     if (r) return r;
     printf("%s/#login=%s\n", d.url, d.token);

@@ -12,6 +12,7 @@
 #include "cli/link/admission.h"
 #include "cli/link/anchor.h"
 #include "cli/link/pools.h"
+#include "cli/screen/ask.h"
 #include "proto/identity/fresh.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
@@ -223,7 +224,7 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {0, "token", "TOKEN", OPT_TEXT, &j.token,
-         "as 'orlop init' or 'orlop token create' printed it"},
+         "as 'orlop init' or 'orlop token create' printed it; -: type it"},
         {0, "name", "NAME", OPT_TEXT, &j.name,
          "of this node (default: the host name); one that is taken gets a number"},
         {0, "address", "HOST[:PORT]", OPT_TEXT, &j.address,
@@ -233,17 +234,19 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    char own[ADDRESS_MAX];
-    if (!j.token)
-        r = args_wrong(&usage,
-                       "--token is missing: 'orlop token create' on a scheduler prints one");
-    else if (j.address && !*address_full(j.address, own))
+    char own[ADDRESS_MAX], *token = NULL;
+    r = j.token ? ask_token(j.token, &token)
+                : args_wrong(&usage,
+                             "--token is missing: 'orlop token create' on a scheduler prints one");
+    j.token = token;
+    if (!r && j.address && !*address_full(j.address, own))
         r = args_wrong(&usage, "--address: '%s' is no HOST or HOST:PORT", j.address);
     if (!r) r = cli_paths(cli);
     if (!r && geteuid() != 0) r = cli_fail(EXIT_NOT_PERMITTED, "orlop join needs root");
     cli->context = "default"; /* it is about this machine */
     paths_state(&cli->paths, "cluster", j.dir);
     if (!r) r = join(cli, &j, args.operands[0]);
+    ask_forget(token);
     mem_free(args.operands);
     return r;
 }

@@ -114,9 +114,11 @@ static int token_create(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
+    if (cli->tenant && !*cli->tenant) return args_wrong(&create_usage, "--tenant needs a name");
     if (api && wish.uses != 1) return args_wrong(&create_usage, "--uses does not go with --api");
     if (api && !wish.role) wish.role = "viewer";
-    if (!wish.role) wish.role = cli->tenant || getenv("ORLOP_TENANT") ? "admin" : "node";
+    if (!wish.role)
+        wish.role = cli->tenant || !str_empty(getenv("ORLOP_TENANT")) ? "admin" : "node";
     if (duration_parse(ttl, &ns) < 0)
         return args_wrong(&create_usage, "--ttl: '%s' is no time: 30m, 24h, 7d", ttl);
     wish.ttl_ms = ns / 1000000;
