@@ -168,8 +168,8 @@ static enum exit_code exit_of(struct client *c, int code) {
 
 void image_say_platforms(const char *name, const Orlop__ImageInfo *m, const char *done) {
     if (*m->platforms && !m->all_platforms)
-        fprintf(stderr, "orlop: %s: %s/%s alone was %s, all that is here of %s\n", name, m->os,
-                m->arch, done, m->platforms);
+        render_say("orlop: %s: %s/%s alone was %s, all that is here of %s", name, m->os, m->arch,
+                   done, m->platforms);
 }
 
 int image_pull_run(struct client *c, const struct image_pull *what, struct arena *a,

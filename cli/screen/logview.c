@@ -286,6 +286,7 @@ void logview_say(struct sink *s, const char *fmt, ...) {
     va_start(ap, fmt);
     vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
+    str_make_printable(text, "");
     if (*l->open) sink_write(s, "\n", 1);
     l->open[0] = 0;
     sink_write(s, text, strlen(text));

@@ -35,6 +35,16 @@ const char *render_printable(char *text) {
     return text;
 }
 
+void render_say(const char *fmt, ...) {
+    va_list ap;
+    char *text = NULL;
+    va_start(ap, fmt);
+    ensure(vasprintf(&text, fmt, ap) >= 0);
+    va_end(ap);
+    fprintf(stderr, "%s\n", render_printable(text));
+    mem_free(text);
+}
+
 /* Characters, not bytes, of UTF-8. */
 static size_t width(const char *s) {
     size_t n = 0;

@@ -31,6 +31,8 @@ void table_print(struct table_out *t); /* and frees */
 
 /* TEXT, which a node has said, made harmless for a terminal where it stands. */
 const char *render_printable(char *text);
+/* A line on stderr that has such a text in it. */
+void render_say(const char *fmt, ...) printf_like(1, 2);
 
 /* Any message as an object: names as in the .proto file, enums as lower-case names, bytes as hex,
  * numbers above 2^63 as text, addresses as dotted quads; unset sub-messages are left out. New

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "cli/screen/progress.h"
+#include "cli/screen/render.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
@@ -186,10 +187,7 @@ void deploy_print_why(struct client *c, const char *app, const char *service) {
     if (client_try(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, &a, &answer,
                    NULL) == 0) {
         const Orlop__WhyAnswer *why = answer;
-        for (size_t i = 0; i < why->n_lines; i++) {
-            str_make_printable(why->lines[i], "");
-            fprintf(stderr, "  %s\n", why->lines[i]);
-        }
+        for (size_t i = 0; i < why->n_lines; i++) render_say("  %s", why->lines[i]);
     }
     arena_fini(&a);
 }
@@ -229,10 +227,8 @@ static int say_late(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
 static void say_notes(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     for (size_t i = 0; i < a->n_services; i++) {
         const Orlop__ServiceStatus *s = a->services[i];
-        for (size_t k = 0; k < s->n_notes && concerns(d, s->service); k++) {
-            str_make_printable(s->notes[k], "");
-            fprintf(stderr, "%s: %s\n", s->service, s->notes[k]);
-        }
+        for (size_t k = 0; k < s->n_notes && concerns(d, s->service); k++)
+            render_say("%s: %s", s->service, s->notes[k]);
     }
 }
 

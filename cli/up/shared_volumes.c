@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "cli/screen/render.h"
 #include "proto/template.h"
 #include "runtime/base/str.h"
 
@@ -22,10 +23,9 @@ void shared_volumes_say(const Orlop__App *app, const Orlop__Service *s, uint32_t
         const Orlop__Mount *m = s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__VOLUME || m->read_only || !is_ours(app, m->source))
             continue;
-        fprintf(
-            stderr,
+        render_say(
             "orlop: all replicas of %s write to the volume %s: right for files that they share, "
-            "but a database needs one for each, '%s-{{.Task.Slot}}:%s'\n",
+            "but a database needs one for each, '%s-{{.Task.Slot}}:%s'",
             s->name, m->source, m->source, m->target);
     }
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "cli/screen/render.h"
 #include "deploy.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
@@ -20,9 +21,8 @@ struct swap_watch {
     char waiting[ERR_TEXT_MAX]; /* as it was said last */
 };
 
-static void say_of_swap(const struct swap_watch *w, char *text) {
-    str_make_printable(text, "");
-    fprintf(stderr, "%s: %s\n", w->app, text);
+static void say_of_swap(const struct swap_watch *w, const char *text) {
+    render_say("%s: %s", w->app, text);
 }
 
 static void tell_swap_news(struct swap_watch *w, const Orlop__SwapStatusAnswer *now) {
@@ -103,8 +103,8 @@ static void tell_memories(const struct swap_watch *w, struct arena *a) {
     q.app = w->app;
     if (client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
                    &orlop__swap_status_answer__descriptor, a, &answer, &err) < 0) {
-        fprintf(stderr, "%s: it is not known whether anything goes on from its memory: %s\n",
-                w->app, err.text);
+        render_say("%s: it is not known whether anything goes on from its memory: %s", w->app,
+                   err.text);
         return;
     }
     const Orlop__SwapStatusAnswer *now = answer;

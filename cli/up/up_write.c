@@ -8,6 +8,7 @@
 #include "cli/link/client.h"
 #include "cli/link/dry_run.h"
 #include "cli/link/routes_known.h"
+#include "cli/screen/render.h"
 #include "deploy.h"
 #include "orphans.h"
 #include "runtime/base/mem.h"
@@ -192,10 +193,8 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     if (r == -EINVAL) return say_refused(up, err.text);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     const Orlop__AppApplyAnswer *done = answer;
-    for (size_t i = 0; i < done->n_warnings; i++) {
-        str_make_printable(done->warnings[i], "");
-        fprintf(stderr, "orlop: warning: %s\n", done->warnings[i]);
-    }
+    for (size_t i = 0; i < done->n_warnings; i++)
+        render_say("orlop: warning: %s", done->warnings[i]);
     say_written(app->name, done);
     up->revision = done->revision;
     return 0;

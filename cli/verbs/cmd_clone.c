@@ -3,6 +3,7 @@
 
 #include "cli/args.h"
 #include "cli/link/open.h"
+#include "cli/screen/render.h"
 #include "cli/up/swap_follow.h"
 #include "runtime/base/mem.h"
 #include "snapshot_api.pb-c.h"
@@ -51,8 +52,7 @@ static void drop_snapshot(struct client *c, struct arena *a, char *name) {
     if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base,
                    &orlop__write_answer__descriptor, a, &answer, &err) == 0)
         return;
-    str_make_printable(name, "");
-    fprintf(stderr, "snapshot %s may be left: %s\n", name, err.text);
+    render_say("snapshot %s may be left: %s", name, err.text);
 }
 
 /* Without a snapshot the first request only looks: nobody stands still for what is refused. */

@@ -55,7 +55,7 @@ static void say_kept(struct client *c, char *app, struct arena *a) {
                    &answer, NULL) < 0)
         return;
     const Orlop__AppStatusAnswer *status = answer;
-    if (!str_empty(status->volumes_kept)) fprintf(stderr, "orlop: %s\n", status->volumes_kept);
+    if (!str_empty(status->volumes_kept)) render_say("orlop: %s", status->volumes_kept);
 }
 
 /* What a node says of a volume decides about its own copy alone. TOLD: the names of those that were removed. */
@@ -71,9 +71,9 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
                        &answer, &err);
     if (r == 0 && !strv_has(told, v->name)) {
         ensure(strv_add(told, v->name) == 0);
-        fprintf(stderr, "%s: volume %s removed\n", v->app, render_printable(v->name));
+        render_say("%s: volume %s removed", v->app, v->name);
     }
-    if (r == -EBUSY) fprintf(stderr, "orlop: %s\n", err.text);
+    if (r == -EBUSY) render_say("orlop: %s", err.text);
     if (r < 0 && r != -EBUSY && r != -ENOENT) return cli_fail(cli_exit_of(r), "%s", err.text);
     return EXIT_OK;
 }
@@ -159,7 +159,7 @@ static void remove_images(struct client *c, const struct strv *images) {
         if (r == 0)
             fprintf(stderr, " Image %s  Removed\n", q.name);
         else if (r != -ENOENT)
-            fprintf(stderr, "orlop: image %s stays: %s\n", q.name, err.text);
+            render_say("orlop: image %s stays: %s", q.name, err.text);
         arena_fini(&a);
     }
 }

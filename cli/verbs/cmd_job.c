@@ -136,10 +136,7 @@ static void say_why(struct client *c, char *app, char *name, struct arena *a) {
         return;
     last_words_add(c, answer, a);
     const Orlop__WhyAnswer *why = answer;
-    for (size_t i = 0; i < why->n_lines; i++) {
-        str_make_printable(why->lines[i], "");
-        fprintf(stderr, "%s\n", why->lines[i]);
-    }
+    for (size_t i = 0; i < why->n_lines; i++) render_say("%s", why->lines[i]);
 }
 
 /* One that was told to end has not done its work, whatever it says itself. */
@@ -159,8 +156,7 @@ static int wait_for(struct client *c, char *app, char *name, struct arena *a) {
         if (r == -EINTR) return cli_fail(EXIT_INTERRUPTED, "no longer waiting; %s goes on", name);
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
         if (!now->info) return cli_fail(EXIT_FAILED, "the scheduler says nothing of %s", name);
-        str_make_printable(now->info->waiting, "");
-        if (*now->info->waiting) fprintf(stderr, "%s: %s\n", name, now->info->waiting);
+        if (*now->info->waiting) render_say("%s: %s", name, now->info->waiting);
     } while (!container_has_ended(now->info));
     int code = exit_code(now->info);
     if (code) say_why(c, app, name, a);

@@ -10,6 +10,7 @@
 #include "cli/link/client.h"
 #include "cli/link/open.h"
 #include "cli/screen/ask.h"
+#include "cli/screen/render.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 
@@ -110,7 +111,7 @@ static int login(struct client *c, struct registry_auths *auths, const char *key
             registry_login_fini(&l);
             return 0;
         }
-        fprintf(stderr, "orlop: %s\n", err.text);
+        render_say("orlop: %s", err.text);
         registry_login_fini(&l);
     }
     r = ask_for(key, user, from_stdin, &l);

@@ -109,7 +109,7 @@ static bool is_cluster(const void *answer) {
 
 static void say_note(const void *answer) {
     const Orlop__NodeListAnswer *a = answer;
-    if (is_cluster(a) && *a->note) fprintf(stderr, "%s\n", a->note);
+    if (is_cluster(a) && *a->note) render_say("%s", a->note);
     node_placement_note(a->placing);
 }
 

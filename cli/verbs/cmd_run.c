@@ -13,6 +13,7 @@
 #include "cli/link/routes_known.h"
 #include "cli/project.h"
 #include "cli/screen/console.h"
+#include "cli/screen/render.h"
 #include "cli/up/app_images.h"
 #include "cli/up/deploy.h"
 #include "runtime/base/mem.h"
@@ -244,7 +245,7 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
         bool prepares = now->state < ORLOP__TASK_STATE__RUNNING;
         const char *why = prepares && str_empty(a->info->waiting) ? now->reason : a->info->waiting;
         if (!str_empty(why) && !str_eq(why, said) && !x->quiet)
-            fprintf(stderr, "orlop: %s: %s\n", name, why);
+            render_say("orlop: %s: %s", name, why);
         said = why;
     }
 }
@@ -262,7 +263,7 @@ static void remove_it(struct run *x, char *name) {
     struct err err = {0};
     int r = client_try(x->client, ORLOP__METHOD__APP_LIFE, &q.base,
                        &orlop__app_life_answer__descriptor, &x->arena, &answer, &err);
-    if (r < 0 && r != -ENOENT) fprintf(stderr, "orlop: %s is removed later: %s\n", name, err.text);
+    if (r < 0 && r != -ENOENT) render_say("orlop: %s is removed later: %s", name, err.text);
 }
 
 static int attach(struct cli *cli, struct run *x, char *name) {

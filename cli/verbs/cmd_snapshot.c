@@ -41,10 +41,7 @@ static void tell_of_snapshot(const Orlop__SnapInfo *m) {
     fprintf(stderr, "%s: %s kept%s, %s of it new; it stood still for %u ms\n", m->app,
             render_bytes(m->bytes, all), m->memory ? " with memory" : "",
             render_bytes(m->new_bytes, added), (m->still_us + 999) / 1000);
-    for (size_t i = 0; i < m->n_left_out; i++) {
-        str_make_printable(m->left_out[i], "");
-        fprintf(stderr, "not in it: %s\n", m->left_out[i]);
-    }
+    for (size_t i = 0; i < m->n_left_out; i++) render_say("not in it: %s", m->left_out[i]);
     puts(m->name);
 }
 

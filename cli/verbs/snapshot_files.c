@@ -11,6 +11,7 @@
 #include "cli/link/client.h"
 #include "cli/link/open.h"
 #include "cli/part_file.h"
+#include "cli/screen/render.h"
 #include "proto/identity/seal.h"
 #include "proto/snapshot_file.h"
 #include "runtime/base/buf.h"
@@ -160,10 +161,7 @@ static int tell_imported(const struct buf *answer, struct arena *a, struct err *
     const Orlop__SnapInfo *m =
         arena_unpack(a, &orlop__snap_info__descriptor, buf_str(answer), answer->len);
     if (!m || !*m->name) return err_say(err, -EBADMSG, "the answer is malformed");
-    for (size_t i = 0; i < m->n_left_out; i++) {
-        str_make_printable(m->left_out[i], "");
-        fprintf(stderr, "not in it: %s\n", m->left_out[i]);
-    }
+    for (size_t i = 0; i < m->n_left_out; i++) render_say("not in it: %s", m->left_out[i]);
     str_make_printable(m->name, "");
     puts(m->name);
     return 0;

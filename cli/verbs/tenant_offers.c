@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/screen/render.h"
 #include "runtime/base/str.h"
 
 static void add_node(struct tenant_offers *o, const Orlop__NodeInfo *n) {
@@ -38,10 +39,10 @@ void tenant_offers_say(const struct tenant_offers *o, const Orlop__Tenant *t, bo
                 "micro-VMs; `orlop tenant update --isolation any %s` leaves that to its files\n",
                 t->name, t->name);
     else if (!chosen)
-        fprintf(stderr,
-                "orlop: containers of %s share the kernel of their node with all others there: who "
-                "finds a hole in it has them all. No node runs micro-VMs%s%s\n",
-                t->name, *o->no_microvms ? ": " : "", o->no_microvms);
+        render_say(
+            "orlop: containers of %s share the kernel of their node with all others there: who "
+            "finds a hole in it has them all. No node runs micro-VMs%s%s",
+            t->name, *o->no_microvms ? ": " : "", o->no_microvms);
     if (!t->disk_bytes)
         fprintf(stderr, "orlop: nothing limits what containers of %s write to disks: --disk does\n",
                 t->name);

@@ -22,7 +22,7 @@ struct fake {
     uv_async_t stop;
     struct bus *bus;
     atomic_uint polls, untenanted, held, stalls, rows, recreated, retried;
-    atomic_bool isolated;
+    atomic_bool isolated, loud;
     bool applied;
     unsigned wiped; /* looks at that app */
     unsigned full;  /* tries of that one */
@@ -498,9 +498,49 @@ static void on_copy(struct bus_stream *s) {
     buf_fini(&tar);
 }
 
+/* A node whose reasons would clear the screen. False: it has none for METHOD. */
+static bool answer_loudly(const struct fake *f, struct bus_stream *s, uint32_t method,
+                          const uint8_t *body, size_t len) {
+    static char reason[] = "no\033[2J", web[] = "web", *stays[] = {reason};
+    Orlop__Inventory has = ORLOP__INVENTORY__INIT;
+    Orlop__NodeInfo n = ORLOP__NODE_INFO__INIT, *ns = &n;
+    Orlop__NodeListAnswer all = ORLOP__NODE_LIST_ANSWER__INIT;
+    Orlop__TaskStatus st = ORLOP__TASK_STATUS__INIT;
+    Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT, *ts = &t;
+    Orlop__TaskInspectAnswer one = ORLOP__TASK_INSPECT_ANSWER__INIT;
+    Orlop__ServiceStatus w = ORLOP__SERVICE_STATUS__INIT, *ws = &w;
+    Orlop__AppStatusAnswer app = ORLOP__APP_STATUS_ANSWER__INIT;
+    has.no_microvms = st.reason = reason;
+    n.inventory = &has, n.stays = stays, n.n_stays = 1;
+    all.nodes = &ns, all.n_nodes = 1;
+    st.state = ORLOP__TASK_STATE__REJECTED;
+    t.task = t.name = t.service = w.service = web;
+    t.status = &st, t.newest = true;
+    w.tasks = &ts, w.n_tasks = 1;
+    app.exists = true, app.services = &ws, app.n_services = f->applied;
+    if (method == ORLOP__METHOD__TASK_INSPECT) {
+        Orlop__TaskInspectRequest *q = orlop__task_inspect_request__unpack(NULL, len, body);
+        one.info = &t, one.mark = q->seen_mark == 7 ? 8 : 7;
+        if (one.mark == 7) st.state = ORLOP__TASK_STATE__PREPARING;
+        orlop__task_inspect_request__free_unpacked(q, NULL);
+    }
+    const ProtobufCMessage *m = method == ORLOP__METHOD__NODE_LIST      ? &all.base
+                                : method == ORLOP__METHOD__NODE_INSPECT ? &n.base
+                                : method == ORLOP__METHOD__TASK_INSPECT ? &one.base
+                                : method == ORLOP__METHOD__APP_STATUS   ? &app.base
+                                                                        : NULL;
+    if (m) bus_answer_pb(s, m);
+    return m != NULL;
+}
+
+void fake_be_loud(struct fake *f) {
+    f->loud = true;
+}
+
 static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const uint8_t *body,
                    size_t len) {
     Orlop__WriteAnswer written = ORLOP__WRITE_ANSWER__INIT;
+    if (f->loud && answer_loudly(f, s, method, body, len)) return;
     switch (method) {
     case ORLOP__METHOD__VERSION:
         version(s);
@@ -540,6 +580,7 @@ static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const 
         break;
     case ORLOP__METHOD__NETWORK_REMOVE:
     case ORLOP__METHOD__MEMBER_REMOVE:
+    case ORLOP__METHOD__NODE_MODE:
     case ORLOP__METHOD__APP_SCALE:
     case ORLOP__METHOD__APP_RESTART:
     case ORLOP__METHOD__APP_RUN:

@@ -12,6 +12,7 @@ struct fake; /* one at a time; RUN is its directory */
 
 struct fake *fake_start(const char *run);
 void fake_stop(struct fake *f);
+void fake_be_loud(struct fake *f); /* the node's reasons have an ESC from now on */
 enum { FAKE_LONGEST = 40 * 65536 };
 /* What the fake saw. */
 unsigned fake_polls(struct fake *f);

@@ -261,6 +261,50 @@ static void test_tenant_create_chooses_micro_vms_where_there_are_some(void **sta
     assert_non_null(strstr(r->err, "node1 cannot limit what containers write"));
 }
 
+static void test_a_nodes_reasons_do_not_drive_the_terminal(void **state) {
+    static const char *const lines[] = {"up --attach web", "run -T web", "node drain node1",
+                                        "tenant create acme"};
+    struct rig *r = *state;
+    unsigned wrong = 0;
+    fake_be_loud(r->fake);
+    write_file(r, "compose.yaml", "name: shop\nservices: {web: {image: x}}\n");
+    for (size_t i = 0; i < array_len(lines); i++) {
+        (void) verb(r, lines[i]);
+        auto_free char *all = mem_printf("%s%s", r->out, r->err);
+        if (strstr(all, "no?[2J") && !strchr(all, '\033')) continue;
+        print_error("%s\n", lines[i]);
+        wrong++;
+    }
+    assert_int_equal(wrong, 0);
+}
+
+/* As from a variable that is not set: the token would be for the whole cluster. */
+static void test_no_token_is_for_a_tenant_without_a_name(void **state) {
+    struct rig *r = *state;
+    assert_int_equal(verb(r, "token create --tenant="), EXIT_USAGE);
+    assert_int_equal(verb(r, "dashboard --tenant="), EXIT_USAGE);
+}
+
+/* Any user of the machine can read a command line. */
+static void test_a_token_leaves_the_command_line(void **state) {
+    struct rig *r = *state;
+    char token[] = "--token=secret", *argv[] = {(char[]){"context"},
+                                                (char[]){"create"},
+                                                (char[]){"a/b"},
+                                                (char[]){"--host=h"},
+                                                token,
+                                                NULL};
+    assert_int_equal(cmd_context(&(struct cli){0}, 5, argv), EXIT_USAGE);
+    assert_string_equal(token, "--token=xxxxxx");
+    memcpy(token, "--token=secret", sizeof token);
+    char *join[] = {(char[]){"join"}, (char[]){"h"}, token, (char[]){"--address=:"}, NULL};
+    assert_int_equal(cmd_join(&(struct cli){0}, 4, join), EXIT_USAGE);
+    assert_string_equal(token, "--token=xxxxxx");
+    write_file(r, "in", "\n");
+    assert_int_equal(verb(r, "context create c --host h --token -"), EXIT_USAGE);
+    assert_string_equal(r->err, "orlop: the token is empty\n");
+}
+
 static void test_up_asks_for_its_tenant_alone(void **state) {
     struct rig *r = *state;
     write_file(r, "compose.yaml", "name: shop\nservices: {web: {image: x}}\n");
@@ -757,6 +801,9 @@ int main(void) {
         T(test_help_shows_pages_and_verbs),
         T(test_up_pins_images_and_waits_until_ready),
         T(test_an_image_of_a_lost_machine_is_given_by_its_registry),
+        T(test_a_nodes_reasons_do_not_drive_the_terminal),
+        T(test_no_token_is_for_a_tenant_without_a_name),
+        T(test_a_token_leaves_the_command_line),
         T(test_up_asks_for_its_tenant_alone),
         T(test_tenant_create_chooses_micro_vms_where_there_are_some),
         T(test_run_takes_no_bytes_that_it_would_change),
