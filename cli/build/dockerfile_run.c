@@ -10,7 +10,7 @@
 
 struct mount {
     char *type, *target, *source, *from, *id, *env; /* NULL: not said */
-    bool writes;
+    bool writes, pinned;
     struct buf rest; /* ",ro,sharing=locked" */
 };
 
@@ -88,11 +88,27 @@ static void put_mount(const struct reader *r, const struct mount *m, const char 
     buf_puts(to, " --mount=");
     if (!is_type(m, "bind")) buf_printf(to, "type=%s,", m->type);
     buf_printf(to, "target=%s", target);
-    if (m->id) buf_printf(to, ",id=%s", m->id);
+    if (m->id && !m->pinned) buf_printf(to, ",id=%s", m->id);
     if (m->source) buf_printf(to, ",source=%s", m->source);
     if (m->from) buf_printf(to, ",from=%s", stage ? stage : m->from);
     if (m->writes) buf_puts(to, ",rw");
     buf_puts(to, buf_str(&m->rest));
+    if (m->pinned) buf_printf(to, ",type=%s", m->type ? m->type : "bind");
+    if (m->pinned && m->id) buf_printf(to, ",id=%s", m->id);
+}
+
+/* The image may give a variable any value, with ".." and with commas, and an old Buildah makes the folder of a cache
+ * wherever its id leads. So the id has no variable, and it and the type come at the end: the last ones count. */
+static void pin(const struct reader *r, struct mount *m) {
+    const struct strv *bases = &r->out->bases;
+    char sum[FILES_HEX];
+    m->pinned = true;
+    if (!is_type(m, "cache") || !m->id || !strchr(m->id, '$')) return;
+    auto_free char *id = dockerfile__value(r, &r->own, m->id);
+    if (!id) id = need(mem_printf("%s %s", m->id, bases->n ? bases->v[bases->n - 1] : ""));
+    files_sha256(id, strlen(id), sum);
+    mem_free(m->id);
+    m->id = need(mem_strndup(sum, 16));
 }
 
 /* What is not said, as Docker has it. */
@@ -111,6 +127,7 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
     struct mount m = {0};
     read_mount(option, &m);
     fill_in(&m);
+    if (!r->asks->heredocs && strchr(option, '$')) pin(r, &m);
     struct buf *to = is_type(&m, "bind") ? binds : others;
     int e = digest_of(r, &m, digest, err);
     if (e == -ENOENT && !m.from && m.source)
@@ -126,7 +143,7 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
     if (e == 0 && m.target) put_mount(r, &m, target, to);
     if (e == 0 && !m.env && !m.target) { /* an ssh agent has a place of its own */
         if (is_type(&m, "ssh"))
-            buf_printf(to, " --mount=%s", option);
+            buf_printf(to, " --mount=%s%s", option, m.pinned ? ",type=ssh" : "");
         else
             e = dockerfile__wrong(r, err, "--mount=%.100s lacks a target", option);
     }

@@ -119,6 +119,10 @@ static void test_dockerfile_is_translated(void **state) {
          "--mount=target=/.orlop/b*:/t=/b,from=b "
          "--mount=type=cache,target=/.orlop/0/t=/c,id=/c,sharing=locked "
          "--mount=type=secret,target=/.orlop/0/e=S,id=s,required=true x\n"},
+        {"a variable of the image chooses neither the type of a mount nor the folder of a cache",
+         "FROM a\nRUN --mount=type=cache,target=$P/c --mount=source=f,target=$P x\n",
+         "FROM a\nRUN --mount=target=/.orlop/:f/t=$P,source=f,type=bind "
+         "--mount=type=cache,target=/.orlop/0/t=$P/c,type=cache,id=9bfcc8564fb70d2a x\n"},
         {"a pattern may mean nothing", "FROM a\nCOPY .npmrc* app/*.md .en[v] ./\nCOPY none/* /\n",
          "FROM a\nCOPY --from=orlop-context --chown=0:0 none/* /\n"},
         {"a mount that is written to, and a step without a network",
