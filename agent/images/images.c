@@ -245,7 +245,7 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_OFFER)
         agent_images__offer(a, s, m);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP)
-        agent_images__keep(a, s, ref->name);
+        agent_images__keep(a, s, ref);
     else if (method == ORLOP__METHOD__IMAGE_RESOLVE && ref->ask != ORLOP__IMAGE_REF__ASK__NEVER)
         agent_images__ask(a, s, ref);
     else

@@ -340,12 +340,12 @@ static struct import *fetched_new(struct agent_images *a, const char *digest, co
 int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *digest,
                         const struct agent_images_wanted *w, agent_images_over over, void *ctx,
                         struct err *err) {
-    const char *app = w && w->app ? w->app : "";
+    const char *app = w->app ? w->app : "";
     if (!has_place(a, app))
         return err_say(err, -EAGAIN, "its image waits for others that are fetched");
     struct import *m = fetched_new(a, digest, app);
     if (!m) return err_set(err, -ENOMEM, "fetch an image");
-    if (w && w->image_bytes) agent_images__share_init(&m->share, a, w->app, w->image_bytes);
+    if (w->image_bytes) agent_images__share_init(&m->share, a, w->app, w->image_bytes);
     int r = start(m);
     if (r < 0) {
         source_end(m->source, false);

@@ -97,7 +97,7 @@ void agent_images__pull(struct agent_images *a, struct bus_stream *s,
 void agent_images__ask(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
 
 /* keep.c: IMAGE_KEEP. */
-void agent_images__keep(struct agent_images *a, struct bus_stream *s, const char *digest);
+void agent_images__keep(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
 
 /* offer.c: IMAGE_OFFER. */
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m);
@@ -122,7 +122,7 @@ void agent_images__collect(struct agent_images *a, struct bus_conn *c);
 bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t method,
                         const uint8_t *body, size_t len);
 
-/* Ask C for DIGEST, and import it. OVER comes once, later, unless this fails. W: who wants it; NULL: no task. */
+/* Ask C for DIGEST, and import it. OVER comes once, later, unless this fails. Of W only app and image_bytes count. */
 typedef void (*agent_images_over)(void *ctx, int result, const struct err *err);
 must_use int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *digest,
                                  const struct agent_images_wanted *w, agent_images_over over,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* IMAGE_KEEP: a copy for the day when the only machine is lost that has the image.
+/* IMAGE_KEEP: a copy for the day when the only machine is lost that has the image, or ahead of a move.
  *
  *   it is here -----------------------------------------> answered; it counts as used now
  *   it is not, nothing else is fetched, the disk has room --> fetched, then answered
@@ -14,6 +14,8 @@
 struct keep {
     struct images_call call;
     char digest[IMAGE_DIGEST_MAX];
+    char owner[TENANT_FULL_MAX]; /* "<tenant>@", or "" */
+    uint64_t image_bytes;
     bool missing;
 };
 
@@ -47,9 +49,10 @@ static void answer(struct images_call *call) {
         return;
     }
     k->missing = false;
+    const struct agent_images_wanted w = {.app = k->owner, .image_bytes = k->image_bytes};
     int r = !list_empty(&a->imports)
                 ? err_say(&err, -EBUSY, "images that are wanted at once come first")
-                : agent_images__fetch(a, bus_stream_conn(call->stream), k->digest, NULL, on_fetched,
+                : agent_images__fetch(a, bus_stream_conn(call->stream), k->digest, &w, on_fetched,
                                       k, &err);
     call->working = r == 0;
     if (r < 0) bus_fail(call->stream, r, "%s", err.text);
@@ -59,17 +62,19 @@ static void keep_free(struct images_call *call) {
     mem_free(container_of(call, struct keep, call));
 }
 
-void agent_images__keep(struct agent_images *a, struct bus_stream *s, const char *digest) {
+void agent_images__keep(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m) {
     static const struct images_call_ops ops = {run, answer, keep_free};
     char hex[IMAGE_HEX_MAX];
     struct err err = {0};
-    int r = image_digest_parse(digest, hex, &err);
+    int r = image_digest_parse(m->name, hex, &err);
     struct keep *k = r < 0 ? NULL : mem_zalloc(sizeof *k);
     if (!k) {
         bus_fail(s, r < 0 ? r : -ENOMEM, "%s", r < 0 ? err.text : "no memory for the request");
         return;
     }
-    snprintf(k->digest, sizeof k->digest, "%s", digest);
+    snprintf(k->digest, sizeof k->digest, "%s", m->name);
+    (void) tenant_full(m->tenant, "", k->owner);
+    k->image_bytes = m->image_bytes;
     agent_images__collect(a, bus_stream_conn(s));
     agent_images__call(&k->call, &ops, a, s);
 }

@@ -198,8 +198,7 @@ static void add_task(struct build *b, const struct task *t) {
     const Orlop__Tenant *tenant = tenants_find(b->r->s, t->spec->app->tenant);
     if (tenant) out->device_bytes = tenant->device_bytes;
     if (tenant) out->disk_bytes = tenant->disk_bytes;
-    if (tenant && !images_are_given(b->r->s, t->def->def))
-        out->image_bytes = tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
+    out->image_bytes = images_share_bytes(b->r->s, tenant, t->def->def);
     add_contents(b, out, t);
     add_logins(b, out, t);
     b->bytes += orlop__task_spec__get_packed_size(out);

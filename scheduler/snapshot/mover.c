@@ -9,8 +9,10 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/images.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swaps.h"
+#include "scheduler/state/tenants.h"
 #include "scheduler/state/volname.h"
 #include "sweeps.h"
 #include "taking.h"
@@ -75,7 +77,11 @@ static void send_next_image(struct mover *m) {
         def = svc ? rule_wanted(svc) : NULL;
     }
     if (!def || !conn) return;
+    const Orlop__Tenant *tenant =
+        tenants_find(&s->state, state_app(&s->state, m->swap->app)->spec->app->tenant);
     ref.name = def->def->image_digest;
+    ref.image_bytes = images_share_bytes(&s->state, tenant, def->def);
+    if (tenant) ref.tenant = tenant->name;
     if (bus_request_pb(conn, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, m, &m->image) < 0)
         m->image = NULL;
     else

@@ -86,12 +86,18 @@ const Orlop__ImageName *images_given(const struct state *s, const char *image, c
                                                                                           : NULL;
 }
 
-bool images_are_given(const struct state *s, const Orlop__Service *d) {
+static bool are_given(const struct state *s, const Orlop__Service *d) {
     bool all = images_given(s, d->image, d->image_digest) != NULL;
     for (size_t i = 0; all && i < d->n_mounts; i++)
         all = !*d->mounts[i]->image_digest ||
               images_given(s, d->mounts[i]->source, d->mounts[i]->image_digest);
     return all;
+}
+
+uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
+                            const Orlop__Service *d) {
+    if (!tenant || are_given(s, d)) return 0;
+    return tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
 }
 
 /* ---- what revisions know ---- */

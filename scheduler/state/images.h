@@ -15,8 +15,9 @@
 const Orlop__ImageName *images_find(const struct state *s, const char *full);
 /* IMAGE, as a Compose file has it, came as a file and means DIGEST. NULL: not so, or not known. */
 const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest);
-/* That is so of all that D runs from and mounts. */
-bool images_are_given(const struct state *s, const Orlop__Service *d);
+/* TaskSpec's image_bytes, for D of TENANT (NULL: of none). 0 if that is so of all that D runs from and mounts. */
+uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
+                            const Orlop__Service *d);
 /* All of them, as map_next. */
 const Orlop__ImageName *images_next(const struct state *s, size_t *pos);
 /* What the apps of no tenant call FULL: of the one that was written last. NULL: none does. */

@@ -73,6 +73,21 @@ expect_code 0 orlop volume create again_data
 expect_code 1 orlop clone shop again
 expect_match "a volume that was made by hand" 'volume again_data already' "$out"
 
+echo "a tenant's image, which goes ahead"
+acme() { orlop --tenant acme -f acme.yaml "$@"; }
+echo 'services: {a: {image: own, command: [sleep, 1d], stop_signal: SIGKILL}}' >acme.yaml
+expect_code 0 orlop tenant create acme --isolation container
+expect_code 0 orlop node cordon m2 # no copy is made there
+expect_code 0 orlop commit reader own
+expect_code 0 acme up -d
+expect_code 0 orlop image tag busybox own # it is everybody's only by its name
+expect_code 0 orlop node activate m2
+expect_code 0 acme move a m2
+expect "whose it is there" 1 "$(disk 2 python3 -c 'import glob, os
+print(sum("trusted.orlop.tenant" in os.listxattr(f) for f in glob.glob("images/blobs/sha256/*")))')"
+acme app rollback --accept >/dev/null 2>&1 # or it has run long enough already
+expect_code 0 acme down -t 0
+
 echo "a move under writes"
 tally_start
 expect_code 0 orlop node cordon m1
