@@ -36,6 +36,22 @@ static int check_contents(const Orlop__App *a, const char *what, Orlop__Content 
     return r;
 }
 
+static bool is_too_long(const char *name) {
+    return strnlen(name, CHECK_NAME_MAX + 1) > CHECK_NAME_MAX;
+}
+
+/* These are looked up and compared in every walk through the app, also where no service has them. */
+static int check_named_services(const Orlop__Service *s, struct err *err) {
+    bool bad = is_too_long(s->network_of) || is_too_long(s->pid_of) || is_too_long(s->ipc_of);
+    for (size_t i = 0; i < s->n_depends_on; i++) bad |= is_too_long(s->depends_on[i]->service);
+    for (size_t i = 0; i < s->n_mounts; i++) bad |= is_too_long(s->mounts[i]->of_service);
+    if (!bad) return 0;
+    return err_say(err, -EINVAL,
+                   "service %.80s names another one that cannot be: the name of a service has at "
+                   "most %d characters",
+                   s->name, CHECK_NAME_MAX);
+}
+
 /* Those that share a namespace of the service NAME. */
 static int check_sharers_of(const Orlop__App *a, const char *name, struct err *err) {
     size_t sharers = 0, needs = 0;
@@ -92,9 +108,10 @@ int check__tenants_definitions(const Orlop__App *a, struct err *err) {
         r = check_size(a, "volume", a->volumes[i]->key, packed(a->volumes[i]), err);
         templates += strstr(a->volumes[i]->name, "{{") != NULL;
     }
-    for (size_t i = 0; i < a->n_services; i++) {
+    for (size_t i = 0; i < a->n_services && !r; i++) {
         const Orlop__Service *s = a->services[i];
         mentions += s->n_networks + s->n_mounts + s->n_secrets + s->n_configs;
+        r = check_named_services(s, err);
     }
     if (!r) r = check_planning(a, err);
     if (!r) r = check_sharers(a, err);

@@ -602,6 +602,31 @@ static void test_a_tenants_definitions_count_for_each_mention(void **state) {
     refused_to_tenants(&s, "each counted for every service that has it");
 }
 
+/* Schedulers look these names up again and again, also those that no service has. */
+static void test_a_tenant_names_no_service_by_a_longer_name_than_one_has(void **state) {
+    char name[CHECK_NAME_MAX + 2] = "";
+    Orlop__Dependency absent = ORLOP__DEPENDENCY__INIT, *needs[] = {&absent};
+    struct sound s;
+    struct err err;
+    (void) state;
+    make(&s);
+    absent.service = memset(name, 'x', CHECK_NAME_MAX + 1);
+    absent.condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+    absent.optional = true;
+    s.db.depends_on = needs;
+    s.db.n_depends_on = 1;
+    refused_to_tenants(&s, "the name of a service has at most 63");
+    absent.service = name + 1;
+    s.mount.of_service = name;
+    refused_to_tenants(&s, "the name of a service has at most 63");
+    s.mount.of_service = name + 1;
+    s.app.tenant = "acme";
+    if (check_app(&s.app, &err) < 0) fail_msg("%s", err.text);
+    s.db.ipc_of = name;
+    assert_int_equal(check_app(&s.app, &err), -EINVAL);
+    assert_non_null(strstr(err.text, "the name of a service has at most 63"));
+}
+
 static void test_check_words(void **state) {
     (void) state;
     assert_true(check_is_task_id("1.23.4"));
@@ -741,6 +766,7 @@ int main(void) {
         cmocka_unit_test(test_check_app_kept_knows_no_rules_of_who_may_have_what),
         cmocka_unit_test(test_a_tenants_secrets_count_for_each_service),
         cmocka_unit_test(test_a_tenants_definitions_count_for_each_mention),
+        cmocka_unit_test(test_a_tenant_names_no_service_by_a_longer_name_than_one_has),
         cmocka_unit_test(test_a_tenants_container_has_few_sysctls),
         cmocka_unit_test(test_a_tenant_shares_no_pid_namespace),
         cmocka_unit_test(test_a_tenant_adds_only_capabilities_that_it_has_by_default),
