@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Nodes: register, first full report, up, down. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "stay.h"
+#include "volname.h"
 
 static int by_id(const void *a, const void *b) {
     return strcmp((*(struct task *const *) a)->id, (*(struct task *const *) b)->id);
@@ -67,12 +69,28 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     return 0;
 }
 
+/* KEY is of a volume, or of a copy (stay_copy). A container that was placed there during the removal makes it anew. */
+static int forget_volume(struct state *s, const char *key) {
+    const char *home = stay_node(s, key);
+    const struct node *n = home && s->rules >= RULES_VOLUMES_ON_NODES ? state_node(s, home) : NULL;
+    char volume[STAY_COPY_MAX];
+    auto_free struct task **tasks = NULL;
+    size_t n_tasks = 0;
+    int r = n ? holders(n, &tasks, &n_tasks) : 0;
+    snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
+    stay_forget(s, key);
+    for (size_t i = 0; !r && i < n_tasks; i++) {
+        const struct task *t = tasks[i];
+        if (!rule_final(t) && tenant_same(volume, t->service->app->name) &&
+            volname_of_task(t, volume))
+            r = stay_settle(s, t);
+    }
+    return r;
+}
+
 /* A node has the volume; or, without one, nobody waits for it any more. */
 int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
-    if (!*e->node) {
-        stay_forget(s, e->volume);
-        return 0;
-    }
+    if (!*e->node) return forget_volume(s, e->volume);
     int r = stay_remember(s, e->volume, e->node, 0);
     if (!r && str_eq(stay_node(s, e->volume), e->node)) stay_set_lost(s, e->volume, false);
     return r;

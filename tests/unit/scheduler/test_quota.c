@@ -360,6 +360,31 @@ static void test_volumes_count_without_their_app(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
 }
 
+/* The node is still removing it when the container is placed, and makes it anew for that one. */
+static void test_a_volume_that_is_wanted_again_during_its_removal_counts(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    struct quota_use u;
+    Orlop__EntryVolume removed = ORLOP__ENTRY_VOLUME__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    removed.volume = "acme@shop_data";
+    e.what_case = ORLOP__ENTRY__WHAT_VOLUME;
+    e.volume = &removed;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *one = tenancy_run_task(f, "acme@shop", 1);
+    assert_int_equal(stay_settle(&f->state, one), 0);
+    assert_int_equal(tenancy_apply_one(f, &e).code, 0);
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    end(f, one);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(u.volumes, 1);
+    assert_int_equal(tenancy_apply_one(f, &e).code, 0);
+    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(u.volumes, 0);
+}
+
 static void test_disk_is_the_sum_of_limits(void **state) {
     struct fixture *f = *state;
     struct shop s;
@@ -722,6 +747,9 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_routes_times_replicas_are_limited, tenancy_setup,
                                         tenancy_teardown),
+        cmocka_unit_test_setup_teardown(
+            test_a_volume_that_is_wanted_again_during_its_removal_counts, tenancy_setup,
+            tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_quotas_are_told_by_what_is_exceeded, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_who_is_above_a_lowered_quota_may_ask_for_less,
