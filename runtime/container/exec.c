@@ -51,15 +51,19 @@ static int open_root(int pidfd, pid_t pid, struct err *err) {
 
 /* A devpts has no links and no names that its users could make, so an fd of its root is safe to
  * open ptmx by. On the way to it no symlink is followed; what is there must be a devpts, and not
- * the host's, should somebody have bound that one in. */
+ * the host's, should somebody have bound that one in. The way to a mount is in the kernel's cache: to
+ * ask a file system is to wait for the lock of whatever folder pid 1 has made its root. */
 int container_open_devpts(int pidfd, struct err *err) {
     pid_t pid;
     int r = spawn__pid_of(pidfd, &pid);
     if (r < 0) return err_set(err, r, "the container's pid");
     auto_fd int root = open_root(pidfd, pid, err);
     if (root < 0) return root;
-    auto_fd int fd = sys_openat2(root, "dev/pts", O_PATH | O_DIRECTORY, 0,
-                                 RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
+    (void) !faccessat(root, ".", X_OK, 0); /* now its ACL is cached, too */
+    auto_fd int fd =
+        sys_openat2(root, "dev/pts", O_PATH | O_DIRECTORY, 0,
+                    RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS | RESOLVE_CACHED);
+    if (fd == -EAGAIN) return err_say(err, -ENOTTY, "the container has no /dev/pts of its own");
     if (fd < 0) return err_set(err, fd, "the container's /dev/pts");
     struct statfs fs;
     struct stat theirs, ours;
@@ -86,6 +90,14 @@ static int enter(struct child *c, struct err *err) {
         return err_say(err, -EPERM, "pid 1 of the container has another root");
     c->root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     return c->root < 0 ? err_set(err, -errno, "the container's root") : 0;
+}
+
+/* Not by the keeper: the container can hold the locks of a slave, and the keeper would wait for them. */
+static int open_terminal(struct child *c, struct err *err) {
+    if (!c->process.tty) return 0;
+    int slave = terminal__open_slave(c->process.stdio[0], err);
+    for (int i = 0; i < 3; i++) c->process.stdio[i] = slave;
+    return slave < 0 ? slave : 0;
 }
 
 static bool is_null(int fd) {
@@ -146,6 +158,7 @@ static const struct child_phase exec_phases[] = {
     {"oom", child__set_oom_score},
     {"namespaces", enter},
     {"user", child__look_up_user},
+    {"stdio", open_terminal},
     {"stdio", leave_null},
     {"stdio", child__stdio},
     {"limits", copy_limits},
@@ -199,10 +212,10 @@ static int run_in(struct child *c, const Orlop__KeeperExec *exec, struct termina
     c->target_root = open_root(w->target_pidfd, w->target_pid, err);
     if (c->target_root < 0) return c->target_root;
     if (w->tty) {
-        r = terminal__open_pair(t, w->devpts_fd, exec->rows, exec->cols, err);
+        r = terminal__open_master(t, w->devpts_fd, exec->rows, exec->cols, err);
         if (r < 0) return r;
     }
-    for (int i = 0; i < 3; i++) c->process.stdio[i] = w->tty ? t->slave : w->stdio[i];
+    for (int i = 0; i < 3; i++) c->process.stdio[i] = w->tty ? t->master : w->stdio[i];
     if (*c->cgroup) {
         c->clone_cgroup = cgroup_open_v2_of(w->target_pid, w->cgroup_parent, w->cgroup);
         if (c->clone_cgroup < 0 && c->clone_cgroup != -ENOENT)

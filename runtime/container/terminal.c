@@ -21,19 +21,22 @@ int terminal__make_instance(struct terminal *t, struct err *err) {
     return t->devpts < 0 ? t->devpts : 0;
 }
 
-int terminal__open_pair(struct terminal *t, int devpts, uint32_t rows, uint32_t cols,
-                        struct err *err) {
-    int unlocked = 0;
+int terminal__open_master(struct terminal *t, int devpts, uint32_t rows, uint32_t cols,
+                          struct err *err) {
     t->master = openat(devpts, "ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC | O_NOFOLLOW);
     if (t->master < 0) return err_set(err, -errno, "open ptmx");
-    if (ioctl(t->master, TIOCSPTLCK, &unlocked) < 0)
-        return err_set(err, -errno, "unlock the terminal");
-    t->slave = ioctl(t->master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
-    if (t->slave < 0) return err_set(err, -errno, "open the terminal");
     if (rows == 0 && cols == 0) return 0;
     struct winsize size = {.ws_row = (unsigned short) rows, .ws_col = (unsigned short) cols};
     if (ioctl(t->master, TIOCSWINSZ, &size) < 0) return err_set(err, -errno, "size the terminal");
     return 0;
+}
+
+int terminal__open_slave(int master, struct err *err) {
+    int unlocked = 0;
+    if (ioctl(master, TIOCSPTLCK, &unlocked) < 0)
+        return err_set(err, -errno, "unlock the terminal");
+    int slave = ioctl(master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
+    return slave < 0 ? err_set(err, -errno, "open the terminal") : slave;
 }
 
 void terminal__close(struct terminal *t) {

@@ -15,9 +15,11 @@ struct terminal {
 
 /* A new devpts, mounted nowhere yet. */
 must_use int terminal__make_instance(struct terminal *t, struct err *err);
-/* Master and slave in the instance DEVPTS; a size of 0 by 0 is left alone. */
-must_use int terminal__open_pair(struct terminal *t, int devpts, uint32_t rows, uint32_t cols,
-                                 struct err *err);
+/* In the instance DEVPTS; a size of 0 by 0 is left alone. Nobody can open its slave yet. */
+must_use int terminal__open_master(struct terminal *t, int devpts, uint32_t rows, uint32_t cols,
+                                   struct err *err);
+/* The descriptor. From now on all who see that instance can open it, and hold its locks. [keeper], [child] */
+must_use int terminal__open_slave(int master, struct err *err);
 void terminal__close(struct terminal *t);
 
 #endif

@@ -2,6 +2,7 @@
 /* One more process in a sandbox: where it is, and that it may no more than the others. */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,8 +11,10 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/sys.h"
 #include "runtime/container/cgroup.h"
 #include "sandbox.h"
+#include "tests/lib/stall.h"
 
 static void test_spawn_and_exec_are_in_their_cgroup(void **state) {
     (void) state;
@@ -121,6 +124,40 @@ static void test_exec_terminal_has_size_and_own_devpts_r4(void **state) {
     fd_close(&child.status_fd);
     end_sleeper(&s, &p);
     assert_int_equal(container_open_devpts(0, &e), -EINVAL); /* no pidfd */
+}
+
+static void list_folder(int folder, void *buffer) {
+    (void) !getdents64(folder, buffer, STALL_BYTES);
+}
+
+static bool waits_for_a_lock(pid_t pid) {
+    char path[32];
+    auto_free char *stat = NULL;
+    snprintf(path, sizeof path, "/proc/%d/stat", (int) pid);
+    assert_int_equal(fd_read_file(AT_FDCWD, path, 4096, &stat, NULL), 0);
+    assert_null(strstr(stat, ") Z "));
+    return strstr(stat, ") D ");
+}
+
+/* Behind one who reads it and one who waits to write, all wait who look a name up there. */
+static void test_exec_waits_for_no_folder_that_pid_1_has_made_its_root(void **state) {
+    (void) state;
+    need_rig();
+    if (!stall_is_possible()) skip();
+    struct stall reader;
+    char path[sizeof rig.dir + 8];
+    snprintf(path, sizeof path, "%s/locked", rig.dir);
+    assert_int_equal(mkdir(path, 0700), 0);
+    auto_fd int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    stall_begin(&reader, folder, list_folder);
+    pid_t pid = fork();
+    if (pid == 0) _exit(chroot(path) < 0 || mkdir("/x", 0700) < 0);
+    auto_fd int pidfd = sys_pidfd_open(pid, 0);
+    while (!waits_for_a_lock(pid)) (void) poll(NULL, 0, 1);
+    int r = container_open_devpts(pidfd, NULL);
+    stall_end(&reader);
+    assert_int_equal(waitpid(pid, NULL, 0), pid);
+    assert_true(r < 0);
 }
 
 static void test_exec_after_the_end_is_refused(void **state) {
@@ -241,6 +278,7 @@ int main(void) {
         cmocka_unit_test(test_exec_terminal_has_size_and_own_devpts_r4),
         cmocka_unit_test(test_exec_never_has_the_nodes_null),
         cmocka_unit_test(test_exec_looks_for_no_user_in_proc),
+        cmocka_unit_test(test_exec_waits_for_no_folder_that_pid_1_has_made_its_root),
         cmocka_unit_test(test_exec_after_the_end_is_refused),
         cmocka_unit_test(test_exec_shares_namespaces_root_and_confinement_r10),
         cmocka_unit_test(test_exec_missing_program_is_reported),
