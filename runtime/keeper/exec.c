@@ -195,8 +195,8 @@ static int prepare_relay(int stdio[static 3], struct relay *relay, struct err *e
     return 0;
 }
 
-static int start_relay(struct exec *e, const struct relay *relay) {
-    if (relay->near[0] < 0 && relay->near[1] < 0 && relay->near[2] < 0) return 0;
+static int start_relay(struct exec *e, struct relay *relay) {
+    if (!relay_is_wanted(relay)) return 0;
     if ((e->relay_over = eventfd(0, EFD_CLOEXEC)) < 0) return -errno;
     keeper__hide_memory(e->keeper, true);
     pid_t pid = relay_start(relay, e->relay_over, false, NULL);
@@ -218,7 +218,7 @@ static bool has_place(const struct list *execs, pid_t sandbox, const char *app) 
 
 /* TAKES the descriptors of PROC, and MASTER. */
 static int exec_add(struct peer *p, const Orlop__KeeperRequest *req, pid_t sandbox,
-                    struct container_process *proc, int master, const struct relay *relay) {
+                    struct container_process *proc, int master, struct relay *relay) {
     struct keeper *k = p->keeper;
     struct exec *e = mem_zalloc(sizeof *e);
     int r = e ? 0 : -ENOMEM;
@@ -269,14 +269,16 @@ void keeper__exec(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *
     struct relay relay = RELAY_NONE;
     int master = -1;
     int r = target_of(k, a, x, fds, &where, &err);
-    if (r == 0 && !x->tty && a->start.flags & RECORD_START_RELAYED)
-        r = prepare_relay(where.stdio, &relay, &err);
+    if (r == 0 && a->start.flags & RECORD_START_RELAYED)
+        r = x->tty ? relay_add_terminal(&relay, x->rows, x->cols, &err)
+                   : prepare_relay(where.stdio, &relay, &err);
     if (r == 0) {
         keeper__hide_memory(k, true);
         r = container_exec(x, fds, n_fds, &where, &proc, &master, &err);
-        fd_close(&where.devpts_fd);
     }
+    fd_close(&where.devpts_fd);
     if (r == 0) {
+        relay_swap_terminal(&relay, &master);
         r = exec_add(p, req, a->start.pid, &proc, master, &relay);
         if (r < 0) err_set(&err, r, "watch the process");
     }

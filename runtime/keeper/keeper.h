@@ -300,7 +300,7 @@ const char *keeper__stdin_path(const struct keeper *k, const struct attempt *a,
 void keeper__stream_wake(struct keeper *k, struct stream *s);    /* it may have bytes */
 void keeper__pump_turn(struct keeper *k);
 int64_t keeper__pump_deadline_ms(const struct keeper *k); /* 0 = at once, INT64_MAX = none */
-/* Has its relay (relay.h) still got a FIFO open? */
+/* Has its relay (relay.h) still got a FIFO or the terminal open? */
 bool keeper__relay_writes(const struct attempt *a);
 /* It has ended: last bytes, close. On a full disk later. */
 void keeper__streams_finish(struct keeper *k, struct attempt *a);

@@ -134,16 +134,14 @@ static int open_sink(struct keeper *k, struct attempt *a, struct err *err) {
     return r < 0 ? err_set(err, r, "log index in %s", dir) : 0;
 }
 
-static bool has_relay(const struct attempt *a) {
-    return (a->start.flags & (RECORD_START_RELAYED | RECORD_START_TTY)) == RECORD_START_RELAYED;
+static bool has_writer(const struct loop_source *s) {
+    return s->ready && poll(&(struct pollfd){.fd = s->fd}, 1, 0) == 0;
 }
 
 bool keeper__relay_writes(const struct attempt *a) {
-    for (int i = 0; i < 2 && has_relay(a); i++) {
-        struct pollfd hangup = {.fd = a->out[i].source.fd};
-        if (a->out[i].source.ready && poll(&hangup, 1, 0) == 0) return true;
-    }
-    return false;
+    if (!(a->start.flags & RECORD_START_RELAYED)) return false;
+    if (a->start.flags & RECORD_START_TTY) return has_writer(&a->terminal.master);
+    return has_writer(&a->out[0].source) || has_writer(&a->out[1].source);
 }
 
 /* A FIFO tells its reader that there is no writer only after there was one. */
@@ -163,7 +161,7 @@ static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
     int r = loop_add(&k->pump.loop, &s->source, fd, EPOLLIN | EPOLLET, on_fifo);
     if (r < 0) return err_set(err, r, "watch %s", path);
     fd = -1; /* the loop's */
-    if (has_relay(s->owner)) greet(path);
+    if (s->owner->start.flags & RECORD_START_RELAYED) greet(path);
     s->tokens = STREAM_BURST;
     s->refilled_ms = k->now_ms;
     make_ready(k, s); /* pump once at least: what is in it already wakes nobody */

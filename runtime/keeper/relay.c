@@ -9,13 +9,16 @@
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/sys.h"
 
-enum { LANES = 3, LANE_BYTES = 32 << 10 };
+enum { LANES = 3, LANE_BYTES = 32 << 10, TERMINAL_BYTES = 1 << 20 /* more than one holds */ };
 
 /* ---- the relay ---- */
 
@@ -63,12 +66,13 @@ static struct pollfd awaited(const struct lane *l) {
     return (struct pollfd){.fd = l->to, .events = POLLOUT};
 }
 
-/* Others may have been given the pipes, and write for ever. */
-static void wind_up(struct lane lanes[static LANES], int readers[static 2]) {
+/* Others may have been given the pipes, and write for ever. A terminal tells only a part of what it holds. */
+static void wind_up(struct lane lanes[static LANES], struct relay *r) {
     for (int i = 1; i < LANES; i++) {
-        fd_close(&readers[i - 1]);
+        fd_close(&r->readers[i - 1]);
         if (ioctl(lanes[i].from, FIONREAD, &lanes[i].left) < 0) lanes[i].left = 0;
     }
+    if (r->slave >= 0) lanes[1].left = TERMINAL_BYTES;
     end_lane(&lanes[0]);
 }
 
@@ -81,31 +85,80 @@ static void close_others(const int *keep, size_t n) {
     }
 }
 
-_Noreturn static void run(struct relay r, int over) {
-    static char bytes[LANES][LANE_BYTES]; /* the keeper never touches it */
-    struct lane lanes[LANES];
-    int keep[3 + 2 * LANES] = {over, r.readers[0], r.readers[1]};
+/* Until the keeper has closed what the process can reach. */
+static void pass_gate(struct relay *r, int gate, int over) {
+    enum { SINGLES = 5 };
+    int keep[SINGLES + 3 * LANES] = {gate, over, r->slave, r->readers[0], r->readers[1]};
+    char none;
     for (int i = 0; i < LANES; i++) {
-        int outer = keep[3 + i] = r.near[i] < 0 ? -1 : r.outer[i];
-        keep[3 + LANES + i] = r.near[i];
-        lanes[i] = (struct lane){.from = i ? r.near[i] : outer,
-                                 .to = i ? outer : r.near[i],
-                                 .left = -1,
-                                 .bytes = bytes[i]};
-        (void) fcntl(outer, F_SETFL, O_NONBLOCK);
+        if (r->near[i] < 0) r->outer[i] = -1;
+        keep[SINGLES + i] = r->outer[i];
+        keep[SINGLES + LANES + i] = r->near[i];
+        keep[SINGLES + 2 * LANES + i] = r->far[i];
     }
     close_others(keep, array_len(keep));
+    while (read(gate, &none, 1) < 0 && errno == EINTR) continue;
+    fd_close(&gate);
+    for (int i = 0; i < LANES; i++) fd_close(&r->far[i]);
+}
+
+static void pass_size(const struct lane *input) {
+    struct winsize size;
+    if (ioctl(input->from, TIOCGWINSZ, &size) == 0 && (size.ws_row || size.ws_col))
+        (void) ioctl(input->to, TIOCSWINSZ, &size);
+}
+
+/* The second terminal becomes ours, and tells by signals of its size and its end: their descriptor. With STAYS the
+ * process's output has no end while it has closed its terminal. */
+static int take_terminal(struct relay *r, bool stays) {
+    sigset_t told;
+    sigemptyset(&told);
+    sigaddset(&told, SIGWINCH);
+    sigaddset(&told, SIGHUP);
+    (void) sigprocmask(SIG_BLOCK, &told, NULL);
+    int signals = signalfd(-1, &told, 0);
+    r->outer[0] = r->slave;
+    r->outer[1] = dup(r->slave);
+    r->near[1] = dup(r->near[0]);
+    if (signals < 0 || r->outer[1] < 0 || r->near[1] < 0 || ioctl(r->slave, TIOCSCTTY, 0) < 0)
+        _exit(1);
+    if (stays) (void) ioctl(r->near[0], TIOCGPTPEER, O_RDWR | O_NOCTTY);
+    return signals;
+}
+
+static void hear_terminal(int signals, const struct lane *input) {
+    struct signalfd_siginfo info;
+    if (read(signals, &info, sizeof info) != sizeof info || info.ssi_signo == SIGHUP) _exit(0);
+    pass_size(input);
+}
+
+_Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
+    static char bytes[LANES][LANE_BYTES]; /* the keeper never touches it */
+    struct lane lanes[LANES];
     (void) prctl(PR_SET_NAME, "orlop-relay");
     (void) setsid();
+    pass_gate(&r, gate, over);
+    int signals = r.slave < 0 ? -1 : take_terminal(&r, sibling);
+    for (int i = 0; i < LANES; i++) {
+        lanes[i] = (struct lane){.from = i ? r.near[i] : r.outer[i],
+                                 .to = i ? r.outer[i] : r.near[i],
+                                 .left = -1,
+                                 .bytes = bytes[i]};
+        (void) fcntl(r.near[i], F_SETFL, O_NONBLOCK);
+        (void) fcntl(r.outer[i], F_SETFL, O_NONBLOCK);
+    }
+    if (signals >= 0) pass_size(&lanes[0]); /* it may have changed already */
     while (lanes[0].to >= 0 || lanes[1].to >= 0 || lanes[2].to >= 0) {
         struct pollfd p[] = {awaited(&lanes[0]), awaited(&lanes[1]), awaited(&lanes[2]),
-                             (struct pollfd){.fd = over, .events = POLLIN}};
+                             (struct pollfd){.fd = over, .events = POLLIN},
+                             (struct pollfd){.fd = signals, .events = POLLIN}};
         if (poll(p, array_len(p), -1) < 0) continue;
+        if (p[LANES + 1].revents) hear_terminal(signals, &lanes[0]);
         for (int i = 0; i < LANES; i++)
             if (p[i].revents) step(&lanes[i]);
         if (!p[LANES].revents) continue;
         fd_close(&over);
-        wind_up(lanes, r.readers);
+        wind_up(lanes, &r);
     }
     _exit(0);
 }
@@ -117,15 +170,36 @@ int relay_add(struct relay *r, int stream, struct err *err) {
     if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "make a pipe");
     r->far[stream] = ends[stream ? 1 : 0];
     r->near[stream] = ends[stream ? 0 : 1];
-    (void) fcntl(r->near[stream], F_SETFL, O_NONBLOCK); /* cannot fail */
     return 0;
 }
 
-pid_t relay_start(const struct relay *r, int over, bool sibling, struct err *err) {
+int relay_add_terminal(struct relay *r, uint32_t rows, uint32_t cols, struct err *err) {
+    const int flags = O_RDWR | O_NOCTTY | O_CLOEXEC, unlocked = 0;
+    const struct winsize size = {.ws_row = (unsigned short) rows, .ws_col = (unsigned short) cols};
+    struct termios raw;
+    if ((r->master = open("/dev/ptmx", flags)) < 0 || ioctl(r->master, TIOCSPTLCK, &unlocked) < 0 ||
+        (r->slave = ioctl(r->master, TIOCGPTPEER, flags)) < 0 || fchmod(r->slave, 0) < 0 ||
+        ioctl(r->slave, TIOCSWINSZ, &size) < 0 || tcgetattr(r->slave, &raw) < 0)
+        return err_set(err, -errno, "make a terminal");
+    cfmakeraw(&raw);
+    return tcsetattr(r->slave, TCSANOW, &raw) < 0 ? err_set(err, -errno, "make a terminal") : 0;
+}
+
+void relay_swap_terminal(struct relay *r, int *master) {
+    if (r->master < 0) return;
+    r->near[0] = *master;
+    *master = steal_fd(&r->master);
+}
+
+pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err) {
+    int gate[2];
+    if (pipe2(gate, O_CLOEXEC) < 0) return err_set(err, -errno, "make a pipe");
+    r->gate = gate[1];
     struct clone_args args = {.flags = sibling ? CLONE_PARENT : 0,
                               .exit_signal = sibling ? 0 : SIGCHLD};
     pid_t pid = sys_clone3(&args, sizeof args);
-    if (pid == 0) run(*r, over);
+    if (pid == 0) run(*r, gate[0], over, sibling);
+    fd_close(&gate[0]);
     return pid < 0 ? err_set(err, pid, "start the relay of its streams") : pid;
 }
 
@@ -134,4 +208,7 @@ void relay_close(struct relay *r) {
         fd_close(&r->far[i]);
         fd_close(&r->near[i]);
     }
+    fd_close(&r->master);
+    fd_close(&r->slave);
+    fd_close(&r->gate);
 }

@@ -149,10 +149,11 @@ static void abort_start(struct attempt *a, int pidfd, int code, const char *phas
     set_failure(a, code, phase, text);
 }
 
-/* The pipes that it gets. */
+/* The pipes that it gets, or the terminal that we get. */
 static int prepare_relay(const Orlop__SandboxSpec *s, const int *fds, struct relay *relay,
                          struct err *err) {
-    if (!s->relayed || s->tty) return 0;
+    if (!s->relayed) return 0;
+    if (s->tty) return relay_add_terminal(relay, 0, 0, err);
     if (s->attached && s->attached->fd_stdin >= 0) relay->outer[0] = fds[s->attached->fd_stdin];
     int r = 0;
     for (int i = relay->outer[0] >= 0 || s->stdin_open ? 0 : 1; r == 0 && i < 3; i++)
@@ -161,20 +162,20 @@ static int prepare_relay(const Orlop__SandboxSpec *s, const int *fds, struct rel
 }
 
 /* Its streams are open. The FIFO of its input has no end, as the relay has it open for writing, too. */
-static int start_relay(struct keeper *k, struct attempt *a, struct relay relay, int pidfd,
+static int start_relay(struct keeper *k, struct attempt *a, struct relay *relay, int pidfd,
                        struct err *err) {
     char path[PATHS_FULL_MAX];
     int fifo[3] = {-1, -1, -1}, r = 0;
-    for (int i = 0; r == 0 && i < 3; i++) {
-        if (relay.near[i] < 0 || relay.outer[i] >= 0) continue;
-        if (i) relay.readers[i - 1] = a->out[i - 1].source.fd;
-        relay.outer[i] = fifo[i] =
+    for (int i = 0; r == 0 && relay->slave < 0 && i < 3; i++) {
+        if (relay->near[i] < 0 || relay->outer[i] >= 0) continue;
+        if (i) relay->readers[i - 1] = a->out[i - 1].source.fd;
+        relay->outer[i] = fifo[i] =
             open(i ? keeper__fifo_path(k, &a->out[i - 1], path) : keeper__stdin_path(k, a, path),
                  (i ? O_WRONLY : O_RDWR) | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
         if (fifo[i] < 0) r = err_set(err, -errno, "open %s", path);
     }
     keeper__hide_memory(k, true);
-    if (r == 0) r = relay_start(&relay, pidfd, true, err);
+    if (r == 0) r = relay_start(relay, pidfd, true, err);
     for (int i = 0; i < 3; i++) fd_close(&fifo[i]);
     return r < 0 ? r : 0;
 }
@@ -186,7 +187,8 @@ static void adopt_child(struct keeper *k, struct attempt *a, struct container_pr
     struct err err = {0};
     int log = keeper__streams_open(k, a, &err);
     if (log == 0) log = keeper__taps_start(k, a, spec, fds, &err);
-    if (log == 0 && relay->near[1] >= 0) log = start_relay(k, a, *relay, p->pidfd, &err);
+    relay_swap_terminal(relay, &p->master);
+    if (log == 0 && relay_is_wanted(relay)) log = start_relay(k, a, relay, p->pidfd, &err);
     relay_close(relay); /* before anything of it runs */
     if (p->master >= 0 && log == 0)
         log = keeper__terminal_open(k, a, p->master, &err);

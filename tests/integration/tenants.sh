@@ -80,6 +80,14 @@ as_tenant acme cp queue web:/dev/mqueue/ 2>/dev/null && fail "the agent has made
 # The modes of these files are the machine's.
 expect "a tenant's /proc/meminfo" 1 "$(as_tenant acme exec -T web grep -c ' /proc/meminfo ro,' /proc/self/mountinfo)"
 expect_match "its output is a relay's pipe, not the keeper's FIFO" '^pipe:' "$(as_tenant acme exec -T web readlink /proc/1/fd/1)"
+on 1 "$ORLOP_BUILD/tests/lib/ptyrun" 24 80 "$ORLOP_BUILD/cli/orlop" --context acme exec -it web \
+    sh -c 'trap "stty size" WINCH; trap "exit 0" INT; stty size; while :; do sleep 0.1; done' <<'PTY' || fail "a terminal behind a relay: $?"
+expect 24 80
+size 30 100
+expect 30 100
+send \x03
+eof
+PTY
 
 # What ended containers leave with another one counts on.
 cat >left.yaml <<'YAML'

@@ -129,14 +129,18 @@ int container_exec(const Orlop__KeeperExec *exec, const int *fds, size_t n_fds,
     (void) n_fds;
     char *a[STRINGS_MAX], *e[STRINGS_MAX], **argv = terminated(exec->argv, exec->n_argv, a),
                                            **envp = terminated(exec->env, exec->n_env, e);
-    int r = spawn(argv, envp, where->stdio, NULL, ret, err);
+    int own[3] = {-1, -1, -1};
     *ret_master = -1;
+    int r = where->tty ? open_terminal(own, ret_master, err) : 0;
+    if (r == 0) r = spawn(argv, envp, where->tty ? own : where->stdio, NULL, ret, err);
+    for (int i = 0; i < 3; i++) fd_close(&own[i]);
     return r;
 }
 
 int container_open_devpts(int pidfd, struct err *err) {
     (void) pidfd;
-    return err_say(err, -EOPNOTSUPP, "no terminals here");
+    int fd = open("/dev/pts", O_PATH | O_CLOEXEC);
+    return fd < 0 ? err_set(err, -errno, "open /dev/pts") : fd;
 }
 
 int container_resumed(pid_t pid, struct container_process *ret, struct err *err) {

@@ -195,6 +195,7 @@ static Orlop__KeeperMessage *next(struct node *n, uint64_t id, int timeout_ms, b
         int fd = -1;
         int r = keeper_client_read(n->client, &m, &fd, NULL);
         if (r == 0) {
+            if (n->given && fd >= 0) *n->given = steal_fd(&fd);
             fd_close(&fd);
             if (id && m->id == id) return m;
             collect(n, m);

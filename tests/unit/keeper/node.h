@@ -27,6 +27,7 @@ struct node {
         bool known;
     } exits[128];
     size_t n_exits;
+    int *given; /* not NULL: where the descriptor of an answer goes */
     unsigned n_exec_exits;
     int exec_wait_status; /* of the last */
 };

@@ -22,6 +22,7 @@
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
 #include "runtime/keeper/reap.h"
+#include "tests/lib/stall.h"
 
 static void test_start_of_a_command_gives_its_output_and_exit_code(void **state) {
     (void) state;
@@ -452,6 +453,106 @@ static void test_all_output_of_a_tenant_is_there_at_its_end(void **state) {
     node_stop(&n);
 }
 
+static void ask_size(int terminal, void *buffer) {
+    (void) ioctl(terminal, TIOCGWINSZ, buffer);
+}
+
+static void write_byte(int terminal, void *buffer) {
+    (void) !write(terminal, buffer, 1);
+}
+
+static void read_line(int master, char line[static 32]) {
+    size_t n = 0;
+    do assert_int_equal(read(master, &line[n], 1), 1);
+    while (line[n] != '\n' && ++n < 31);
+    line[n ? n - 1 : 0] = 0;
+}
+
+/* The master that the agent gets. */
+static int exec_on_terminal(struct node *n, char *script) {
+    char sh[] = "/bin/sh", c[] = "-c", task[] = T1, *argv[] = {sh, c, script};
+    int master = -1;
+    Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
+    Orlop__KeeperExec x = ORLOP__KEEPER_EXEC__INIT;
+    x.task = task;
+    x.argv = argv;
+    x.n_argv = 3;
+    x.fd_seccomp = -1;
+    x.tty = true;
+    r.what_case = ORLOP__KEEPER_REQUEST__WHAT_EXEC;
+    r.exec = &x;
+    n->given = &master;
+    assert_int_equal(what(node_call(n, &r, NULL, 0)), ORLOP__KEEPER_MESSAGE__WHAT_EXEC_STARTED);
+    n->given = NULL;
+    return master;
+}
+
+static void resize(struct node *n, uint64_t exec, uint32_t rows) {
+    Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
+    Orlop__KeeperResize size = ORLOP__KEEPER_RESIZE__INIT;
+    size.exec = exec;
+    size.rows = size.cols = rows;
+    r.what_case = ORLOP__KEEPER_REQUEST__WHAT_RESIZE;
+    r.resize = &size;
+    assert_int_equal(what(node_call(n, &r, NULL, 0)), ORLOP__KEEPER_MESSAGE__WHAT_DONE);
+}
+
+static void test_nobody_waits_for_the_locks_of_a_tenants_terminal(void **state) {
+    struct node n;
+    struct stall holder;
+    char script[] = "tty; read x; stty size; read x", line[32];
+    (void) state;
+    need_node();
+    if (!stall_is_possible()) skip();
+    node_start(&n);
+    n.relayed = true;
+    start_t1(&n, "exec sleep 1000");
+    int master = exec_on_terminal(&n, script);
+    uint64_t exec = n.next_id;
+    read_line(master, line);
+    auto_fd int slave = open(line, O_RDWR | O_NOCTTY | O_CLOEXEC);
+
+    stall_begin(&holder, slave, ask_size);
+    resize(&n, exec, 33);
+    stall_end(&holder);
+    assert_int_equal(write(master, "x\n", 2), 2);
+    read_line(master, line);
+    assert_string_equal(line, "x");
+    read_line(master, line);
+    assert_string_equal(line, "33 33");
+
+    stall_begin(&holder, slave, write_byte);
+    close(master);
+    node_connect(&n); /* the keeper closes it last */
+    keeper_message_free(node_list(&n));
+    stall_end(&holder);
+    assert_int_equal(poll(&(struct pollfd){.fd = slave}, 1, -1), 1); /* it is hung up */
+    node_stop(&n);
+}
+
+/* It closes its terminal for a while, and writes more than a terminal says that it holds. */
+static void test_all_output_on_a_tenants_terminal_is_there_at_its_end(void **state) {
+    struct node n;
+    struct stat log;
+    char path[PATHS_FULL_MAX], script[2 * PATHS_FULL_MAX];
+    (void) state;
+    need_node();
+    node_start(&n);
+    n.relayed = n.tty = true;
+    assert_int_equal(mkfifo(paths_state(&n.paths, "go", path), 0600), 0);
+    snprintf(script, sizeof script,
+             "t=$(tty); exec <&- >&- 2>&-; read x <%s; exec head -c 200000 /dev/zero >$t", path);
+    start_t1(&n, script);
+    assert_true(relay_of(&n) > 0);
+    node_kill_keeper(&n);
+    assert_int_equal(fd_write_file(AT_FDCWD, path, "\n"), 0);
+    assert_int_equal(n.exits[node_exit(&n, T1, 1)].wait_status, 0);
+    assert_int_equal(stat(paths_state(&n.paths, "tasks/" T1 "/log/1.log", path), &log), 0);
+    assert_int_equal(log.st_size, 200000);
+    assert_int_equal(what(node_sh(&n, T1, 2, "true")), ORLOP__KEEPER_MESSAGE__WHAT_STARTED);
+    node_stop(&n);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_start_of_a_command_gives_its_output_and_exit_code),
@@ -469,6 +570,8 @@ int main(void) {
         cmocka_unit_test(test_execs_of_a_tenant_leave_places_to_others_and_to_health_checks),
         cmocka_unit_test(test_nobody_waits_for_the_lock_of_a_tenants_pipe),
         cmocka_unit_test(test_all_output_of_a_tenant_is_there_at_its_end),
+        cmocka_unit_test(test_nobody_waits_for_the_locks_of_a_tenants_terminal),
+        cmocka_unit_test(test_all_output_on_a_tenants_terminal_is_there_at_its_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
