@@ -134,6 +134,7 @@ int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err)
     s.cgroup = outer->cgroup;
     s.log = outer->log;
     s.lease = outer->lease;
+    s.relayed = outer->relayed; /* a monitor that was taken over can open the jail's terminals */
     settings_copy_to_monitor(outer, &s);
     s.keep_fds = vm->keep;
     s.n_keep_fds = vm->n_keep;

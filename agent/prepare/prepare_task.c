@@ -221,7 +221,8 @@ static int confine(struct prepare *p, struct err *err) {
     spec->no_new_privs = confine_no_new_privs(s);
     settings_copy(s, spec);
     spec->apparmor = s->apparmor;
-    spec->guard_proc = spec->relayed = tenant_len(p->in->task->app) && !p->vm;
+    spec->relayed = tenant_len(p->in->task->app) > 0;
+    spec->guard_proc = spec->relayed && !p->vm;
     spec->host_pid = str_eq(s->pid_mode, "host");
     spec->lease = s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
     spec->host_ipc = str_eq(s->ipc_mode, "host");

@@ -37,6 +37,8 @@ here=$(cat /proc/sys/kernel/random/boot_id)
 expect "the kernel of boxes" "$here" "$(inside boxes cat /proc/sys/kernel/random/boot_id)"
 [ "$(inside machines cat /proc/sys/kernel/random/boot_id)" != "$here" ] || fail "machines has the node's kernel"
 expect_match "its processes" "has a kernel of its own" "$(orlop --tenant machines top web 2>&1)"
+jail=$(for pid in $(node_processes); do grep -qsx orlop-vm "/proc/$pid/comm" && readlink "/proc/$pid/fd/1"; done)
+expect_match "its jail has a relay: QEMU can open a terminal there" '^pipe:' "$jail"
 address() { inside "$1" hostname -i | awk '{print $1}'; }
 expect "its own address" boxes "$(inside boxes wget -qO- "http://$(address boxes)/name")"
 inside boxes wget -T 2 -qO- "http://$(address machines)/name" 2>/dev/null && fail "boxes reaches machines"
