@@ -44,6 +44,7 @@ struct aroutes {
     struct haproxy haproxy;
     struct routes_wish wish;
     uint64_t wish_idx;
+    size_t turns;
     struct err outcome;
     bool serves, untidy;
 };
@@ -120,6 +121,7 @@ static void tend_proxy(void *ctx) {
         core_fatal("no memory for routes", -ENOMEM);
     t.lost = w->lost;
     t.n_lost = w->n_lost;
+    t.turn = r->turns++;
     serve_table(r, &t);
     r->untidy |= r->haproxy.leaving >= 0;
     table_fini(&t);

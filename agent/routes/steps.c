@@ -170,16 +170,19 @@ static bool is_in_the_way(const struct planner *p, const char *key) {
     return p->full && backend < STEPS_BACKENDS && !p->wanted[backend];
 }
 
-/* One that has connections is not deleted, and is found again. Those to a dead machine would wait for a quarter of an hour. */
+/* One that has connections is not deleted, and is found again. Those to a dead machine would wait for a quarter of an hour.
+ * A tenant can keep tens of thousands, and views wait for a turn: so each turn tries a part of them. */
 static void drop_servers(struct planner *p) {
+    size_t parts = (map_len(&p->servers) + STEPS_DELETIONS - 1) / STEPS_DELETIONS;
     const char *key;
     void *state;
-    for (size_t i = 0; map_next(&p->servers, &i, &key, &state);) {
+    for (size_t i = 0, n = 0; map_next(&p->servers, &i, &key, &state); n++) {
+        bool cut = is_on_lost_node(p->t, key) || is_in_the_way(p, key);
+        bool due = n % parts == p->t->turn % parts;
         if (str_eq(state, "0")) NEED(p, "disable server %s", key);
-        if (is_on_lost_node(p->t, key) || is_in_the_way(p, key))
-            TIDY(p, "shutdown sessions server %s", key);
+        if (cut) TIDY(p, "shutdown sessions server %s", key);
         /* Not at once: another thread of the proxy may just have chosen it. */
-        if (!str_eq(state, "0")) TIDY(p, "del server %s", key);
+        if (!str_eq(state, "0") && (cut || due)) TIDY(p, "del server %s", key);
     }
 }
 

@@ -14,6 +14,8 @@
 
 /* HAProxy makes none while it runs. Beyond the routes: those that are gone, and still have connections. */
 enum { STEPS_BACKENDS = ROUTES_MAX + 250 };
+/* Servers that are gone, and may still have connections: so many are tried in one turn. */
+enum { STEPS_DELETIONS = 512 };
 
 /* Keys of the map that no request has. */
 #define STEPS_READY "?ready"

@@ -39,6 +39,7 @@ struct route_table {
     const char *thumbprint;        /* "": none */
     Orlop__ViewRoute *const *lost; /* parts of networks on nodes that are down */
     size_t n_lost;
+    size_t turn; /* one more each time that the proxy is tended */
 };
 
 /* RET borrows from SERVICES and THUMBPRINT. -ENOMEM; end it whatever is returned. */

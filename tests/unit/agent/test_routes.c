@@ -166,6 +166,32 @@ static void test_routes_that_are_gone_make_room(void **state) {
     buf_fini(&want);
 }
 
+static void test_servers_that_keep_connections_are_tried_in_turns(void **state) {
+    enum { TURNS = 4, GONE = (TURNS - 1) * STEPS_DELETIONS + 1 };
+    struct map tried = {0};
+    struct route_table t;
+    struct buf servers;
+    (void) state;
+    buf_init(&servers, 1 << 20);
+    for (int i = 0; i < GONE; i++) buf_printf(&servers, SERVER("b7", "s%d", "1"), i);
+    assert_int_equal(table_make(&t, NULL, 0, ""), 0);
+    for (t.turn = 7; t.turn < 7 + TURNS; t.turn++) {
+        auto_free char *has = mem_strdup(buf_str(&servers));
+        char map[] = READY, none[] = "";
+        struct steps s;
+        size_t n = 0;
+        assert_int_equal(steps_plan(&t, (char *[]){map, has, none, none}, &s), 0);
+        for (size_t at = 0; at < s.commands.len; at += strlen(s.commands.data + at) + 1, n++)
+            assert_int_equal(map_set(&tried, s.commands.data + at, &t), 0);
+        assert_in_range(n, 1, STEPS_DELETIONS); /* after none there would be no next turn */
+        steps_fini(&s);
+    }
+    assert_int_equal(map_len(&tried), GONE);
+    map_fini(&tried);
+    table_fini(&t);
+    buf_fini(&servers);
+}
+
 static void test_no_spelling_of_the_clients_address_is_passed_on(void **state) {
     static const char *const lines[] = {"del-header x-forwarded -m beg\n",
                                         "del-header x_forwarded -m beg\n", "del-header x_real_ip\n",
@@ -187,6 +213,7 @@ int main(void) {
         cmocka_unit_test(test_no_text_of_an_app_becomes_a_command),
         cmocka_unit_test(test_a_certificate_stays_until_its_successor_is_listed),
         cmocka_unit_test(test_routes_that_are_gone_make_room),
+        cmocka_unit_test(test_servers_that_keep_connections_are_tried_in_turns),
         cmocka_unit_test(test_no_spelling_of_the_clients_address_is_passed_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
