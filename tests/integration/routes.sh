@@ -223,9 +223,11 @@ wait_until 10 shop -f https://shop.test:8443 || fail "nothing on the new port: $
 expect "to HTTPS" https://shop.test:8443/ "$(curl -s -o /dev/null -w '%{redirect_url}' http://shop.test:8000)"
 python3 - <<'EOF' || fail "one address takes all connections of the proxy"
 import contextlib, socket, subprocess
-crowd = [socket.create_connection(("127.0.0.1", port), 120, ("127.0.0.2", 0)) for port in (8443, 8000) * 300]
-with contextlib.suppress(ConnectionResetError):
-    assert not crowd[-1].recv(99), "the last one was let in"
+crowd = []
+for n, port in enumerate((8443, 8000) * 300, 1):
+    with contextlib.suppress(ConnectionResetError):  # a refusal may come before connect returns
+        crowd.append(socket.create_connection(("127.0.0.1", port), 120, ("127.0.0.2", 0)))
+        assert n < 600 or not crowd[-1].recv(99), "the last one was let in"
 subprocess.run(["curl", "-sfo", "/dev/null", "http://plain.test:8000"], check=True)
 EOF
 node_stop
