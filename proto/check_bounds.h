@@ -47,9 +47,8 @@ enum {
         4096, /* of all its services: some walks take one pass for each level */
     CHECK_TENANT_CONSTRAINTS = 32,     /* of one of them: each is read for each replica */
     CHECK_TENANT_PLACEMENT = 64 << 10, /* packed, of all of them: it is read for each node */
-    CHECK_TENANT_SHARERS =
-        64, /* in the namespaces of one: each is asked for each replica of that */
-    CHECK_TENANT_SHARERS_NEEDS = 256, /* their mounts and constraints */
+    CHECK_TENANT_SHARERS = 64,         /* in the namespaces of one: asked for each replica */
+    CHECK_TENANT_SHARERS_NEEDS = 256,  /* their mounts and constraints */
     CHECK_LOGINS_MAX = 64,
     CHECK_LOGIN_BYTES = 16 << 10, /* tokens are long */
 };

@@ -115,7 +115,8 @@ must_use bool container_exec_next(struct container_process *p);
 void container_exec_undo(struct container_process *p);
 
 /* The devpts instance inside the mount namespace of PIDFD's process, as an fd for openat("ptmx");
- * found without walking a path that the workload controls (checks the file system's magic). */
-must_use int container_open_devpts(int pidfd, struct err *err);
+ * found without walking a path that the workload controls (checks the file system's magic). HOSTILE: and
+ * without waiting for it; a security module that the kernel cannot ask so may make that fail. */
+must_use int container_open_devpts(int pidfd, bool hostile, struct err *err);
 
 #endif

@@ -53,16 +53,16 @@ static int open_root(int pidfd, pid_t pid, struct err *err) {
  * open ptmx by. On the way to it no symlink is followed; what is there must be a devpts, and not
  * the host's, should somebody have bound that one in. The way to a mount is in the kernel's cache: to
  * ask a file system is to wait for the lock of whatever folder pid 1 has made its root. */
-int container_open_devpts(int pidfd, struct err *err) {
+int container_open_devpts(int pidfd, bool hostile, struct err *err) {
     pid_t pid;
     int r = spawn__pid_of(pidfd, &pid);
     if (r < 0) return err_set(err, r, "the container's pid");
     auto_fd int root = open_root(pidfd, pid, err);
     if (root < 0) return root;
     (void) !faccessat(root, ".", X_OK, 0); /* now its ACL is cached, too */
-    auto_fd int fd =
-        sys_openat2(root, "dev/pts", O_PATH | O_DIRECTORY, 0,
-                    RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS | RESOLVE_CACHED);
+    auto_fd int fd = sys_openat2(root, "dev/pts", O_PATH | O_DIRECTORY, 0,
+                                 RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS |
+                                     (hostile ? RESOLVE_CACHED : 0));
     if (fd == -EAGAIN) return err_say(err, -ENOTTY, "the container has no /dev/pts of its own");
     if (fd < 0) return err_set(err, fd, "the container's /dev/pts");
     struct statfs fs;

@@ -109,7 +109,7 @@ static int spawn_exec(struct guest *g, const Orlop__KeeperExec *e, struct pipes 
                                    .stdio = {p->in[0], p->out[1], p->err[1]},
                                    .tty = e->tty,
                                    .devpts_fd = -1};
-    if (e->tty && (where.devpts_fd = container_open_devpts(where.target_pidfd, err)) < 0)
+    if (e->tty && (where.devpts_fd = container_open_devpts(where.target_pidfd, false, err)) < 0)
         return where.devpts_fd;
     Orlop__KeeperExec own = *e;
     own.fd_seccomp = e->fd_seccomp >= 0 && w->filter >= 0 ? 0 : -1;

@@ -175,7 +175,7 @@ static int target_of(struct keeper *k, const struct attempt *a, const Orlop__Kee
         ret->stdio[2] = fds[x->fd_stderr];
         return 0;
     }
-    int fd = container_open_devpts(a->pidfd.fd, err);
+    int fd = container_open_devpts(a->pidfd.fd, a->start.flags & RECORD_START_RELAYED, err);
     if (fd < 0) return fd;
     ret->devpts_fd = fd;
     return 0;

@@ -21,9 +21,8 @@
 struct relay {
     int far[3], near[3]; /* of a new pipe: the process's end, the relay's */
     int outer[3];        /* borrowed */
-    int readers
-        [2]; /* borrowed; of OUTER, kept until it is over: a FIFO without one takes nothing */
-    int master, slave; /* of the second terminal */
+    int readers[2];      /* of OUTER, borrowed: a FIFO without one takes nothing */
+    int master, slave;   /* of the second terminal */
     int gate; /* until we close it the relay closes nothing: the last to close may have to wait */
 };
 #define RELAY_NONE ((struct relay){{-1, -1, -1}, {-1, -1, -1}, {-1, -1, -1}, {-1, -1}, -1, -1, -1})

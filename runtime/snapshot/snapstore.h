@@ -38,8 +38,8 @@ struct snapstore {
     /* Of a capture, for all its sources and passes; 0: no limit. -EDQUOT. */
     uint64_t most_written_bytes; /* chunks, also those that are outdated by its end */
     uint64_t most_memory_bytes;  /* for names, inodes and attributes */
-    _Atomic uint64_t *
-        memory_bytes; /* may be NULL. Captures that have the same one keep to that limit together */
+    /* May be NULL. Captures that have the same one keep to that limit together. */
+    _Atomic uint64_t *memory_bytes;
     /* Who uses a store has about 100 bytes in memory for each chunk. It may have so many, and one more for each 16 KiB in them;
      * 0: no limit. -EDQUOT. */
     uint64_t most_small_chunks;

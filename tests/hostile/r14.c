@@ -64,7 +64,7 @@ static void test_pid_of_another_is_not_entered(void **state) {
             hostile_exec(&old, &(struct hostile_exec){.argv = SH("echo ran"), .extra = -1}, &got);
             assert_int_equal(got.failed, -ESRCH);
             assert_string_equal(got.out, "");
-            assert_int_equal(container_open_devpts(old.pidfd, &e), -ESRCH);
+            assert_int_equal(container_open_devpts(old.pidfd, true, &e), -ESRCH);
             assert_int_equal(sys_pidfd_send_signal(old.pidfd, SIGKILL), -ESRCH);
             assert_true(lives(impostor));
             hostile_stop(impostor);

@@ -25,7 +25,7 @@ enum { RACE_TERMINALS = 200, FEW_STARTS = 20 };
 static int64_t instance_of(const struct container_process *p) {
     struct err e = {.code = 0};
     struct stat st;
-    auto_fd int fd = container_open_devpts(p->pidfd, &e);
+    auto_fd int fd = container_open_devpts(p->pidfd, true, &e);
     if (fd < 0) return fd;
     assert_int_equal(fstat(fd, &st), 0);
     return (int64_t) st.st_dev;
@@ -83,7 +83,7 @@ static void test_workload_moves_its_own_dev(void **state) {
     assert_true(own > 0 && own != host_instance());
     for (unsigned i = 0; i < hostile_tries(RACE_TERMINALS); i++) {
         struct err e = {.code = 0};
-        auto_fd int devpts = container_open_devpts(p.pidfd, &e);
+        auto_fd int devpts = container_open_devpts(p.pidfd, true, &e);
         if (devpts < 0) fail_msg("%s", e.text);
         assert_true(terminal_of(&p, devpts) == own);
     }

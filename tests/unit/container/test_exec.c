@@ -88,7 +88,7 @@ static void test_exec_terminal_has_size_and_own_devpts_r4(void **state) {
     rig_spec_init(&rig, &s, SH("sleep 1000"));
     start_sleeper(&s, &p);
     struct err e = {.code = 0};
-    auto_fd int devpts = container_open_devpts(p.pidfd, &e);
+    auto_fd int devpts = container_open_devpts(p.pidfd, true, &e);
     if (devpts < 0) print_message("%s\n", e.text);
     assert_true(devpts >= 0);
     struct exec_case c;
@@ -123,7 +123,7 @@ static void test_exec_terminal_has_size_and_own_devpts_r4(void **state) {
     fd_close(&child.pidfd);
     fd_close(&child.status_fd);
     end_sleeper(&s, &p);
-    assert_int_equal(container_open_devpts(0, &e), -EINVAL); /* no pidfd */
+    assert_int_equal(container_open_devpts(0, true, &e), -EINVAL); /* no pidfd */
 }
 
 static void list_folder(int folder, void *buffer) {
@@ -154,7 +154,7 @@ static void test_exec_waits_for_no_folder_that_pid_1_has_made_its_root(void **st
     if (pid == 0) _exit(chroot(path) < 0 || mkdir("/x", 0700) < 0);
     auto_fd int pidfd = sys_pidfd_open(pid, 0);
     while (!waits_for_a_lock(pid)) (void) poll(NULL, 0, 1);
-    int r = container_open_devpts(pidfd, NULL);
+    int r = container_open_devpts(pidfd, true, NULL);
     stall_end(&reader);
     assert_int_equal(waitpid(pid, NULL, 0), pid);
     assert_true(r < 0);
@@ -182,7 +182,7 @@ static void test_exec_after_the_end_is_refused(void **state) {
                                    .devpts_fd = -1};
     int master = -1;
     assert_int_equal(container_exec(&c.exec, NULL, 0, &where, &child, &master, &e), -ESRCH);
-    assert_int_equal(container_open_devpts(pidfd, &e), -ESRCH);
+    assert_int_equal(container_open_devpts(pidfd, true, &e), -ESRCH);
 }
 
 static void test_exec_shares_namespaces_root_and_confinement_r10(void **state) {

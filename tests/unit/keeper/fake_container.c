@@ -137,7 +137,8 @@ int container_exec(const Orlop__KeeperExec *exec, const int *fds, size_t n_fds,
     return r;
 }
 
-int container_open_devpts(int pidfd, struct err *err) {
+int container_open_devpts(int pidfd, bool hostile, struct err *err) {
+    (void) hostile;
     (void) pidfd;
     int fd = open("/dev/pts", O_PATH | O_CLOEXEC);
     return fd < 0 ? err_set(err, -errno, "open /dev/pts") : fd;
