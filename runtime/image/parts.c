@@ -125,19 +125,20 @@ void image__parts_expire(struct image_store *s) {
 
 struct leaving {
     const char *source;
-    bool (*wanted)(void *ctx, const char *name);
+    bool (*wanted)(void *ctx, const char *name, uint64_t bytes);
     void *ctx;
 };
 
 static bool is_left_behind(void *ctx, int dir, const char *name) {
     const struct leaving *l = ctx;
     const char *dot = strchr(name, '.');
-    (void) dir;
+    struct stat st;
     if (!dot || strncmp(dot + 1, l->source, TENANT_DIGITS) != 0) return false;
-    return !str_eq(dot + 1, l->source) || !l->wanted(l->ctx, name);
+    return !str_eq(dot + 1, l->source) || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+           !l->wanted(l->ctx, name, (uint64_t) st.st_size);
 }
 
 void image__parts_leave(struct image_store *s, const char *source,
-                        bool (*wanted)(void *ctx, const char *name), void *ctx) {
+                        bool (*wanted)(void *ctx, const char *name, uint64_t bytes), void *ctx) {
     sweep(s, is_left_behind, &(struct leaving){source, wanted, ctx});
 }

@@ -30,8 +30,8 @@ void image__part_give(struct image_store *s, struct image_part p, int *fd, bool 
 void image__part_drop(struct image_store *s, struct image_part p);
 void image__parts_expire(struct image_store *s);
 /* Of the parts of SOURCE's tenant, from whichever registry, those stay that are being filled, or that WANTED says
- * yes to: it is given names, which begin with the blob's hex. */
+ * yes to: it is given names, which begin with the blob's hex, and sizes. */
 void image__parts_leave(struct image_store *s, const char *source,
-                        bool (*wanted)(void *ctx, const char *name), void *ctx);
+                        bool (*wanted)(void *ctx, const char *name, uint64_t bytes), void *ctx);
 
 #endif

@@ -202,10 +202,11 @@ int pull__charge(struct pull *p, uint64_t bytes, struct err *err) {
     return 0;
 }
 
-static bool is_wanted(void *ctx, const char *hex) {
+/* One that is larger than it is charged for would stay if the pull never comes to it. */
+static bool is_wanted(void *ctx, const char *hex, uint64_t bytes) {
     const struct pull *p = ctx;
     for (size_t i = 0; i < p->n; i++)
-        if (str_starts(hex, p->blobs[i].hex)) return true;
+        if (str_starts(hex, p->blobs[i].hex)) return bytes <= p->blobs[i].size;
     return false;
 }
 

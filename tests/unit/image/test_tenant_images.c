@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "images_rig.h"
+#include "runtime/image/parts.h"
 
 static char acme[] = "acme", globex[] = "globex", no_tenant[] = "";
 
@@ -192,6 +193,26 @@ static void test_a_tenants_images_stay_within_its_share(void **state) {
     assert_int_equal(test_store_count(&r->store, "tmp"), 0);
     assert_int_equal(pull_for(r, no_tenant, g[BOMB]->name, 0, &why), 0);
     registries_end(g, array_len(g));
+}
+
+/* A pull is charged what its manifest says, and need not come to that blob: else each would leave one more share. */
+static void test_no_part_stays_that_is_larger_than_said(void **state) {
+    struct rig *r = rig_of(state);
+    struct image_store *s = r->store.store;
+    struct registry *g = registry_of(r, 'a', 10, false);
+    char source[IMAGE_SOURCE_MAX];
+    const struct image_part part = {g->image.layer_hex, source};
+    struct err why;
+    assert_int_equal(image__part_source("acme@", g->server.host, source), 0);
+    for (size_t more = 0; more < 2; more++) {
+        int fd = -1;
+        assert_int_equal(image__part_take(s, part, &fd, NULL), 0);
+        assert_int_equal(ftruncate(fd, (off_t) (g->image.layer.len + more)), 0);
+        image__part_give(s, part, &fd, true);
+        assert_int_equal(pull_for(r, acme, g->name, 1, &why), -EDQUOT);
+        assert_int_equal(test_store_count(&r->store, "tmp"), !more);
+    }
+    registries_end(&g, 1);
 }
 
 /* As if its containers had stopped whenever a pull began, and had run again when that ended: nothing was shed. */
@@ -743,6 +764,7 @@ int main(void) {
         T(test_pulls_of_tenants_are_in_nobodys_way),
         T(test_what_a_tenant_pulls_is_not_everybodys),
         T(test_a_tenants_images_stay_within_its_share),
+        T(test_no_part_stays_that_is_larger_than_said),
         T(test_images_that_are_used_by_turns_do_not_pile_up),
         T(test_a_file_with_many_names_counts_once),
         T(test_empty_files_count),
