@@ -47,6 +47,12 @@ static void leave_parent(struct image_unpack *u) {
     u->parent_valid = false;
 }
 
+/* It may inherit a default ACL, a directory twice. */
+static int charge_entry(struct image_unpack *u, struct err *err) {
+    int r = image__budget_entry(u->budget, err);
+    return r < 0 ? r : image__budget_bytes(u->budget, 2 * u->acl_bytes, err);
+}
+
 /* NAME in ABOVE, whose times stay. A name that is there but leads nowhere is a dangling symlink. */
 static int make_dir(int above, const char *name) {
     struct stat st;
@@ -67,7 +73,7 @@ static int make_dirs(struct image_unpack *u, char *path, struct err *err) {
         *p = 0;
         int fd = open_dir(u, path);
         if (fd == -ENOENT) {
-            int r = image__budget_entry(u->budget, err);
+            int r = charge_entry(u, err);
             if (r < 0) return r;
             r = make_dir(above, image__path_base(path));
             if (r < 0) return err_set(err, r, "directory \"%.100s\"", path);
@@ -225,14 +231,16 @@ static int unpack_entry(struct image_unpack *u, struct image_tar *t, struct arch
 }
 
 /* They take room as its data does: on xfs any number of blocks. */
-static uint64_t xattr_bytes(struct archive_entry *e) {
+static int charge_xattrs(struct image_unpack *u, struct archive_entry *e, struct err *err) {
     const char *name = NULL;
     const void *value = NULL;
     uint64_t all = 0;
     (void) archive_entry_xattr_reset(e);
-    for (size_t n = 0; archive_entry_xattr_next(e, &name, &value, &n) == 0;)
+    for (size_t n = 0; archive_entry_xattr_next(e, &name, &value, &n) == 0;) {
         all += n + (name ? strlen(name) : 0);
-    return all;
+        if (name && str_eq(name, "system.posix_acl_default") && n > u->acl_bytes) u->acl_bytes = n;
+    }
+    return image__budget_bytes(u->budget, all, err);
 }
 
 static int unpack_all(struct image_unpack *u, struct image_tar *t, struct err *err) {
@@ -243,8 +251,8 @@ static int unpack_all(struct image_unpack *u, struct image_tar *t, struct err *e
         const char *raw = archive_entry_pathname(e);
         if (!raw) return err_set(err, -EBADMSG, "an entry of the archive has no name");
         r = image__path_clean(raw, path, err);
-        if (r == 0) r = image__budget_entry(u->budget, err);
-        if (r == 0) r = image__budget_bytes(u->budget, xattr_bytes(e), err);
+        if (r == 0) r = charge_entry(u, err);
+        if (r == 0) r = charge_xattrs(u, e, err);
         if (r < 0) return r;
         if (is_metadata(path)) continue;
         r = unpack_entry(u, t, e, path, err);

@@ -44,6 +44,7 @@ struct image_unpack {
     size_t root_depth; /* '/' in the root's own path */
     struct image_budget *budget;
     struct image_unpacked *result;
+    uint64_t acl_bytes; /* of the largest default ACL so far */
 
     /* The directory of the last entry stays open, and gets its times back when it is left. */
     int parent;

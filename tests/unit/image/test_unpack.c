@@ -438,6 +438,27 @@ static void test_unpack_counts_extended_attributes(void **state) {
     buf_fini(&tar);
 }
 
+/* On xfs one may have 64 KiB. */
+static void test_unpack_counts_inherited_acls(void **state) {
+    /* A version; then tag, rights and id of owner, group and others. */
+    static const uint16_t acl[] = {2, 0, 1, 7, 0, 0, 4, 5, 0, 0, 0x20, 5, 0, 0};
+    static const char *const names[] = {"d/f", "d/a/b/c/f"};
+    struct box *b = box_of(state);
+    for (size_t deep = 0; deep < 2; deep++) {
+        struct buf tar;
+        buf_init(&tar, 1 << 20);
+        archive_add_pax(&tar, "SCHILY.xattr.system.posix_acl_default", acl, sizeof acl);
+        archive_add(&tar, &(struct tar_entry){'5', "d", .data = NULL});
+        archive_add(&tar, &(struct tar_entry){'0', names[deep], .data = NULL});
+        archive_end(&tar);
+        b->limits.bytes = (deep ? 8 : 2) * sizeof acl;
+        assert_int_equal(unpack_tar(b, &tar), -EFBIG);
+        b->limits.bytes += 4 * sizeof acl;
+        if (unpack_tar(b, &tar) < 0) fail_msg("%s", b->err.text);
+        buf_fini(&tar);
+    }
+}
+
 static void test_unpack_over_the_limits_stops(void **state) {
     struct box *b = box_of(state);
     b->limits.entries = 3;
@@ -514,6 +535,7 @@ int main(void) {
         T(test_unpack_long_and_deep_names_are_bounded),
         T(test_unpack_depth_through_symlinks_is_bounded),
         T(test_unpack_counts_extended_attributes),
+        T(test_unpack_counts_inherited_acls),
         T(test_unpack_over_the_limits_stops),
         T(test_unpack_layer_without_its_end),
         T(test_unpack_damaged_archive_is_refused),
