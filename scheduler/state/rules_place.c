@@ -109,6 +109,21 @@ bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__P
     return !*a->host_ip || !*b->host_ip || str_eq(a->host_ip, b->host_ip);
 }
 
+static bool publishes(const struct state *s, const struct spec_service *def,
+                      const Orlop__Port *port) {
+    for (size_t i = 0; def && i < def->def->n_ports; i++)
+        if (rule_ports_meet(s, def->def->ports[i], port, true)) return true;
+    return false;
+}
+
+/* Nothing leads to the tasks of SVC by PORT any more, and no quota counts it: but they may take a day to end. */
+static bool has_given_up(const struct service *svc, const Orlop__Port *port) {
+    const struct state *s = svc->app->state;
+    const struct spec *good = svc->update.good;
+    return s->rules >= RULES_PORTS_OF_OTHERS && !publishes(s, rule_wanted(svc), port) &&
+           !(good && publishes(s, spec_find(good, svc->name), port));
+}
+
 /* The task of another service on N that has PORT there; NULL: none. */
 static const struct task *has_port(const struct node *n, const struct service *but,
                                    const Orlop__Port *port) {
@@ -117,9 +132,9 @@ static const struct task *has_port(const struct node *n, const struct service *b
         if (t->service == but || !t->holds || rule_final(t)) continue;
         for (size_t i = 0; i < t->def->def->n_ports; i++) {
             const Orlop__Port *other = t->def->def->ports[i];
-            if (other->host && rule_ports_meet(n->state, other, port,
-                                               !tenant_same(but->app->name, t->service->app->name)))
-                return t;
+            bool strangers = !tenant_same(but->app->name, t->service->app->name);
+            if (!other->host || !rule_ports_meet(n->state, other, port, strangers)) continue;
+            if (!strangers || !has_given_up(t->service, port)) return t;
         }
     }
     return NULL;

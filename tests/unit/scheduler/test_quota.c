@@ -13,6 +13,7 @@
 #include "runtime/base/mem.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/quota.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/tables.h"
@@ -133,6 +134,28 @@ static void test_ports_are_looked_for_within_the_quota(void **state) {
     t.ports = 2;
     assert_int_equal(tenancy_set(f, t, false).code, 0);
     assert_int_equal(tenancy_up(f, &s).code, -EADDRINUSE);
+}
+
+/* It may take a day to end, and no quota counts its ports any more. */
+static void test_what_is_to_end_keeps_no_port_from_strangers(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.ports = s.ports;
+    s.web.n_ports = s.web.replicas = 1;
+    s.port.published = 8080;
+    s.port.host = true;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *old = tenancy_run_task(f, "acme@shop", 1);
+    assert_int_equal(down(f, "acme@shop").code, 0);
+    tell_to_end(old);
+    s.app.tenant = "";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    const struct service *web = state_service(&f->state, "shop", "web");
+    assert_int_equal(rule_belongs(old->node, web, rule_wanted(web), 0, NULL), 0);
+    f->state.rules = RULES_PORTS_OF_OTHERS - 1;
+    assert_int_equal(rule_belongs(old->node, web, rule_wanted(web), 0, NULL), -ENOSPC);
 }
 
 static void test_no_port_of_a_range_is_the_machines_own(void **state) {
@@ -753,6 +776,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_quotas_are_told_by_what_is_exceeded, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_who_is_above_a_lowered_quota_may_ask_for_less,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_what_is_to_end_keeps_no_port_from_strangers,
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_ports_are_looked_for_within_the_quota, tenancy_setup,
                                         tenancy_teardown),
