@@ -46,6 +46,7 @@
  *          a tenant's one-offs count for its disk until they are removed; a tenant that is gone makes no secret or network
  *          an app whose own subnets leave nothing of the pool for its other networks is refused
  *          of the containers that a tenant's replica has, the largest counts, for the disk also when it has ended
+ *          a port of mode host that a service has given up keeps no stranger off the node; tenants leave networks by hand to administrators
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H

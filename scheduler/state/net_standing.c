@@ -5,10 +5,12 @@
 
 #include "net.h"
 #include "proto/check.h"
+#include "proto/rules.h"
 #include "proto/tenant.h"
 #include "quota.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "shares.h"
 #include "tables.h"
 
 const Orlop__Network *net_definition(const struct network *n) {
@@ -56,12 +58,22 @@ void net_tell(struct state *s, enum change_kind kind, const struct network *n, c
     if (s->observer) s->observer(s->observer_ctx, &c);
 }
 
+/* What counts against TENANT's next one. However many tenants have, they leave a part to the administrators. */
+static size_t count_standing(const struct state *s, const char *tenant) {
+    size_t all = 0, of_tenants = 0, share = shares_all(NET_STANDING_MAX);
+    list_each (it, &s->standing) {
+        all++;
+        of_tenants += *list_entry(it, struct network, app_link)->tenant != 0;
+    }
+    if (*tenant || s->rules < RULES_SHARES_HOLD || of_tenants <= share) return all;
+    return all - of_tenants + share;
+}
+
 static int check_room(const struct state *s, const char *tenant, const Orlop__Network *def,
                       struct err *why) {
     uint32_t subnet, prefix_len;
     struct quota_use use = {0};
-    size_t n = 0;
-    list_each (it, &s->standing) n++;
+    size_t n = count_standing(s, tenant);
     if (*tenant) quota_sum(s, tenant, NULL, &use);
     if (*tenant && use.networks >= QUOTA_NETWORKS_MAX)
         return err_say(why, -EDQUOT, "a tenant has at most %d networks", QUOTA_NETWORKS_MAX);

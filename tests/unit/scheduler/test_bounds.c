@@ -21,6 +21,8 @@
 #include "scheduler/state/contents.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/logins_apart.h"
+#include "scheduler/state/net.h"
+#include "scheduler/state/net_standing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/snapshot.h"
@@ -401,6 +403,24 @@ static void test_a_tenant_does_not_use_up_all_subnets(void **unused) {
     assert_int_equal(make_and_remove("acme").code, 0);
 }
 
+/* Those that their apps have left behind are not asked for. */
+static void test_tenants_leave_networks_by_hand_to_administrators(void **unused) {
+    Orlop__Network def = ORLOP__NETWORK__INIT;
+    struct network *n;
+    char name[16];
+    (void) unused;
+    state.rules = RULES_NEWEST;
+    assert_int_equal(pools_parse("10.128.0.0/10", "", &state.pools, NULL), 0);
+    def.key = def.name = name;
+    for (int i = 0; i < NET_STANDING_MAX; i++) {
+        snprintf(name, sizeof name, "n%d", i);
+        assert_int_equal(net_create(&state, NULL, name, &def, &n, NULL), 0);
+    }
+    make_tenant("acme");
+    assert_int_equal(make_and_remove("acme").code, -ENOSPC);
+    assert_int_equal(make_and_remove("").code, 0);
+}
+
 static void test_a_tenant_does_not_use_up_all_virtual_addresses(void **unused) {
     enum { SERVICES = 300 };
     static struct large a;
@@ -659,6 +679,8 @@ int main(void) {
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_has_no_millions_of_short_names, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_tenants_leave_networks_by_hand_to_administrators,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_subnets, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_virtual_addresses, setup,
                                         teardown),
