@@ -117,7 +117,7 @@ on() { # MKFS...: of an empty disk
     wait_until 60 acme_runs || fail "acme does not run: $(of_acme why box)"
     expect_match "a file to be kept open" "16\+0 records out" "$(fills /held 16)"
     held=$(echo "$ORLOP_STATE_DIR"/tasks/*/upper/held)
-    sleep inf 8<"$held" &
+    { sleep inf & } 8<"$held" # open before we go on
     holder=$!
     of_acme down >/dev/null || fail "down of acme"
     wait_until 60 test ! -e "$held" || fail "its root stays"

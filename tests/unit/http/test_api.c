@@ -308,11 +308,12 @@ static int send_request(const char *line, size_t names) {
     for (size_t i = 0; i < names; i++) buf_puts(&body, i ? ",\"\"" : "{\"services\":[\"\"");
     if (names) buf_puts(&body, "]}");
     assert_int_equal(connect(fd, (struct sockaddr *) &w.at, w.at_len), 0);
-    assert_true(
-        dprintf(fd,
-                "%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer orlop-api-%032d\r\n"
-                "Content-Length: %zu\r\n\r\n%s",
-                line, 0, body.len, buf_str(&body)) > 0);
+    auto_free char *all =
+        mem_printf("%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer orlop-api-%032d\r\n"
+                   "Content-Length: %zu\r\n\r\n%s",
+                   line, 0, body.len, buf_str(&body));
+    /* At once: nobody reads yet, and small pieces take twice their size of the socket. */
+    assert_int_equal(send(fd, all, strlen(all), MSG_DONTWAIT), strlen(all));
     buf_fini(&body);
     return fd;
 }

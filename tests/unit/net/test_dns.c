@@ -10,9 +10,11 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <uv.h>
@@ -676,6 +678,14 @@ static void test_a_tenant_has_a_share_of_the_loop(void **state) {
     }
 }
 
+/* Not UV_RUN_ONCE: before libuv 1.45 that waits on after a timer which was due at its start. */
+static void run_until(const int *begun, int n) {
+    for (int64_t deadline = clock_mono_ms() + 15000; *begun < n; (void) poll(NULL, 0, 1)) {
+        assert_true(clock_mono_ms() < deadline);
+        uv_run(&w.loop, UV_RUN_NOWAIT);
+    }
+}
+
 /* By the loop's own clock: each but the first has waited for the rest that the one before has cost. */
 static void test_a_tenants_share_counts_by_tcp_too(void **state) {
     (void) state;
@@ -687,31 +697,41 @@ static void test_a_tenants_share_counts_by_tcp_too(void **state) {
     uint64_t began_ms = uv_now(&w.loop);
     int fds[2];
     for (size_t i = 0; i < array_len(fds); i++) fds[i] = socket_of(SOCK_STREAM, WEB_1, GW_A);
-    while (begun < 2) uv_run(&w.loop, UV_RUN_ONCE);
+    run_until(&begun, 2);
     assert_true(uv_now(&w.loop) - began_ms >= REST_MS - 8 * DNS_TENANT_WORK_MS);
     write_resolv(""); /* answered at once */
     size_t n = wire_query(buf + 2, 0x4711, "example.org", DNS_A, 0);
     dns_put16(buf, (uint16_t) n);
     for (int i = 2; i < STEPS; i++) assert_int_equal(send(fds[0], buf, 2 + n, 0), 2 + n);
-    while (begun < STEPS) uv_run(&w.loop, UV_RUN_ONCE);
+    run_until(&begun, STEPS);
     assert_true(uv_now(&w.loop) - began_ms >= (STEPS - 1) * REST_MS - 8 * DNS_TENANT_WORK_MS);
     for (size_t i = 0; i < array_len(fds); i++) close(fds[i]);
+}
+
+static void note_unread(uv_handle_t *h, void *bytes) {
+    int fd;
+    if (h->type == UV_TCP && uv_fileno(h, &fd) == 0)
+        (void) ioctl(fd, SIOCOUTQ, bytes); /* a listener does not answer */
 }
 
 /* Else they stay in the kernel for as long as the asker is there, as the agent's memory. */
 static void test_answers_that_nobody_reads_go_with_their_connection(void **state) {
     (void) state;
     uint8_t buf[512];
-    int small = 1;
+    int small = 1, unread = 0;
     view_replicas(w.view->services.v[0], IP(10, 80, 1, 0), 700);
     make_a_tenants(w.view->networks.v[0]);
     auto_fd int fd = socket_of(SOCK_STREAM, WEB_1, GW_A);
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof small), 0);
     size_t n = wire_query(buf + 2, 0x4711, "tasks.web", DNS_A, 0);
     dns_put16(buf, (uint16_t) n);
-    for (int i = 0; i < 12; i++) assert_int_equal(send(fd, buf, 2 + n, 0), 2 + n);
-    wait_for(fd);
-    for (int i = 0; i < 32; i++) uv_run(&w.loop, UV_RUN_NOWAIT);
+    for (int i = 0; i < 16; i++) assert_int_equal(send(fd, buf, 2 + n, 0), 2 + n);
+    /* The tenant may have to rest between its answers. No window takes that many. */
+    for (int64_t deadline = clock_mono_ms() + 15000; unread <= UINT16_MAX;) {
+        assert_true(clock_mono_ms() < deadline);
+        uv_run(&w.loop, UV_RUN_NOWAIT);
+        uv_walk(&w.loop, note_unread, &unread);
+    }
     assert_int_equal(agent_dns_apply(w.dns, NULL, 0, NULL, 0, NULL), 0);
     struct pollfd reset = {.fd = fd};
     assert_int_equal(poll(&reset, 1, 15000), 1);
