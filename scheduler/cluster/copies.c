@@ -107,7 +107,10 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     if (busy) return;
     c->refused++;
     if (str_eq(c->to, c->had)) *c->had = 0;
-    snprintf(c->why, sizeof c->why, "%s", err->text);
+    if (err->code == -ENOSYS)
+        snprintf(c->why, sizeof c->why, "%s can keep a copy when it is upgraded", c->to);
+    else
+        snprintf(c->why, sizeof c->why, "%s", err->text);
     log_warn("image.copy", "image=%s to=%s err=\"%s\"", c->digest, c->to, err->text);
 }
 

@@ -152,10 +152,18 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     assert_int_equal(open_after(&c, COPIES_LOOK_MS), 0);
     assert_int_equal(open_after(&c, COPIES_AGAIN_MS), 1);
 
+    char text[ERR_TEXT_MAX]; /* an older node's refusal has only a number */
+    struct service svc = {0};
+    list_init(&svc.tasks);
+    f.ops->closed(f.ctx, NULL, &(struct err){.code = -ENOSYS, .text = "no method 620"});
+    assert_true(copies_lack(&c, &svc, digest, text));
+    assert_non_null(strstr(text, "silent can keep a copy when it is upgraded"));
+    assert_int_equal(open_after(&c, COPIES_AGAIN_MS), 1);
+
     f.now_ms += COPIES_ANSWER_MS; /* an answer without an end holds it no longer */
     f.ops->data(f.ctx, NULL, NULL, 0);
     assert_int_equal(open_after(&c, COPIES_LOOK_MS), 0);
-    assert_int_equal(f.asked, 2);
+    assert_int_equal(f.asked, 3);
     copies_close(&c);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
