@@ -68,7 +68,7 @@ struct klink {
     struct conn *conn;
     uv_timer_t retry;
     uint64_t retry_ms;
-    uint64_t next_id;
+    uint64_t next_id, losses;
     struct list requests, queue;
     size_t n_queue;
     bool up, closing, knows_groups;
@@ -401,6 +401,7 @@ static void again_later(struct klink *k) {
 static void lost(struct klink *k, const struct err *why) {
     conn_drop(k);
     k->up = false;
+    k->losses++;
     list_reset(k);
     drop_requests(k);
     k->ops->lost(k->ctx, why);
@@ -495,6 +496,10 @@ void klink_close(struct klink *k) {
     drop_requests(k);
     uv_timer_stop(&k->retry);
     uv_close((uv_handle_t *) &k->retry, on_timer_closed);
+}
+
+uint64_t klink_losses(const struct klink *k) {
+    return k->losses;
 }
 
 bool klink_knows_groups(const struct klink *k) {

@@ -57,6 +57,7 @@ must_use int klink_new(uv_loop_t *loop, const char *socket, const struct klink_o
 void klink_close(struct klink *k); /* no callback after it; freed in a later loop turn */
 
 bool klink_knows_groups(const struct klink *k); /* as the last list said */
+uint64_t klink_losses(const struct klink *k);   /* how often `lost` was called */
 
 /* All of these: -ENOTCONN while it is down (nothing happens then), -EAGAIN, -ENOMEM. */
 must_use int klink_list(struct klink *k);

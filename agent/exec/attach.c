@@ -51,13 +51,45 @@ static void on_refused(void *ctx, int status, int32_t wait_status, const struct 
 
 static const struct klink_exec_ops klink_ops = {.started = on_attached, .closed = on_refused};
 
-static int ask_keeper(struct session *x, const struct pipes *p) {
+static int ask_keeper(struct session *x, const struct pipes *p, const struct klink_exec_ops *ops) {
     Orlop__KeeperAttach m = ORLOP__KEEPER_ATTACH__INIT;
     m.task = x->attached;
     m.fd_stdout = p ? 0 : -1;
     m.fd_stderr = p ? 1 : -1;
-    return klink_attach(x->execs->klink, &m, p ? &p->fds[OUT] : NULL, p ? 2 : 0, &klink_ops, x,
-                        &x->id);
+    return klink_attach(x->execs->klink, &m, p ? &p->fds[OUT] : NULL, p ? 2 : 0, ops, x, &x->id);
+}
+
+/* ---- the end ---- */
+
+static void end(struct session *x, bool whole) {
+    x->id = 0;
+    if (!whole) {
+        session__fail(x, -ECONNRESET, "the keeper is gone");
+        return;
+    }
+    bus_end(x->stream);
+    session__over(x);
+}
+
+static void on_still_runs(void *ctx, int32_t pid, int input) {
+    (void) pid;
+    fd_close(&input);
+    end(ctx, true);
+}
+
+static void on_runs_no_more(void *ctx, int status, int32_t wait_status, const struct err *err) {
+    (void) wait_status;
+    (void) err;
+    end(ctx, status != -ECONNRESET);
+}
+
+/* The pipes also end when their keeper dies, maybe before its socket does. Any answer of it shows that nothing is
+ * missing. */
+void attach__end(struct session *x) {
+    static const struct klink_exec_ops ops = {.started = on_still_runs, .closed = on_runs_no_more};
+    if (x->id) return;
+    int r = x->losses == klink_losses(x->execs->klink) ? ask_keeper(x, NULL, &ops) : -ENOTCONN;
+    if (r < 0) end(x, r != -ENOTCONN);
 }
 
 /* ---- a task that starts with its client ---- */
@@ -92,7 +124,8 @@ int attach_take(struct execs *e, const char *task, bool with_stdin, int ret[stat
 void attach_started(struct execs *e, const char *task, bool tty) {
     struct session *x = waiting(e, task);
     if (!x) return;
-    int r = tty ? ask_keeper(x, NULL) : 0; /* answered after the start */
+    x->losses = klink_losses(x->execs->klink);
+    int r = tty ? ask_keeper(x, NULL, &klink_ops) : 0; /* answered after the start */
     if (r < 0)
         session__fail(x, r, "reach its terminal");
     else if (!tty)
@@ -115,7 +148,8 @@ static int begin(struct session *x, const Orlop__AttachRequest *req, struct err 
     }
     struct pipes p = {{-1, -1, -1}};
     r = pipes__make(x, false, &p);
-    if (r == 0) r = ask_keeper(x, &p);
+    x->losses = klink_losses(e->klink);
+    if (r == 0) r = ask_keeper(x, &p, &klink_ops);
     pipes__close(&p);
     return r < 0 ? err_set(err, r, "attach to %s", req->task) : 0;
 }

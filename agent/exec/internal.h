@@ -36,6 +36,7 @@ struct session {
     int32_t pid;
     char *attached;   /* attach.c: to this task's own process; NULL: to one of its own */
     bool takes_input; /* attached: the client sends some */
+    uint64_t losses;  /* attached: klink_losses() when the keeper got its pipes */
     uint64_t id;      /* at the klink; 0: it has none (any more) */
     struct channel channels[CHANNELS]; /* tty: OUT is the master, for both directions */
     int master;                        /* a terminal: a borrowed fd of a channel */
@@ -82,6 +83,8 @@ struct session *session__new(struct execs *e, struct bus_stream *s, const char *
 void session__started(struct session *x);
 /* attach.c */
 void attach__signal(struct session *x, int signal);
+/* All that came through its pipes is sent. */
+void attach__end(struct session *x);
 
 struct pipes { /* the process's ends */
     int fds[3];

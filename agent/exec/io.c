@@ -123,8 +123,8 @@ static void send_exit(struct session *x) {
     e.code = exit_code(x->wait_status);
     m.what_case = ORLOP__EXEC_OUTPUT__WHAT_EXIT;
     m.exit = &e;
-    int r = x->exit_told || x->attached ? 0 : session__send(x, &m);
-    x->exit_told = true; /* of a task's own process the task says it */
+    int r = x->exit_told ? 0 : session__send(x, &m);
+    x->exit_told = true;
     if (r < 0) {
         session__fail(x, r, "send the exit code");
     } else if (!x->packed) {
@@ -161,7 +161,10 @@ void session__drain(struct session *x) {
     while (x->state == EXEC_DRAINING && !x->packed && read_some(&x->channels[ERR]) == 1) continue;
     if (x->state != EXEC_DRAINING || x->packed) return;
     for (size_t i = 0; i < CHANNELS; i++) channel_close(&x->channels[i]);
-    send_exit(x);
+    if (x->attached)
+        attach__end(x);
+    else
+        send_exit(x);
 }
 
 /* ---- input ---- */

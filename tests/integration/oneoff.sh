@@ -29,6 +29,19 @@ expect "what is left" "o-db-1 " "$(names -a)"
 expect "standard input" 2 "$(printf 'a\nb\n' | run --rm -T web wc -l | tr -d ' ')"
 expect "much output, slowly read" 33554432 "$(run --rm -T web dd if=/dev/zero bs=1M count=32 | { nap 0.2; wc -c; })"
 
+# Its streams end with the keeper. What is cut short is no success, though the container ends well.
+mkfifo "$test_dir/in"
+run --name cut -T web sh -c 'echo first; cat; echo last' <"$test_dir/in" >"$test_dir/cut" &
+exec {input}>"$test_dir/in"
+wait_until 30 grep -q first "$test_dir/cut" || fail "no first line: $(cat "$test_dir/err")"
+kill -9 "$(holder keeper)"
+wait $!
+expect "a run that has lost its streams" "4 orlop: the keeper is gone" "$? $(tail -n 1 "$test_dir/err")"
+exec {input}>&-
+cut_has_ended() { [ "$(names)" = "o-db-1 " ] && orlop exec -T db true; }
+wait_until 30 cut_has_ended || fail "after the keeper's death: $(names)"
+expect_code 0 orlop rm -f cut
+
 # As the options say, over what the file says.
 echo here >"$test_dir/o/note"
 expect "options" "me 1 1000 /tmp here" \

@@ -123,6 +123,11 @@ void klink_exec_leave(struct klink *k, uint64_t exec) {
     (void) k, (void) exec;
 }
 
+uint64_t klink_losses(const struct klink *k) {
+    (void) k;
+    return 0;
+}
+
 int klink_attach(struct klink *k, Orlop__KeeperAttach *e, const int *fds, size_t n_fds,
                  const struct klink_exec_ops *ops, void *ctx, uint64_t *ret_attach) {
     (void) k, (void) e, (void) fds, (void) n_fds, (void) ops, (void) ctx, (void) ret_attach;
