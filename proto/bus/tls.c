@@ -16,6 +16,7 @@
 enum {
     SEAL_MAX = 64 << 10,       /* encrypted at a time */
     CHAIN_MAX_BYTES = 8 << 10, /* of certificates, from a peer that nobody knows yet */
+    CHAIN_MAX = 8,             /* a scheduler shows four at most */
     IDLE_MAX = 64,        /* records that bring nothing, as demands for new keys, for each... */
     IDLE_BYTES = 1 << 20, /* ...so much that something brought */
 };
@@ -110,6 +111,28 @@ static void init_once(void) {
 
 /* --- whom we trust --------------------------------------------------------------------------- */
 
+/* BODY is of a message Certificate (RFC 8446, 4.4.2). Whether its lengths add up is left to OpenSSL. */
+static bool is_cheap_chain(const uint8_t *body, size_t len) {
+    size_t n = 0;
+    for (size_t at = 1 + (size_t) body[0] + 3; at + 3 <= len; n++) {
+        at += 3 + ((size_t) body[at] << 16 | (size_t) body[at + 1] << 8 | body[at + 2]);
+        if (at + 2 <= len) at += 2 + ((size_t) body[at] << 8 | body[at + 1]); /* extensions */
+    }
+    return n <= CHAIN_MAX && !cert__has_own_curve(body, len);
+}
+
+/* OpenSSL decodes all keys of a chain before it asks whom we trust, which can be made to take seconds. This is the one
+ * call between reading and decoding, and it cannot refuse: so it spoils the message, and the handshake fails at once. */
+static void on_message(int sent, int version, int type, const void *message, size_t len, SSL *ssl,
+                       void *arg) {
+    uint8_t *m = (uint8_t *) (uintptr_t) message;
+    (void) version, (void) ssl, (void) arg;
+    if (sent || type != SSL3_RT_HANDSHAKE || len <= SSL3_HM_HEADER_LENGTH) return;
+    uint8_t *body = m + SSL3_HM_HEADER_LENGTH;
+    len -= SSL3_HM_HEADER_LENGTH;
+    if (m[0] == SSL3_MT_CERTIFICATE && !is_cheap_chain(body, len)) memset(body, 0xff, len);
+}
+
 /* A certificate that has expired lets its owner ask for a new one (tls_peer: no role). */
 static int check_dialer(int good, X509_STORE_CTX *ctx) {
     return good || (X509_STORE_CTX_get_error(ctx) == X509_V_ERR_CERT_HAS_EXPIRED &&
@@ -171,6 +194,10 @@ static SSL_CTX *context_new(void) {
     SSL_CTX_clear_mode(c, SSL_MODE_AUTO_RETRY); /* tls_open counts what comes */
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_max_cert_list(c, CHAIN_MAX_BYTES);
+    SSL_CTX_set_msg_callback(c, on_message);
+#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* on_message could not look into it */
+    SSL_CTX_set_options(c, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
+#endif
     if (SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION) == 1 &&
         SSL_CTX_set_num_tickets(c, 0) == 1 && SSL_CTX_set1_groups_list(c, "P-256:X25519") == 1)
         return c;

@@ -38,6 +38,24 @@ static BIO *reader(const char *pem) {
     return BIO_new_mem_buf(pem, (int) n);
 }
 
+/* Such a curve names its kind of field by an OID below 1.2.840.10045.1, and even BER has one way to write an OID. */
+bool cert__has_own_curve(const uint8_t *der, size_t len) {
+    static const uint8_t field_type[] = {0x2a, 0x86, 0x48, 0xce, 0x3d, 0x01};
+    return memmem(der, len, field_type, sizeof field_type) != NULL;
+}
+
+void *cert__read_foreign(BIO *in, const char *kind, const ASN1_ITEM *item) {
+    uint8_t *der = NULL;
+    long len = 0;
+    bool good = in && PEM_bytes_read_bio(&der, &len, NULL, kind, in, no_password, NULL) == 1 &&
+                !cert__has_own_curve(der, (size_t) len);
+    const uint8_t *at = der;
+    void *value = good ? ASN1_item_d2i(NULL, &at, len, item) : NULL;
+    OPENSSL_free(der);
+    ERR_clear_error();
+    return value;
+}
+
 X509 *cert__parse(const char *pem) {
     BIO *in = reader(pem);
     X509 *x = in ? PEM_read_bio_X509(in, NULL, no_password, NULL) : NULL;
@@ -182,7 +200,7 @@ int cert_request(const char *key, char **ret_request, struct err *err) {
 /* The public key in REQUEST; NULL unless the asker has the private one, and it is of our kind. */
 static EVP_PKEY *key_of_request(const char *request) {
     BIO *in = reader(request);
-    auto_req X509_REQ *r = in ? PEM_read_bio_X509_REQ(in, NULL, no_password, NULL) : NULL;
+    auto_req X509_REQ *r = cert__read_foreign(in, PEM_STRING_X509_REQ, ASN1_ITEM_rptr(X509_REQ));
     BIO_free(in);
     EVP_PKEY *k = r ? X509_REQ_get_pubkey(r) : NULL;
     char group[32] = "";

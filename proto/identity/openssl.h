@@ -26,6 +26,11 @@ openssl__auto(openssl__free_key, EVP_PKEY, EVP_PKEY_free);
 X509 *cert__parse(const char *pem);
 EVP_PKEY *cert__parse_key(const char *pem);
 must_use int cert__write_key(const EVP_PKEY *k, char **ret_key, struct err *err);
+/* DER has a key that spells out a curve instead of naming one. To be asked before a stranger's bytes are parsed: OpenSSL
+ * takes square roots in that field while it reads them, and there are fields in which one takes a tenth of a second. */
+bool cert__has_own_curve(const uint8_t *der, size_t len);
+/* The next PEM of KIND, decoded as ITEM. NULL: none, a damaged one, or one with a curve of its own. */
+void *cert__read_foreign(BIO *in, const char *kind, const ASN1_ITEM *item);
 /* All of them. */
 STACK_OF(X509) * cert__parse_all(const char *pem);
 bool cert__pin(const X509 *x, uint8_t ret[static CERT_PIN_LEN]);

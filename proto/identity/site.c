@@ -11,6 +11,7 @@
 #include "runtime/base/mem.h"
 
 enum { LEAST_SECURITY_BITS = 112, MOST_RSA_BITS = 4096, COORDINATE_BYTES = 32 };
+enum { SITE_CHAIN_MAX = 10 }; /* fifty tiny ones would fit, and each takes milliseconds to read */
 
 openssl__auto(site_free_bio, BIO, BIO_free);
 #define auto_bio __attribute__((cleanup(site_free_bio)))
@@ -24,9 +25,7 @@ static int no_passphrase(char *buf, int size, int writing, void *ctx) {
 }
 
 static X509 *next_certificate(BIO *in) {
-    X509 *x = in ? PEM_read_bio_X509(in, NULL, no_passphrase, NULL) : NULL;
-    ERR_clear_error();
-    return x;
+    return cert__read_foreign(in, PEM_STRING_X509, ASN1_ITEM_rptr(X509));
 }
 
 static BIO *reader(const void *pem, size_t len) {
@@ -63,16 +62,30 @@ static bool is_strong(X509 *x) {
 }
 
 static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err *err) {
-    for (bool first = true;; first = false) {
+    for (int n = 0;; n++) {
         auto_x509 X509 *x = next_certificate(in);
         if (!x) return 0;
-        if (first && X509_check_private_key(x, key) != 1)
+        if (n == SITE_CHAIN_MAX)
+            return err_say(err, -EINVAL, "a chain has at most %d certificates", SITE_CHAIN_MAX);
+        if (n == 0 && X509_check_private_key(x, key) != 1)
             return err_say(err, -EINVAL, "the key is not that of the first certificate");
         if (!is_strong(x))
             return err_say(err, -EINVAL,
                            "a certificate is too weak: RSA needs 2048 bits, and SHA-1 signs none");
         if (PEM_write_bio_X509(out, x) != 1) return err_set(err, -ENOMEM, "copy a certificate");
     }
+}
+
+/* PKCS #8 may have the key in pieces, which OpenSSL joins. */
+static bool key_has_own_curve(const uint8_t *der, long len) {
+    const uint8_t *at = der, *inner = NULL;
+    int n = 0;
+    PKCS8_PRIV_KEY_INFO *p8 = d2i_PKCS8_PRIV_KEY_INFO(NULL, &at, len);
+    if (p8) (void) PKCS8_pkey_get0(NULL, &inner, &n, NULL, p8); /* it cannot fail */
+    bool has =
+        cert__has_own_curve(der, (size_t) len) || (n > 0 && cert__has_own_curve(inner, (size_t) n));
+    PKCS8_PRIV_KEY_INFO_free(p8);
+    return has;
 }
 
 /* Only as TYPE: to decode a DSA or DH key is to raise one of its numbers to the power of another, however long that takes. */
@@ -122,12 +135,15 @@ static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
     bool open =
         PEM_bytes_read_bio(&der, &len, &kind, PEM_STRING_EVP_PKEY, in, no_passphrase, NULL) == 1 &&
         !str_eq(kind, PEM_STRING_PKCS8);
-    if (open) *ret = decode_site_key("RSA", der, (size_t) len);
+    bool own_curve = open && key_has_own_curve(der, len);
+    if (open && !own_curve) *ret = decode_site_key("RSA", der, (size_t) len);
     bool rsa = *ret != NULL;
-    if (open && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
+    if (open && !own_curve && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
     OPENSSL_clear_free(der, (size_t) len);
     OPENSSL_free(kind);
     if (!open) return err_say(err, -EINVAL, "there is no key in PEM, or it has a passphrase");
+    if (own_curve)
+        return err_say(err, -EINVAL, "an ECDSA key names its curve: P-256, P-384 or P-521");
     if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
     if (rsa ? is_cheap_rsa(*ret) : is_of_usual_curve(*ret)) return 0;
     if (!rsa) return err_say(err, -EINVAL, "an ECDSA key is of P-256, P-384 or P-521");

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Who may connect to whom over tls://, and what each side learns of the other. */
 #include <netinet/in.h>
+#include <openssl/core_names.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "proto/bus/internal.h"
+#include "proto/identity/identity_internal.h"
 #include "rig.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
@@ -100,15 +102,59 @@ static bool dial_failed(struct rig *r, void *arg) {
 }
 
 /* The reason is what the one who dials is told. */
-static void assert_refused(struct rig *r, const char *why) {
+static void assert_fails(struct rig *r, int code, const char *why) {
     struct err err = {0};
     assert_int_equal(bus_new(&r->loop, &r->client), 0);
     assert_int_equal(bus_set_identity(r->client, r->client_id, &err), 0);
     assert_true(rig_try_dial(r, &err));
     assert_true(rig_until(r, dial_failed, NULL));
     const struct err *got = r->dial_failures ? &r->dial_err : &r->down_err;
-    assert_int_equal(got->code, -EACCES);
+    assert_int_equal(got->code, code);
     if (!strstr(got->text, why)) fail_msg("'%s' does not say '%s'", got->text, why);
+}
+
+static void assert_refused(struct rig *r, const char *why) {
+    assert_fails(r, -EACCES, why);
+}
+
+/* P-256 and harmless, but to find that out is what may take long. */
+static char *key_that_spells_out_its_curve(void) {
+    auto_key EVP_PKEY *k = EVP_EC_gen("P-256");
+    char *key = NULL;
+    assert_true(EVP_PKEY_set_utf8_string_param(k, OSSL_PKEY_PARAM_EC_ENCODING, "explicit"));
+    assert_int_equal(cert__write_key(k, &key, NULL), 0);
+    return key;
+}
+
+static void test_a_curve_that_is_spelled_out_is_not_read(void **state) {
+    struct rig *r = *state;
+    auto_free char *key = key_that_spells_out_its_curve(), *cert = NULL;
+    struct identity *eve;
+    assert_int_equal(cert_new_ca(key, clock_unix_ms() / 1000, &cert, NULL), 0);
+    assert_int_equal(identity_new(ours.cert, cert, key, &eve, NULL), 0);
+    r->client_id = eve;
+    rig_listen(r);
+    assert_fails(r, -EPROTO, "TLS failed"); /* not that its CA is unknown */
+    assert_int_equal(r->accepted_ups, 0);
+    identity_free(eve);
+}
+
+static void test_nor_is_it_in_a_request_to_join(void **state) {
+    auto_free char *key = key_that_spells_out_its_curve(), *request = NULL;
+    uint8_t hash[CERT_KEY_LEN];
+    (void) state;
+    assert_int_equal(cert_request(key, &request, NULL), 0);
+    assert_int_equal(cert_request_key(request, hash, NULL), -EBADMSG);
+}
+
+static void test_a_long_chain_is_not_read(void **state) {
+    struct rig *r = *state;
+    struct identity *wordy = authority_issue(&ours, ROLE_SCHEDULER, "alpha", 0);
+    for (int i = 0; i < 7; i++) assert_true(sk_X509_push(wordy->certs, cert__parse(theirs.cert)));
+    r->server_id = wordy;
+    rig_listen(r);
+    assert_fails(r, -EPROTO, "TLS failed");
+    identity_free(wordy);
 }
 
 static void test_scheduler_of_another_cluster_is_refused(void **state) {
@@ -773,6 +819,9 @@ int main(void) {
         T(test_expired_certificate_has_a_name_and_no_role),
         T(test_scheduler_of_another_cluster_is_refused),
         T(test_certificate_of_another_cluster_is_refused),
+        T(test_a_curve_that_is_spelled_out_is_not_read),
+        T(test_nor_is_it_in_a_request_to_join),
+        T(test_a_long_chain_is_not_read),
         T(test_node_cannot_pass_for_a_scheduler),
         T(test_node_is_reached_by_who_means_one),
         T(test_people_cannot_pass_for_a_node),

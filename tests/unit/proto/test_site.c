@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <openssl/core_names.h>
 #include <openssl/param_build.h>
 
@@ -111,11 +112,49 @@ static void test_only_the_curves_of_the_web_are_taken(void **state) {
     }
 }
 
+static void spell_out_curve(EVP_PKEY *key) {
+    assert_true(EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, "explicit"));
+}
+
+/* Frees IN. */
+static void expect_refusal(BIO *in, const char *refusal) {
+    struct site_times times;
+    struct err why = {0};
+    char *pem = NULL;
+    long len = BIO_get_mem_data(in, &pem);
+    assert_int_equal(site_read(pem, (size_t) len, "shop.test", &times, NULL, &why), -EINVAL);
+    assert_string_equal(why.text, refusal);
+    BIO_free(in);
+}
+
+/* This one is P-256 and harmless, but to find that out is what may take long. */
+static void test_a_curve_that_is_spelled_out_is_not_read(void **state) {
+    auto_key EVP_PKEY *key = EVP_EC_gen("P-256");
+    BIO *out = BIO_new(BIO_s_mem());
+    (void) state;
+    write_certificate(out, key);
+    spell_out_curve(key);
+    assert_true(PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL));
+    expect_refusal(out, "an ECDSA key names its curve: P-256, P-384 or P-521");
+    expect_key(steal_ptr(&key), FORM_PKCS8, "there is no certificate in PEM");
+}
+
+static void test_a_chain_is_short(void **state) {
+    auto_key EVP_PKEY *key = EVP_EC_gen("P-256");
+    BIO *out = BIO_new(BIO_s_mem());
+    (void) state;
+    for (int i = 0; i < 11; i++) write_certificate(out, key);
+    assert_true(PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL));
+    expect_refusal(out, "a chain has at most 10 certificates");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_usual_keys_are_read_in_both_forms),
         cmocka_unit_test(test_no_number_of_a_key_is_large),
         cmocka_unit_test(test_only_the_curves_of_the_web_are_taken),
+        cmocka_unit_test(test_a_curve_that_is_spelled_out_is_not_read),
+        cmocka_unit_test(test_a_chain_is_short),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
