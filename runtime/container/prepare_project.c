@@ -99,8 +99,29 @@ static int write_socket_rule(int fd, const struct socket_rule *r) {
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
+/* The kernel loads the code of any other family on demand, and some of these linger unasked: TIPC does for 8 s. The answer
+ * is that of a kernel without them. */
+static int write_families(int fd) {
+    const struct sock_filter prefix[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 10), /* killed below */
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socket, 1, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socketpair, 0, 7),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_UNIX, 5, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET, 4, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET6, 3, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_NETLINK, 2, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_PACKET, 1, 0),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EAFNOSUPPORT),
+    };
+    return fd_write_all(fd, prefix, sizeof prefix);
+}
+
 static int write_tenant(int fd) {
     int r = write_pipes(fd);
+    if (r == 0) r = write_families(fd);
     for (size_t i = 0; r == 0 && i < array_len(socket_rules); i++)
         r = write_socket_rule(fd, &socket_rules[i]);
     return r;

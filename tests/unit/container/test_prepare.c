@@ -361,6 +361,22 @@ static void test_seccomp_keeps_a_tenant_from_the_audit_log(void **state) {
     assert_int_equal((int) socket_answer(AF_INET, NETLINK_AUDIT), ALLOW);
 }
 
+static void test_seccomp_gives_a_tenant_few_families(void **state) {
+    const uint32_t arch = seccomp_arch_native(), none = SECCOMP_RET_ERRNO | EAFNOSUPPORT;
+    (void) state;
+    auto_fd int usual = prepare_seccomp(docker14, NULL);
+    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
+    read_program(fd);
+    for (unsigned f = 0; f < 64; f++) {
+        bool has =
+            f == AF_UNIX || f == AF_INET || f == AF_INET6 || f == AF_NETLINK || f == AF_PACKET;
+        assert_int_equal(answer(arch, SYS_socket, f), has ? SECCOMP_RET_ALLOW : none);
+        assert_int_equal(answer(arch, SYS_socketpair, f), has ? SECCOMP_RET_ALLOW : none);
+    }
+    assert_int_equal(answer(arch, SYS_socketpair, UINT64_C(1) << 32 | AF_TIPC), none);
+    assert_int_equal((int) answer(arch, SYS_read, AF_TIPC), ALLOW);
+}
+
 /* An old profile under a new libc: what it cannot know is not there, what it leaves out is
  * denied. */
 static void test_seccomp_calls_newer_than_a_profile_are_not_there(void **state) {
@@ -592,6 +608,7 @@ int main(void) {
         cmocka_unit_test(test_seccomp_lets_no_tenant_past_the_queue_of_a_link),
         cmocka_unit_test(test_seccomp_lets_no_socket_of_a_tenant_linger),
         cmocka_unit_test(test_seccomp_keeps_a_tenant_from_the_audit_log),
+        cmocka_unit_test(test_seccomp_gives_a_tenant_few_families),
         cmocka_unit_test(test_seccomp_calls_newer_than_a_profile_are_not_there),
         cmocka_unit_test(test_overlay_of_many_layers_shows_the_top_one),
         cmocka_unit_test(test_overlay_missing_layer_is_named),
