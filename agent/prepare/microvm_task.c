@@ -40,7 +40,8 @@ int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__Ke
     auto_fd int fd = sys_memfd_create("exec", 0);
     if (!bytes || fd < 0) return bytes ? fd : -ENOMEM;
     if ((r = fd_write_all(fd, bytes, n)) < 0) return r;
-    snprintf(user, size, "%u:%u", id, id);
+    /* Not the monitor's group: from its execve until it is undumpable, that could write its memory, and so leave the cage. */
+    snprintf(user, size, "%u:%u", id, id + USERS);
     orlop__keeper_exec__init(ret);
     ret->task = e->task;
     ret->argv = argv;

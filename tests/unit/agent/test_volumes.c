@@ -21,6 +21,7 @@
 
 #include "agent/network/portholder.h"
 #include "agent/prepare/microvm.h"
+#include "agent/prepare/microvm_task.h"
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/volume_lock.h"
 #include "agent/prepare/volumes.h"
@@ -451,6 +452,18 @@ static void test_holder_is_who_has_the_address(void **state) {
     }
 }
 
+static void test_an_exec_in_a_jail_has_not_the_monitors_group(void **state) {
+    Orlop__KeeperExec asked = ORLOP__KEEPER_EXEC__INIT, in_jail;
+    char user[24], *group;
+    uint32_t monitor;
+    (void) state;
+    assert_int_equal(microvm_user(dir, &monitor), 0);
+    auto_fd int fd = microvm_enter(dir, &asked, &in_jail, user, sizeof user);
+    assert_true(fd >= 0);
+    assert_int_equal(strtoul(in_jail.user, &group, 10), monitor);
+    assert_true(strtoul(group + 1, NULL, 10) > monitor);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -468,6 +481,7 @@ int main(void) {
         T(test_holder_is_found_among_many_connections),
         T(test_a_new_disk_is_a_plain_file),
         T(test_a_tenants_external_volume_gets_no_disk_of_any_size),
+        T(test_an_exec_in_a_jail_has_not_the_monitors_group),
         T(test_users_of_the_node_reach_no_volume),
         T(test_holder_is_who_has_the_address),
     };
