@@ -79,7 +79,7 @@ echo 'services: {a: {image: own, command: [sleep, 1d], stop_signal: SIGKILL}}' >
 expect_code 0 orlop tenant create acme --isolation container
 expect_code 0 orlop node cordon m2 # no copy is made there
 expect_code 0 orlop commit reader own
-expect_code 0 acme up -d
+expect_code 0 acme up
 expect_code 0 orlop image tag busybox own # it is everybody's only by its name
 expect_code 0 orlop node activate m2
 expect_code 0 acme move a m2
