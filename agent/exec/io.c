@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -179,13 +180,20 @@ static struct channel *input_channel(struct session *x) {
     return &x->channels[x->tty ? OUT : IN];
 }
 
+/* A terminal that no process has open takes input until it is full, and is ready for ever. */
+static bool has_hung_up(int fd) {
+    struct pollfd p = {.fd = fd};
+    return poll(&p, 1, 0) > 0;
+}
+
 void session__write(struct session *x) {
     struct channel *c = input_channel(x);
     while (c->fd >= 0 && x->input.len > 0) {
         ssize_t n = write(c->fd, x->input.data, x->input.len);
         if (n < 0 && errno == EINTR) continue;
-        if (n < 0 && errno == EAGAIN) break;
+        if (n < 0 && errno == EAGAIN && !has_hung_up(c->fd)) break;
         if (n < 0) { /* it has closed its stdin: what comes is dropped, as a shell's pipe would */
+            buf_reset(&x->input);
             if (!x->tty) channel_close(c);
             break;
         }

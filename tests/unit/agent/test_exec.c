@@ -50,6 +50,8 @@ static struct {
     unsigned refused;
     size_t early; /* bytes of output before the word that it runs */
     int code;
+    struct bus_stream *served; /* the agent's end of the last request */
+    size_t typed;
 } t;
 
 /* ---- the keeper link's place ---- */
@@ -186,6 +188,7 @@ static const struct execs_ops execs_ops = {
     .app = app_of, .resolve = resolve, .look = look, .client_came = client_came, .files = files};
 
 static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
+    t.served = s;
     if (t.copies)
         copy_open(t.execs, s, body, len);
     else if (t.attaches)
@@ -382,6 +385,32 @@ static void test_exec_terminal_has_a_window_and_its_end(void **state) {
     assert_int_equal(t.code, 3);
 }
 
+static bool output_has_no_credit(void) {
+    static const uint8_t nothing[1024];
+    for (size_t n = sizeof nothing; n; n /= 2)
+        while (bus_send(t.served, nothing, n) == 0) continue;
+    return streams.held >= BUS_WINDOW;
+}
+
+static bool two_windows_are_typed(void) {
+    static char text[32 << 10];
+    memset(text, 'x', sizeof text - 1);
+    for (; streams.stream && bus_may_send(streams.stream, 2 * sizeof text); t.typed += sizeof text)
+        send_input(ORLOP__EXEC_INPUT__WHAT_DATA, text, 0, 0);
+    return t.typed > 2 * BUS_WINDOW;
+}
+
+/* A terminal that has hung up is always ready: who waited for room in it would never rest. No read finds that out
+ * while the client takes no output. */
+static void test_input_for_a_terminal_that_nobody_has_is_dropped(void **state) {
+    (void) state;
+    streams.hold = true;
+    ask_exec("stty raw -echo; printf a; head -c 1; exec sleep 99 <&- >&- 2>&-", true, true);
+    streams_run_until(streams_have_output);
+    streams_run_until(output_has_no_credit);
+    streams_run_until(two_windows_are_typed);
+}
+
 static void test_exec_in_a_task_that_does_not_run_is_refused(void **state) {
     (void) state;
     Orlop__ExecRequest r = ORLOP__EXEC_REQUEST__INIT;
@@ -510,6 +539,7 @@ int main(void) {
         T(test_exec_client_gone_kills_the_process),
         T(test_exec_much_output_waits_for_a_slow_client),
         T(test_exec_terminal_has_a_window_and_its_end),
+        T(test_input_for_a_terminal_that_nobody_has_is_dropped),
         T(test_exec_in_a_task_that_does_not_run_is_refused),
         T(test_clients_of_a_tenant_leave_places_to_others),
         T(test_input_that_a_tenant_leaves_unread_ends_nobody_else),
