@@ -111,7 +111,8 @@ struct now {
 
 inline int parse(struct __sk_buff *skb, struct packet *p) {
     void *data = (void *) (long) skb->data, *end = (void *) (long) skb->data_end;
-    if (skb->protocol != bpf_htons(ETH_P_IP)) return 0;
+    /* A VLAN's tag is beside the packet by now, and would go along to the uplink. */
+    if (skb->protocol != bpf_htons(ETH_P_IP) || skb->vlan_present) return 0;
     if (data + OPTIONS_AT > end) {
         if (skb->len < OPTIONS_AT || bpf_skb_pull_data(skb, OPTIONS_AT) < 0) return 0;
         data = (void *) (long) skb->data;

@@ -3,7 +3,9 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/filter.h>
+#include <net/if.h>
 #include <netinet/tcp.h>
+#include <netpacket/packet.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -297,6 +299,30 @@ static void test_a_machine_ends_no_connection_of_others(void **state) {
     assert_talks(client, server);
 }
 
+/* From ask1 to web2. The program looks at no checksum. */
+static void send_tagged_syn(uint8_t vlan) {
+    enum { SYN = 2 };
+    uint8_t frame[58] = {
+        [12] = 0x81,        [15] = vlan, [16] = 0x08, [18] = 0x45, [21] = 40, [26] = 64,
+        [27] = IPPROTO_TCP, [39] = 99,   [41] = 80,   [50] = 0x50, [51] = SYN};
+    const uint32_t ends[] = {htonl(far_tasks[ASK1].address), htonl(far_tasks[WEB2].address)};
+    memcpy(frame + 30, ends, sizeof ends);
+    world_enter(f.task[ASK1]);
+    const struct sockaddr_ll to = {.sll_family = AF_PACKET,
+                                   .sll_ifindex = (int) if_nametoindex("eth0")};
+    auto_fd int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+    assert_int_equal(sendto(fd, frame, sizeof frame, 0, (const struct sockaddr *) &to, sizeof to),
+                     sizeof frame);
+}
+
+/* The machine's own frame around it would keep the tag. */
+static void test_a_task_chooses_no_vlan(void **state) {
+    (void) state;
+    far_settle();
+    send_tagged_syn(5);
+    assert_int_equal(open_at(0, WEB2), 0);
+}
+
 /* --- by time --- */
 
 static bool note(const void *arg, const struct conntrack_entry *e) {
@@ -358,6 +384,7 @@ int main(void) {
         FAR(test_a_retry_stays_with_the_task_that_answered),
         FAR(test_who_asks_lives_where_the_frame_comes_from),
         FAR(test_a_machine_ends_no_connection_of_others),
+        FAR(test_a_task_chooses_no_vlan),
     };
     if (geteuid() == 0 && libbpf_probe_bpf_prog_type(BPF_PROG_TYPE_SCHED_CLS, NULL) != 1) {
         printf("skipped: this kernel runs no programs for packets\n");
