@@ -64,12 +64,14 @@ static bool is_mounted_for_it(const char *store, const struct mounted *m) {
     return view || (m->overlay && (str_starts(at, "/cache/") || str_starts(at, "/tmp/")));
 }
 
-/* A cache mount; or a secret, a socket or a file of /etc, whose paths nobody can guess. */
+/* A cache mount, a context that was fetched; or a secret, a socket or a file of /etc, whose paths nobody can guess. */
 static bool is_made_for_it(const char *store, const char *path, bool folder) {
     const char *at = behind(store, path);
     if (!at) return !folder && str_starts(path, "/dev/shm/buildah");
     if (str_starts(at, "/cache/overlay-containers/")) return strstr(at, "/userdata/") != NULL;
-    return str_starts(at, folder ? "/tmp/buildah-cache" : "/tmp/");
+    if (!folder) return str_starts(at, "/tmp/");
+    return str_starts(at, "/tmp/buildah-cache") ||
+           str_starts(at, "/tmp/buildah-external-artifacts");
 }
 
 /* FILE: its path in the file system of IN. Each mount of that may show it, and so give it a name. */

@@ -534,6 +534,7 @@ static void test_a_step_mounts_what_is_of_its_build(void **state) {
         {"0:6 /", true, true},
         {"8:1 /sub/build/tmp/buildah-cache/root", true, true},
         {"8:1 /sub/build/cache/overlay-containers/1/userdata/secrets/s", false, true},
+        {"8:1 /sub/build/tmp/buildah-external-artifacts1/dist", true, true},
         {"0:8 /buildah123", false, true},
         {"0:1 /", true, false},
         {"0:1 /app/.env", false, false},
