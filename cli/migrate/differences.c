@@ -249,6 +249,41 @@ static void compare_idle(const struct compared *x) {
     if (what) differs(x, "only the file has", what);
 }
 
+static bool has_bind(const json_t *container, const char *source, const char *target) {
+    json_t *each;
+    size_t i;
+    json_array_foreach(json_object_get(container, "Mounts"), i, each) {
+        if (str_eq(shape_text(each, "Type"), "bind") &&
+            str_eq(shape_text(each, "Source"), source) &&
+            str_eq(shape_text(each, "Destination"), target))
+            return true;
+    }
+    return false;
+}
+
+/* Root reads the file. Docker Compose has no external ones. */
+static void compare_contents(const struct compared *x, const json_t *declared,
+                             Orlop__ContentUse *const *uses, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        const json_t *its = json_object_get(declared, uses[i]->source);
+        const char *file = shape_text(its, "file");
+        if (!its || shape_flag(its, "external") ||
+            (*file && !has_bind(x->container, file, uses[i]->target)))
+            differs(x, "what is mounted at", uses[i]->target);
+    }
+}
+
+void describe_contents(const json_t *found, const Orlop__App *app, const json_t *model,
+                       struct strv *ret) {
+    for (size_t i = 0; !shape_flag(found, "Stack") && i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        const struct compared x = {.s = s, .container = found_first(found, s->name), .ret = ret};
+        if (!x.container && !is_depended_on(app, s->name)) continue;
+        compare_contents(&x, json_object_get(model, "secrets"), s->secrets, s->n_secrets);
+        compare_contents(&x, json_object_get(model, "configs"), s->configs, s->n_configs);
+    }
+}
+
 /* --- all of it --------------------------------------------------------------------------------- */
 
 static void compare_container(const struct compared *x, bool of_stack) {

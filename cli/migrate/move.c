@@ -105,7 +105,7 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
     if (!r && (m->cli->dry_run ? m->output != NULL : !p.obstacles.n)) r = source_write(&s);
     if (!r && !p.obstacles.n && !m->cli->dry_run) {
         ensure(json_object_update(p.steps, s.place) == 0);
-        create_set(p.steps, "Meaning", source_fingerprint(p.steps));
+        create_set(p.steps, "Meaning", source_fingerprint(s.app));
         create_set(p.steps, "Host", json_string(m->engine.host));
         r = ours_provide(m->cli, &m->engine, found, p.steps);
         if (!r && early) r = ours_foresee(m->cli, s.app, &p);
@@ -158,10 +158,7 @@ static int check_not_started(struct move *m) {
 
 /* The plan stands: nothing that it was made of may be different now. */
 static int check_unchanged(struct move *m) {
-    json_t *now = need(source_fingerprint(m->journal.steps));
-    bool same = json_equal(now, json_object_get(m->journal.steps, "Meaning"));
-    json_decref(now);
-    if (!same)
+    if (!source_is_unchanged(m->journal.steps))
         return cli_fail(
             EXIT_FAILED,
             "its Compose files or their variables are not what they were then: make them so, or "
@@ -183,6 +180,9 @@ static int take_over(struct move *m) {
                 m->name, m->name);
         r = journal_enter(j, PHASE_STOPPING);
         if (!r) r = old_stop(&m->engine, j->steps, m->wait_s);
+        /* `up` reads them again, and until now a container may have been able to write them. */
+        if (!r && !source_is_unchanged(j->steps))
+            r = cli_fail(EXIT_FAILED, "its Compose files have changed since the plan was made");
         if (!r) r = journal_enter(j, PHASE_COPYING);
         if (!r) r = ours_copy(m->cli, j->steps);
         if (!r) r = check_stopped(m);

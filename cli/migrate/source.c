@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/build/files.h"
 #include "cli/compose/compose.h"
 #include "cli/link/client.h"
 #include "describe.h"
@@ -41,9 +42,25 @@ static void add_all(struct strv *to, const json_t *list, const char *member) {
     }
 }
 
-/* Errors go to WRONG, warnings to NOTES. With TEXT that is the file. FOUND may be the journal, too. */
+static void compare(const json_t *found, const struct compose_project *p, const Orlop__App *app,
+                    struct strv *ret) {
+    char *text = NULL;
+    size_t n = 0;
+    FILE *out = need(open_memstream(&text, &n));
+    int r = compose_print_json(p, out);
+    ensure(fclose(out) == 0);
+    json_t *model =
+        r == 0 ? json_loadb(text, n, 0, NULL) : NULL; /* without it each content differs */
+    describe_differences(found, app, ret);
+    describe_contents(found, app, model, ret);
+    json_decref(model);
+    mem_free(text);
+}
+
+/* Errors go to WRONG, warnings to NOTES; DIFFERENCES may be NULL. With TEXT that is the file. FOUND may be the journal,
+ * too. */
 static Orlop__App *load_app(const json_t *found, struct source *s, const char *text,
-                            struct strv *notes, struct strv *wrong) {
+                            struct strv *notes, struct strv *wrong, struct strv *differences) {
     struct compose_project *p = NULL;
     struct compose_options o = {.project_name = shape_text(found, "Name"),
                                 .more = text,
@@ -68,6 +85,7 @@ static Orlop__App *load_app(const json_t *found, struct source *s, const char *t
                   str_empty(e->path) ? "" : ": ", e->text);
     }
     if (r < 0 && !wrong->n) found_say(wrong, "the Compose file cannot be read: %s", err_text(r));
+    if (r == 0 && differences) compare(found, p, app, differences);
     compose_project_free(p);
     strv_fini(&o.files);
     strv_fini(&o.env_files);
@@ -86,8 +104,7 @@ static int use_named(const struct project_flags *flags, const json_t *found, str
         r = add_path(json_object_get(s->place, "Files"), flags->files.v[i]);
     for (size_t i = 0; !r && i < flags->env_files.n; i++)
         r = add_path(json_object_get(s->place, "EnvFiles"), flags->env_files.v[i]);
-    if (!r) s->app = load_app(found, s, NULL, &p->notes, &p->obstacles);
-    if (s->app) describe_differences(found, s->app, &differences);
+    if (!r) s->app = load_app(found, s, NULL, &p->notes, &p->obstacles, &differences);
     for (size_t i = 0; i < differences.n; i++)
         found_say(&p->notes, "not as it runs now: %s", differences.v[i]);
     strv_fini(&differences);
@@ -117,8 +134,7 @@ static bool use_own(const json_t *found, struct migration *p, struct source *s) 
     const char *env = found_label(first, FOUND_PROJECT ".environment_file");
     if (!str_eq(env, found_label(found_image(found, first), FOUND_PROJECT ".environment_file")))
         add_labelled(json_object_get(s->place, "EnvFiles"), directory, env);
-    Orlop__App *app = load_app(found, s, NULL, &notes, &wrong);
-    if (app) describe_differences(found, app, &wrong);
+    Orlop__App *app = load_app(found, s, NULL, &notes, &wrong, &wrong);
     if (!wrong.n) s->app = app;
     for (size_t i = 0; s->app && i < notes.n; i++) found_say(&p->notes, "%s", notes.v[i]);
     for (size_t i = 0; i < wrong.n && i < DIFFERENCES_SAID; i++)
@@ -156,7 +172,7 @@ static int use_made(const json_t *found, const char *output, struct migration *p
     if (!r && buf_error(&json))
         r = cli_fail(EXIT_FAILED, "the app is too large for a Compose file");
     if (!r) s->made = text_of(buf_str(&json), shape_text(found, "Name"));
-    if (!r && !p->obstacles.n) s->app = load_app(found, s, s->made, &p->notes, &p->obstacles);
+    if (!r && !p->obstacles.n) s->app = load_app(found, s, s->made, &p->notes, &p->obstacles, NULL);
     if (!r && !s->app)
         found_say(&p->obstacles,
                   "--dry-run --output FILE writes what there is: mend it, and give it by -f");
@@ -189,17 +205,25 @@ int source_write(const struct source *s) {
     return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", path, err_text(r)) : 0;
 }
 
-json_t *source_fingerprint(const json_t *steps) {
+json_t *source_fingerprint(const Orlop__App *app) {
+    char hex[FILES_HEX];
+    size_t n = 0;
+    auto_free uint8_t *packed = need(pb_pack(&app->base, &n));
+    files_sha256(packed, n, hex);
+    return json_string(hex);
+}
+
+bool source_is_unchanged(const json_t *steps) {
     struct strv said = {0};
     struct source s = {.place = need(json_deep_copy(steps))};
-    size_t n = 0;
     arena_init(&s.arena, CLIENT_ARENA_MAX);
-    const Orlop__App *app = load_app(steps, &s, NULL, &said, &said);
-    auto_free uint8_t *packed = app ? need(pb_pack(&app->base, &n)) : NULL;
+    const Orlop__App *app = load_app(steps, &s, NULL, &said, &said, NULL);
+    json_t *now = app ? source_fingerprint(app) : NULL;
+    bool same = json_equal(now, json_object_get(steps, "Meaning"));
+    json_decref(now);
     strv_fini(&said);
     source_fini(&s);
-    return packed ? json_sprintf("%016llx", (unsigned long long) str_hash(packed, n))
-                  : json_string("");
+    return same;
 }
 
 void source_fini(struct source *s) {

@@ -18,8 +18,9 @@ must_use int source_choose(const struct cli *cli, const json_t *found, const cha
                            struct migration *p, struct source *ret);
 /* The file that is made, if any. It takes the place of no other. */
 must_use int source_write(const struct source *s);
-/* What the journal's files mean just now, with the variables that there are, as a text for comparing; "": nothing. */
-json_t *source_fingerprint(const json_t *steps);
+/* The journal's Meaning; and whether its files mean that just now, with the variables that there are. */
+json_t *source_fingerprint(const Orlop__App *app);
+bool source_is_unchanged(const json_t *steps);
 void source_fini(struct source *s);
 
 #endif

@@ -93,6 +93,17 @@ started_by_hand() {
     done
 }
 
+# As a container could that has the project's folder: after the plan, before it stops.
+changed_meanwhile() {
+    cp compose.yaml before.yaml
+    printf '#!/bin/bash\n[[ " $* " != *" stop "* ]] || sed "s/^  cache:.*/&\\n    user: nobody/" before.yaml >compose.yaml\nexec %q "$@"\n' \
+        "$(command -v docker)" >"$test_dir/bin/docker"
+    chmod +x "$test_dir/bin/docker"
+    expect_code 1 env PATH="$test_dir/bin:$PATH" orlop migrate notes && says 'have changed since the plan'
+    rm "$test_dir/bin/docker" && mv before.yaml compose.yaml
+    expect "in Docker" "notes-cache-1 notes-db-1" "$(project)"
+}
+
 never_ready() {
     rm gate/open
     expect_code 6 orlop migrate --wait-timeout 1 notes && says 'notes is back in Docker'
@@ -184,7 +195,7 @@ EOF
     expect_match "its port" 6400 "$(docker service ls --format '{{.Ports}}')"
 }
 
-for part in refusals killed_and_undone started_by_hand never_ready killed_and_finished undone made_of_what_runs stack; do
+for part in refusals killed_and_undone started_by_hand changed_meanwhile never_ready killed_and_finished undone made_of_what_runs stack; do
     echo "== $part"
     $part
 done

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/migrate/describe.h"
 #include "cli/migrate/ours.h"
@@ -333,6 +334,38 @@ static void test_no_image_chooses_an_env_file(void **state) {
     assert_false(reads_env_file());
 }
 
+/* The file that was described, with db's secret s as DECLARED. */
+static bool secret_differs(const char *declared) {
+    char path[] = "/tmp/orlop-migrate-XXXXXX", *files[] = {path};
+    const struct cli cli = {.project.files = {.v = files, .n = 1}};
+    struct source s;
+    bool differs = false;
+    auto_fd int fd = mkstemp(path);
+    swarm_put(t.file, "secrets.s", parsed(declared));
+    swarm_put(t.file, "services.db.secrets", parsed("['s']"));
+    assert_int_equal(json_dumpfd(t.file, fd, 0), 0);
+    migration_fini(&t.plan);
+    int r = source_choose(&cli, t.found, "compose.yaml", &t.plan, &s);
+    assert_int_equal(unlink(path), 0);
+    assert_true(r == 0 && s.app);
+    source_fini(&s);
+    for (size_t i = 0; i < t.plan.notes.n; i++)
+        differs |= strstr(t.plan.notes.v[i], "db: what is mounted at /run/secrets/s") != NULL;
+    return differs;
+}
+
+static void test_secrets_are_those_that_docker_has_mounted(void **state) {
+    (void) state;
+    describe();
+    assert_true(secret_differs("{'file':'/etc/group'}"));
+    assert_true(secret_differs("{'external':true}"));
+    assert_false(secret_differs("{'environment':'PATH'}")); /* Docker Compose copies it in */
+    create_push(json_object_get(found_first(t.found, "db"), "Mounts"),
+                parsed("{'Type':'bind','Source':'/etc/group','Destination':'/run/secrets/s'}"));
+    assert_false(secret_differs("{'file':'/etc/group'}"));
+    assert_true(secret_differs("{'file':'/etc/passwd'}"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_no_node_chooses_the_folder_that_is_emptied),
@@ -341,6 +374,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_other_ways_to_the_node_are_differences, with_project,
                                         end),
         cmocka_unit_test_setup_teardown(test_no_image_chooses_an_env_file, with_project, end),
+        cmocka_unit_test_setup_teardown(test_secrets_are_those_that_docker_has_mounted,
+                                        with_project, end),
         cmocka_unit_test_setup_teardown(test_project_steps, with_project, end),
         cmocka_unit_test_setup_teardown(test_project_obstacles, with_project, end),
         cmocka_unit_test_setup_teardown(test_stack, with_stack, end),
