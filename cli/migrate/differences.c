@@ -239,13 +239,22 @@ static bool is_depended_on(const Orlop__App *app, const char *name) {
     return false;
 }
 
-/* It has no container, and is started for those that depend on it. */
-static void compare_idle(const struct compared *x) {
+/* It has no container, and is started for those that depend on it. What Docker lacks may be another app's here. */
+static void compare_idle(const struct compared *x, const json_t *found) {
     const char *what = check_opens_node(x->s);
     for (size_t i = 0; !what && i < x->s->n_mounts; i++) {
         const Orlop__Volume *v = found_volume_in(x->app, x->s->mounts[i]->source);
         if (v && v->n_options) what = "driver_opts of a volume";
+        if (v && !json_object_get(json_object_get(found, "Volumes"), v->name))
+            differs(x, "only the file has the volume", v->name);
     }
+    for (size_t i = 0; i < x->s->n_networks; i++)
+        for (size_t k = 0; k < x->app->n_networks; k++) {
+            const Orlop__Network *n = x->app->networks[k];
+            if (str_eq(n->key, x->s->networks[i]->network) &&
+                !json_object_get(json_object_get(found, "Networks"), n->name))
+                differs(x, "only the file has the network", n->name);
+        }
     if (what) differs(x, "only the file has", what);
 }
 
@@ -320,5 +329,5 @@ void describe_differences(const json_t *found, const Orlop__App *app, struct str
     for (i = 0; !shape_flag(found, "Stack") && i < app->n_services; i++)
         if (!found_first(found, app->services[i]->name) &&
             is_depended_on(app, app->services[i]->name))
-            compare_idle(&(struct compared){.app = app, .s = app->services[i], .ret = ret});
+            compare_idle(&(struct compared){.app = app, .s = app->services[i], .ret = ret}, found);
 }

@@ -207,6 +207,14 @@ static void test_other_ways_to_the_node_are_differences(void **state) {
     expect_said(&said, "db: what is mounted at /site");
     expect_said(&said, "db: what is mounted at /data");
     expect_said(&said, "new: only the file has privileged");
+    swarm_put(t.file, "volumes.theirs", parsed("{'name':'theirs','external':true}"));
+    swarm_put(t.file, "networks.theirs", parsed("{'name':'theirs','external':true}"));
+    swarm_put(t.file, "services.new",
+              parsed("{'image':'redis','volumes':['theirs:/v'],'networks':['theirs']}"));
+    load();
+    describe_differences(t.found, t.app, &said);
+    expect_said(&said, "new: only the file has the volume theirs");
+    expect_said(&said, "new: only the file has the network theirs");
     strv_fini(&said);
 }
 
