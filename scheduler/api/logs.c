@@ -271,12 +271,17 @@ static int64_t next_of_others(const struct logs *l, const struct source *but) {
     return at;
 }
 
+/* Also of a container that is being removed: its node still has the log. */
+static bool has_log(const struct state *s, const char *app, const char *name) {
+    return state_service(s, app, name) || names_task(s, app, name);
+}
+
 /* Nothing more can come: the app is gone, or whatever was named. */
 static bool is_gone(const struct logs *l) {
     const struct state *s = &l->sched->state;
     const Orlop__LogsRequest *r = l->req;
     for (size_t i = 0; i < r->n_services; i++)
-        if (names_check(s, r->app, r->services[i], NULL) == 0) return false;
+        if (has_log(s, r->app, r->services[i])) return false;
     return r->n_services || !state_app(s, r->app);
 }
 
@@ -632,7 +637,8 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     if (!r->n_services && !state_app(&s->state, r->app))
         err_say(&why, -ENOENT, "there is no app %s", tenant_bare(r->app));
     for (size_t i = 0; i < r->n_services && !why.code; i++)
-        (void) names_check(&s->state, r->app, r->services[i], &why);
+        if (!has_log(&s->state, r->app, r->services[i]))
+            (void) names_unknown(&s->state, r->app, r->services[i], &why);
     if (!why.code) (void) !check_share(s, sched_payer(s, r->app), &why);
     if (why.code) {
         bus_fail(stream, why.code, "%s", why.text);

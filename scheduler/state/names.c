@@ -93,8 +93,9 @@ bool names_mean(const struct state *s, const char *app, const struct names *name
 }
 
 int names_check(const struct state *s, const char *app, const char *name, struct err *why) {
-    if (state_service(s, app, name) || names_task(s, app, name)) return 0;
-    return names_unknown(s, app, name, why);
+    if (state_service(s, app, name)) return 0;
+    const struct task *t = names_task(s, app, name);
+    return t && !t->forget ? 0 : names_unknown(s, app, name, why);
 }
 
 /* --- what there is ----------------------------------------------------------------------------- */
@@ -121,8 +122,10 @@ static void list_services(struct listing *l, const struct app *a) {
 
 static void list_replicas(struct listing *l, const struct service *svc) {
     char name[STATE_NAME_MAX];
-    for (uint32_t slot = 0; !l->cut && slot < svc->n_slots; slot++)
-        if (state_newest(svc, slot)) list_name(l, state_task_name(state_newest(svc, slot), name));
+    for (uint32_t slot = 0; !l->cut && slot < svc->n_slots; slot++) {
+        const struct task *t = state_newest(svc, slot);
+        if (t && !t->forget) list_name(l, state_task_name(t, name));
+    }
 }
 
 static void list_containers(struct listing *l, const struct state *s, const char *app) {

@@ -33,7 +33,7 @@ bool names_mean(const struct state *s, const char *app, const struct names *name
 
 /* Is NAME an id of T, or of its container? */
 bool names_id_of(const struct task *t, const char *name);
-/* 0, or -ENOENT with a sentence that lists what there is. */
+/* 0, or -ENOENT with a sentence that lists what there is. A container that `orlop rm` has removed is not. */
 int names_check(const struct state *s, const char *app, const char *name, struct err *why);
 /* That sentence. Returns -ENOENT. */
 int names_unknown(const struct state *s, const char *app, const char *name, struct err *why);
