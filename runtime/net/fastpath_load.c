@@ -19,7 +19,7 @@ enum { FDS = 8, MAPS_MAX = 16 };
 
 _Static_assert(DEFAULT_OVERLAY_PORT == FASTPATH_PORT && OVERLAY_VNI == FASTPATH_VNI, "the same");
 
-/* fastpath.bpf.c as clang has made it. A compiler's cache may not notice that it has changed. */
+/* fastpath.bpf.c as clang has made it. */
 extern const uint8_t fastpath__object[], fastpath__object_end[];
 __asm__(".pushsection .rodata\n"
         ".balign 8\n"
