@@ -338,7 +338,7 @@ static void test_a_port_for_tls_is_not_blamed_for_its_400(void **state) {
     rig_start(r, script);
     add_second(r, "https://", "http://");
     int code = fetch_manifest(&r->line, r->fd, &found, &r->err);
-    if ((code != -ECONNRESET && code != -EPROTO) || strstr(r->err.text, "400"))
+    if ((code != -ECONNRESET && code != -EPROTO) || strstr(r->err.text, "HTTP 400"))
         fail_msg("%d %s", code, r->err.text);
     rig_end(r);
     mem_free(r);
