@@ -33,7 +33,7 @@ struct http_port {
     struct sched_waiter waiter;
     uv_timer_t watch;
     unsigned handles;
-    struct err trouble;
+    struct err plain_trouble, secure_trouble;
     struct list leases;
 
     struct desk *plain; /* NULL: none */
@@ -135,9 +135,8 @@ static int open_desk(struct http_port *p, const char *dir, const int *listener, 
     return desk_open(&c, ret, err);
 }
 
-static void note_trouble(struct http_port *p, const struct err *err) {
+static void log_trouble(const struct err *err) {
     log_error("http.port", "err=\"%s\" next=\"without it\"", err->text);
-    p->trouble = *err;
 }
 
 /* --- plain, on this machine ------------------------------------------------------------------ */
@@ -170,6 +169,9 @@ static int listen_plain(struct http_port *p, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
     if (r < 0) return err_set(err, r, "make %s", dir);
     int fd = port ? listen_on_loopback(port) : listen_as_before(dir, &port);
+    if (fd == -EADDRINUSE && str_empty(wish))
+        return err_say(err, fd, "ports %d to %d of 127.0.0.1 are taken: set ORLOP_HTTP to another",
+                       HTTP_PORT_LOWEST, HTTP_PORT_USUAL);
     if (fd < 0) return err_set(err, fd, "listen on 127.0.0.1:%u", port);
     r = open_desk(p, dir, &fd, &p->plain, err);
     if (r < 0) return r;
@@ -179,9 +181,9 @@ static int listen_plain(struct http_port *p, struct err *err) {
 }
 
 static void open_plain(struct http_port *p) {
-    struct err err = {0};
     p->tried = true;
-    if (!p->plain && listen_plain(p, &err) < 0) note_trouble(p, &err);
+    p->plain_trouble = (struct err){0};
+    if (!p->plain && listen_plain(p, &p->plain_trouble) < 0) log_trouble(&p->plain_trouble);
 }
 
 static bool has_bearers(const struct state *s) {
@@ -367,7 +369,6 @@ static void on_watch(uv_timer_t *t) {
 
 struct http_port *http_port_new(struct sched *s) {
     const char *secure = getenv("ORLOP_HTTPS");
-    struct err err = {0};
     struct http_port *p = mem_alloc(sizeof *p);
     if (!p) return NULL;
     *p = (struct http_port){.sched = s, .waiter.turn = on_entries, .listener = -1, .handles = 1};
@@ -378,7 +379,8 @@ struct http_port *http_port_new(struct sched *s) {
     p->watch.data = p->coming.data = p;
     sched_add_waiter(s, &p->waiter);
     if (!str_empty(getenv("ORLOP_HTTP")) || has_bearers(&s->state)) open_plain(p);
-    if (!str_empty(secure) && listen_secure(p, secure, &err) < 0) note_trouble(p, &err);
+    if (!str_empty(secure) && listen_secure(p, secure, &p->secure_trouble) < 0)
+        log_trouble(&p->secure_trouble);
     return p;
 }
 
@@ -395,9 +397,10 @@ void http_port_answer(struct sched *s, struct bus_stream *stream, const Protobuf
     m.port = p->port;
     m.tls_port = signs ? p->tls_port : 0;
     m.tls_name = p->tls_name;
-    if (!m.port || !p->secure) m.trouble = p->trouble.text;
+    m.trouble = p->secure_trouble.text;
     if (p->secure && !signs)
         m.trouble = (char *) (uintptr_t) "HTTPS has no certificate before 'orlop init'";
+    if (p->plain_trouble.code) m.trouble = p->plain_trouble.text;
     bus_answer_pb(stream, &m.base);
 }
 

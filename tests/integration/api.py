@@ -70,11 +70,17 @@ def scheduler():
     return int(subprocess.check_output(["bash", "-c", "holder scheduler"]))
 
 
-# The usual port is somebody else's.
-squatter = socket.create_server(("127.0.0.1", 738))
-url, link = orlop("dashboard").split("/#login=")
+# All ports that it may take are somebody else's; then only the usual one.
+squatters = [socket.create_server(("127.0.0.1", port)) for port in range(738, 699, -1)]
+told = subprocess.run(["orlop", "dashboard"], text=True, capture_output=True)
+assert told.returncode == 1 and "ports 700 to 738 of 127.0.0.1 are taken" in told.stderr, told
+while len(squatters) > 1:
+    squatters.pop().close()
+told = subprocess.run(["orlop", "dashboard"], text=True, capture_output=True, check=True)
+url, link = told.stdout.strip().split("/#login=")
 same("the next port that only root can have", "http://127.0.0.1:737", url)
-squatter.close()
+assert "taken" not in told.stderr, told
+squatters.pop().close()
 nobody, admin, viewer = Api(url), with_token("--role", "admin"), with_token()
 with open(sys.argv[1], "rb") as archive:
     assert admin("image-import?name=busybox", archive.read())["digest"].startswith("sha256:")
@@ -332,7 +338,9 @@ def check_strangers():
     same("who has a token stays, and comes", [200, 200], [admin.ask("version", connection=c)[0] for c in (kept, None)])
     many = [acme.send("version") for _ in range(130)]
     # Which are refused depends on when the tenant's earlier ones end.
-    same("one tenant's connections", ({200, 429}, 200), ({each.status for each in many}, viewer.ask("version")[0]))
+    statuses = [each.status for each in many]
+    same("one tenant's connections", (200, {200, 429}, 200), (statuses[0], set(statuses), viewer.ask("version")[0]))
+    assert statuses.count(200) <= 128, statuses
     for each in silent + [response.connection for response in many]:
         each.close()
 
