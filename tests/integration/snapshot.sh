@@ -9,8 +9,7 @@
 fs=${ORLOP_SNAPSHOT_FS:-xfs} mib=${ORLOP_SNAPSHOT_MIB:-0} rounds=${ORLOP_SNAPSHOT_ROUNDS:-0}
 truncate -s $((700 + (rounds ? 4000 + 5 * mib : 0)))M "$test_dir/disk" && mkdir "$ORLOP_STATE_DIR" "$test_dir/app" || exit 1
 "mkfs.$fs" -q "$test_dir/disk" || fail "mkfs.$fs"
-[ "$fs" = xfs ] && options=loop,nouuid || options=loop
-mount_state() { mount -o "$options$quotas" "$test_dir/disk" "$ORLOP_STATE_DIR"; }
+mount_state() { mount -o "loop$quotas" "$test_dir/disk" "$ORLOP_STATE_DIR"; }
 quotas=,prjquota
 mount_state 2>/dev/null || { quotas='' && mount_state; } || { echo "SKIP: no loop devices, or no $fs in this kernel" && exit 77; }
 test_cleanup() { umount "$ORLOP_STATE_DIR"; }
@@ -207,8 +206,10 @@ lose_power() {
     kill -STOP $(for role in anchor keeper scheduler agent; do holder $role; done)
     xfs_io -x -c shutdown "$ORLOP_STATE_DIR" || fail "xfs_io"
     power_cut 2>/dev/null
-    is_free() { ! mountpoint -q "$ORLOP_STATE_DIR" || umount "$ORLOP_STATE_DIR"; }
-    wait_until 30 is_free && disk_after_power_cut "$test_dir/disk" && mount_state || fail "the disk does not come back"
+    # Not by `mountpoint`: its stat fails on a file system that was shut down, which then looks unmounted.
+    is_free() { ! grep -qF " $ORLOP_STATE_DIR " /proc/self/mountinfo || umount "$ORLOP_STATE_DIR"; }
+    is_detached() { [ -z "$(losetup -j "$test_dir/disk")" ]; }
+    wait_until 30 is_free && wait_until 30 is_detached && mount_state || fail "the disk does not come back"
     node_start >/dev/null
 }
 runs() { orlop why t >"$test_dir/why" && ! grep -v 'was given up' "$test_dir/why" | grep -q rollback && [ "$(marks | wc -w)" = 6 ]; }

@@ -9,7 +9,7 @@ eval "plug_in() $(declare -f machine_on | tail -n +2)"
 machine_on() {
     plug_in "$1"
     mkdir -p "$test_dir/$1/state"
-    mount_disk() { on "$1" mount -o loop,nouuid "$test_dir/disk$1" "$test_dir/$1/state"; }
+    mount_disk() { on "$1" mount -o loop "$test_dir/disk$1" "$test_dir/$1/state"; }
     if [ -e "$test_dir/disk$1" ]; then
         mount_disk "$1" || fail "the disk of m$1 does not come back"
     else
@@ -104,11 +104,12 @@ expect_code 0 orlop node activate m1
 echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.
 lose_power() {
+    is_detached() { [ -z "$(losetup -j "$test_dir/disk$1")" ]; }
     # shellcheck disable=SC2046 # one that ended of it would be started again
     kill -STOP $(for role in anchor keeper scheduler agent; do as "$1" holder $role; done)
     on "$1" xfs_io -x -c shutdown "$test_dir/$1/state" || fail "xfs_io"
     machine_kill "$1" 2>/dev/null
-    disk_after_power_cut "$test_dir/disk$1" || fail "the disk of m$1 does not come free"
+    wait_until 30 is_detached "$1" || fail "the disk of m$1 does not come free"
     machine_boot "$1"
 }
 runs() { orlop why tally >"$test_dir/why" && ! grep -v 'was given up' "$test_dir/why" | grep -q move && orlop exec -T tally true && orlop exec -T reader true; }

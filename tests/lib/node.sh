@@ -80,15 +80,6 @@ power_cut() {
     ORLOP_TEST_BOOT_ID=$(cat /proc/sys/kernel/random/uuid)
     export ORLOP_TEST_BOOT_ID
 }
-# disk_after_power_cut FILE: it can be mounted anew, on xfs with nouuid. No kernel outlives a real power cut; where this one
-# itself still holds the file system that was shut down, and so writes nothing, the machine gets a copy.
-disk_after_power_cut() {
-    is_detached() { [ -z "$(losetup -j "$1")" ]; }
-    wait_until 30 is_detached "$1" && return
-    echo "the disk is still held after the power cut: $(losetup -j "$1")"
-    ! grep -qs " $(losetup -nO NAME -j "$1") " /proc/[0-9]*/mountinfo || return 1 # a process has outlived it
-    cp --sparse=always "$1" "$1.copy" && mv "$1.copy" "$1"
-}
 node_logs() { tail -n 30 "$ORLOP_RUN_DIR"/logs/*.log 2>/dev/null; }
 
 import() { for i in "$@"; do orlop image import "$images/$i.tar" "$i" >/dev/null || fail "import $i"; done; }
