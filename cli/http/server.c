@@ -22,7 +22,7 @@ int http__fd_of(const struct http_request *r) {
     return i ? i->connect_fd : -1;
 }
 
-static void on_timer(uv_timer_t *t);
+static void on_woken(uv_idle_t *h);
 
 /* Only within a callback of libmicrohttpd, which calls again for the next chunk that it has read
  * already. Told twice, it breaks its list of connections, and serves none of the others. */
@@ -35,9 +35,10 @@ static void suspend(struct http_request *r) {
     r->suspended = true;
 }
 
+/* Not by a timer of 0: libuv 1.44 runs one that a timer has set without polling, so a client that keeps sending would keep
+ * the loop from all else. */
 void http__wake(struct http_server *s) {
-    s->woken = true;
-    (void) uv_timer_start(&s->timer, on_timer, 0, 0); /* nothing else does */
+    (void) uv_idle_start(&s->woken, on_woken); /* fails without a callback only */
 }
 
 void http__resume(struct http_request *r) {
@@ -360,20 +361,22 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
 
 /* --- the loop ---------------------------------------------------------------------------------- */
 
+static void on_timer(uv_timer_t *t) {
+    http__wake(t->data);
+}
+
 static void run(struct http_server *s) {
     MHD_UNSIGNED_LONG_LONG ms;
-    s->woken = false;
+    (void) uv_idle_stop(&s->woken);
     (void) MHD_run(s->daemon); /* fails when it was not made for this */
-    if (s->woken) /* by what was done meanwhile: a connection goes on that it has passed already */
-        http__wake(s);
-    else if (MHD_get_timeout(s->daemon, &ms) == MHD_YES)
+    if (MHD_get_timeout(s->daemon, &ms) == MHD_YES)
         (void) uv_timer_start(&s->timer, on_timer, ms, 0);
     else
         (void) uv_timer_stop(&s->timer);
 }
 
-static void on_timer(uv_timer_t *t) {
-    run(t->data);
+static void on_woken(uv_idle_t *h) {
+    run(h->data);
 }
 
 static void on_traffic(uv_poll_t *p, int status, int events) {
@@ -387,10 +390,11 @@ static int watch(uv_loop_t *loop, struct http_server *s) {
     if (!i || s->hangups < 0) return -EMFILE;
     int r = uv_poll_init(loop, &s->traffic, i->epoll_fd);
     if (r == 0) r = uv_poll_init(loop, &s->hangup, s->hangups);
+    if (r == 0) r = uv_idle_init(loop, &s->woken);
     if (r == 0) r = uv_timer_init(loop, &s->timer);
     if (r == 0) r = uv_timer_init(loop, &s->heads);
     if (r == 0) r = uv_timer_init(loop, &s->late);
-    s->late.data = s;
+    s->late.data = s->woken.data = s;
     s->traffic.data = s->hangup.data = s->timer.data = s->heads.data = s;
     if (r == 0) r = uv_poll_start(&s->traffic, UV_READABLE, on_traffic);
     return r == 0 ? uv_poll_start(&s->hangup, UV_READABLE, on_hangup) : r;

@@ -11,9 +11,9 @@
 struct http_server {
     struct MHD_Daemon *daemon;
     uv_poll_t traffic, hangup;
+    uv_idle_t woken; /* it runs in the next turn */
     uv_timer_t timer, heads;
     int hangups;
-    bool woken; /* since it ran last */
     const struct http_ops *ops;
     void *ctx;
     struct list requests;

@@ -282,6 +282,24 @@ static void test_chunks_wait_for_their_turn(void **state) {
     assert_has(hear(fd, "taken"), "7 taken");
 }
 
+/* Answers of the scheduler, and the clock, need turns of the loop. */
+static void test_who_keeps_asking_leaves_the_loop_its_turns(void **state) {
+    enum { REQUESTS = 32 };
+    static const char one[] = "GET /a HTTP/1.1\r\nHost: d\r\n\r\n";
+    int64_t deadline = clock_mono_ms() + DEADLINE_MS;
+    (void) state;
+    auto_fd int fd = client();
+    for (size_t i = 0; i < REQUESTS; i++)
+        assert_int_equal(send(fd, one, sizeof one - 1, 0), sizeof one - 1);
+    for (w.came = 0; w.came < REQUESTS;) {
+        unsigned before = w.came;
+        turn(deadline);
+        assert_in_range(w.came - before, 0, REQUESTS / 2);
+    }
+    fd_close(&fd);
+    while (http_server_connections(w.server)) turn(deadline);
+}
+
 /* Two do not read; more than HTTP_QUEUE_BYTES never waits, and others are served. */
 static void test_who_never_reads_is_cut_off(void **state) {
     static char much[PIECE];
@@ -454,6 +472,7 @@ int main(void) {
         cmocka_unit_test(test_what_has_no_end_is_ended),
         cmocka_unit_test(test_a_body_may_come_piece_by_piece),
         cmocka_unit_test(test_chunks_wait_for_their_turn),
+        cmocka_unit_test(test_who_keeps_asking_leaves_the_loop_its_turns),
         cmocka_unit_test(test_who_never_reads_is_cut_off),
         cmocka_unit_test(test_an_upgraded_connection_closes_by_half),
         cmocka_unit_test(test_many_small_ones_have_no_large_one_cut_off),
