@@ -467,6 +467,7 @@ static int send_eof(struct call *c) {
 /* False: Orlop takes no more now. */
 static bool upload(struct call *c) {
     if (!c->feed) return http_is_answered(c->http); /* it is over, or has not begun */
+    if (call_owes(c)) return false;
     if (c->up.waiting.len) {
         if (send_piece(c) == -EAGAIN) return false;
         buf_reset(&c->up.waiting);
@@ -478,11 +479,15 @@ static bool upload(struct call *c) {
 
 static bool on_piece(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
+    struct pace_work work;
+    pace_begin(&work, c->group);
     if (n)
         (void) buf_add(&c->up.waiting, data, n); /* a block at a time: it has room */
     else
         c->up.eof = true;
-    return upload(c);
+    bool more = upload(c);
+    pace_end(&work);
+    return more;
 }
 
 static void on_room(struct call *c) {

@@ -378,6 +378,17 @@ static void test_a_request_under_way_waits_for_its_time(void **state) {
     assert_answer("200", fd);
 }
 
+static void test_an_upload_waits_for_its_time(void **state) {
+    int64_t end = clock_mono_ms() + DEADLINE_MS;
+    (void) state;
+    w.call = NULL;
+    auto_fd int fd = send_request("POST /api/v1/snapshot-import", 0);
+    while (!w.call) turn(end);
+    snprintf(w.call->group, sizeof w.call->group, "acme"); /* a viewer has none */
+    pace_take("acme", (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
+    assert_false(w.call->http->take(w.call, "x", 1));
+}
+
 static void test_viewers_wait_with_large_requests_alone(void **state) {
     (void) state;
     pace_take(PACE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
@@ -401,6 +412,7 @@ int main(void) {
         cmocka_unit_test(test_a_large_request_is_sent_again_less_often),
         cmocka_unit_test(test_a_node_that_lies_about_changes_ends_no_worker),
         cmocka_unit_test(test_a_request_under_way_waits_for_its_time),
+        cmocka_unit_test(test_an_upload_waits_for_its_time),
         cmocka_unit_test(test_viewers_wait_with_large_requests_alone),
     };
     return cmocka_run_group_tests(tests, start_worker, stop_worker);
