@@ -7,12 +7,13 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "server_internal.h"
 
-enum { BLOCK_BYTES = 16 << 10, HANGUPS_A_TURN = 64 };
+enum { BLOCK_BYTES = 16 << 10, HANGUPS_A_TURN = 64, SHORT_RUN_NS = 250000 };
 
 /* --- waiting ----------------------------------------------------------------------------------- */
 
@@ -365,10 +366,21 @@ static void on_timer(uv_timer_t *t) {
     http__wake(t->data);
 }
 
+/* A run serves all connections, but the bus reads only a few messages in a turn of the loop: answers would wait behind a tenant's
+ * output. So a long run is followed by turns for the others, at most for as long. Those without work take next to no time. */
 static void run(struct http_server *s) {
     MHD_UNSIGNED_LONG_LONG ms;
+    int64_t began_ns = clock_mono_ns();
+    if (s->rests && began_ns < s->rests_until_ns) {
+        s->rests--;
+        http__wake(s);
+        return;
+    }
     (void) uv_idle_stop(&s->woken);
     (void) MHD_run(s->daemon); /* fails when it was not made for this */
+    int64_t took_ns = clock_mono_ns() - began_ns;
+    s->rests = took_ns / SHORT_RUN_NS;
+    s->rests_until_ns = began_ns + 2 * took_ns;
     if (MHD_get_timeout(s->daemon, &ms) == MHD_YES)
         (void) uv_timer_start(&s->timer, on_timer, ms, 0);
     else

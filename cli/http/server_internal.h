@@ -14,6 +14,7 @@ struct http_server {
     uv_idle_t woken; /* it runs in the next turn */
     uv_timer_t timer, heads;
     int hangups;
+    int64_t rests, rests_until_ns; /* turns that it leaves out */
     const struct http_ops *ops;
     void *ctx;
     struct list requests;

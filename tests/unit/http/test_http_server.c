@@ -20,7 +20,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 
-enum { DEADLINE_MS = 120000, PIECE = 64 << 10 };
+enum { DEADLINE_MS = 120000, PIECE = 64 << 10, SLOW_MS = 20 };
 
 static struct {
     uv_loop_t loop;
@@ -29,6 +29,7 @@ static struct {
     struct sockaddr_un at;
     struct http_request *held; /* of the path /hold or /stream */
     unsigned came, gone;
+    int64_t slow_until_ms;
     struct buf input; /* of who is upgraded */
     size_t taken;     /* of the path /take */
     bool input_over, one_at_a_time;
@@ -69,6 +70,8 @@ static void on_request(void *ctx, struct http_request *r) {
     (void) ctx;
     w.came++;
     http_on_gone(r, on_gone, NULL);
+    if (str_eq(path, "/slow")) w.slow_until_ms = clock_mono_ms() + SLOW_MS;
+    while (clock_mono_ms() < w.slow_until_ms) continue;
     if (str_eq(path, "/hold")) {
         if (x) assert_true(http_vouch(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
         w.held = r;
@@ -300,6 +303,22 @@ static void test_who_keeps_asking_leaves_the_loop_its_turns(void **state) {
     while (http_server_connections(w.server)) turn(deadline);
 }
 
+/* The bus reads only so much in one turn. */
+static void test_a_long_turn_is_followed_by_many_for_others(void **state) {
+    static const char slow[] = "GET /slow HTTP/1.0\r\n\r\n", next[] = "GET /a HTTP/1.0\r\n\r\n";
+    int64_t deadline = clock_mono_ms() + DEADLINE_MS;
+    unsigned turns = 0;
+    (void) state;
+    auto_fd int first = client(), second = client();
+    assert_int_equal(send(first, slow, sizeof slow - 1, 0), sizeof slow - 1);
+    for (w.came = 0; !w.came;) turn(deadline);
+    assert_int_equal(send(second, next, sizeof next - 1, 0), sizeof next - 1);
+    for (; w.came < 2; turns++) turn(deadline);
+    assert_true(turns >= SLOW_MS || clock_mono_ms() >= w.slow_until_ms + SLOW_MS / 2);
+    assert_has(hear(first, NULL), "GET /slow");
+    assert_has(hear(second, NULL), "GET /a");
+}
+
 /* Two do not read; more than HTTP_QUEUE_BYTES never waits, and others are served. */
 static void test_who_never_reads_is_cut_off(void **state) {
     static char much[PIECE];
@@ -473,6 +492,7 @@ int main(void) {
         cmocka_unit_test(test_a_body_may_come_piece_by_piece),
         cmocka_unit_test(test_chunks_wait_for_their_turn),
         cmocka_unit_test(test_who_keeps_asking_leaves_the_loop_its_turns),
+        cmocka_unit_test(test_a_long_turn_is_followed_by_many_for_others),
         cmocka_unit_test(test_who_never_reads_is_cut_off),
         cmocka_unit_test(test_an_upgraded_connection_closes_by_half),
         cmocka_unit_test(test_many_small_ones_have_no_large_one_cut_off),
