@@ -4,30 +4,27 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli.h"
+#include "cli/compose/owner.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
-#include "runtime/base/str.h"
 
-/* Ours, the machine's, or of who has become root to do this: what is a pipe or leads to one may else be there to
- * listen. /dev/stdout is a link of the machine's, whoever has made the pipe behind it. */
-static bool is_trusted(uid_t owner) {
-    const char *sudo = getenv("SUDO_UID");
-    uint32_t before;
-    return owner == 0 || owner == geteuid() ||
-           (sudo && str_to_u32(sudo, UINT32_MAX - 1, &before) == 0 && owner == before);
-}
-
+/* Somebody else's pipe, or link to one, may be there to listen, and may come and go between two looks: so what was
+ * opened is looked at, too. /dev/stdout is a link of the machine's, whoever has made the pipe behind it. */
 static int open_itself(const char *path, struct err *err) {
     struct stat st;
-    if (lstat(path, &st) == 0 && !is_trusted(st.st_uid))
+    if (lstat(path, &st) < 0) return err_set(err, -errno, "write %s", path);
+    if (!owner_is_trusted(st.st_uid))
         return err_say(err, -EEXIST, "%s is no file, and somebody else has made it", path);
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    return fd < 0 ? err_set(err, -errno, "write %s", path) : fd;
+    bool link = S_ISLNK(st.st_mode);
+    auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC | (link ? 0 : O_NOFOLLOW));
+    if (fd < 0 || fstat(fd, &st) < 0) return err_set(err, -errno, "write %s", path);
+    if (S_ISREG(st.st_mode) || (!link && !owner_is_trusted(st.st_uid)))
+        return err_say(err, -EEXIST, "%s was replaced while it was opened", path);
+    return steal_fd(&fd);
 }
 
 /* Anew each time: in a folder of others somebody may hold the old one open. */

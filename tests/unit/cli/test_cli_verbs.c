@@ -456,6 +456,35 @@ static void test_backup_is_for_nobody_who_waits_for_it(void **state) {
     assert_int_equal(read(reader, got, sizeof got), 6);
 }
 
+static bool
+    dodges; /* "theirs" is away while it is asked whose it is, and "decoy" in its place if there is one */
+
+int lstat(const char *restrict path, struct stat *restrict st) {
+    bool away = dodges && rename("theirs", "away") == 0;
+    if (away) (void) rename("decoy", "theirs");
+    int r = fstatat(AT_FDCWD, path, st, AT_SYMLINK_NOFOLLOW);
+    if (away) (void) rename("away", "theirs");
+    return r;
+}
+
+static void test_backup_is_for_no_pipe_that_comes_and_goes(void **state) {
+    struct rig *r = *state;
+    char got[8];
+    if (geteuid() != 0) skip();
+    assert_int_equal(mkfifo("theirs", 0600), 0);
+    assert_int_equal(chown("theirs", 65534, 65534), 0);
+    auto_fd int reader = open("theirs", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    dodges = true;
+    int gone = verb(r, "backup theirs");
+    write_file(r, "decoy", "");
+    int replaced = verb(r, "backup theirs");
+    dodges = false;
+    assert_true(read(reader, got, sizeof got) < 0 && errno == EAGAIN);
+    assert_int_equal(gone, EXIT_NOT_FOUND);
+    assert_int_equal(replaced, EXIT_FAILED);
+    assert_string_equal(r->err, "orlop: theirs was replaced while it was opened\n");
+}
+
 static void test_backup_is_encrypted_for_who_has_the_passphrase(void **state) {
     struct rig *r = *state;
     struct stat st;
@@ -818,6 +847,7 @@ int main(void) {
         T(test_up_asks_again_where_no_answer_is_held),
         T(test_backup_is_whole_and_leaves_pipes_and_devices),
         T(test_backup_is_for_nobody_who_waits_for_it),
+        T(test_backup_is_for_no_pipe_that_comes_and_goes),
         T(test_backup_is_encrypted_for_who_has_the_passphrase),
         T(test_down_waits_until_it_is_gone),
         T(test_down_says_which_volumes_others_keep),
