@@ -70,8 +70,8 @@ static bool same_as_before(struct progress *p, const char *subject, const char *
     return false;
 }
 
-void progress_line(struct progress *p, enum progress_mark mark, const char *subject,
-                   const char *fmt, ...) {
+void progress_line(struct progress *p, enum progress_mark mark, const char *about, const char *fmt,
+                   ...) {
     static const char *const colours[] = {"", "\033[32m", "\033[31m"};
     static const char *const marks[] = {"\u2026", "\u2714", "\u2718"};
     char text[TEXT_MAX], line[TEXT_MAX + 80];
@@ -79,6 +79,8 @@ void progress_line(struct progress *p, enum progress_mark mark, const char *subj
     va_start(ap, fmt);
     vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
+    auto_free char *subject = need(mem_strdup(about));
+    str_make_printable(subject, "");
     str_make_printable(text, "");
     bool same = same_as_before(p, subject, text);
     if (p->terminal) {

@@ -27,8 +27,8 @@ void progress_begin(struct progress *p);
 /* A round: title, one line per subject, then show. Of more than the screen has room for, those that are done are counted
  * alone. */
 void progress_title(struct progress *p, const char *fmt, ...) printf_like(2, 3);
-void progress_line(struct progress *p, enum progress_mark mark, const char *subject,
-                   const char *fmt, ...) printf_like(4, 5);
+void progress_line(struct progress *p, enum progress_mark mark, const char *about, const char *fmt,
+                   ...) printf_like(4, 5);
 void progress_show(struct progress *p);
 void progress_end(struct progress *p);
 

@@ -147,7 +147,7 @@ static void test_bytes(void **state) {
 }
 
 /* Two rounds on a terminal of SIX lines; what came out. */
-static void draw(unsigned lines, char *ret, size_t size) {
+static void draw(const char *start, unsigned lines, char *ret, size_t size) {
     struct winsize six = {.ws_row = 6, .ws_col = 40};
     struct progress p;
     int master, slave, saved = dup(STDERR_FILENO);
@@ -159,7 +159,7 @@ static void draw(unsigned lines, char *ret, size_t size) {
         progress_title(&p, "title");
         for (unsigned i = 0; i < lines; i++) {
             char subject[16];
-            snprintf(subject, sizeof subject, "s%u", i);
+            snprintf(subject, sizeof subject, "%s%u", start, i);
             progress_line(&p, i % 2 ? PROGRESS_BUSY : PROGRESS_DONE, subject, "text");
         }
         progress_show(&p);
@@ -183,15 +183,17 @@ static void draw(unsigned lines, char *ret, size_t size) {
 static void test_progress_fits_on_the_screen(void **state) {
     char out[4096];
     (void) state;
-    draw(4, out, sizeof out);
+    draw("s", 4, out, sizeof out);
     assert_null(strstr(out, "more"));
     assert_non_null(strstr(out, "\033[5A")); /* to the title again */
-    draw(8, out, sizeof out);
+    draw("s", 8, out, sizeof out);
     assert_non_null(strstr(out, "and 5 more"));
     assert_non_null(strstr(out, "\033[5A"));
     assert_non_null(strstr(out, "s1 "));
     assert_non_null(strstr(out, "s5 "));
-    assert_null(strstr(out, "s0 ")); /* it is done */
+    assert_null(strstr(out, "s0 "));   /* it is done */
+    draw("\033]", 1, out, sizeof out); /* a node names the layers of a pull */
+    assert_non_null(strstr(out, "?]0"));
 }
 
 int main(void) {
