@@ -20,10 +20,14 @@ static struct compose_options options_of(struct cli *cli, const struct compose_o
 
 /* The one finding is that there is no file at all. */
 static bool lacks_file(const struct compose_project *p) {
-    const struct compose_issue *issues = NULL;
-    if (!p || compose_issues(p, &issues) != 1) return false;
-    return issues[0].line == 0 && str_eq(issues[0].kind, "io") &&
-           (str_empty(issues[0].file) || access(issues[0].file, F_OK) < 0);
+    const struct compose_issue *issues = NULL, *one = NULL;
+    for (size_t i = 0, n = p ? compose_issues(p, &issues) : 0; i < n; i++) {
+        if (str_eq(issues[i].kind, "owner")) continue; /* as if it were not there */
+        if (one) return false;
+        one = &issues[i];
+    }
+    return one && one->line == 0 && str_eq(one->kind, "io") &&
+           (str_empty(one->file) || access(one->file, F_OK) < 0);
 }
 
 int project_load(struct cli *cli, const struct compose_options *extra,

@@ -9,7 +9,23 @@
 #include <unistd.h>
 
 #include "load.h"
+#include "owner.h"
 #include "runtime/base/buf.h"
+
+/* Is there a file that nobody has named? In a folder like /tmp anybody could have put one, to be deployed by the next
+ * who works there. Whose it is is asked first: one that has passed cannot be replaced there. */
+static bool is_found(struct compose_project *c, const char *full) {
+    struct stat st, dir;
+    if (c->sent) return cf_file_exists(c, full) == 0;
+    if (lstat(full, &st) < 0) return false;
+    if (!owner_is_trusted(st.st_uid) && stat(cf_path_dir(c, full), &dir) == 0 &&
+        (dir.st_mode & S_ISVTX) && (dir.st_mode & S_IWOTH) && dir.st_uid != st.st_uid) {
+        cf_warn(c, NULL, "owner", "%s is not read: another user has put it into a shared folder",
+                full);
+        return false;
+    }
+    return cf_file_exists(c, full) == 0;
+}
 
 /* ---- environment ---- */
 
@@ -36,7 +52,7 @@ struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_nod
         const char *full = cf_full_path(c, paths->items[i]->s);
         struct stat st; /* .env may be the folder of a Python environment */
         if (optional &&
-            (c->sent ? cf_file_exists(c, full) < 0 : stat(full, &st) < 0 || S_ISDIR(st.st_mode)))
+            (!is_found(c, full) || (!c->sent && (stat(full, &st) < 0 || S_ISDIR(st.st_mode)))))
             continue;
         int64_t file = cf_file_read(c, full, paths->items[i]->s, ".", at);
         if (file >= 0)
@@ -112,7 +128,7 @@ static const char *const overrides[] = {"compose.override.yml", "compose.overrid
 static bool try_file(struct compose_project *c, const char *dir, const char *name,
                      struct cf_node *paths) {
     const char *full = cf_path_join(c, dir, name);
-    if (cf_file_exists(c, full) < 0) return false;
+    if (!is_found(c, full)) return false;
     cf_push(c, paths, cf_new_str(c, full, NULL));
     return true;
 }

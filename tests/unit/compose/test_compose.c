@@ -586,6 +586,48 @@ static void test_second_default_file_is_told_unless_it_is_the_same(void **state)
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
+/* The image of the project in DIR, and how many files were passed over. */
+static void assert_found(const char *dir, const char *image, size_t passed) {
+    const struct compose_options o = {
+        .environ = environment, .project_directory = dir, .project_name = "t"};
+    const struct compose_issue *issues;
+    struct compose_project *p;
+    struct arena a;
+    Orlop__App *app;
+    arena_init(&a, 1 << 20);
+    assert_int_equal(compose_load(&o, &p), 0);
+    assert_int_equal(compose_to_manifest(p, &a, &app), 0);
+    assert_string_equal(app->services[0]->image, image);
+    assert_int_equal(compose_issues(p, &issues), passed);
+    arena_fini(&a);
+    compose_project_free(p);
+}
+
+static void test_files_of_others_in_a_shared_folder_are_not_found(void **state) {
+    (void) state;
+    static const char *const theirs[][2] = {
+        {"compose.yaml", "services: {a: {image: first}}\n"},
+        {"compose.override.yml", "services: {a: {image: theirs}}\n"},
+        {".env", "IMAGE=variable\n"}};
+    char dir[] = "/tmp/orlop-compose-XXXXXX", path[64];
+    if (geteuid() != 0) skip();
+    assert_non_null(mkdtemp(dir));
+    for (size_t i = 0; i < array_len(theirs); i++) {
+        snprintf(path, sizeof path, "%s/%s", dir, theirs[i][0]);
+        write_text(path, theirs[i][1]);
+        assert_int_equal(chown(path, 65534, 65534), 0);
+    }
+    assert_found(dir, "theirs", 0);
+    assert_int_equal(chmod(dir, 01777), 0);
+    assert_int_equal(setenv("SUDO_UID", "65534", 1), 0);
+    assert_found(dir, "theirs", 0);
+    assert_int_equal(unsetenv("SUDO_UID"), 0);
+    snprintf(path, sizeof path, "%s/compose.yml", dir);
+    write_text(path, "services: {a: {image: '${IMAGE:-ours}'}}\n");
+    assert_found(dir, "ours", 3);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+}
+
 static void test_volumes_from_go_each_way_once(void **state) {
     (void) state;
     struct memory text;
@@ -782,6 +824,7 @@ int main(void) {
         cmocka_unit_test(test_env_files_are_those_that_are_named),
         cmocka_unit_test(test_name_of_a_file_may_be_any_bytes),
         cmocka_unit_test(test_second_default_file_is_told_unless_it_is_the_same),
+        cmocka_unit_test(test_files_of_others_in_a_shared_folder_are_not_found),
         cmocka_unit_test(test_volumes_from_go_each_way_once),
         cmocka_unit_test(test_ranges_of_ports_are_bounded),
         cmocka_unit_test(test_load_when_any_allocation_fails_says_so),
