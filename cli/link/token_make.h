@@ -6,6 +6,10 @@
 #include "client.h"
 #include "proto/identity/token.h"
 
+/* How a command that is printed takes its token: all users of a machine can read arguments, also those of sudo. Behind a
+ * pipe, sudo in front would get the token. It stays the last word, for scripts that cut it out. */
+#define TOKEN_BY_STDIN "--token - <<< %s"
+
 struct token_wish {
     const char *role;
     int64_t ttl_ms;

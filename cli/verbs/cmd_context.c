@@ -19,7 +19,7 @@
 #include "runtime/base/mem.h"
 
 static const struct usage create_usage = {
-    .line = "context create NAME --host HOST[:PORT] --token TOKEN",
+    .line = "context create NAME --host HOST[:PORT] --token -",
     .summary = "Use a cluster from this machine. The token is for people: 'orlop token "
                "create\n"
                "--role admin' on a scheduler prints it, and '--tenant NAME' one of a tenant.",
@@ -135,10 +135,11 @@ static int create(const char *name, const char *host, const char *token) {
 static int context_create(struct cli *cli, int argc, char **argv) {
     const char *host = NULL, *token = NULL;
     struct args args;
-    const struct opt opts[] = {{0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler"},
-                               {0, "token", "TOKEN", OPT_TEXT, &token,
-                                "of role admin or viewer, or of a tenant; -: type it"},
-                               {0}};
+    const struct opt opts[] = {
+        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler"},
+        {0, "token", "TOKEN", OPT_TEXT, &token,
+         "-: type it, or from standard input; other users can read an argument"},
+        {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     char *own = NULL;

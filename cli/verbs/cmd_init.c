@@ -98,8 +98,8 @@ static int print_command(struct client *c, const Orlop__Cluster *cluster, const 
     int r = token_make(c, cluster, &wish, token);
     if (r) return r;
     const char *address = cluster->n_members ? cluster->members[0]->address : "HOST";
-    printf("\n%s, run there:\n\n    orlop join %s --token %s\n", why, address_short(address, host),
-           token);
+    printf("\n%s, run there:\n\n    orlop join %s " TOKEN_BY_STDIN "\n", why,
+           address_short(address, host), token);
     return 0;
 }
 

@@ -25,7 +25,7 @@
 enum { ANSWER_MS = 10000, RESTART_S = 30 };
 
 static const struct usage usage = {
-    .line = "join [OPTIONS] ADDRESS --token TOKEN",
+    .line = "join [OPTIONS] ADDRESS --token -",
     .summary = "Add this machine to the cluster that has a scheduler at ADDRESS. It must have no\n"
                "apps of its own. 'orlop init' and 'orlop token create' there print the whole\n"
                "command.",
@@ -224,7 +224,7 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {0, "token", "TOKEN", OPT_TEXT, &j.token,
-         "as 'orlop init' or 'orlop token create' printed it; -: type it"},
+         "-: type it, or from standard input; other users can read an argument"},
         {0, "name", "NAME", OPT_TEXT, &j.name,
          "of this node (default: the host name); one that is taken gets a number"},
         {0, "address", "HOST[:PORT]", OPT_TEXT, &j.address,

@@ -52,11 +52,12 @@ static void say_how(const struct cli *cli, const Orlop__Cluster *cluster,
     const char *host = where_to(cli, cluster, buf), *tenant = cli->tenant;
     if (!tenant) tenant = getenv("ORLOP_TENANT");
     if (str_eq(role, "admin") || str_eq(role, "viewer"))
-        fprintf(stderr, "Use it with:\n\n    orlop context create %s --host %s --token %s\n",
+        fprintf(stderr,
+                "Use it with:\n\n    orlop context create %s --host %s " TOKEN_BY_STDIN "\n",
                 str_empty(tenant) ? "cluster" : tenant, host, token);
     else
-        fprintf(stderr, "Use it on the new machine with:\n\n    orlop join %s --token %s\n", host,
-                token);
+        fprintf(stderr, "Use it on the new machine with:\n\n    orlop join %s " TOKEN_BY_STDIN "\n",
+                host, token);
     fprintf(stderr, "It is valid for %s.\n", duration_text(wish->ttl_ms, left));
 }
 

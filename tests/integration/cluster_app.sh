@@ -8,8 +8,7 @@ on 1 orlop dev --detach >/dev/null || fail "dev --detach"
 join=$(on 1 orlop init) || fail "init"
 join=$(sed -n 's/^ *orlop \(join .*\)/\1/p' <<<"$join" | tail -n 1) # the last one: for a scheduler
 for m in 2 3; do
-    # shellcheck disable=SC2086
-    on $m orlop $join >"$test_dir/out" 2>&1 || fail "orlop $join on machine $m: $(cat "$test_dir/out")"
+    on $m bash -c "orlop $join" >"$test_dir/out" 2>&1 || fail "orlop $join on machine $m: $(cat "$test_dir/out")"
 done
 wait_until 30 cluster_is 3 3 || fail "they are not together: $(on 1 orlop node ls 2>&1)"
 

@@ -5,8 +5,10 @@ for m in 1 2 3; do machine_on "$m"; done
 on 1 orlop dev --detach >/dev/null || fail "start machine 1"
 on 1 orlop init >"$test_dir/out" || fail init
 mapfile -t join < <(grep -o 'orlop join.*' "$test_dir/out")
-# shellcheck disable=SC2086
-on 2 ${join[0]} >/dev/null && on 3 ${join[1]} >/dev/null || fail join
+# Pasted behind something like sudo, which shows its arguments.
+pasted() { on "$1" bash -c "sudo() { echo \"\$*\" >>'$test_dir/arguments' && \"\$@\"; }; sudo $2" >/dev/null; }
+pasted 2 "${join[0]}" && pasted 3 "${join[1]}" || fail join
+expect "what others can read" "orlop join $(address 1) --token -" "$(sort -u "$test_dir/arguments")"
 ups() { [ "$(on 1 orlop node ls | grep -c ' up ')" = 3 ]; }
 wait_until 60 ups || fail "not all are up: $(on 1 orlop node ls)"
 

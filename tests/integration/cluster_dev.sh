@@ -38,7 +38,7 @@ wait_until 10 answers || fail "127.0.0.1:8080 does not answer"
 # The command that comes with a token can be copied.
 export ORLOP_CONFIG_DIR=$test_dir/config
 { orlop tenant create acme --isolation any && orlop token create --tenant acme; } >/dev/null 2>how || fail "token create: $(cat how)"
-copied() { PATH=$ORLOP_BUILD/cli:$PATH sh -c "$(grep 'orlop context create' how)" >out 2>&1; }
+copied() { PATH=$ORLOP_BUILD/cli:$PATH bash -c "$(grep 'orlop context create' how)" >out 2>&1; }
 wait_until 30 copied || fail "context create: $(cat out)"
 expect_match "how it is used" "orlop context use acme" "$(cat out)"
 expect "contexts" "default acme" "$(orlop context ls -q | xargs)"
