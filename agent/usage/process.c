@@ -9,6 +9,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "agent/core/process.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -80,14 +81,17 @@ bool process_parse_accepted(const char *text, uint64_t *ret) {
 
 /* --- /proc ------------------------------------------------------------------------------------ */
 
+static bool read_stat(int dir, struct process_stat *ret) {
+    auto_free char *text = NULL;
+    return fd_read_file(dir, "stat", STAT_MAX, &text, NULL) == 0 && process_parse_stat(text, ret);
+}
+
 /* The directory stays that of the one process. */
 static int open_process(int pid, struct process_stat *ret) {
     char path[32];
-    auto_free char *text = NULL;
     snprintf(path, sizeof path, "/proc/%d", pid);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0 || fd_read_file(dir, "stat", STAT_MAX, &text, NULL) < 0) return -1;
-    return process_parse_stat(text, ret) ? steal_fd(&dir) : -1;
+    return dir >= 0 && read_stat(dir, ret) ? steal_fd(&dir) : -1;
 }
 
 void process_net(int pid, uint64_t start_ticks, uint64_t *ret_received, uint64_t *ret_sent) {
@@ -156,13 +160,14 @@ static void describe_memory(Orlop__Process *p, const struct process_stat *stat) 
     if (all > 0) p->memory_permille = (uint32_t) (stat->resident_pages * 1000 / (uint64_t) all);
 }
 
-Orlop__Process *process_describe(struct arena *a, int pid, const char *passwd,
+Orlop__Process *process_describe(struct arena *a, int pid, const char *sandbox, const char *passwd,
                                  int64_t boot_unix_ms) {
     struct process_stat stat;
     char user[64];
     auto_free char *status = NULL;
-    auto_fd int dir = open_process(pid, &stat);
-    if (dir < 0 || fd_read_file(dir, "status", STATUS_MAX, &status, NULL) < 0) return NULL;
+    auto_fd int dir = process_open(pid, sandbox);
+    if (dir < 0 || !read_stat(dir, &stat)) return NULL;
+    if (fd_read_file(dir, "status", STATUS_MAX, &status, NULL) < 0) return NULL;
     Orlop__Process *p = arena_alloc(a, sizeof *p);
     if (!p) return NULL;
     const long second = sysconf(_SC_CLK_TCK);

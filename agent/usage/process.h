@@ -32,8 +32,8 @@ void process_parse_net(const char *text, const char *device, uint64_t *ret_recei
 /* /proc/PID/net/snmp: TCP connections that were accepted, of IPv4 and IPv6. False: it does not say. */
 bool process_parse_accepted(const char *text, uint64_t *ret);
 
-/* PID in A. NULL: it has ended, or A is full. */
-Orlop__Process *process_describe(struct arena *a, int pid, const char *passwd,
+/* PID in A. NULL: it has ended, is none of SANDBOX by now, or A is full. */
+Orlop__Process *process_describe(struct arena *a, int pid, const char *sandbox, const char *passwd,
                                  int64_t boot_unix_ms);
 /* Nothing is told of a process that did not start at START_TICKS: it is another one. */
 void process_net(int pid, uint64_t start_ticks, uint64_t *ret_received, uint64_t *ret_sent);

@@ -25,7 +25,7 @@ struct sandbox {
     char name[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX];
     int32_t pid;
     uint64_t start_ticks;
-    bool own_network;
+    bool own_network, of_tenant;
     char (*links)[NET_IFNAME_MAX]; /* of a micro-VM: its network is not that of its process */
     size_t n_links;
     const Orlop__Service *mounted; /* where its changes are asked for */
@@ -51,6 +51,7 @@ struct job {
 
 struct listing {
     struct job *job;
+    const struct sandbox *in;
     Orlop__TaskUsage *of;
     size_t room;
 };
@@ -67,8 +68,11 @@ static void add_process(pid_t pid, void *arg) {
     }
     bool fits = u->n_processes < l->room && l->job->listed < USAGE_PROCESSES_MAX &&
                 !l->job->arena.exhausted;
+    /* A tenant's process takes any uid: it would learn who has an account on the node. */
+    const char *passwd = l->in->of_tenant ? "root:x:0:" : l->job->passwd;
     Orlop__Process *p =
-        fits ? process_describe(&l->job->arena, pid, l->job->passwd, l->job->boot_unix_ms) : NULL;
+        fits ? process_describe(&l->job->arena, pid, l->in->name, passwd, l->job->boot_unix_ms)
+             : NULL;
     if (p && l->job->without_values) p->command[strcspn(p->command, " ")] = '\0'; /* the program */
     if (p) u->processes[u->n_processes++] = p;
     if (p) l->job->listed++;
@@ -154,7 +158,7 @@ static void read_one(struct job *j, const char *parent, const struct sandbox *s,
         u->has_accepted = process_accepted(s->pid, s->start_ticks, &u->accepted);
     for (size_t i = 0; i < s->n_links; i++)
         process_guest_net(s->links[i], &u->received_bytes, &u->sent_bytes);
-    struct listing l = {.job = j, .of = u};
+    struct listing l = {.job = j, .in = s, .of = u};
     if (j->processes && !u->own_kernel)
         (void) !cgroup_list_processes(parent, s->cgroup, add_process, &l);
 }
@@ -224,6 +228,7 @@ static bool add_task(struct job *j, const struct task *t) {
     struct sandbox *s = &j->sandboxes[j->answer.n_tasks];
     *s = (struct sandbox){.pid = t->run.pid,
                           .start_ticks = t->run.start_ticks,
+                          .of_tenant = tenant_len(t->st->spec->app) > 0,
                           .own_network = !str_eq(t->st->spec->spec->network_mode, "host")};
     task_sandbox_name(t->id, t->boot, t->attempt, s->name);
     cgroup_name_of_task(&j->core->paths, t, s->cgroup);

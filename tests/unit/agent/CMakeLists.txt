@@ -19,7 +19,9 @@ orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/ag
   ${PROJECT_SOURCE_DIR}/agent/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)
 orlop_unit_test(test_agent_kernel_limits SOURCES test_kernel_limits.c LIBS orlop_agent)
 orlop_unit_test(test_agent_asker SOURCES test_asker.c LIBS orlop_agent)
-orlop_unit_test(test_agent_usage SOURCES test_usage.c streams.c LIBS orlop_agent)
+orlop_unit_test(test_agent_usage SOURCES test_usage.c streams.c world.c LIBS orlop_agent)
+target_link_options(test_agent_usage PRIVATE -Wl,--wrap=cgroup_read_usage -Wl,--wrap=cgroup_read_stats
+  -Wl,--wrap=cgroup_list_processes -Wl,--wrap=process_open)
 orlop_unit_test(test_agent_hour SOURCES test_hour.c LIBS orlop_agent_core)
 orlop_unit_test(test_agent_costs SOURCES test_costs.c streams.c world.c LIBS orlop_agent)
 target_link_options(test_agent_costs PRIVATE -Wl,--wrap=strcmp -Wl,--wrap=astore_volumes_gone

@@ -7,13 +7,17 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include "agent/requests.h"
 #include "agent/usage/process.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
+#include "runtime/base/str.h"
 #include "runtime/container/cgroup_ops.h"
 #include "streams.h"
+#include "world.h"
 
 static void test_stat(void **state) {
     (void) state;
@@ -159,11 +163,92 @@ static void test_a_tenants_requests_do_not_pile_up(void **state) {
     flood(ORLOP__METHOD__VOLUME_LIST, &volumes.base, &others.base);
 }
 
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+int __wrap_cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage *ret);
+int __wrap_cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats *ret);
+int __wrap_cgroup_list_processes(const char *parent, const char *name,
+                                 void (*each)(pid_t pid, void *arg), void *arg);
+int __real_process_open(pid_t pid, const char *sandbox);
+int __wrap_process_open(pid_t pid, const char *sandbox);
+
+int __wrap_cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage *ret) {
+    (void) parent, (void) name;
+    *ret = (struct cgroup_usage){0};
+    return 0;
+}
+
+int __wrap_cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats *ret) {
+    (void) parent, (void) name;
+    *ret = (struct cgroup_stats){0};
+    return 0;
+}
+
+/* Each container has this process, and had one whose number is now that of its parent. */
+int __wrap_cgroup_list_processes(const char *parent, const char *name,
+                                 void (*each)(pid_t pid, void *arg), void *arg) {
+    (void) parent, (void) name;
+    each(getpid(), arg);
+    each(getppid(), arg);
+    return 0;
+}
+
+int __wrap_process_open(pid_t pid, const char *sandbox) {
+    if (pid != getpid()) return __real_process_open(pid, sandbox);
+    return open("/proc/self", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+static void on_answer(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) ctx, (void) s;
+    streams_append(body, len);
+}
+
+static void test_processes_tell_a_tenant_nothing_of_the_node(void **state) {
+    static const struct bus_stream_ops ops = {.data = on_answer, .closed = streams_on_closed};
+    static struct world w;
+    Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
+    struct bus_stream *s;
+    (void) state;
+    if (geteuid() != 0) skip();
+    memset(&node, 0, sizeof node);
+    world_init(&w, 1);
+    world_list(&w, NULL, 0);
+    world_run(&w, &(struct world_task){.id = "1.1.0", .service = "web", .app = "acme@shop"});
+    world_run(&w, &(struct world_task){.id = "1.2.0", .service = "web", .app = "shop"});
+    assert_int_equal(streams_open(serve), 0);
+    node.method = ORLOP__METHOD__TASK_USAGE;
+    node.agent.logs = (void *) &node;
+    node.agent.core.loop = &streams.loop;
+    node.agent.core.rec = w.rec; /* borrowed */
+    core_init_threads(&node.agent.core);
+    q.processes = true;
+    assert_int_equal(setresuid(1, 0, 0), 0); /* daemon */
+    assert_int_equal(bus_request_pb(streams.conn, node.method, &q.base, &ops, NULL, &s), 0);
+    bus_end(s);
+    streams_run_until(streams_closed);
+    assert_int_equal(setresuid(0, 0, 0), 0);
+    Orlop__TaskUsageAnswer *m =
+        orlop__task_usage_answer__unpack(NULL, streams.out_len, (const uint8_t *) streams.out);
+    assert_non_null(m);
+    assert_int_equal(m->n_tasks, 2);
+    for (size_t i = 0; i < m->n_tasks; i++) {
+        assert_int_equal(str_eq(m->tasks[i]->processes[0]->user, "1"), i == 0);
+        assert_int_equal(m->tasks[i]->n_processes, 1);
+    }
+    orlop__task_usage_answer__free_unpacked(m, NULL);
+    world_fini(&w);
+    assert_int_equal(streams_close(), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_stat),     cmocka_unit_test(test_user),
-        cmocka_unit_test(test_accepted), cmocka_unit_test(test_net),
-        cmocka_unit_test(test_io),       cmocka_unit_test(test_a_tenants_requests_do_not_pile_up),
+        cmocka_unit_test(test_stat),
+        cmocka_unit_test(test_user),
+        cmocka_unit_test(test_accepted),
+        cmocka_unit_test(test_net),
+        cmocka_unit_test(test_io),
+        cmocka_unit_test(test_a_tenants_requests_do_not_pile_up),
+        cmocka_unit_test(test_processes_tell_a_tenant_nothing_of_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
