@@ -228,15 +228,25 @@ static int look_at_entry(const struct nlmsghdr *h, void *arg) {
     return r < 0 ? r : 0;
 }
 
+static uint32_t read_number(const char *path) {
+    auto_free char *text = NULL;
+    uint32_t n;
+    if (fd_read_file(AT_FDCWD, path, 32, &text, NULL) < 0) return 0;
+    text[strcspn(text, "\n")] = 0;
+    return str_to_u32(text, UINT32_MAX, &n) == 0 ? n : 0;
+}
+
+uint32_t conntrack_count(void) {
+    return read_number("/proc/sys/net/netfilter/nf_conntrack_count");
+}
+
+uint32_t conntrack_size(void) {
+    return read_number("/proc/sys/net/netfilter/nf_conntrack_max");
+}
+
 /* The kernel walks its whole table for each list, 2 ms, whatever is in there. */
 static bool has_few(void) {
-    auto_free char *text = NULL;
-    size_t len;
-    uint32_t n;
-    if (fd_read_file(AT_FDCWD, "/proc/sys/net/netfilter/nf_conntrack_count", 32, &text, &len) < 0)
-        return false;
-    text[strcspn(text, "\n")] = 0;
-    return str_to_u32(text, FEW, &n) == 0;
+    return conntrack_count() <= FEW;
 }
 
 int conntrack_look(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {

@@ -25,6 +25,10 @@ struct conntrack {
 must_use int conntrack_open(struct conntrack *c, struct err *err);
 void conntrack_close(struct conntrack *c);
 
+/* Entries in the kernel's table, and how many it takes. 0: it does not say. */
+uint32_t conntrack_count(void);
+uint32_t conntrack_size(void);
+
 /* See net_connections() and net_forget(). */
 must_use int conntrack_look(struct conntrack *c, struct net_connections *v, size_t n,
                             struct err *err);

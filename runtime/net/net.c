@@ -15,6 +15,7 @@
 
 #include "conntrack.h"
 #include "devices.h"
+#include "excess.h"
 #include "fastpath.h"
 #include "forget.h"
 #include "link_remove.h"
@@ -48,6 +49,7 @@ struct net {
     struct conntrack conntrack;
     struct fastpath fastpath;
     struct forget forget;
+    struct excess excess;
     struct net__state *loaded; /* what the kernel holds, if nobody touched it */
     bool whole;                /* the tables are not known to be ours: load all of it */
     bool not_admitted;         /* no `dup`: told once */
@@ -571,6 +573,7 @@ void net_dispatch(struct net *n) {
     trim(n);
     settle_links(n);
     forget_far_when_due(n);
+    excess_look(&n->excess, &n->conntrack, n->loaded);
     int64_t sweep = fastpath_due(&n->fastpath), now = clock_mono_ms();
     if (sweep >= 0 && sweep <= now) fastpath_sweep(&n->fastpath, fastpath_tick());
     if (n->rest_mono_ms && n->rest_mono_ms <= now) {
@@ -589,6 +592,8 @@ int net_timeout_ms(const struct net *n, int64_t now_mono_ms) {
         due = n->repair_after_mono_ms;
     int64_t forget = forget_due(&n->forget);
     if (forget >= 0 && (due < 0 || forget < due)) due = forget;
+    int64_t excess = excess_due(&n->excess, n->loaded);
+    if (excess >= 0 && (due < 0 || excess < due)) due = excess;
     int64_t sweep = fastpath_due(&n->fastpath);
     if (sweep >= 0 && (due < 0 || sweep < due)) due = sweep;
     if (n->rest_mono_ms && (due < 0 || n->rest_mono_ms < due)) due = n->rest_mono_ms;

@@ -19,6 +19,7 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/net/conntrack.h"
 #include "runtime/net/netlink.h"
 
 /* --- VIPs --- */
@@ -483,6 +484,77 @@ static void test_a_tenants_ended_connections_are_soon_forgotten(void **state) {
     fd_close(&ends[1]);
 }
 
+static uint32_t table_size; /* 0: it was asked for */
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+uint32_t __wrap_conntrack_size(void);
+uint32_t __wrap_conntrack_size(void) {
+    uint32_t size = table_size;
+    table_size = 0;
+    return size;
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+static bool has_looked(void) {
+    return table_size == 0;
+}
+
+static int begun;
+
+static bool count_begun(const void *source, const struct conntrack_entry *e) {
+    begun += e->protocol == IPPROTO_TCP && e->source == *(const uint32_t *) source;
+    return false;
+}
+
+static int begun_by(uint32_t source) {
+    struct conntrack c = {0};
+    begun = 0;
+    world_enter(w.host);
+    assert_int_equal(conntrack_open(&c, NULL), 0);
+    assert_int_equal(conntrack_forget(&c, count_begun, &source, NULL), 0);
+    conntrack_close(&c);
+    return begun;
+}
+
+static void ask_task(int netns, uint32_t source, uint32_t address, uint16_t port, int fds[2]) {
+    uint32_t from;
+    assert_true((fds[0] = world_connect_from(netns, SOCK_STREAM, source, address, port)) >= 0);
+    assert_true(who_got(SOCK_STREAM, &from, &fds[1]) >= 0);
+}
+
+/* These were never counted, as they are older than the share. */
+static void test_a_table_that_fills_loses_a_tenants_excess(void **state) {
+    (void) state;
+    enum { MAY = 16, MANY = 2 * MAY + 3, ASKERS = 5 };
+    static char acme[] = "acme";
+    char *none = w.view->networks.v[0]->tenant;
+    int fds[MANY][ASKERS][2];
+    for (int i = 0; i < MANY; i++) {
+        assert_int_equal(hold_one(i % 2 ? A1 : A2, fds[i][0]), 0);
+        assert_int_equal(hold_one(B1, fds[i][1]), 0);
+        ask_task(w.host, GW_A, addresses[A1], 80, fds[i][2]);
+        ask_task(w.outside, 0, HOST, 8080, fds[i][3]);
+        fds[i][4][0] = fds[i][4][1] = -1;
+        if (i < MAY) ask_task(w.outside2, 0, HOST2, 8080, fds[i][4]);
+    }
+    w.view->networks.v[0]->tenant = acme;
+    w.view->networks.v[0]->connections = MAY;
+    apply(w.view);
+    w.view->networks.v[0]->tenant = none;
+    for (int fills = 0; fills < 2; fills++) {
+        world_enter(w.host);
+        table_size = (fills ? 2 : 3) * conntrack_count();
+        dispatch_for(has_looked);
+        assert_int_equal(begun_by(addresses[A1]) + begun_by(addresses[A2]), fills ? 2 * MAY : MANY);
+        assert_int_equal(begun_by(OUTSIDE), fills ? 2 * MAY : MANY);
+        assert_int_equal(begun_by(OUTSIDE2), MAY);
+        assert_int_equal(begun_by(addresses[B1]), MANY);
+        assert_int_equal(begun_by(GW_A), MANY);
+    }
+    for (int i = 0; i < MANY; i++)
+        for (int k = 0; k < 2 * ASKERS; k++) fd_close(&fds[i][k / 2][k % 2]);
+}
+
 static void make_a_tenants(void) {
     static char acme[] = "acme";
     char *none = w.view->networks.v[0]->tenant;
@@ -590,6 +662,7 @@ int main(void) {
         T(test_a_tenants_networks_share_what_they_may_hold),
         T(test_a_tenants_pieces_are_its_own_and_few),
         T(test_a_tenants_ended_connections_are_soon_forgotten),
+        T(test_a_table_that_fills_loses_a_tenants_excess),
         T(test_a_tenant_does_not_choose_the_port_that_it_leaves_by),
         T(test_a_tenants_errors_are_about_its_own_connections),
     };
