@@ -55,7 +55,7 @@ struct request {
     struct list node, in_ready;
     struct logs *logs;
     struct bus_stream *stream; /* NULL: closed */
-    bool follow;
+    bool follow, onlooker;
     int64_t since, until, tail;
     struct source *sources;
     size_t n_sources;
@@ -531,6 +531,7 @@ static struct request *request_new(struct logs *l, const Orlop__LogsRequest *m) 
     }
     q->logs = l;
     q->follow = m->follow;
+    q->onlooker = m->onlooker;
     q->since = m->since_unix_ns;
     q->until = m->until_unix_ns;
     q->tail = m->tail < 0 ? -1 : m->tail;
@@ -562,13 +563,14 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
         uv_timer_start(&l->look, on_look, REMOVED_LOOK_MS, REMOVED_LOOK_MS);
 }
 
-/* A tenant has an eighth of the readers, all of them three quarters. */
+/* A tenant has an eighth of the readers, all of them three quarters. Who only looks at its logs takes none of these. */
 static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m) {
     const char *app = m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "";
     size_t own = m->n_tasks, tenants = m->n_tasks;
-    if (!tenant_len(app)) return false;
+    if (m->onlooker || !tenant_len(app)) return false;
     list_each (it, &l->requests) {
         const struct request *q = list_entry(it, struct request, node);
+        if (q->onlooker) continue;
         if (tenant_len(q->job.share.app)) tenants += q->n_sources;
         if (tenant_same(q->job.share.app, app)) own += q->n_sources;
     }
@@ -580,8 +582,9 @@ static const char *refusal(const struct logs *l, const Orlop__LogsRequest *m, in
     if (!m) return "the request for logs is malformed";
     if (m->n_tasks > LOGS_TASKS_MAX) return "too many tasks in one request for logs";
     *ret_code = EBUSY;
-    if (l->closing || l->n_requests >= LOGS_STREAMS_MAX ||
-        m->n_tasks > LOGS_READERS_MAX - l->n_readers)
+    size_t most = LOGS_READERS_MAX - (m->onlooker ? LOGS_READERS_MAX / 8 : 0);
+    /* Each reader may be a request of its own: with fewer of these, the shares would mean nothing. */
+    if (l->closing || l->n_requests >= LOGS_READERS_MAX || l->n_readers + m->n_tasks > most)
         return "as many logs are read already as there may be";
     if (exceeds_share(l, m)) return "as many logs are read already on this node as a tenant may";
     *ret_code = ENOENT;

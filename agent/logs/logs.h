@@ -6,7 +6,7 @@
  *          asked for has ended (without follow: when all was read).
  * Thread   [loop]: small bounded reads, one batch a turn; [pool] to find the tails.
  * Owns     its streams, readers and handles.
- * Limits   LOGS_TASKS_MAX readers a request, LOGS_READERS_MAX in LOGS_STREAMS_MAX requests, of which a tenant has an eighth;
+ * Limits   LOGS_TASKS_MAX readers a request, LOGS_READERS_MAX in all, of which a tenant has an eighth, and onlookers leave one;
  *          LOGS_BATCH_LINES and LOGS_BATCH_BYTES a message; LOGS_HELD_BYTES of lines that are read
  *          but not sent, in all requests together: above, one of the tenant that has most is ended. A
  *          slow reader stops at its credit: it costs its own stream, and no container ever waits
@@ -22,7 +22,6 @@
 
 enum {
     LOGS_TASKS_MAX = 1024,
-    LOGS_STREAMS_MAX = 1024, /* the scheduler lets fewer clients in; some read several */
     LOGS_READERS_MAX = 4096, /* in all of them together; less than 1 KiB each, while they wait */
     LOGS_AWAKE_MAX = 64, /* 20 KiB more each, while they are read, and lines that are not whole */
     LOGS_HELD_BYTES = 16 << 20,

@@ -36,6 +36,7 @@ struct known { /* a task that is, or was, read */
     bool owed;               /* its node was away at first: its tail is still to come */
     bool ended;              /* its stream has, in good order: there is no more */
     struct source *source;
+    struct known *next; /* of that source */
 };
 
 struct batch {
@@ -50,6 +51,7 @@ struct source {
     struct logs *logs;
     struct bus_stream *stream; /* NULL: closed */
     char node[CHECK_NAME_MAX + 1];
+    struct known *tasks;
     struct list batches;
 };
 
@@ -63,6 +65,7 @@ struct logs {
     struct arena arena;        /* REQ */
     Orlop__LogsRequest *req;
     struct names names; /* of REQ */
+    bool in_app;        /* they were all of its app at first, and never come to mean another's */
     struct map tasks;   /* id -> struct known */
     struct map absent;  /* nodes that are down, and that the client was told of */
     struct list sources;
@@ -87,14 +90,16 @@ static void free_batch(struct source *src, struct batch *b) {
     mem_free(b);
 }
 
-static void free_source(struct source *src) {
-    void *value;
-    for (size_t i = 0; map_next(&src->logs->tasks, &i, NULL, &value);) {
-        struct known *k = value;
-        if (k->source != src) continue;
-        k->source = NULL; /* the next one may have its address */
-        k->ended = true;
+/* Not ENDED: another source reads on from there. */
+static void release_tasks(struct source *src, bool ended) {
+    for (struct known *k = steal_ptr(&src->tasks); k; k = k->next) {
+        k->source = NULL;
+        k->ended = ended;
     }
+}
+
+static void free_source(struct source *src) {
+    release_tasks(src, true);
     list_each_safe (it, &src->batches) free_batch(src, list_entry(it, struct batch, link));
     list_del(&src->link);
     mem_free(src);
@@ -272,8 +277,10 @@ static int64_t next_of_others(const struct logs *l, const struct source *but) {
 }
 
 /* Also of a container that is being removed: its node still has the log. */
-static bool has_log(const struct state *s, const char *app, const char *name) {
-    return state_service(s, app, name) || names_task(s, app, name);
+static bool has_log(const struct state *s, const char *app, const char *name, bool in_app) {
+    if (state_service(s, app, name)) return true;
+    const struct task *t = names_task(s, app, name);
+    return t && (!in_app || str_eq(t->service->app->name, app));
 }
 
 /* Nothing more can come: the app is gone, or whatever was named. */
@@ -281,7 +288,7 @@ static bool is_gone(const struct logs *l) {
     const struct state *s = &l->sched->state;
     const Orlop__LogsRequest *r = l->req;
     for (size_t i = 0; i < r->n_services; i++)
-        if (has_log(s, r->app, r->services[i])) return false;
+        if (has_log(s, r->app, r->services[i], l->in_app)) return false;
     return r->n_services || !state_app(s, r->app);
 }
 
@@ -337,10 +344,9 @@ static void client_writable(void *ctx, struct bus_stream *stream) {
 
 static bool wanted(const struct logs *l, const struct task *t) {
     const Orlop__LogsRequest *r = l->req;
-    if (!t->node) return false;
+    if (!t->node || (l->in_app && !str_eq(t->service->app->name, r->app))) return false;
     if (r->n_services) return names_mean(&l->sched->state, r->app, &l->names, t);
-    return (!t->service->oneoff || jobs_run_of(t->service)) &&
-           str_eq(t->service->app->name, r->app);
+    return !t->service->oneoff || jobs_run_of(t->service);
 }
 
 /* The containers on N whose lines are asked for: "a-web-1, a-web-2". False: there are none. */
@@ -364,10 +370,12 @@ static bool name_absent(const struct logs *l, const struct node *n, char *ret, s
     return n_shown > 0;
 }
 
-/* Who does not follow must not take a part for the whole. */
+/* Who does not follow must not take a part for the whole. Once for a node: each of its tasks may be read apart. */
 static void note_absent(struct logs *l, const struct node *n) {
     char names[ERR_TEXT_MAX];
-    if (!l->req->follow && name_absent(l, n, names, sizeof names))
+    if (l->req->follow || map_get(&l->absent, n->name)) return;
+    (void) !map_set(&l->absent, n->name, l); /* else it is done again */
+    if (name_absent(l, n, names, sizeof names))
         (void) err_say(&l->failed, -EHOSTDOWN,
                        "node %s is not connected: its lines of %s are missing", n->name, names);
 }
@@ -451,16 +459,12 @@ static void source_end(void *ctx, struct bus_stream *stream) {
     bus_end(stream);
 }
 
-/* A node's connection, which is not the client's to us. */
-static bool is_lost(int code) {
-    return code == -ECONNRESET || code == -ENOTCONN || code == -ETIMEDOUT;
-}
-
-/* What SRC ended with is what the client's stream will end with. */
+/* What SRC ended with is what the client's stream will end with. But a lost connection is not the client's to us. */
 static void note_failure(struct logs *l, const struct source *src, const struct err *err) {
     const struct node *n = state_node(&l->sched->state, src->node);
+    if (l->failed.code && map_get(&l->absent, src->node)) return;
     l->failed = *err;
-    if (!is_lost(err->code)) return;
+    if (err->code != -ECONNRESET && err->code != -ENOTCONN && err->code != -ETIMEDOUT) return;
     l->failed.code = -EHOSTDOWN;
     if (n) note_absent(l, n);
 }
@@ -470,11 +474,7 @@ static void source_closed(void *ctx, struct bus_stream *stream, const struct err
     struct logs *l = src->logs;
     (void) stream;
     src->stream = NULL;
-    void *value;
-    for (size_t i = 0; err->code && map_next(&l->tasks, &i, NULL, &value);) {
-        struct known *k = value; /* read on from there when its node is back */
-        if (k->source == src) k->source = NULL;
-    }
+    if (err->code) release_tasks(src, false);
     if (err->code && !l->req->follow) note_failure(l, src, err);
     if (err->code == -EBUSY && l->client && !l->dropped)
         bus_fail(l->client, -EBUSY, "%s", err->text);
@@ -529,12 +529,31 @@ static bool is_apart(const struct known *k) {
     return k->last_ns || k->owed;
 }
 
-/* Open a stream to N for the tasks there that nobody reads yet. */
-static int open_source(struct logs *l, const struct node *n, struct known *only) {
+static void add_task(struct source *src, struct known *k, struct task *t, Orlop__LogsRequest *r) {
+    k->n_read = k->n_last;
+    k->source = src;
+    k->next = src->tasks;
+    src->tasks = k;
+    r->tasks[r->n_tasks++] = t->id;
+}
+
+/* Those of N that nobody reads yet, but for those that are read apart. */
+static void add_new_tasks(struct source *src, const struct node *n, Orlop__LogsRequest *r) {
+    list_each (it, &n->tasks) {
+        struct task *t = list_entry(it, struct task, node_link);
+        if (rule_forgotten(t)) continue; /* the node would refuse the others' with it */
+        struct known *k = wanted(src->logs, t) ? know(src->logs, t) : NULL;
+        if (k && !k->source && !k->ended && !is_apart(k)) add_task(src, k, t, r);
+    }
+}
+
+/* Open a stream to N for its new tasks, or for ONLY. There may be thousands of these: that looks at no other task. */
+static int open_source(struct logs *l, const struct node *n, struct task *only) {
     static const struct bus_stream_ops ops = {source_data, source_end, NULL, source_closed};
     struct bus_conn *conn = agents_conn(l->sched->agents, n->name);
     if (!conn) return put_off(l, n);
-    auto_free char **ids = mem_array(map_len(&l->sched->state.tasks) + 1, sizeof *ids);
+    struct known *k = only ? map_get(&l->tasks, only->id) : NULL;
+    auto_free char **ids = mem_array(k ? 1 : map_len(&l->sched->state.tasks) + 1, sizeof *ids);
     struct source *src = mem_zalloc(sizeof *src);
     if (!ids || !src) {
         mem_free(src);
@@ -544,29 +563,20 @@ static int open_source(struct logs *l, const struct node *n, struct known *only)
     snprintf(src->node, sizeof src->node, "%s", n->name);
     list_init(&src->batches);
     Orlop__LogsRequest r = *l->req;
-    r.n_services = r.n_read = 0;
+    r.n_services = 0;
     r.tasks = ids;
-    r.n_tasks = 0;
-    choose_lines(l, only, &r);
-    list_each (it, &n->tasks) {
-        struct task *t = list_entry(it, struct task, node_link);
-        if (rule_forgotten(t)) continue; /* the node would refuse the others' with it */
-        struct known *k = wanted(l, t) ? know(l, t) : NULL;
-        if (!k || k->source || k->ended || (only && k != only)) continue;
-        if (!only && is_apart(k)) continue; /* each by itself, below */
-        k->n_read = k->n_last;
-        k->source = src;
-        ids[r.n_tasks++] = t->id;
-    }
+    choose_lines(l, k, &r);
+    if (k)
+        add_task(src, k, only, &r);
+    else
+        add_new_tasks(src, n, &r);
     int e = r.n_tasks ? bus_request_pb(conn, ORLOP__METHOD__LOGS, &r.base, &ops, src, &src->stream)
                       : -ENOENT;
     if (e == 0) {
         list_add_tail(&l->sources, &src->link);
         return 0;
     }
-    void *value;
-    for (size_t i = 0; map_next(&l->tasks, &i, NULL, &value);)
-        if (((struct known *) value)->source == src) ((struct known *) value)->source = NULL;
+    release_tasks(src, false);
     mem_free(src);
     if (e == -ENOTCONN) return put_off(l, n);
     return e == -ENOENT ? 0 : e;
@@ -584,8 +594,8 @@ static int open_sources(struct logs *l) {
     for (size_t i = 0; !r && map_next(&l->tasks, &i, &id, &value);) {
         const struct known *k = value;
         bool due = !l->first && !k->source && !k->ended && is_apart(k);
-        const struct task *t = due ? state_task(s, id) : NULL;
-        if (t && t->node) r = open_source(l, t->node, value);
+        struct task *t = due ? state_task(s, id) : NULL;
+        if (t && !rule_forgotten(t) && wanted(l, t)) r = open_source(l, t->node, t);
     }
     l->first = false;
     return r;
@@ -617,14 +627,15 @@ static void turn(struct sched_waiter *w) {
         merge(l, false);
 }
 
-/* As if their nodes' streams had broken off there. */
-static int know_read(struct logs *l) {
-    const Orlop__LogsRequest *r = l->req;
+/* As if their nodes' streams had broken off there. -E2BIG: a tenant names too many, each of which would get a stream. */
+static int know_read(struct logs *l, const Orlop__LogsRequest *r) {
     for (size_t i = 0; i < r->n_read; i++) {
         const struct task *t = state_task(&l->sched->state, r->read[i]->task);
-        struct known *k = t && wanted(l, t) ? know(l, t) : NULL;
-        if (t && wanted(l, t) && !k) return -ENOMEM;
-        if (k) k->last_ns = r->read[i]->time_unix_ns;
+        if (!t || !wanted(l, t)) continue;
+        struct known *k = know(l, t);
+        if (!k) return -ENOMEM;
+        k->last_ns = r->read[i]->time_unix_ns;
+        if (tenant_len(l->waiter.app) && map_len(&l->tasks) > API_TENANT_NAMES_MAX) return -E2BIG;
     }
     if (r->n_read) l->first = false;
     return 0;
@@ -634,26 +645,33 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     static const struct bus_stream_ops ops = {.writable = client_writable, .closed = client_closed};
     const Orlop__LogsRequest *r = (const void *) req;
     struct err why = {0};
+    bool in_app = true;
     if (!r->n_services && !state_app(&s->state, r->app))
         err_say(&why, -ENOENT, "there is no app %s", tenant_bare(r->app));
-    for (size_t i = 0; i < r->n_services && !why.code; i++)
-        if (!has_log(&s->state, r->app, r->services[i]))
+    for (size_t i = 0; i < r->n_services && !why.code; i++) {
+        in_app = in_app && has_log(&s->state, r->app, r->services[i], true);
+        if (!in_app && !has_log(&s->state, r->app, r->services[i], false))
             (void) names_unknown(&s->state, r->app, r->services[i], &why);
+    }
     if (!why.code) (void) !check_share(s, sched_payer(s, r->app), &why);
     if (why.code) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }
+    Orlop__LogsRequest kept = *r; /* it goes to the nodes with each stream */
+    kept.n_tasks = kept.n_read = 0;
+    kept.onlooker = s->for_onlooker;
+    if (kept.onlooker || tenant_len(r->app)) pb_forget_unknown(&kept.base);
     struct logs *l = mem_zalloc(sizeof *l);
     if (l) arena_init(&l->arena, API_BUDGET_BYTES);
-    if (l) l->req = arena_copy(&l->arena, req);
+    if (l) l->req = arena_copy(&l->arena, &kept.base);
     if (!l || !l->req || uv_timer_init(s->loop, &l->timer) < 0) {
         if (l) arena_fini(&l->arena);
         mem_free(l);
         bus_fail(stream, -ENOMEM, "no memory");
         return;
     }
-    if (tenant_len(r->app)) pb_forget_unknown(&l->req->base); /* they would go to each node */
+    l->in_app = in_app;
     l->timer.data = l;
     l->sched = s;
     l->client = stream;
@@ -667,9 +685,11 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     sched_add_waiter(s, &l->waiter);
     bus_stream_accept(stream, &ops, l);
     int e = names_init(&l->names, r->services, r->n_services);
-    if (!e) e = know_read(l);
+    if (!e) e = know_read(l, r);
     if (!e) e = open_sources(l);
-    if (e < 0)
+    if (e == -E2BIG)
+        bus_fail(stream, e, "a request has at most %d names", API_TENANT_NAMES_MAX);
+    else if (e < 0)
         bus_fail(stream, e, "the logs cannot be read now");
     else
         merge(l, false);

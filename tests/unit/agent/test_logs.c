@@ -48,7 +48,7 @@ static uint64_t container(void *ctx, const char *task) {
 }
 static const char *app(void *ctx, const char *task) {
     (void) ctx;
-    return *task == '2' ? "acme@shop" : t.app;
+    return *task == '2' ? "acme@shop" : *task == '3' ? "shop" : t.app;
 }
 static const struct logs_ops logs_ops = {task_state, container, app};
 
@@ -362,6 +362,50 @@ static void test_logs_of_a_tenant_leave_readers_to_others(void **state) {
                         "as many logs are read already on this node as a tenant may");
 }
 
+/* REQUESTS of TASKS each, which have no logs yet. */
+static void wait_for_logs(const char *task, size_t requests, size_t tasks, bool onlooker) {
+    char *list[LOGS_TASKS_MAX];
+    Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
+    struct bus_stream *s;
+    for (size_t i = 0; i < tasks; i++) list[i] = (char *) (uintptr_t) task;
+    r.tasks = list;
+    r.n_tasks = tasks;
+    r.follow = true;
+    r.tail = -1;
+    r.onlooker = onlooker;
+    t.state = LOGS_TASK_LIVE;
+    for (size_t i = 0; i < requests; i++)
+        assert_int_equal(
+            bus_request_pb(streams.conn, ORLOP__METHOD__LOGS, &r.base, &many_ops, NULL, &s), 0);
+}
+
+/* One more reader of TASK gets its line, and so many were refused before it. */
+static void expect_room(const char *task, size_t refused) {
+    struct sink a = writer_of(task);
+    put(&a, LOG_STDOUT, "a line\n", 1);
+    sink_close(&a);
+    ask_logs(&task, 1, false, -1);
+    streams_run_until(streams_closed);
+    assert_int_equal(streams.err.code, 0);
+    assert_int_equal(many.closed, refused);
+}
+
+static void test_logs_that_tenants_read_one_by_one_leave_room(void **state) {
+    (void) state;
+    memset(&many, 0, sizeof many);
+    t.app = "other@shop";
+    wait_for_logs("1.1.1", LOGS_READERS_MAX / 8, 1, false);
+    wait_for_logs("2.1.1", LOGS_READERS_MAX / 8, 1, false);
+    expect_room("3.1.1", 0);
+}
+
+static void test_logs_of_onlookers_leave_room_and_are_no_tenants(void **state) {
+    (void) state;
+    memset(&many, 0, sizeof many);
+    wait_for_logs("2.1.1", 8, LOGS_READERS_MAX / 8, true);
+    expect_room("2.1.2", 1);
+}
+
 static void test_logs_with_long_unfinished_lines_share_a_limit(void **state) {
     (void) state;
     static char text[20001]; /* 2 * 20000 * FOLLOWERS * THEIR_TASKS = 37 MiB */
@@ -457,6 +501,8 @@ int main(void) {
         T(test_logs_of_a_tenant_keep_little_of_what_is_removed),
         T(test_logs_that_are_waited_for_cost_little),
         T(test_logs_of_a_tenant_leave_readers_to_others),
+        T(test_logs_that_tenants_read_one_by_one_leave_room),
+        T(test_logs_of_onlookers_leave_room_and_are_no_tenants),
         T(test_logs_with_long_unfinished_lines_share_a_limit),
         T(test_logs_that_are_refused_end_no_others),
         T(test_logs_of_the_tenant_that_holds_most_are_ended),

@@ -248,6 +248,7 @@ static void agent_request(void *ctx, struct bus_conn *c, struct bus_stream *s, u
         Orlop__LogBatch b = ORLOP__LOG_BATCH__INIT;
         r->asked_logs += q->n_tasks;
         r->logs_bytes = len;
+        r->logs_for_onlooker = q->onlooker;
         if (q->tail < 0 && !q->since_unix_ns) r->asked_whole += q->n_tasks;
         line.task = r->logs_of ? r->logs_of : q->tasks[0];
         line.time_unix_ns = 1;

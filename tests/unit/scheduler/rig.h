@@ -54,10 +54,11 @@ struct rig {
     char *image;    /* the digest of whatever image it is asked for; NULL: it has none */
     char token[64]; /* of the login that came with the last task */
     uint64_t asked_logs, asked_exec;
-    uint64_t asked_whole; /* of ASKED_LOGS: with neither a tail nor a time */
-    size_t logs_bytes;    /* of the last request for logs */
-    unsigned logs_break;  /* so many streams of logs break off after one line */
-    char *logs_of;        /* not NULL: the task that its lines say they are of */
+    uint64_t asked_whole;   /* of ASKED_LOGS: with neither a tail nor a time */
+    size_t logs_bytes;      /* of the last request for logs */
+    bool logs_for_onlooker; /* the same */
+    unsigned logs_break;    /* so many streams of logs break off after one line */
+    char *logs_of;          /* not NULL: the task that its lines say they are of */
     char exec_task[64];
 };
 

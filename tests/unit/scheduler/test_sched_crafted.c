@@ -204,6 +204,10 @@ static void check_places_for_figures(struct rig *r, char *task) {
     assert_int_equal(n_refused, GATHERINGS_MAX / 2 / 8);
 }
 
+static bool is_asked_for_logs(struct rig *r) {
+    return r->asked_logs > 0;
+}
+
 static void test_a_container_leaves_places_to_read_logs(void **state) {
     static const struct bus_stream_ops ops = {.closed = count_refusal};
     struct rig *r = *state;
@@ -233,12 +237,75 @@ static void test_a_container_leaves_places_to_read_logs(void **state) {
         assert_int_equal(
             bus_request_pb(r->client, ORLOP__METHOD__FOR_TASK, &wrapped.base, &ops, NULL, &s), 0);
     assert_true(rig_until(r, an_eighth_is_refused));
+    assert_true(rig_until(r, is_asked_for_logs));
+    assert_true(r->logs_for_onlooker);
     q.follow = false;
     arena_init(&a, 1 << 20);
     (void) rig_call(r, ORLOP__METHOD__LOGS, &q.base, &orlop__log_batch__descriptor, &a, &err);
     assert_int_equal(err.code, 0);
     arena_fini(&a);
     check_places_for_figures(r, wrapped.task);
+}
+
+/* APP, with the one service NAME. */
+static void up_named(struct rig *r, char *app_name, char *name, char *container) {
+    Orlop__Service service = ORLOP__SERVICE__INIT, *list = &service;
+    Orlop__App app = ORLOP__APP__INIT;
+    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__RequestId id = rig_request_id(r);
+    struct arena a;
+    service.name = name;
+    service.container_name = container;
+    service.image = "image:1";
+    service.replicas = *container != 0;
+    app.name = app_name;
+    app.services = &list;
+    app.n_services = 1;
+    q.request = &id;
+    q.app = &app;
+    q.remove_orphans = true;
+    arena_init(&a, 1 << 20);
+    assert_non_null(rig_call(r, ORLOP__METHOD__APP_APPLY, &q.base,
+                             &orlop__app_apply_answer__descriptor, &a, NULL));
+    arena_fini(&a);
+}
+
+static bool logs_over;
+
+static void note_over(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) ctx, (void) s, (void) err;
+    logs_over = true;
+}
+
+static bool has_a_task(struct rig *r) {
+    return map_len(&r->tasks) > 0;
+}
+
+static bool logs_are_over_or_read(struct rig *r) {
+    return logs_over || r->asked_logs;
+}
+
+/* With `docker_api: app` that would be a way out of its app. */
+static void test_a_followed_service_never_becomes_another_apps_container(void **state) {
+    static const struct bus_stream_ops ops = {.closed = note_over};
+    struct rig *r = *state;
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    char *db = "db";
+    struct bus_stream *s;
+    rig_dial_agent(r);
+    up_named(r, "other", "one", db);
+    assert_true(rig_until(r, has_a_task));
+    up_named(r, "shop", db, "");
+    q.app = "shop";
+    q.services = &db;
+    q.n_services = 1;
+    q.follow = true;
+    assert_int_equal(bus_request_pb(r->client, ORLOP__METHOD__LOGS, &q.base, &ops, NULL, &s), 0);
+    assert_true(shop_wait(r, true, 1));
+    assert_false(logs_over);
+    up_named(r, "shop", "web", "");
+    assert_true(rig_until(r, logs_are_over_or_read));
+    assert_int_equal(r->asked_logs, 0);
 }
 
 static int call(struct rig *r, uint32_t method, const ProtobufCMessage *q) {
@@ -299,6 +366,7 @@ int main(void) {
         T(test_nobody_writes_as_the_planner_or_waits_with_a_long_name),
         T(test_few_changes_of_a_tenant_are_on_their_way),
         T(test_a_container_leaves_places_to_read_logs),
+        T(test_a_followed_service_never_becomes_another_apps_container),
         T(test_a_link_writes_nothing_that_leaves_it_valid),
     };
     setenv("ORLOP_HTTP", "off", 1); /* a token would open its port */

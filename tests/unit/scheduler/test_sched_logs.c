@@ -284,6 +284,41 @@ static void test_nodes_get_no_unknown_fields_of_a_tenant(void **state) {
     assert_in_range(r->logs_bytes, 1, sizeof field);
 }
 
+static bool has_many_tasks(struct rig *r) {
+    return map_len(&r->tasks) > API_TENANT_NAMES_MAX;
+}
+
+/* Each would get a stream to its node. */
+static void test_a_tenant_goes_on_with_no_more_logs_than_it_may_name(void **state) {
+    enum { N = API_TENANT_NAMES_MAX + 1 };
+    static Orlop__LogsRead all[N], *list[N];
+    struct rig *r = *state;
+    Orlop__LogsRequest l = ORLOP__LOGS_REQUEST__INIT;
+    Orlop__ForTenant q;
+    struct bus_stream *s;
+    void *task;
+    r->image = "sha256:0000000000000000000000000000000000000000000000000000000000000001";
+    rig_dial_agent(r);
+    make_tenant(r, "a", N);
+    assert_true(rig_until(r, has_many_tasks));
+    for (size_t i = 0; l.n_read < N && map_next(&r->tasks, &i, NULL, &task); l.n_read++) {
+        orlop__logs_read__init(list[l.n_read] = &all[l.n_read]);
+        all[l.n_read].task = ((struct fake_task *) task)->id;
+        all[l.n_read].time_unix_ns = 1;
+    }
+    l.app = "shop";
+    l.read = list;
+    for_tenant(&q, "a", ORLOP__METHOD__LOGS, &l.base);
+    q.own = true;
+    memset(&readers, 0, sizeof readers);
+    assert_int_equal(
+        bus_request_pb(r->client, ORLOP__METHOD__FOR_TENANT, &q.base, &reader_ops, r, &s), 0);
+    mem_free(q.body.data);
+    assert_true(rig_until(r, reader_has_ended));
+    assert_int_equal(readers.last.code, -E2BIG);
+    assert_int_equal(r->asked_logs, 0);
+}
+
 /* Three lines of one moment; the first stream breaks off behind the first of them. The task that is read
  * again misses none and has none twice; the three others are asked for anew, and one of them has lines. */
 static void test_logs_go_on_where_a_node_broke_off(void **state) {
@@ -364,6 +399,7 @@ int main(void) {
         T(test_one_reader_of_logs_too_many_is_refused),
         T(test_readers_of_tenants_leave_room),
         T(test_nodes_get_no_unknown_fields_of_a_tenant),
+        T(test_a_tenant_goes_on_with_no_more_logs_than_it_may_name),
         T(test_logs_go_on_where_a_node_broke_off),
         T(test_logs_of_a_node_that_is_away_are_said_to_be_missing),
         T(test_a_tail_holds_for_a_node_that_comes_later),
