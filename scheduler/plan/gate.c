@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -103,6 +104,20 @@ static bool restarts(const struct service *svc, const struct spec_service *def) 
     return false;
 }
 
+static bool is_active(struct gate_memo *m, const struct service *d,
+                      const struct spec_service *wanted) {
+    const struct spec *p = d->app->spec;
+    const struct spec_service *now = m && spec_is_global(wanted) ? state_def_in(p, d) : NULL;
+    if (!now) return rule_active(d);
+    size_t i = (size_t) (now - p->services);
+    ensure(i < array_len(m->active));
+    if (m->app != d->app) memset(m->active, 0, sizeof m->active);
+    m->app = d->app;
+    if (!m->active[i].known) m->active[i].is = rule_active(d);
+    m->active[i].known = true;
+    return m->active[i].is;
+}
+
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why) {
     return gate_check_with(NULL, s, svc, def, why);
@@ -123,7 +138,7 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         const struct spec_service *wanted = d ? rule_wanted(d) : NULL;
         struct err one = {0};
         enum gate g = GATE_OPEN;
-        if (wanted && rule_active(d)) g = check_one(m, s, d, wanted, dep, &one);
+        if (wanted && is_active(m, d, wanted)) g = check_one(m, s, d, wanted, dep, &one);
         if (dep->optional && g == GATE_NEVER) g = GATE_OPEN;
         if (g <= worst) continue;
         /* What stays as it is holds up no restart, whatever state it is in. */

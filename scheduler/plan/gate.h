@@ -7,6 +7,7 @@
 #ifndef ORLOP_SCHEDULER_PLAN_GATE_H
 #define ORLOP_SCHEDULER_PLAN_GATE_H
 
+#include "proto/check_bounds.h"
 #include "scheduler/state/state.h"
 
 enum gate {
@@ -28,6 +29,11 @@ struct gate_memo {
     size_t n; /* that were noted; the last ones are there */
     const struct service *of[GATE_MEMO_MAX];
     struct gate_seen seen[GATE_MEMO_MAX];
+    /* Whether a global service is wanted anywhere, all nodes are asked. By its place in the newest revision of APP. */
+    const struct app *app;
+    struct {
+        bool known : 1, is : 1;
+    } active[CHECK_SERVICES_MAX];
 };
 
 /* By what DEF says (a revision of SVC), on the state of now. A restart of what ran so already waits

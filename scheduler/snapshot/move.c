@@ -21,7 +21,15 @@ struct moving {
     const struct node *to;
     struct map volumes; /* full names of those that move */
     struct map taken;   /* landing.h */
+    struct map mounted; /* volume -> struct tie: who has it */
+    struct map leaned;  /* service -> struct tie: who goes along with it */
+    struct map going;   /* the `services` of the swap */
     Orlop__Swap *swap;  /* its `services` grow while they are gone through */
+};
+
+struct tie {
+    const struct service *svc;
+    const struct tie *next;
 };
 
 /* NULL: no memory. Else the second of the two. */
@@ -38,9 +46,68 @@ static Orlop__SwapFill *add_pair(struct moving *m, const Orlop__SnapPlace *place
     return f;
 }
 
-/* A job has no replicas, and the volumes of a first one. */
-static uint32_t slots_with_volumes(const struct service *svc) {
-    return rule_replicas(svc) ? rule_replicas(svc) : 1;
+/* So many replicas of SVC have a V of their own. A job has no replicas, and the volumes of a first one. */
+static uint32_t slots_with(const struct service *svc, const Orlop__Volume *v) {
+    return rule_replicas(svc) && template_has(v->name, TEMPLATE_TASK_SLOT) ? rule_replicas(svc) : 1;
+}
+
+static const Orlop__Volume *volume_at(const struct service *svc, const Orlop__Mount *at) {
+    return at->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(state_spec_of(svc), at->source)
+                                                  : NULL;
+}
+
+/* --- who goes along -------------------------------------------------------------------------- */
+
+static int tie(struct moving *m, struct map *ties, const char *to, const struct service *svc) {
+    const struct tie *last = map_get(ties, to);
+    if (last && last->svc == svc) return 0;
+    struct tie *t = arena_alloc(m->arena, sizeof *t);
+    if (!t) return -ENOMEM;
+    *t = (struct tie){svc, last};
+    return map_set(ties, to, t);
+}
+
+/* SVC runs in the namespaces of the service NAME, or on its anonymous volumes. */
+static int tie_services(struct moving *m, const struct service *svc, const char *name) {
+    const struct service *other = map_get(&m->app->services, name);
+    if (!other || other->oneoff || !rule_wanted(other)) return 0;
+    int r = tie(m, &m->leaned, other->name, svc);
+    return r < 0 ? r : tie(m, &m->leaned, svc->name, other);
+}
+
+static int note_ties_of(struct moving *m, const struct service *svc, const Orlop__Service *def) {
+    char name[TEMPLATE_VOLUME_MAX];
+    const char *joined[JOIN_MAX];
+    int r = 0;
+    for (size_t n = join_services(def, joined); !r && n > 0; n--)
+        r = tie_services(m, svc, joined[n - 1]);
+    for (size_t i = 0; !r && i < def->n_mounts; i++) {
+        const Orlop__Volume *v = volume_at(svc, def->mounts[i]);
+        r = tie_services(m, svc, def->mounts[i]->of_service);
+        for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
+            if (stay_node(m->s, volname_of(v, def, slot, name))) r = tie(m, &m->mounted, name, svc);
+    }
+    return r;
+}
+
+/* Once for all: a thousand services may go along. The last one first, so that ties are in the app's order. */
+static int note_ties(struct moving *m) {
+    int r = 0;
+    for (size_t i = m->app->spec->app->n_services; !r && i--;) {
+        const struct service *svc =
+            map_get(&m->app->services, m->app->spec->app->services[i]->name);
+        r = note_ties_of(m, svc, rule_wanted(svc)->def);
+    }
+    return r;
+}
+
+static int take_along(struct moving *m, const struct tie *t) {
+    for (; t; t = t->next) {
+        if (map_get(&m->going, t->svc->name)) continue;
+        if (map_set(&m->going, t->svc->name, m) < 0) return -ENOMEM;
+        LISTS_ADD(m->arena, m->swap, services, t->svc->name);
+    }
+    return 0;
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */
@@ -69,7 +136,7 @@ static int move_volume(struct moving *m, const Orlop__Volume *v, const char *nam
     if (!f) return -ENOMEM;
     f->limit_bytes = home->size_bytes > v->size_bytes ? home->size_bytes : v->size_bytes;
     m->swap->fills[m->swap->n_fills - 2]->limit_bytes = f->limit_bytes; /* for the way back */
-    return map_set(&m->volumes, name, m);
+    return map_set(&m->volumes, name, m) < 0 ? -ENOMEM : take_along(m, map_get(&m->mounted, name));
 }
 
 static int move_volumes(struct moving *m, const struct service *svc, const Orlop__Service *def,
@@ -77,10 +144,8 @@ static int move_volumes(struct moving *m, const struct service *svc, const Orlop
     char name[TEMPLATE_VOLUME_MAX];
     int r = 0;
     for (size_t i = 0; !r && i < def->n_mounts; i++) {
-        const Orlop__Volume *v = def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME
-                                     ? spec_volume(state_spec_of(svc), def->mounts[i]->source)
-                                     : NULL;
-        for (uint32_t slot = 1; !r && v && slot <= slots_with_volumes(svc); slot++)
+        const Orlop__Volume *v = volume_at(svc, def->mounts[i]);
+        for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
             r = move_volume(m, v, volname_of(v, def, slot, name), why);
     }
     return r;
@@ -125,24 +190,6 @@ static int move_containers(struct moving *m, const struct service *svc,
 
 /* --- services -------------------------------------------------------------------------------- */
 
-/* DEF runs in the namespaces of SERVICE, or on its anonymous volumes. */
-static bool leans_on(const Orlop__Service *def, const char *service) {
-    const char *joined[JOIN_MAX];
-    for (size_t n = join_services(def, joined); n > 0; n--)
-        if (str_eq(joined[n - 1], service)) return true;
-    for (size_t i = 0; i < def->n_mounts; i++)
-        if (str_eq(def->mounts[i]->of_service, service)) return true;
-    return false;
-}
-
-static bool is_tied_to(const struct moving *m, const struct service *svc,
-                       const Orlop__Service *mover) {
-    const struct spec_service *def = svc->oneoff ? NULL : rule_wanted(svc);
-    for (uint32_t slot = 1; def && slot <= slots_with_volumes(svc); slot++)
-        if (swaps_mounts(state_spec_of(svc), def->def, slot, &m->volumes)) return true;
-    return def && (leans_on(def->def, mover->name) || leans_on(mover, svc->name));
-}
-
 /* What was stopped, or has done its work, is not run again for another's sake. Anonymous volumes move with a start alone. */
 static bool has_ended(const struct service *svc) {
     for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
@@ -171,15 +218,12 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
     const struct spec_service *def = rule_wanted(svc);
     const char *asked = m->swap->services[0];
     bool is_asked = str_eq(svc->name, asked), starts = is_asked || !has_ended(svc);
-    void *other;
     int r = check_may_leave(m, def, why);
     if (!r) r = move_volumes(m, svc, def->def, why);
     if (!r && starts) r = move_containers(m, svc, def, why);
     if (r < 0 && r != -ENOMEM && !is_asked)
         return err_wrap(why, r, "%s would have to go along with %s", svc->name, asked);
-    for (size_t i = 0; map_next(&m->app->services, &i, NULL, &other);)
-        if (is_tied_to(m, other, def->def))
-            LISTS_ADD_WORD(m->arena, m->swap, services, ((const struct service *) other)->name);
+    if (!r) r = take_along(m, map_get(&m->leaned, svc->name));
     snprintf(note, sizeof note,
              starts ? "%s goes along: it shares a volume or a namespace"
                     : "%s does not run now, and will follow its volumes",
@@ -190,10 +234,10 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
 }
 
 static int plan_move(struct moving *m, const struct service *svc, struct err *why) {
-    int r = 0;
     m->swap->kind = ORLOP__SWAP__KIND__MOVE;
     m->swap->app = m->app->name;
-    LISTS_ADD(m->arena, m->swap, services, svc->name);
+    int r = note_ties(m);
+    if (!r) r = take_along(m, &(struct tie){.svc = svc});
     for (size_t i = 0; !r && i < m->swap->n_services; i++)
         r = move_service(m, map_get(&m->app->services, m->swap->services[i]), why);
     if (!r && !m->swap->n_fills)
@@ -222,6 +266,9 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
     r = m.swap ? plan_move(&m, svc, why) : -ENOMEM;
     map_fini(&m.volumes);
     map_fini(&m.taken);
+    map_fini(&m.mounted);
+    map_fini(&m.leaned);
+    map_fini(&m.going);
     return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "move") : r;
 }
 

@@ -20,9 +20,11 @@
 #include "scheduler/snapshot/choice.h"
 #include "scheduler/snapshot/clone.h"
 #include "scheduler/snapshot/file.h"
+#include "scheduler/snapshot/move.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/job_app.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/stay.h"
 #include "scheduler/state/swaps.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
@@ -498,6 +500,64 @@ static void test_a_swap_does_not_hold_each_mount_against_each_fill(void **state)
     assert_int_equal(swaps_may_go_on(&f->state, &w, 0, NULL), -EAGAIN);
 }
 
+static void add_nodes(struct fixture *f, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        char name[24];
+        struct node *n;
+        snprintf(name, sizeof name, "n%zu", i);
+        assert_int_equal(state__add_node(&f->state, name, &n), 0);
+        assert_int_equal(state__take_inventory(n, NULL), 0);
+        n->up = true;
+    }
+}
+
+static void test_a_move_does_not_hold_each_service_against_each(void **state) {
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__ServiceMoveRequest q = ORLOP__SERVICE_MOVE_REQUEST__INIT;
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    struct arena a;
+    add_nodes(f, 2);
+    for (size_t i = 0; i < CHAIN; i++) {
+        services[i].replicas = 0;
+        services[i].n_mounts = i % 2 == 0;
+    }
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    assert_int_equal(stay_remember(&f->state, "acme@shop_data", "n0", 0), 0);
+    q.app = "acme@shop";
+    q.service = "s0";
+    q.node = "n1";
+    arena_init(&a, 1 << 20);
+    compared = 0;
+    assert_int_equal(move_plan(&a, &f->state, &q, &r, NULL), 0);
+    assert_int_equal(r.swap->n_services, CHAIN / 2);
+    assert_in_range(compared, 0, 50 * CHAIN);
+    arena_fini(&a);
+}
+
+static void test_nodes_are_not_asked_for_each_dependency_on_a_global_service(void **state) {
+    enum { NODES = 50 };
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__Placement nowhere = ORLOP__PLACEMENT__INIT;
+    struct plan p;
+    add_nodes(f, NODES);
+    nowhere.constraints = (char *[]){"node.id == none"};
+    nowhere.n_constraints = 1;
+    services[0].mode = ORLOP__SERVICE__MODE__GLOBAL;
+    services[0].placement = &nowhere;
+    for (size_t i = 1; i < CHAIN; i++) {
+        services[i].replicas = 0;
+        need(&services[i], services, 1);
+    }
+    assert_string_equal(tenancy_up(f, &big.shop).text, "");
+    plan_init(&p, &f->state, f->state.now_ms, 0);
+    compared = 0;
+    assert_int_equal(plan_app(&p, state_app(&f->state, "acme@shop")), 0);
+    assert_in_range(compared, 0, NODES * CHAIN);
+    plan_fini(&p);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -515,6 +575,8 @@ int main(void) {
         TEST(test_an_update_counts_dependencies_once_for_all_that_are_unhealthy),
         TEST(test_a_snapshot_does_not_go_through_its_services_for_each_mount),
         TEST(test_an_import_asks_each_node_once),
+        TEST(test_a_move_does_not_hold_each_service_against_each),
+        TEST(test_nodes_are_not_asked_for_each_dependency_on_a_global_service),
         TEST(test_a_swap_does_not_hold_each_mount_against_each_fill),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
