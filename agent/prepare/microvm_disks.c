@@ -118,10 +118,33 @@ static int make_once(const char *path, uint64_t bytes, struct stat *ret, struct 
     return r;
 }
 
+/* One of just this size was made without a quota, and stays as it is. */
+#define UNLIMITED_BYTES ((uint64_t) DEFAULT_DISK_GIB << 30)
+
+static bool has_quota(const struct microvm *vm) {
+    return tenant_len(vm->in->task->app) && vm->in->task->disk_bytes;
+}
+
+/* A quota counts the disk in DIR as large as the root; but it may come from an earlier revision, or from a swap. */
+static int admit_size(const struct microvm *vm, const char *dir, struct err *err) {
+    const Orlop__Resources *r = vm->in->task->spec->resources;
+    char path[DISK_PATH_MAX];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/disk", dir);
+    if (!has_quota(vm) || !r || !r->root_bytes || lstat(path, &st) < 0) return 0;
+    uint64_t bytes = (uint64_t) st.st_size;
+    if (bytes <= r->root_bytes || bytes <= LEAST_DISK_BYTES || bytes == UNLIMITED_BYTES) return 0;
+    return err_say(err, -EFBIG,
+                   "a disk of %llu MiB does not shrink: `storage_opt` needs that `size`, or "
+                   "`up -V --force-recreate` begins anew",
+                   (unsigned long long) ((bytes + (1 << 20) - 1) >> 20));
+}
+
 /* The place of the disk in PATH, which may be used already. Its lock goes with the last descriptor of this
  * opening, which the machine has: two machines would destroy its file system. -EBUSY: another has it. */
 static int add_own(struct microvm *vm, const char *path, uint64_t bytes, struct err *err) {
     struct stat st;
+    if (has_quota(vm) && bytes == UNLIMITED_BYTES) bytes -= 4096;
     int r = make_once(path, bytes, &st, err);
     if (r < 0) return r;
     uint32_t known = find(vm, &st);
@@ -157,7 +180,7 @@ static int add_image(struct microvm *vm, const char *digest, int root, Orlop__Gu
 int microvm_add_root(struct microvm *vm, int root, struct err *err) {
     static char ext4[] = "ext4";
     const Orlop__Resources *r = vm->in->task->spec->resources;
-    uint64_t bytes = r && r->root_bytes ? r->root_bytes : (uint64_t) DEFAULT_DISK_GIB << 30;
+    uint64_t bytes = r && r->root_bytes ? r->root_bytes : UNLIMITED_BYTES;
     char path[DISK_PATH_MAX];
     Orlop__GuestDisk image = ORLOP__GUEST_DISK__INIT, own = ORLOP__GUEST_DISK__INIT;
     image.use = ORLOP__GUEST_DISK__USE__ROOT;
@@ -165,8 +188,10 @@ int microvm_add_root(struct microvm *vm, int root, struct err *err) {
     own.file_system = ext4;
     int e = add_image(vm, vm->out->images.v[0], root, &image, err);
     if (e < 0) return e;
+    snprintf(path, sizeof path, "%s/" PREPARE_ROOT, vm->task_dir);
+    int i = admit_size(vm, path, err);
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT "/disk", vm->task_dir);
-    int i = add_own(vm, path, bytes, err);
+    if (i == 0) i = add_own(vm, path, bytes, err);
     return i < 0 ? err_wrap(err, i, "root file system") : use(vm, i, &own, err);
 }
 
@@ -200,7 +225,7 @@ static uint64_t size_of(const struct microvm *vm, const Orlop__Mount *m) {
     for (size_t i = 0; i < task->n_volumes; i++)
         if (*m->source && str_eq(task->volumes[i]->key, m->source))
             bytes = task->volumes[i]->size_bytes;
-    return bytes ? bytes : (uint64_t) DEFAULT_DISK_GIB << 30;
+    return bytes ? bytes : UNLIMITED_BYTES;
 }
 
 static uint64_t bytes_of_disks(const char *parent) {
@@ -226,7 +251,7 @@ int microvm_admit_anonymous(const struct microvm *vm, const char *parent, const 
     const Orlop__Service *s = vm->in->task->spec;
     uint64_t root = tenant_len(vm->in->task->app) && s->resources ? s->resources->root_bytes : 0;
     uint64_t roots = 2;
-    if (!root || access(dir, F_OK) == 0) return 0;
+    if (!root || access(dir, F_OK) == 0) return admit_size(vm, dir, err);
     for (size_t i = 0; i < s->n_mounts; i++)
         roots += s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*s->mounts[i]->source;
     if ((bytes_of_disks(parent) + size_of(vm, &anonymous)) / roots <= root) return 0;

@@ -24,6 +24,7 @@
 #include "agent/prepare/quota.h"
 #include "agent/prepare/remains.h"
 #include "agent/prepare/room.h"
+#include "proto/defaults.h"
 #include "runtime/base/fd.h"
 
 enum { GROUPS = 4, EACH = 10000, ALL = GROUPS * EACH };
@@ -106,7 +107,7 @@ static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
     const struct prepare_input in = {.task = &task};
     const struct microvm vm = {.in = &in};
     struct err err = {0};
-    int answers[5] = {0};
+    int answers[7] = {0};
     (void) state;
     limits.root_bytes = 1 << 30;
     volume.kind = ORLOP__MOUNT__KIND__VOLUME;
@@ -125,8 +126,13 @@ static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
         if (ftruncate(fd, 1 << 30) < 0) answers[i] = -errno;
     }
     answers[4] = microvm_admit_anonymous(&vm, parent, dir, &err); /* one that is there */
+    task.disk_bytes = limits.root_bytes /= 2;
+    answers[5] = microvm_admit_anonymous(&vm, parent, dir, &err); /* but not for a smaller root */
+    answers[6] =
+        truncate(disk, (off_t) DEFAULT_DISK_GIB << 30); /* unless it is of before the quota */
+    if (!answers[6]) answers[6] = microvm_admit_anonymous(&vm, parent, dir, &err);
     assert_int_equal(fd_remove_tree(AT_FDCWD, parent), 0);
-    assert_memory_equal(answers, ((int[]){0, 0, 0, -EFBIG, 0}), sizeof answers);
+    assert_memory_equal(answers, ((int[]){0, 0, 0, -EFBIG, 0, -EFBIG, 0}), sizeof answers);
 }
 
 /* --- a file system with project quotas, on which all is of another project --- */
