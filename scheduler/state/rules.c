@@ -40,12 +40,10 @@ static const struct spec_service *newest_def(const struct service *svc,
 static uint32_t replicas_by(const struct service *svc, const struct spec_service *w) {
     if (w && w->def->autoscale) return autoscale_within(w->def, svc->scale.replicas);
     if (!w || !w->def->replicas || !spec_is_global(w)) return w ? w->def->replicas : 0;
-    uint32_t last = 0;
-    list_each (it, &svc->app->state->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
-        if (n->number > last) last = n->number;
-    }
-    return last;
+    const struct state *s = svc->app->state;
+    const struct spec_service *back = rule_gone_back(svc);
+    /* Quotas count one for each node, and numbers have gaps: only a global service leaves those out. */
+    return back && !spec_is_global(back) ? (uint32_t) map_len(&s->nodes) : s->last_number;
 }
 
 uint32_t rule_replicas(const struct service *svc) {

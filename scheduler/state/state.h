@@ -318,6 +318,7 @@ struct state {
     struct map homes;         /* volume -> name of its node: stay.h */
     struct node **numbered;   /* by number, below the next one; NULL: none has it */
     uint32_t n_numbered;
+    uint32_t last_number;   /* the highest that a node has */
     struct index networks;  /* id -> struct network */
     struct index addresses; /* (network, address) -> struct holding */
     /* How many of those there are of the networks with each last byte: a new one has none to look for. */

@@ -181,6 +181,11 @@ static uint32_t free_number(struct state *s) {
     return number;
 }
 
+static void find_last_number(struct state *s, uint32_t given) {
+    if (given > s->last_number) s->last_number = given;
+    while (s->last_number && !s->numbered[s->last_number]) s->last_number--;
+}
+
 int state__number_node(struct node *n, uint32_t number) {
     struct state *s = n->state;
     if (number >= s->n_numbered) {
@@ -194,6 +199,7 @@ int state__number_node(struct node *n, uint32_t number) {
     if (s->numbered[n->number] == n) s->numbered[n->number] = NULL;
     n->number = number;
     s->numbered[number] = n;
+    find_last_number(s, number);
     return 0;
 }
 
@@ -224,6 +230,7 @@ void state__delete_node(struct state *s, struct node *n) {
     derived_forget(s);
     map_del(&s->nodes, n->name);
     s->numbered[n->number] = NULL;
+    find_last_number(s, 0);
     free_node(n);
 }
 
