@@ -47,6 +47,7 @@
  *          an app whose own subnets leave nothing of the pool for its other networks is refused
  *          of the containers that a tenant's replica has, the largest counts, for the disk also when it has ended
  *          a port of mode host that a service has given up keeps no stranger off the node; tenants leave networks by hand to administrators
+ *          a tenant's volume stays while a swap or an older container has it, and no revision takes its removal back
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H

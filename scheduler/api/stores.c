@@ -18,6 +18,7 @@
 #include "scheduler/state/images.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
+#include "scheduler/state/swaps.h"
 #include "scheduler/state/volname.h"
 
 /* A list of N with one more at the end. */
@@ -534,7 +535,10 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
     if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
     const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
     const struct node *busy = user || *r.node ? NULL : node_using(&s->state, r.name);
-    if (user)
+    struct err why;
+    if (swaps_check_volume(&s->state, r.name, &why) < 0)
+        bus_fail(stream, why.code, "%s", why.text);
+    else if (user)
         bus_fail(stream, -EBUSY, "volume %s is kept: app %s uses it", tenant_bare(r.name),
                  tenant_bare(user->name));
     else if (busy)

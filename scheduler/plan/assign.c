@@ -81,6 +81,7 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
     struct place x;
     int r = place_for(p, t, &x, why);
     if (!r) r = stay_check_volumes(t, why);
+    if (!r) r = stay_check_removals(t, p->acked_idx, why);
     if (r < 0) return r;
     struct place back = x;
     back.only = preemption_claim(t) ? preemption_claim(t)->node : home(t);

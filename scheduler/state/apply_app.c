@@ -12,6 +12,7 @@
 #include "net.h"
 #include "net_standing.h"
 #include "proto/check.h"
+#include "proto/rules.h"
 #include "quota.h"
 #include "quota_bytes.h"
 #include "quota_disk.h"
@@ -20,6 +21,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "slots.h"
+#include "stay.h"
 #include "swaps.h"
 #include "tenants.h"
 #include "update.h"
@@ -548,8 +550,16 @@ int apply__remove_app(struct state *s, struct app *a, const Orlop__AppRemoveRequ
 }
 
 /* What another app uses stays, and KEPT says so: a sentence each. */
-static int delete_volume(struct state *s, const struct app *a, const char *name, struct buf *kept) {
+static int delete_volume(struct state *s, const struct app *a, const char *name,
+                         const struct index *older, struct buf *kept) {
     const struct app *user = volname_user(s, name, a);
+    struct err why;
+    if (swaps_check_volume(s, name, &why) < 0) {
+        buf_printf(kept, "%s%s", kept->len ? "; " : "", why.text);
+        return 0;
+    }
+    if (!user) user = volname_older_user(older, name);
+    if (!user) stay_forget_everywhere(s, name);
     if (!user) return state__volume_gone(s, name, s->applied_idx);
     buf_printf(kept, "%svolume %s is kept: app %s uses it", kept->len ? "; " : "",
                tenant_bare(name), tenant_bare(user->name));
@@ -557,18 +567,22 @@ static int delete_volume(struct state *s, const struct app *a, const char *name,
 }
 
 static int delete_volumes(struct state *s, const struct app *a, struct buf *kept) {
+    struct index older = {0};
     bool more = false;
-    int r = 0;
+    /* A node keeps a volume until its last container has ended, which may take a day: so long a tenant's must count. */
+    int r =
+        tenant_len(a->name) && s->rules >= RULES_VOLUMES_ON_NODES ? volname_older(a, &older) : 0;
     for (size_t i = 0; i < a->spec->app->n_volumes && !r && !more; i++) {
         const Orlop__Volume *v = a->spec->app->volumes[i];
         struct strv names = {0};
         if (!v->external) r = volname_list(s, a, v, &names);
         for (size_t k = 0; k < names.n && !r && !more; k++) {
             more = !state__volume_can_go(s, names.v[k]);
-            if (!more) r = delete_volume(s, a, names.v[k], kept);
+            if (!more) r = delete_volume(s, a, names.v[k], &older, kept);
         }
         strv_fini(&names);
     }
+    index_fini(&older);
     if (more)
         buf_printf(kept,
                    "%smore volumes are kept than a tenant removes at once: `orlop down -v` again "

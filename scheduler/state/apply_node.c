@@ -11,6 +11,7 @@
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "snaps.h"
 #include "stay.h"
 #include "volname.h"
 
@@ -76,8 +77,9 @@ static int forget_volume(struct state *s, const char *key) {
     char volume[STAY_COPY_MAX];
     auto_free struct task **tasks = NULL;
     size_t n_tasks = 0;
-    int r = n ? holders(n, &tasks, &n_tasks) : 0;
     snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
+    if (snaps_swap_of_volume(s, volume)) return 0; /* that has begun during the removal */
+    int r = n ? holders(n, &tasks, &n_tasks) : 0;
     stay_forget(s, key);
     for (size_t i = 0; !r && i < n_tasks; i++) {
         const struct task *t = tasks[i];

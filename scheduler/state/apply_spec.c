@@ -12,6 +12,7 @@
 #include "rules.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "stay.h"
 #include "tenants.h"
 #include "update.h"
 #include "volname.h"
@@ -286,7 +287,8 @@ static void replace_more(struct state *s, struct app *a, const struct taken *tak
 static void keep_volumes(struct state *s, const struct app *a) {
     list_each_safe (it, &s->volumes_gone) {
         const struct tomb *t = list_entry(it, struct tomb, link);
-        if (volname_in(a->spec, t->name)) state__volume_back(s, t->name);
+        if (!stay_removal_stands(s, t->name) && volname_in(a->spec, t->name))
+            state__volume_back(s, t->name);
     }
 }
 

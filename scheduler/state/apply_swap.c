@@ -95,16 +95,19 @@ static int await_again(struct state *s, const Orlop__SwapFill *f) {
 /* The home of a volume is the one node that has it now; each node has its own of a global service's. */
 static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) {
     const Orlop__SwapFill *at = NULL;
+    const char *home = stay_node(s, volume);
+    bool is_touched = false;
     size_t n = 0;
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
-        if (!(w->back ? f->was_here : *f->tree != 0) || !str_eq(f->place->volume, volume)) continue;
+        if (!str_eq(f->place->volume, volume)) continue;
+        is_touched |= home && str_eq(home, f->node);
+        if (!(w->back ? f->was_here : *f->tree != 0)) continue;
         at = f;
         n++;
     }
-    const char *home = stay_node(s, volume);
     if (!w->back && n) stay_set_lost(s, volume, false);
-    if (n > 1 || (at && home && str_eq(home, at->node))) return 0;
+    if (n > 1 || (at ? home && str_eq(home, at->node) : !is_touched)) return 0;
     stay_forget(s, volume);
     return at ? stay_remember(s, volume, at->node, at->limit_bytes) : 0;
 }
@@ -246,6 +249,21 @@ static int may_follow(const struct state *s, const Orlop__Swap *w, struct err *w
         snaps_swap_word(w), tenant_bare(w->app));
 }
 
+/* A tenant's volume is in one swap at a time, and has not been made since that was planned without it. */
+static int check_volumes(const struct state *s, const Orlop__Swap *next, struct err *why) {
+    for (size_t i = 0; tenant_len(next->app) && i < next->n_fills; i++) {
+        const Orlop__SwapFill *f = next->fills[i];
+        const char *volume = f->place->volume;
+        const Orlop__Swap *other = snaps_swap_of_volume(s, volume);
+        bool is_new = next->kind != ORLOP__SWAP__KIND__MOVE && !f->was_here && !*f->awaited;
+        if (other && !str_eq(other->app, next->app)) return swaps_check_volume(s, volume, why);
+        if (is_new && stay_node(s, volume))
+            return err_say(why, -EBUSY, "volume %s has been made meanwhile: try again",
+                           tenant_bare(volume));
+    }
+    return 0;
+}
+
 int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
     if (!r->swap) return err_say(why, -EINVAL, "the request has no swap");
     const Orlop__Swap *w = snaps_swap(s, r->swap->app);
@@ -258,6 +276,7 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
         e = err_say(why, -EEXIST, "there is an app %s already", tenant_bare(a->name));
     if (!e && w) e = may_follow(s, w, why);
+    if (!e) e = check_volumes(s, r->swap, why);
     if (!e) e = quota_check_swap(s, r->swap, why);
     return e < 0 ? e : snaps_room_check_swap(s, r, why);
 }

@@ -7,7 +7,6 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "shares.h"
-#include "stay.h"
 
 void state__touch_service(struct state *s, struct service *svc) {
     list_del(&svc->changed);
@@ -119,7 +118,6 @@ bool state__volume_can_go(const struct state *s, const char *name) {
 
 int state__volume_gone(struct state *s, const char *name, uint64_t idx) {
     state__volume_back(s, name);
-    stay_forget_everywhere(s, name);
     struct tomb *t;
     if (new_tomb(TOMB_VOLUME, name, NULL, &t) < 0) return -ENOMEM;
     t->idx = idx;

@@ -362,7 +362,6 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->services, m->n_services, get_service);
     EACH(m->nodes, m->n_nodes, get_node);
     EACH(m->tasks, m->n_tasks, snapshot_task);
-    /* Before the homes, which this forgets: a one-off may have made such a volume anew. */
     for (size_t i = 0; i < m->n_volumes_gone && !r; i++)
         r = state__volume_gone(s, m->volumes_gone[i]->name, m->volumes_gone[i]->idx);
     EACH(m->homes, m->n_homes, get_home);

@@ -11,6 +11,7 @@
 
 struct snaps {
     struct map manifests, snaps, swaps; /* struct snaps_row */
+    struct map filled;                  /* tenants' volumes -> the message of their swap */
     struct map stale;                   /* names of nodes */
 };
 
@@ -115,6 +116,10 @@ struct snaps_uses snaps_count(const struct state *s, const char *of) {
                   (struct snaps_use){.state_bytes = row->bytes});
     }
     return u;
+}
+
+const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume) {
+    return s->snaps ? map_get(&s->snaps->filled, volume) : NULL;
 }
 
 bool snaps_swap_is_of(const Orlop__Swap *w, const char *service) {
@@ -289,10 +294,22 @@ int snaps__delete(struct state *s, const char *name) {
     return 0;
 }
 
+static int note_filled(struct snaps *t, Orlop__Swap *w) {
+    int r = 0;
+    for (size_t i = 0; !r && i < w->n_fills; i++)
+        if (tenant_len(w->fills[i]->place->volume))
+            r = map_set(&t->filled, w->fills[i]->place->volume, w);
+    return r;
+}
+
 static void drop_swap(struct snaps *t, struct snaps_row *row) {
     if (!row) return;
-    leave_manifest(t, ((const Orlop__Swap *) row->m)->manifest);
-    leave_manifest(t, ((const Orlop__Swap *) row->m)->before);
+    const Orlop__Swap *w = row->m;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (map_get(&t->filled, w->fills[i]->place->volume) == w)
+            map_del(&t->filled, w->fills[i]->place->volume);
+    leave_manifest(t, w->manifest);
+    leave_manifest(t, w->before);
     free_row(row);
 }
 
@@ -313,8 +330,9 @@ int snaps__set_swap(struct state *s, const Orlop__Swap *m) {
     use_manifest(s->snaps, m->manifest);
     use_manifest(s->snaps, m->before);
     mark_held(s, m->app, m);
+    r = note_filled(s->snaps, message_at(&s->snaps->swaps, m->app));
     drop_swap(s->snaps, old);
-    return 0;
+    return r;
 }
 
 void snaps__delete_swap(struct state *s, const char *app) {
@@ -386,6 +404,7 @@ void snaps_fini(struct state *s) {
         for (size_t k = 0; map_next(tables[i], &k, NULL, &row);) free_row(row);
         map_fini(tables[i]);
     }
+    map_fini(&t->filled);
     map_fini(&t->stale);
     mem_free(t);
 }

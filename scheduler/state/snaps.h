@@ -57,6 +57,9 @@ static inline bool snaps_swap_holds(const Orlop__Swap *w) {
     return w &&
            (w->phase == ORLOP__SWAP__PHASE__STOPPING || w->phase == ORLOP__SWAP__PHASE__SWAPPING);
 }
+/* The swap, not over yet, that has VOLUME of a tenant; NULL: none. Its quota counts what the swap may bring back by the volume's
+ * home: so that stays, and nobody makes the volume anew while it is aside. */
+const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume);
 bool snaps_swap_is_of(const Orlop__Swap *w, const char *service);
 const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback" */
 /* The node where a swap has left the files for the next task of SLOT; NULL: none has. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "changes.h"
 #include "proto/rules.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
@@ -177,7 +178,19 @@ static const char *to_forget(const struct state *s, const char *volume) {
     return all < STATE_HOMES_MAX ? NULL : own ? own : oldest;
 }
 
+bool stay_removal_stands(const struct state *s, const char *volume) {
+    return tenant_len(volume) && s->rules >= RULES_VOLUMES_ON_NODES;
+}
+
+/* KEY is of a volume or of a copy, and new: a node that hears of its removal late would remove this one. */
+static void call_off_removal(struct state *s, const char *key) {
+    char volume[STAY_COPY_MAX];
+    snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
+    state__volume_back(s, volume);
+}
+
 int stay_remember(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+    if (stay_removal_stands(s, volume) && !stay_node(s, volume)) call_off_removal(s, volume);
     const char *old = stay_node(s, volume) ? NULL : to_forget(s, volume);
     if (old) stay_forget(s, old);
     return stay_restore(s, volume, node, size_bytes);
@@ -281,17 +294,62 @@ int stay_check_volume(const struct state *s, const char *volume, struct err *why
                    tenant_bare(volume), node, node, tenant_bare(volume));
 }
 
+/* --- volumes that are waited for ------------------------------------------------------------- */
+
 /* A global service has each node's own; but where that is the lost one, it would make it anew for who shares it. */
+static int check_lost(const struct state *s, const struct task *t, const char *volume,
+                      struct err *why) {
+    if (!stay_is_lost(s, volume)) return 0;
+    const struct node *home = state_node(s, stay_node(s, volume));
+    bool is_meant = !spec_is_global(t->def) || (home && home->number == t->slot);
+    return is_meant ? stay_check_volume(s, volume, why) : 0;
+}
+
+static bool is_there_for(const struct state *s, const struct task *t, const char *volume) {
+    char key[STAY_COPY_MAX];
+    const struct node *n = spec_is_global(t->def) ? state_node_numbered(s, t->slot) : NULL;
+    return stay_node(s, volume) || (n && stay_node(s, stay_copy(volume, n->name, key)));
+}
+
+static int check_swapped(const struct state *s, const struct task *t, const char *volume,
+                         struct err *why) {
+    const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
+    if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
+    if (!snaps_swap_holds(w) && str_eq(w->app, t->service->app->name) && is_there_for(s, t, volume))
+        return 0;
+    return err_say(why, -ENODATA, "waits for the %s of app %s, which has volume %s",
+                   snaps_swap_word(w), tenant_bare(w->app), tenant_bare(volume));
+}
+
 int stay_check_volumes(const struct task *t, struct err *why) {
     const struct state *s = t->service->app->state;
     int r = 0;
     for (size_t i = 0; !r && i < t->def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
-        if (!volume || !stay_is_lost(s, volume)) continue;
-        const struct node *home = state_node(s, stay_node(s, volume));
-        if (!spec_is_global(t->def) || (home && home->number == t->slot))
-            r = stay_check_volume(s, volume, why);
+        if (volume) r = check_lost(s, t, volume, why);
+        if (volume && !r) r = check_swapped(s, t, volume, why);
     }
     return r;
+}
+
+static bool is_unheard(const struct state *s, const char *volume, uint64_t acked_idx) {
+    for (struct list *it = s->volumes_gone.prev; it != &s->volumes_gone; it = it->prev) {
+        const struct tomb *gone = list_entry(it, struct tomb, link);
+        if (gone->idx <= acked_idx) break;
+        if (str_eq(gone->name, volume)) return true;
+    }
+    return false;
+}
+
+int stay_check_removals(const struct task *t, uint64_t acked_idx, struct err *why) {
+    const struct state *s = t->service->app->state;
+    for (size_t i = 0; tenant_len(t->service->app->name) && i < t->def->def->n_mounts; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
+        const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
+        if (volume && !stay_node(s, volume) && is_unheard(s, volume, acked_idx))
+            return err_say(why, -ENODATA, "waits until all nodes know that volume %s was removed",
+                           tenant_bare(volume));
+    }
+    return 0;
 }

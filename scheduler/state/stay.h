@@ -47,7 +47,11 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
 bool stay_is_lost(const struct state *s, const char *volume);
 /* -ENODATA, and what people can do: VOLUME is lost; or one that T mounts. */
 must_use int stay_check_volume(const struct state *s, const char *volume, struct err *why);
-must_use int stay_check_volumes(const struct task *t, struct err *why);
+must_use int stay_check_volumes(const struct task *t, struct err *why); /* or a swap has it */
+/* No revision takes the removal of VOLUME back, which is a tenant's: its files would stay, and count no more. */
+bool stay_removal_stands(const struct state *s, const char *volume);
+/* -ENODATA: T would make such a volume anew, and nodes have applied only up to ACKED_IDX. The planner's alone. */
+must_use int stay_check_removals(const struct task *t, uint64_t acked_idx, struct err *why);
 /* A volume of N that an app names; NULL: there is none. */
 const char *stay_named_on(const struct state *s, const struct node *n);
 

@@ -115,6 +115,15 @@ int swaps_check_removal(const struct state *s, const char *app, struct err *why)
                    tenant_bare(app));
 }
 
+int swaps_check_volume(const struct state *s, const char *volume, struct err *why) {
+    const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
+    if (!w) return 0;
+    return err_say(why, -EBUSY,
+                   "volume %s is kept for the %s of app %s, until that has run, or "
+                   "`orlop app rollback --accept` or `--undo` ends it",
+                   tenant_bare(volume), snaps_swap_word(w), tenant_bare(w->app));
+}
+
 int swaps__order(const struct state *s, struct task *t) {
     const Orlop__Swap *w = snaps_swap(s, t->service->app->name);
     if (!w || w->phase != ORLOP__SWAP__PHASE__STARTING || !snaps_swap_is_of(w, t->service->name))

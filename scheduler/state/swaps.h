@@ -18,6 +18,8 @@ must_use int swaps_may_go_on(const struct state *s, const Orlop__Swap *w, int64_
 must_use int swaps_check_none(const struct state *s, const char *app, struct err *why);
 /* The same: APP cannot be removed just now. */
 must_use int swaps_check_removal(const struct state *s, const char *app, struct err *why);
+/* -EBUSY: VOLUME is a tenant's, and a swap has it that is not over. */
+must_use int swaps_check_volume(const struct state *s, const char *volume, struct err *why);
 /* T is new: it is told of the files that wait for it. For apply. */
 must_use int swaps__order(const struct state *s, struct task *t);
 /* What VOLUMES has under the name of one that DEF of P mounts in SLOT; NULL: it mounts none of them. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/tenant.h"
 #include "runtime/base/str.h"
 
 static const char *service_of(const Orlop__Service *def) {
@@ -88,13 +89,7 @@ static int by_name(const void *a, const void *b) {
 
 /* Of a global service a slot is a node's number. */
 static uint32_t last_slot(const struct state *s, const Orlop__Service *def) {
-    uint32_t last = 0;
-    if (def->mode != ORLOP__SERVICE__MODE__GLOBAL) return def->replicas;
-    list_each (it, &s->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
-        if (n->number > last) last = n->number;
-    }
-    return last;
+    return def->mode == ORLOP__SERVICE__MODE__GLOBAL ? s->last_number : def->replicas;
 }
 
 int volname_list(const struct state *s, const struct app *a, const Orlop__Volume *v,
@@ -145,5 +140,26 @@ const struct app *volname_user(const struct state *s, const char *volume, const 
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
         if (value != but && names_volume(value, volume, hash)) return value;
+    return NULL;
+}
+
+int volname_older(const struct app *a, struct index *ret) {
+    list_each (at, &a->state->services_changed) {
+        const struct service *svc = list_entry(at, struct service, changed);
+        if (!tenant_same(a->name, svc->app->name)) continue;
+        list_each (it, &svc->tasks) {
+            struct task *t = list_entry(it, struct task, service_link);
+            if (!t->holds || !t->node->up || t->spec == state_newest_spec(svc)) continue;
+            if (index_set(ret, (uintptr_t) t->spec, t) < 0) return -ENOMEM;
+        }
+    }
+    return 0;
+}
+
+const struct app *volname_older_user(const struct index *older, const char *volume) {
+    const uint64_t hash = spec_hash_of(volume);
+    const struct task *t;
+    for (size_t i = 0; (t = index_next(older, &i));)
+        if (is_in(t->spec, volume, hash)) return t->service->app;
     return NULL;
 }

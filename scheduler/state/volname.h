@@ -25,6 +25,10 @@ must_use int volname_list(const struct state *s, const struct app *a, const Orlo
 bool volname_in(const struct spec *p, const char *name);
 /* An app, not BUT (may be NULL), that names the volume of this full name; NULL = none. */
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but);
+/* RET, which begins empty: a container of each older revision that still runs, of the tenant of A. -ENOMEM. */
+must_use int volname_older(const struct app *a, struct index *ret);
+/* The app of one of these that names VOLUME; NULL: none does. */
+const struct app *volname_older_user(const struct index *older, const char *volume);
 /* T mounts the volume NAME. */
 bool volname_of_task(const struct task *t, const char *name);
 

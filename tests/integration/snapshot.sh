@@ -199,6 +199,22 @@ expect_code 1 names snapshot create --name two
 expect_match "names take room" 'snapshots .*may hold' "$out"
 expect_code 0 names down
 
+echo "a tenant's volume stays while a rollback may bring it back"
+aside() { orlop --tenant aside -f aside.yaml "$@"; }
+cat >aside.yaml <<'YAML'
+name: t
+services: {a: {image: busybox, command: [sh, -c, "! test -e /v/broken && exec sleep infinity"], stop_signal: SIGKILL, volumes: ["one:/v"]}}
+volumes: {one: {}}
+YAML
+expect_code 0 orlop tenant create aside --isolation container
+expect_code 0 aside up
+expect_code 0 aside exec -T a touch /v/broken
+expect_code 0 aside snapshot create --name broken
+expect_code 0 aside app rollback --snapshot broken -d
+expect_code 1 orlop --tenant aside volume rm t_one
+expect_match "it counts" 'kept for the rollback' "$out"
+wait_until 30 aside down -v >/dev/null 2>&1 || fail "down during a rollback"
+
 echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.
 lose_power() {

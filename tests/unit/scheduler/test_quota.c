@@ -684,7 +684,7 @@ static void test_each_copy_of_a_volume_counts(void **state) {
     stay_forget(&f->state, "acme@shop_data"); /* `volume rm` on one node */
     expect_use(f, 1, 4);
     assert_non_null(stay_node(&f->state, stay_copy("acme@shop_data", "node", key)));
-    assert_int_equal(state__volume_gone(&f->state, "acme@shop_data", 1), 0); /* `down -v` */
+    stay_forget_everywhere(&f->state, "acme@shop_data"); /* `down -v` */
     expect_use(f, 0, 0);
 }
 
