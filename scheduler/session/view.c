@@ -110,7 +110,9 @@ static void *with_room(struct build *b, void *list, size_t n, size_t size) {
 
 /* Before an object is built: begin a new part when the present one is full. */
 static void make_room(struct build *b) {
-    if (b->bytes < VIEW_PART_BYTES && b->items < PART_ITEMS) return;
+    /* What is short on the wire may have taken much memory to make: the rest of that is for the next object. */
+    if (b->bytes < VIEW_PART_BYTES && b->items < PART_ITEMS && b->arena.used < PART_BUDGET / 8)
+        return;
     close_part(b, true);
     open_part(b);
 }
@@ -274,9 +276,12 @@ static void list_endpoints(struct build *b, Orlop__ViewService *out, const struc
     if (!out->endpoints) b->error = -ENOMEM;
     const struct serving v = serving_of(svc, b->r->node);
     list_each (it, &svc->tasks) {
-        Orlop__Endpoint *e = b->error ? NULL : fresh(b, &orlop__endpoint__descriptor);
-        if (e && serving_endpoint(&v, list_entry(it, struct task, service_link), network, e))
-            out->endpoints[out->n_endpoints++] = e;
+        Orlop__Endpoint e;
+        if (!serving_endpoint(&v, list_entry(it, struct task, service_link), network, &e)) continue;
+        Orlop__Endpoint *kept = b->error ? NULL : fresh(b, &orlop__endpoint__descriptor);
+        if (!kept) return;
+        *kept = e;
+        out->endpoints[out->n_endpoints++] = kept;
     }
 }
 

@@ -660,6 +660,25 @@ static void test_links_that_count_for_nothing_are_few(void **unused) {
     assert_in_range(bytes_told(n), 0, 2 << 20);
 }
 
+/* Replicas that wait are in none of the networks that old containers hold. */
+static void test_a_node_that_comes_back_gets_its_set(void **unused) {
+    static struct large a;
+    (void) unused;
+    struct node *n = make_cluster(1);
+    for (unsigned round = 0; round < 5; round++) {
+        make_on_n0(&a, "acme", "a", round < 4 ? round + 1 : LIMIT_REPLICAS, 0);
+        add_links(&a, round < 4 ? NETWORKS - 1 : 1, "");
+        a.web.n_external_links = 0;
+        for (size_t i = 0; i < NETWORKS; i++)
+            snprintf(a.names[i], sizeof *a.names, "net%u-%zu", round, i);
+        if (round == 4) n->mode = ORLOP__NODE_MODE__NODE_CORDONED;
+        assert_int_equal(up_with(&a, NULL, false), 0);
+    }
+    assert_in_range(web_of("acme@a", LIMIT_REPLICAS)->service->n_vips, 100, 128);
+    n->up = false;
+    assert_in_range(bytes_told(n), 1, 1 << 20);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_secret_with_too_many_labels_is_refused, setup,
@@ -693,6 +712,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_tenants_later_logins_do_not_overwhelm_a_node, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_links_that_count_for_nothing_are_few, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_node_that_comes_back_gets_its_set, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
