@@ -309,7 +309,7 @@ void conn__tick(struct bus_conn *c) {
     if (c->state == CONN_UP) flush(c);
     if (c->state == CONN_UP && used_up && wire_receive(c->wire, need) < 0)
         conn__break(c, -ENOMEM, "no memory to receive");
-    if (c->state == CONN_UP && used_up) places__receives(c, c->wire->rx.cap);
+    if (c->state == CONN_UP && used_up) places__receives(c);
     if (!list_empty(&c->over)) return; /* by the last callbacks; conn__ready was called */
     if (c->state == CONN_BROKEN || c->state == CONN_GONE)
         go_down(c);

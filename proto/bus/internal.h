@@ -33,7 +33,7 @@ enum {
     NAMESAKES_QUEUE = 4 << 20, /* who keeps more by its other connections is the first to go */
     NODE_CONNS = 2, /* its own, and the last one that is not missed yet: they wait in no lane */
     TENANTS_CONNS_MAX = ACCEPTED_MAX / 2, /* of all tenants' people; who has most makes room */
-    RECEIVING_SMALL = 256 << 10,  /* a connection's room for what it receives counts above this: */
+    RECEIVING_SMALL = 64 << 10,   /* a connection's room for what it receives counts above this: */
     RECEIVING_ONE_MAX = 48 << 20, /* of one name that is neither scheduler nor administrator */
     RECEIVING_TENANTS_MAX = 256 << 20, /* of all tenants' people; who has most makes room */
     STREAMS_FEW = 64,      /* of a stranger's connection; of a person, whoever else has many */
@@ -178,8 +178,8 @@ void queues__keep_bounded(struct bus *b);
 /* places.c */
 bool places__is_stranger(const struct bus_conn *c);
 bool places__is_trusted(const struct bus_conn *c); /* no share holds for it */
-/* C keeps room for BYTES of a frame that has not all come. It, or another one, may be broken for that. */
-void places__receives(struct bus_conn *c, size_t bytes);
+/* C keeps room for what has not all come. It, or another one, may be broken for that. */
+void places__receives(struct bus_conn *c);
 unsigned places__frames(const struct bus_conn *c);   /* that are taken from C in a turn */
 void places__count_streams(struct bus_conn *c);      /* they have become more, or fewer */
 bool places__takes_stream(const struct bus_conn *c); /* may its peer open one more? */

@@ -105,9 +105,10 @@ static void end_receiving(struct bus_group *g) {
     }
 }
 
-void places__receives(struct bus_conn *c, size_t bytes) {
+void places__receives(struct bus_conn *c) {
     struct bus_listener *l = c->listener;
     if (places__is_trusted(c)) return;
+    size_t bytes = c->wire->rx.cap + c->wire->tls->in.cap; /* who is in a group has come by TLS */
     count_receiving(c, bytes > RECEIVING_SMALL ? bytes : 0);
     while (c->group && c->group->receiving > RECEIVING_ONE_MAX) end_receiving(c->group);
     struct bus_group *most = l->tenants_receiving > RECEIVING_TENANTS_MAX && c->receiving

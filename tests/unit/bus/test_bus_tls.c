@@ -371,9 +371,9 @@ static void test_large_frames_of_tenants_have_a_bound(void **state) {
     static const struct bus_conn_ops ops = {0};
     struct rig *r = *state;
     struct identity *tenant = authority_issue(&ours, ROLE_TENANT, "ann", 0);
-    auto_free char *text = mem_zalloc(4 * RECEIVING_SMALL + 1);
+    auto_free char *text = mem_zalloc(BYTES_RX_BULK / 2 + 1);
     struct bus_conn *second;
-    memset(text, 'x', 4 * RECEIVING_SMALL);
+    memset(text, 'x', BYTES_RX_BULK / 2); /* thousands of these add up */
     r->client_id = tenant;
     rig_listen(r);
     rig_dial(r);
