@@ -185,9 +185,12 @@ static uint32_t owner_of_change(const struct change *c, const char *app) {
     return plain && !tenant_len(app) ? 2 * n->number : owner_of(app);
 }
 
-/* Which one goes for another of OWNER: the oldest, or of who has its share the oldest of its own. */
-static size_t which_goes(const struct events *e, uint32_t owner) {
+/* Which one goes for another of OWNER: the oldest, or of who has its share the oldest of its own. Before
+ * these one of its own with the text AGAIN (may be NULL). */
+static size_t which_goes(const struct events *e, uint32_t owner, const char *again) {
     size_t own = 0, first = 0, share = owner & 1 ? shares_one(EVENTS_MAX) : EVENTS_MAX / 2;
+    for (size_t i = 0; again && i < e->n; i++)
+        if (e->whose[i] == owner && str_eq(e->order[i]->text, again)) return i;
     if (!owner || e->at_most[owner % TALLIES] < share) return 0;
     for (size_t i = e->n; i > 0; i--) {
         if (e->whose[i - 1] != owner) continue;
@@ -214,9 +217,9 @@ static struct event *take_out(struct events *e, size_t at) {
 }
 
 /* At the end of the order. */
-static struct event *make_room(struct events *e, uint32_t owner) {
+static struct event *make_room(struct events *e, uint32_t owner, const char *again) {
     bool is_new = e->n < EVENTS_MAX; /* nothing of it has been written yet */
-    struct event *ev = is_new ? &e->all[e->n] : take_out(e, which_goes(e, owner));
+    struct event *ev = is_new ? &e->all[e->n] : take_out(e, which_goes(e, owner, again));
     if (!is_new) mem_free(ev->labels);
     e->whose[e->n] = owner;
     e->at_most[owner % TALLIES]++;
@@ -273,7 +276,7 @@ static void note_labels(struct event *ev, const struct change *c) {
 
 void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
                  const char *name, const char *text) {
-    struct event *ev = make_room(e, owner_of(of));
+    struct event *ev = make_room(e, owner_of(of), NULL);
     *ev = (struct event){.number = e->next++, .kind = kind, .time_ms = time_ms};
     snprintf(ev->app, sizeof ev->app, "%.*s", (int) tenant_len(of), of);
     snprintf(ev->name, sizeof ev->name, "%s", name);
@@ -282,10 +285,10 @@ void events_tell(struct events *e, const char *kind, int64_t time_ms, const char
     str_make_printable(ev->text, "");
 }
 
-static struct event *note(struct events *e, const struct change *c) {
+static struct event *note(struct events *e, const struct change *c, const char *again) {
     char of[TENANT_FULL_MAX];
     const char *app = c->app ? c->app->name : tenant_full(c->tenant ? c->tenant : "", "", of);
-    struct event *ev = make_room(e, owner_of_change(c, app));
+    struct event *ev = make_room(e, owner_of_change(c, app), again);
     *ev = (struct event){
         .number = e->next++, .kind = events_kind(c), .time_ms = c->time_ms, .idx = c->idx};
     const struct service *svc = c->service ? c->service : c->task ? c->task->service : NULL;
@@ -329,13 +332,17 @@ static bool ran_untold(const struct events *e, const struct change *c) {
 
 void events_note(struct events *e, const struct change *c) {
     if (ran_untold(e, c)) {
-        struct event *ev = note(e, c);
+        struct event *ev = note(e, c, NULL);
         ev->kind = state_kind(ORLOP__TASK_STATE__RUNNING);
         ev->exited = false;
         ev->exit_code = ev->signal = 0;
         *ev->text = '\0';
     }
-    (void) note(e, c);
+    (void) note(e, c, NULL);
+}
+
+void events_repeat(struct events *e, const struct change *c) {
+    (void) note(e, c, c->text);
 }
 
 const char *events_limit(const struct events *e, const char *app, int64_t since_ms) {

@@ -20,6 +20,8 @@ struct events;
 must_use int events_new(struct events **ret);
 void events_free(struct events *e);
 void events_note(struct events *e, const struct change *c);
+/* Of what is said again and again: where there is no room, it pushes out an earlier one with its text, not others'. */
+void events_repeat(struct events *e, const struct change *c);
 /* What a node has done to the image or volume NAME, which is not in the log. KIND is static; OF as an app's name, or "". */
 void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
                  const char *name, const char *text);

@@ -96,7 +96,7 @@ static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
                            .time_ms = sched_now_ms(sched),
                            .tenant = t->name,
                            .text = text};
-        events_note(sched->events, &c);
+        events_repeat(sched->events, &c); /* any node leads to its ports, and so may name it */
     }
 }
 

@@ -146,6 +146,10 @@ int64_t sched_now_ms(struct sched *s) {
 }
 void events_note(struct events *e, const struct change *c) {
     (void) e;
+    fail_msg("an event of kind %d", (int) c->kind);
+}
+void events_repeat(struct events *e, const struct change *c) {
+    (void) e;
     assert_int_equal(c->kind, CHANGE_TENANT_LIMIT);
     f.events++;
 }

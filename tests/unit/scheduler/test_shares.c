@@ -120,6 +120,10 @@ static void test_a_tenant_has_its_share_of_events(void **state) {
     assert_int_equal(newest, events_next(e) - 1);
     for (int i = 0; i < EVENTS_MAX; i++) note(e, NULL); /* those of no tenant, as ever */
     assert_int_equal(count_events(e, ""), EVENTS_MAX);
+    const struct change again = {.kind = CHANGE_TENANT_LIMIT, .tenant = "far", .text = "on n1"};
+    for (int i = 0; i < 10; i++) events_repeat(e, &again);
+    assert_int_equal(count_events(e, ""), EVENTS_MAX - 1);
+    assert_string_equal(events_limit(e, "far@", 0), again.text);
     for (int i = 0; i < 3 * EVENTS_MAX; i++) note(e, "loud");
     assert_int_equal(count_events(e, "loud@"), shares_one(EVENTS_MAX));
     events_free(e);
