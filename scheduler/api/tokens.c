@@ -4,6 +4,7 @@
 
 #include "handlers.h"
 #include "proto/identity/token.h"
+#include "scheduler/state/members.h"
 #include "write.h"
 
 void api__token_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -19,7 +20,12 @@ void api__token_remove(struct sched *s, struct bus_stream *stream, const Protobu
 void api__principal_remove(struct sched *s, struct bus_stream *stream,
                            const ProtobufCMessage *req) {
     const Orlop__PrincipalRemoveRequest *r = (const void *) req;
-    api__write(s, stream, ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE, req, r->request);
+    /* As a member it would still be sent the log, and nodes would still dial it and obey it. */
+    if (state_member_on(&s->state, r->name))
+        bus_fail(stream, -EBUSY, "node %s is a scheduler: `orlop node demote %s` first", r->name,
+                 r->name);
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE, req, r->request);
 }
 
 void api__token_info(const struct state *s, const Orlop__StoredToken *t, char *id,

@@ -81,15 +81,20 @@ static int join_without(struct members *w, char *request) {
     return r;
 }
 
-static void remove_one(struct members *w, const struct who *p) {
+static int try_to_remove(struct members *w, const struct who *p) {
     Orlop__PrincipalRemoveRequest q = ORLOP__PRINCIPAL_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
+    struct err err;
     const void *answer;
     client_request_id(w->root, &id);
     q.request = &id;
     q.name = p->name;
-    members_must(w, ORLOP__METHOD__PRINCIPAL_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                 &answer);
+    return members_ask(w, w->root, ORLOP__METHOD__PRINCIPAL_REMOVE, &q.base,
+                       &orlop__write_answer__descriptor, &answer, &err);
+}
+
+static void remove_one(struct members *w, const struct who *p) {
+    assert_int_equal(try_to_remove(w, p), 0);
 }
 
 /* Who has one of the tokens of before looks for a CA that is not there any more. */
@@ -154,6 +159,30 @@ static void test_whoever_was_removed_stays_out(void **state) {
         assert_int_equal(renew(w, &p, NULL, &next), -EKEYREVOKED);
         members_forget(&p, false);
     }
+}
+
+/* The others dial each of Raft's members, whatever has become of its certificate. */
+static void test_who_is_sent_the_log_is_demoted_first(void **state) {
+    struct members *w = *state;
+    struct who s = members_join(w, "scheduler", "s");
+    struct client *c = members_dial(&s);
+    Orlop__MemberHello hello = ORLOP__MEMBER_HELLO__INIT;
+    Orlop__MemberRemoveRequest demote = ORLOP__MEMBER_REMOVE_REQUEST__INIT;
+    const void *answer;
+    struct err err;
+    int r;
+    hello.address = "127.0.0.1:1";
+    do /* until the first scheduler has its own row */
+        r = members_ask(w, c, ORLOP__METHOD__MEMBER_HELLO, &hello.base, &orlop__empty__descriptor,
+                        &answer, &err);
+    while (r == -EAGAIN);
+    client_close(c);
+    assert_int_equal(r, 0);
+    assert_int_equal(try_to_remove(w, &s), -EBUSY);
+    demote.node = s.name;
+    members_must(w, ORLOP__METHOD__MEMBER_REMOVE, &demote.base, &orlop__empty__descriptor, &answer);
+    remove_one(w, &s);
+    members_forget(&s, false);
 }
 
 /* Not even for a scheduler, removed or not: it is how one would become an administrator. */
@@ -766,6 +795,7 @@ static void test_nobody_joins_without_end(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_whoever_was_removed_stays_out),
+        TEST(test_who_is_sent_the_log_is_demoted_first),
         TEST(test_nobody_gets_the_certificate_of_another),
         TEST(test_forged_certificate_is_good_for_nothing),
         TEST(test_scheduler_gives_no_member_a_key),
