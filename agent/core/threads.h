@@ -19,14 +19,19 @@
 enum {
     THREADS_TASKS = 4,     /* what makes tasks, and clears up behind them */
     THREADS_REMOVALS = 2,  /* of files and volumes: as long as there are files */
-    THREADS_IMAGES = 2,    /* requests for images, and their bytes: the store may be busy */
+    THREADS_IMAGES = 2,    /* changes of images, and their bytes: the store may be busy */
     THREADS_LOGS = 2,      /* logs that are opened, from their ends backwards */
     THREADS_LOOKS = 2,     /* what runs, and what there is */
     THREADS_WALKS = 2,     /* sizes and changes of files: as long as there are files */
     THREADS_SNAPSHOTS = 2, /* captures and restores: as long as there are bytes */
     THREADS_MOMENTS = 2,   /* what a snapshot does while containers stand still */
-    THREADS_ALL = 2 * (THREADS_TASKS + THREADS_REMOVALS + THREADS_IMAGES + THREADS_LOGS +
-                       THREADS_LOOKS + THREADS_WALKS + THREADS_SNAPSHOTS + THREADS_MOMENTS)
+
+    THREADS_IMAGE_LOOKS = 2, /* which images there are, and what one says of itself */
+    THREADS_IMAGE_WALKS = 1, /* their sizes: as long as there are files. No tenant asks */
+    THREADS_ALL =
+        2 * (THREADS_TASKS + THREADS_REMOVALS + THREADS_IMAGES + THREADS_LOGS + THREADS_LOOKS +
+             THREADS_WALKS + THREADS_SNAPSHOTS + THREADS_MOMENTS + THREADS_IMAGE_LOOKS) +
+        THREADS_IMAGE_WALKS
 };
 
 /* In one kind, for threads_admit: of one tenant; of all who are of none, as viewers. */

@@ -25,12 +25,13 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     (void) err;
     c->stream = NULL;
+    c->needless = c->job.threads != &c->owner->threads;
     if (!c->working) end(c);
 }
 
 static void run(uv_work_t *w) {
     struct images_call *c = container_of(w, struct images_call, work);
-    c->result = c->ops->run(c);
+    c->result = c->needless ? -ECANCELED : c->ops->run(c);
 }
 
 void agent_images__called(struct images_call *c) {
@@ -49,8 +50,9 @@ static void on_done(uv_work_t *w, int status) {
     agent_images__called(c);
 }
 
-void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
-                        struct agent_images *a, struct bus_stream *s) {
+void agent_images__look(struct images_call *c, const struct images_call_ops *ops,
+                        struct agent_images *a, struct bus_stream *s, struct threads *t,
+                        const char *of) {
     static const struct bus_stream_ops stream_ops = {.data = agent_images__no_data,
                                                      .closed = on_closed};
     c->ops = ops;
@@ -60,7 +62,12 @@ void agent_images__call(struct images_call *c, const struct images_call_ops *ops
     bus_stream_accept(s, &stream_ops, c);
     if (a->in_use) a->in_use(a->ctx, &c->in_use);
     c->working = true;
-    threads_queue(&a->threads, &c->job, "", &c->work, run, on_done);
+    threads_queue(t, &c->job, of, &c->work, run, on_done);
+}
+
+void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
+                        struct agent_images *a, struct bus_stream *s) {
+    agent_images__look(c, ops, a, s, &a->threads, "");
 }
 
 void agent_images__answer_removed(struct bus_stream *s, const struct image_removed *removed) {

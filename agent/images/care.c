@@ -140,6 +140,10 @@ bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t m
     arena_init(&c->arena, REQUEST_MAX);
     c->request = arena_unpack(&c->arena, desc, body, len);
     const Orlop__ImageSaveRequest *save = c->request;
+    if (c->request && method == ORLOP__METHOD__IMAGE_USAGE) {
+        agent_images__look(&c->call, &ops, a, s, &a->walks, "");
+        return true;
+    }
     if (c->request && method != ORLOP__METHOD__IMAGE_SAVE) {
         agent_images__call(&c->call, &ops, a, s);
         return true;

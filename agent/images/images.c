@@ -37,6 +37,8 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store,
                                .turn_ms = AGENT_IMAGES_TURN_MS,
                                .failure_ms = AGENT_IMAGES_FAILURE_MS};
     threads_init(&a->threads, loop, THREADS_IMAGES);
+    threads_init(&a->looks, loop, THREADS_IMAGE_LOOKS);
+    threads_init(&a->walks, loop, THREADS_IMAGE_WALKS);
     list_init(&a->imports);
     list_init(&a->pulls);
     list_init(&a->sheds);
@@ -209,7 +211,13 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     j->without_values = ref && ref->without_values;
     j->with_manifest = ref && ref->with_manifest;
     j->foreign = ref && *ref->tenant;
-    agent_images__call(&j->call, &ops, a, s);
+    char of[TENANT_FULL_MAX];
+    if (method == ORLOP__METHOD__IMAGE_REMOVE ||
+        (method == ORLOP__METHOD__IMAGE_RESOLVE && !j->foreign))
+        agent_images__call(&j->call, &ops, a, s);
+    else /* lists take turns with the rest */
+        agent_images__look(&j->call, &ops, a, s, &a->looks,
+                           ref ? tenant_full(ref->tenant, "", of) : "list");
 }
 
 static bool is_simple(uint32_t method) {

@@ -3,6 +3,8 @@
 #ifndef ORLOP_AGENT_IMAGES_INTERNAL_H
 #define ORLOP_AGENT_IMAGES_INTERNAL_H
 
+#include <stdatomic.h>
+
 #include "agent/core/threads.h"
 #include "agent/images/images.h"
 #include "api.pb-c.h"
@@ -18,6 +20,8 @@ enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* a failed fetch is kept for 
 struct agent_images {
     uv_loop_t *loop;
     struct threads threads; /* of the pool */
+    /* The same, for what viewers and tenants ask as often as they like. */
+    struct threads looks, walks;
     struct image_store *store;
     void (*in_use)(void *ctx, struct strv *ret);
     void *ctx;
@@ -71,6 +75,7 @@ struct images_call {
     struct agent_images *owner;
     struct bus_stream *stream; /* NULL: closed */
     bool working;
+    atomic_bool needless; /* it only reads, and its asker has gone */
     struct strv in_use;
     int result;
     struct err err;
@@ -78,6 +83,10 @@ struct images_call {
 /* TAKES C. */
 void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
                         struct agent_images *a, struct bus_stream *s);
+/* The same for one that only reads: on T, as OF (threads_queue). It is not begun once its asker has gone. */
+void agent_images__look(struct images_call *c, const struct images_call_ops *ops,
+                        struct agent_images *a, struct bus_stream *s, struct threads *t,
+                        const char *of);
 /* The result is known. Who sets WORKING in `answer` calls it once more. */
 void agent_images__called(struct images_call *c);
 /* For a stream whose request is all that its sender has to say. */

@@ -61,7 +61,7 @@ Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial) 
         u->changes = changes;
         u->measuring = true;
         a->refs++;
-        threads_queue(&a->threads, &u->job, "", &u->work, measure, on_measured);
+        threads_queue(&a->walks, &u->job, "", &u->work, measure, on_measured);
     }
     *ret_serial = u->serial;
     return u->told;

@@ -143,7 +143,7 @@ static void on_late(uv_timer_t *t) {
     *(bool *) t->data = true;
 }
 
-void until(struct rig *r, const bool *flag) {
+bool comes_true(struct rig *r, const bool *flag) {
     uv_timer_t timer;
     uv_timer_init(&r->loop, &timer);
     timer.data = &r->late;
@@ -151,7 +151,11 @@ void until(struct rig *r, const bool *flag) {
     while (!*flag && !r->late) uv_run(&r->loop, UV_RUN_ONCE);
     uv_close((uv_handle_t *) &timer, NULL);
     uv_run(&r->loop, UV_RUN_NOWAIT);
-    assert_false(r->late);
+    return !r->late;
+}
+
+void until(struct rig *r, const bool *flag) {
+    assert_true(comes_true(r, flag));
 }
 
 int setup(void **state) {

@@ -83,6 +83,7 @@ struct registry {
 void in_use(void *ctx, struct strv *ret);
 /* Run the loop until *FLAG, or fail. */
 void until(struct rig *r, const bool *flag);
+bool comes_true(struct rig *r, const bool *flag); /* the same for who holds a lock */
 int setup(void **state);
 int teardown(void **state);
 struct rig *rig_of(void **state);

@@ -475,7 +475,59 @@ static void test_malformed_and_foreign_requests_are_refused(void **state) {
     assert_int_equal(ref_call(r, &foreign, ORLOP__METHOD__LOGS, (char[]){"a"}, false), -ENOSYS);
 }
 
+static bool is_any_blob_used(struct rig *r, bool forget) {
+    auto_free char *pattern = mem_printf("%s/blobs/sha256/*", r->store.store->path);
+    const struct timespec never[2] = {{0}};
+    bool used = false;
+    struct stat st;
+    glob_t all;
+    assert_int_equal(glob(pattern, 0, NULL, &all), 0);
+    for (size_t i = 0; i < all.gl_pathc; i++) {
+        if (forget) assert_int_equal(utimensat(AT_FDCWD, all.gl_pathv[i], never, 0), 0);
+        used |= stat(all.gl_pathv[i], &st) == 0 && st.st_mtime;
+    }
+    globfree(&all);
+    return used;
+}
+
+/* They take as long as we have the store's lock; a name that is none is refused without it. */
+static void test_who_only_looks_holds_up_no_change(void **state) {
+    static const uint32_t methods[] = {ORLOP__METHOD__IMAGE_USAGE, ORLOP__METHOD__IMAGE_LIST,
+                                       ORLOP__METHOD__IMAGE_INSPECT, ORLOP__METHOD__IMAGE_RESOLVE};
+    struct rig *r = rig_of(state);
+    struct call q = {0}, change = {0}, looks[2 * array_len(methods)] = {{0}};
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    Orlop__ImageTagRequest tag = ORLOP__IMAGE_TAG_REQUEST__INIT;
+    char app[] = "app", other[] = "other", acme[] = "acme", none[] = "";
+    struct buf tar;
+    rootfs(&tar, 10);
+    assert_int_equal(import(r, &q, (char[]){"app"}, &tar), 0);
+    assert_false(is_any_blob_used(r, true));
+    pthread_mutex_lock(&r->store.store->mutex);
+    for (size_t i = 0; i < array_len(looks); i++) {
+        ref.name = i + 1 < array_len(looks) ? other : app;
+        ref.tenant = methods[i / 2] == ORLOP__METHOD__IMAGE_RESOLVE ? acme : none;
+        call_start(r, &looks[i], methods[i / 2], &ref.base, NULL);
+    }
+    bus_cancel(looks[array_len(looks) - 1].s); /* it would mark the image as used */
+    call_start(r, &change, ORLOP__METHOD__IMAGE_TAG, &tag.base, NULL);
+    bool answered = comes_true(r, &change.closed);
+    pthread_mutex_unlock(&r->store.store->mutex);
+    assert_true(answered);
+    assert_int_equal(change.err.code, -EINVAL);
+    for (size_t i = 0; i < array_len(looks); i++) {
+        until(r, &looks[i].closed);
+        buf_fini(&looks[i].answer);
+    }
+    while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+    assert_false(is_any_blob_used(r, false));
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+    buf_fini(&change.answer);
+}
+
 int main(void) {
+    threads_make();
     const struct CMUnitTest tests[] = {
         T(test_import_large_then_list_inspect_resolve),
         T(test_image_is_fetched_from_who_has_it),
@@ -494,6 +546,7 @@ int main(void) {
         T(test_import_sender_gone_before_end_leaves_nothing),
         T(test_imports_beyond_the_limit_are_refused),
         T(test_who_may_only_look_sees_no_values_in_a_config),
+        T(test_who_only_looks_holds_up_no_change),
         T(test_remove_respects_use),
         T(test_malformed_and_foreign_requests_are_refused),
     };
