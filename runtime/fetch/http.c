@@ -15,6 +15,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/fetch/address.h"
+#include "runtime/fetch/chain.h"
 #include "runtime/fetch/proxy.h"
 
 enum { RECEIVE_BYTES = 256 << 10, REFUSAL_MAX = 256 << 10 };
@@ -27,7 +28,7 @@ struct http {
     /* Of the call under way: */
     const struct http_call *call;
     struct http_answer *answer;
-    struct err err; /* what take() said, or the body's callbacks */
+    struct err err; /* what take() said, or another callback */
     bool looked;    /* the answer has its headers */
     bool elsewhere; /* the host is not the registry's */
     bool barred;    /* its address is none for us */
@@ -236,6 +237,7 @@ static void set_tls(struct http *h, const struct place *p) {
     (void) curl_easy_setopt(h->curl, CURLOPT_SSL_VERIFYHOST, check * 2);
     (void) curl_easy_setopt(h->curl, CURLOPT_SSLCERT, client ? FETCH_CERT_FILE : NULL);
     (void) curl_easy_setopt(h->curl, CURLOPT_SSLKEY, client ? FETCH_KEY_FILE : NULL);
+    fetch_guard_chains(h->curl, &h->err);
 }
 
 static void set_time(struct http *h) {

@@ -16,6 +16,9 @@ registry=10.77.0.1:5001 tokens=10.77.0.2:5002
 registry_ca
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj "/CN=tokens" -addext subjectAltName=IP:10.77.0.2 \
     -keyout "$test_dir/tokens.key" -out "$test_dir/tokens.crt" 2>/dev/null || fail "openssl"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:explicit -nodes -subj "/CN=spelled" \
+    -keyout "$test_dir/spelled.key" 2>/dev/null | cat "$test_dir/tokens.crt" - >"$test_dir/spelled.crt"
+for _ in {1..33}; do echo "$(<"$test_dir/tokens.crt")"; done >"$test_dir/long.crt"
 
 python3 - "$test_dir" <<'PY' &
 import http.server, ssl, sys, threading
@@ -40,15 +43,19 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.say(401, WWW_Authenticate='Bearer realm="https://10.77.0.2:5002/token",service="s"')
         else:
             self.say(404)
-def serve(address, port, cert, key):
+def serve(address, port, cert, key, version=ssl.TLSVersion.TLSv1_3):
     server = http.server.ThreadingHTTPServer((address, port), Handler)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.maximum_version = version
     tls.load_cert_chain(cert, key)
     server.handle_error = lambda *args: None  # who does not trust it hangs up
     server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
     threading.Thread(target=server.serve_forever).start()
 serve("10.77.0.1", 5001, folder + "/certs/server.crt", folder + "/certs/server.key")
-serve("10.77.0.2", 5002, folder + "/tokens.crt", folder + "/tokens.key")
+serve("10.77.0.2", 5002, folder + "/tokens.crt", folder + "/tokens.key", ssl.TLSVersion.TLSv1_2)
+serve("10.77.0.2", 5003, folder + "/spelled.crt", folder + "/tokens.key")
+serve("10.77.0.2", 5004, folder + "/long.crt", folder + "/tokens.key")
+serve("10.77.0.2", 5005, folder + "/long.crt", folder + "/tokens.key", ssl.TLSVersion.TLSv1_2)
 open(folder + "/ready", "w").close()
 PY
 mock=$!
@@ -80,6 +87,7 @@ echo "{\"insecure-registries\": [\"$registry\"]}" >"$ORLOP_REGISTRIES"
 says "an insecure one" "$let_in"
 rm "$ORLOP_REGISTRIES"
 SSL_CERT_FILE=$test_dir/none says "a machine without CAs" "$registry cannot be checked: there is no $test_dir/none, .*ca-certificates"
+for port in 5003 5004 5005; do says_of 10.77.0.2:$port/x:1 "costly certificates at $port" "certificates are not read"; done
 
 # A mirror of a registry that is not there; what it has lies below a name of its own, and wants a login.
 rm "$test_dir/asked"

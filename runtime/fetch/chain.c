@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/fetch/chain.h"
+
+#include <errno.h>
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <string.h>
+
+#include "proto/identity/openssl.h"
+#include "runtime/base/str.h"
+
+enum { CHAIN_MAX = 32 };
+
+/* BODY is of a message Certificate; TLS 1.3 has added a context and extensions. Whether its lengths add up is left to
+ * OpenSSL. */
+static bool is_cheap_chain(const uint8_t *body, size_t len, bool tls13) {
+    size_t n = 0;
+    for (size_t at = (tls13 ? 1 + (size_t) body[0] : 0) + 3; at + 3 <= len; n++) {
+        at += 3 + ((size_t) body[at] << 16 | (size_t) body[at + 1] << 8 | body[at + 2]);
+        if (tls13 && at + 2 <= len) at += 2 + ((size_t) body[at] << 8 | body[at + 1]);
+    }
+    return n <= CHAIN_MAX && !cert__has_own_curve(body, len);
+}
+
+/* It cannot refuse, so it spoils the message, as in proto/bus/tls.c. */
+static void on_message(int sent, int version, int type, const void *message, size_t len, SSL *ssl,
+                       void *why) {
+    uint8_t *m = (uint8_t *) (uintptr_t) message;
+    (void) version;
+    if (sent || type != SSL3_RT_HANDSHAKE || len <= SSL3_HM_HEADER_LENGTH ||
+        m[0] != SSL3_MT_CERTIFICATE)
+        return;
+    uint8_t *body = m + SSL3_HM_HEADER_LENGTH;
+    len -= SSL3_HM_HEADER_LENGTH;
+    if (is_cheap_chain(body, len, SSL_version(ssl) >= TLS1_3_VERSION)) return;
+    memset(body, 0xff, len);
+    (void) err_say(why, -EKEYREJECTED,
+                   "the server's certificates are not read: there are more than %d, or one spells "
+                   "out its curve instead of naming it",
+                   CHAIN_MAX);
+}
+
+static CURLcode on_context(CURL *curl, void *context, void *why) {
+    (void) curl;
+    SSL_CTX_set_msg_callback(context, on_message);
+    SSL_CTX_set_msg_callback_arg(context, why);
+#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* on_message could not look into it */
+    SSL_CTX_set_options(context, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
+#endif
+    return CURLE_OK;
+}
+
+static bool has_openssl;
+
+/* Once: libcurl writes its answer into static memory. */
+static void look_at_library(void) {
+    const char *library = curl_version_info(CURLVERSION_NOW)->ssl_version;
+    has_openssl = library && str_starts(library, "OpenSSL/");
+}
+
+void fetch_guard_chains(CURL *curl, struct err *why) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, look_at_library);
+    if (!has_openssl) return;
+    (void) curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, on_context);
+    (void) curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, why);
+}
