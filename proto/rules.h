@@ -32,7 +32,7 @@
  *          one entry makes and assigns many tasks; a network is as large as its app needs it, and grows; 15,000 nodes
  *          services have schedules, or scale by themselves
  *          a stop may name its signal
- *          there are webhooks
+ *          there are webhooks; a tenant may be kept to some processors
  *          tokens for the HTTP API
  *          a move that is called off ends the successor that has no node yet
  *          a port is one tenant's whatever its address or mode, also at rest, but administrators keep theirs; a one-off never runs again; a tenant's
@@ -91,6 +91,7 @@ enum {
     RULES_KEPT_GOES_ON = 7,
     RULES_ONE_KEY = 7,
     RULES_MANAGERS = 7,
+    RULES_TENANT_CPUSET = 7,
     RULES_MANY_TASKS = 7,
     RULES_MOVE_CALLED_OFF = 7,
     RULES_ONEOFFS_STAY_GONE = 7,

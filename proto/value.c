@@ -4,7 +4,9 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
+#include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "check_bounds.h"
@@ -245,9 +247,39 @@ int value_seccomp_operator(const char *s, struct err *err) {
 /* --- limits, volumes ------------------------------------------------------------------------- */
 
 int value_cpuset(const char *s, struct err *err) {
-    if (*s >= '0' && *s <= '9' && strlen(s) < 256 && strspn(s, "0123456789,-") == strlen(s))
-        return 0;
+    size_t n = strlen(s);
+    if (*s >= '0' && *s <= '9' && n < VALUE_CPUSET_MAX && strspn(s, "0123456789,-") == n) return 0;
     return err_say(err, -EINVAL, "\"%.60s\" is no set of CPUs: write for example \"0-2,5\"", s);
+}
+
+static bool take_cpu(const char **s, unsigned long *ret) {
+    char *end;
+    if (!isdigit((unsigned char) **s)) return false;
+    *ret = strtoul(*s, &end, 10);
+    *s = end;
+    return *ret < CPU_SETSIZE;
+}
+
+static bool parse_cpuset(const char *s, cpu_set_t *ret) {
+    CPU_ZERO(ret);
+    do {
+        unsigned long first, last;
+        if (!take_cpu(&s, &first)) return false;
+        last = first;
+        if (*s == '-') {
+            s++;
+            if (!take_cpu(&s, &last) || last < first) return false;
+        }
+        for (; first <= last; first++) CPU_SET(first, ret);
+    } while (*s++ == ',');
+    return s[-1] == '\0';
+}
+
+bool value_cpuset_is_within(const char *part, const char *whole) {
+    cpu_set_t p, w, both;
+    if (!parse_cpuset(part, &p) || !parse_cpuset(whole, &w)) return false;
+    CPU_AND(&both, &p, &w);
+    return CPU_EQUAL(&both, &p);
 }
 
 bool value_has_word(const char *list, const char *word) {

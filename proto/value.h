@@ -51,7 +51,10 @@ must_use int value_host_address(const char *s, struct err *err); /* or "host-gat
 must_use int value_device_kind(const char *s, struct err *err);
 must_use int value_device_name(const char *s, struct err *err);
 
+enum { VALUE_CPUSET_MAX = 256 };                           /* with its NUL */
 must_use int value_cpuset(const char *s, struct err *err); /* "0-2,5" */
+/* WHOLE has all processors of PART. False, too, where one of them is malformed, as "3-1" or "1,,2". */
+bool value_cpuset_is_within(const char *part, const char *whole);
 /* Of a volume's `driver_opts`: TYPE, DEVICE and O as mount(8) has them. */
 must_use int value_volume_options(const char *type, const char *device, const char *o,
                                   struct err *err);

@@ -10,6 +10,7 @@
 
 #include "proto/defaults.h"
 #include "proto/tenant.h"
+#include "proto/value.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -123,10 +124,19 @@ int resources_share(uint64_t bytes, const char *path, struct arena *a, struct cg
     return 0;
 }
 
+static int keep_to(const char *cpuset, struct cgroup_limits *l, struct err *err) {
+    if (!*cpuset) return 0;
+    if (!l->cpuset) l->cpuset = cpuset;
+    if (value_cpuset_is_within(l->cpuset, cpuset)) return 0;
+    return err_say(err, -EPERM, "cpuset %.60s is not within its tenant's processors, %.60s",
+                   l->cpuset, cpuset);
+}
+
 int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a,
                  struct cgroup_limits *ret, struct err *err) {
     int r = resources_limits(task, a, ret, err);
     if (r == 0) r = resources_share(task->device_bytes, state, a, ret, err);
+    if (r == 0) r = keep_to(task->cpuset, ret, err);
     if (r == 0 && tenant_len(task->app)) resources_weigh(ret);
     ret->counts_sockets = tenant_len(task->app) > 0;
     return r;

@@ -22,7 +22,7 @@ void resources_weigh(struct cgroup_limits *l);
 must_use int resources_share(uint64_t bytes, const char *path, struct arena *a,
                              struct cgroup_limits *l, struct err *err);
 
-/* All three, as TASK has them. STATE: the node's folder. */
+/* All three, as TASK has them, on its tenant's processors. STATE: the node's folder. */
 must_use int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a,
                           struct cgroup_limits *ret, struct err *err);
 

@@ -49,7 +49,7 @@ static const struct usage rm_usage = {
 
 struct wish {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
-        *bandwidth, *disk_rate; /* NULL: as it is */
+        *bandwidth, *disk_rate, *cpuset; /* NULL: as it is */
     struct strv hosts;
 };
 
@@ -64,6 +64,8 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
                   {"connections", w->connections, &t->connections}};
     if (w->isolation)
         t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
+    if (w->cpuset && !*w->cpuset) return args_wrong(u, "--cpuset: say which: 0-2,5, or all");
+    if (w->cpuset) t->cpuset = (char *) (uintptr_t) (str_eq(w->cpuset, "all") ? "" : w->cpuset);
     if (w->hosts.n) {
         t->hosts = w->hosts.v;
         t->n_hosts = w->hosts.n == 1 && str_eq(w->hosts.v[0], "none") ? 0 : w->hosts.n;
@@ -151,7 +153,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
 static bool is_empty(const struct wish *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
-           !w->hosts.n;
+           !w->cpuset && !w->hosts.n;
 }
 
 static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
@@ -162,6 +164,8 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
          "microvm: each container has a kernel of its own (default where nodes can); container; "
          "any"},
         {0, "cpus", "N", OPT_TEXT, &w.cpus, "the sum of its containers' CPU limits"},
+        {0, "cpuset", "LIST", OPT_TEXT, &w.cpuset,
+         "the processors of each node that its new containers run on: 0-2,5, or all"},
         {0, "memory", "SIZE", OPT_TEXT, &w.memory, "the sum of their memory limits: 512m, 4g"},
         {0, "disk", "SIZE", OPT_TEXT, &w.disk,
          "what they may write: each root and volume has a limit, 1g unless its file says another"},
@@ -183,7 +187,7 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
     if (r) return args_exit(r);
     if (!create && is_empty(&w))
         r = args_wrong(
-            u, "say what is to change: --isolation, --cpus, --memory, --disk, --tasks, "
+            u, "say what is to change: --isolation, --cpus, --cpuset, --memory, --disk, --tasks, "
                "--volumes, --ports, --requests, --connections, --bandwidth, --disk-rate or --host; "
                "'orlop tenant inspect' shows what there is");
     else

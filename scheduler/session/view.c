@@ -198,8 +198,11 @@ static void add_task(struct build *b, const struct task *t) {
     out->root = (char *) (uintptr_t) task_root(t);
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
     const Orlop__Tenant *tenant = tenants_find(b->r->s, t->spec->app->tenant);
-    if (tenant) out->device_bytes = tenant->device_bytes;
-    if (tenant) out->disk_bytes = tenant->disk_bytes;
+    if (tenant) {
+        out->device_bytes = tenant->device_bytes;
+        out->disk_bytes = tenant->disk_bytes;
+        out->cpuset = tenant->cpuset;
+    }
     out->image_bytes = images_share_bytes(b->r->s, tenant, t->def->def);
     add_contents(b, out, t);
     add_logins(b, out, t);

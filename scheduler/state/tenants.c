@@ -11,13 +11,14 @@
 #include "proto/docker_socket.h"
 #include "proto/route.h"
 #include "proto/rules.h"
+#include "proto/value.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "snaps.h"
 
 struct tenant {
     Orlop__Tenant m; /* its texts are below */
-    char name[TENANT_NAME_MAX], isolation[16];
+    char name[TENANT_NAME_MAX], isolation[16], cpuset[VALUE_CPUSET_MAX];
     char *hosts[]; /* and behind them their texts */
 };
 
@@ -114,6 +115,10 @@ static int check(const Orlop__Tenant *m, struct err *why) {
     if (*m->isolation && !str_eq(m->isolation, "container") && !str_eq(m->isolation, "microvm"))
         return err_say(why, -EINVAL, "isolation \"%.40s\" is not microvm, container or any",
                        m->isolation);
+    if (*m->cpuset &&
+        (strlen(m->cpuset) >= VALUE_CPUSET_MAX || !value_cpuset_is_within(m->cpuset, m->cpuset)))
+        return err_say(why, -EINVAL, "cpuset \"%.40s\" is no set of processors: 0-2,5, or all",
+                       m->cpuset);
     if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
         return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);
     int r = 0;
@@ -137,6 +142,9 @@ int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r, stru
     if (r->wanted->n_hosts && s->rules < RULES_ROUTES)
         return err_say(why, -ENOTSUP,
                        "not every scheduler knows routes yet: upgrade them all first");
+    if (*r->wanted->cpuset && s->rules < RULES_TENANT_CPUSET)
+        return err_say(why, -ENOTSUP,
+                       "not every scheduler knows a tenant's cpuset yet: upgrade them all first");
     return s->rules < RULES_SHARES ? admit_shares(r->wanted, why) : 0;
 }
 
@@ -164,10 +172,12 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     const Orlop__Tenant fresh = ORLOP__TENANT__INIT; /* without a newer version's fields */
     snprintf(t->name, sizeof t->name, "%s", m->name);
     snprintf(t->isolation, sizeof t->isolation, "%s", m->isolation);
+    snprintf(t->cpuset, sizeof t->cpuset, "%s", m->cpuset);
     t->m = *m;
     t->m.base = fresh.base;
     t->m.name = t->name;
     t->m.isolation = t->isolation;
+    t->m.cpuset = t->cpuset;
     t->m.hosts = t->hosts;
     r = map_set(&s->tenants, t->name, t);
     mem_free(r < 0 ? t : old);

@@ -208,13 +208,18 @@ says "quota of cpus of tenant acme: 2.5 of 2" 1 as_tenant acme scale web=5
 as_tenant acme up -d --force-recreate >out 2>&1 || fail "a tenant that rolls within its quota: $(cat out)"
 on 1 orlop tenant update acme --tasks 1 >/dev/null && says "quota of tasks" 1 as_tenant acme scale web=2
 
-# What it may take of links and of the disk is for containers that start from now on.
+# What it may take of links, processors and the disk is for containers that start from now on.
 rates=(--bandwidth 64m)
 disk=$(stat -c %Hd:%Ld "$test_dir")
 [ ! -d "/sys/dev/block/$disk" ] || rates+=(--disk-rate 32m)
-on 1 orlop tenant update acme "${rates[@]}" >/dev/null && as_tenant acme up -d --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
+says "is no set of processors" 1 on 1 orlop tenant update acme --cpuset 1-0
+cpu=$(sed -n 's/^Cpus_allowed_list:.*[^0-9]//p' /proc/self/status)
+on 1 orlop tenant update acme "${rates[@]}" --cpuset "$cpu" >/dev/null && as_tenant acme up -d --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
 limited() { [ -n "$(as 1 node_cgroups \( -name io.max -o -name 'blkio.throttle.*_bps_device' \) -exec grep -l 33554432 {} +)" ]; }
 [ ${#rates[@]} = 2 ] || wait_until 30 limited || fail "no limit of the disk: $(as_tenant acme why web)"
+expect "its processors, whichever it asks for" "$cpu" \
+    "$(as_tenant acme exec -T web taskset ffffffff sed -n 's/^Cpus_allowed_list:\t//p' /proc/self/status)"
+on 1 orlop tenant update acme --cpuset all >/dev/null || fail "all processors again"
 expect "rates" "67108864" "$(on 1 orlop tenant inspect acme | tr -d ' ' | sed -n 's/^"link_bytes":"*\([0-9]*\).*/\1/p' | head -n 1)"
 
 # With all that it may have it updates, one change after the other.

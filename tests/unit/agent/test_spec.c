@@ -529,11 +529,42 @@ static void test_the_buffers_of_a_tenants_sockets_count(void **state) {
     assert_true(l.counts_sockets);
 }
 
+static void test_a_tenants_container_keeps_to_its_processors(void **state) {
+    static const struct {
+        const char *tenants, *own, *want; /* NULL: refused */
+    } cases[] = {
+        {"", "0", "0"},         {"2-3,7", "", "2-3,7"},
+        {"2-3,7", "3", "3"},    {"2-3,7", "7,2-3", "7,2-3"},
+        {"2-3,7", "1", NULL},   {"2-3,7", "3-7", NULL},
+        {"2-3", "3-2", NULL},   {"2-3", "2,,3", NULL},
+        {"2-3", "2,", NULL},    {"2-3", "2-", NULL},
+        {"2-3", "2-3-4", NULL}, {"2-3", "18446744073709551618", NULL},
+    };
+    Orlop__Resources r = ORLOP__RESOURCES__INIT;
+    Orlop__Service s = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec t = ORLOP__TASK_SPEC__INIT;
+    struct arena a;
+    (void) state;
+    arena_init(&a, 1 << 20);
+    s.resources = &r;
+    t.spec = &s;
+    t.app = text("acme@shop");
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct cgroup_limits l;
+        t.cpuset = text(cases[i].tenants);
+        r.cpuset = text(cases[i].own);
+        assert_int_equal(resources_of(&t, "/", &a, &l, NULL), cases[i].want ? 0 : -EPERM);
+        if (cases[i].want) assert_string_equal(l.cpuset, cases[i].want);
+    }
+    arena_fini(&a);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_search_domains_are_the_nodes_unless_the_service_has_some),
         cmocka_unit_test(test_names_are_tried_as_they_are_first_unless_the_service_says_ndots),
         cmocka_unit_test(test_a_tenants_container_weighs_its_limit),
+        cmocka_unit_test(test_a_tenants_container_keeps_to_its_processors),
         cmocka_unit_test(test_the_buffers_of_a_tenants_sockets_count),
         cmocka_unit_test(test_placeholders_tell_the_tasks_of_a_service_apart),
         cmocka_unit_test(test_templates_have_what_the_task_has),
