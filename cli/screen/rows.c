@@ -52,14 +52,16 @@ static json_t *value_at(json_t *row, const char *path) {
     }
 }
 
+static json_t *field_shown(const struct rows *r, const struct field *f, json_t *row) {
+    const struct field_of of = {.row = row, .field = f, .whole = r->whole};
+    json_t *v = value_at(row, f->key ? f->key : f->name);
+    return need(f->show ? f->show(v, &of) : v ? json_incref(v) : json_string(""));
+}
+
 json_t *rows_shown(const struct rows *r, json_t *row) {
     json_t *shown = need(json_object());
-    for (const struct field *f = r->fields; f->name; f++) {
-        const struct field_of of = {.row = row, .field = f, .whole = r->whole};
-        json_t *v = value_at(row, f->key ? f->key : f->name);
-        v = f->show ? f->show(v, &of) : v ? json_incref(v) : json_string("");
-        ensure(json_object_set_new(shown, f->name, need(v)) == 0);
-    }
+    for (const struct field *f = r->fields; f->name; f++)
+        ensure(json_object_set_new(shown, f->name, field_shown(r, f, row)) == 0);
     return shown;
 }
 
@@ -196,9 +198,11 @@ static int print_lines(const struct rows *r, const char *template, json_t *list,
 
 /* --- the usual table, and one field alone ---------------------------------------------------- */
 
-static void print_value(const json_t *value, struct buf *b) {
+static void print_field(const struct rows *r, const struct field *f, json_t *row, struct buf *b) {
+    json_t *value = field_shown(r, f, row);
     buf_reset(b);
     go_print(value, b);
+    json_decref(value);
 }
 
 static void print_table(const struct rows *r, json_t *list) {
@@ -217,12 +221,10 @@ static void print_table(const struct rows *r, json_t *list) {
     buf_init(&b, SHOWN_MAX);
     table_begin(&t, heads, n);
     json_array_foreach(list, i, row) {
-        json_t *shown = rows_shown(r, row);
         for (size_t k = 0; k < n; k++) {
-            print_value(json_object_get(shown, columns[k]->name), &b);
+            print_field(r, columns[k], row, &b);
             table_cell(&t, "%s", buf_str(&b));
         }
-        json_decref(shown);
     }
     table_print(&t);
     buf_fini(&b);
@@ -234,11 +236,11 @@ static void print_only(const struct rows *r, json_t *list) {
     struct buf b;
     json_t *row;
     size_t i;
+    const struct field *only = r->fields;
+    while (!str_eq(need(only->name), r->only)) only++;
     buf_init(&b, SHOWN_MAX);
     json_array_foreach(list, i, row) {
-        json_t *shown = rows_shown(r, row);
-        print_value(need(json_object_get(shown, r->only)), &b);
-        json_decref(shown);
+        print_field(r, only, row, &b);
         if (!b.len || map_get(&seen, buf_str(&b))) continue;
         ensure(map_set(&seen, buf_str(&b), &seen) == 0);
         puts(render_printable(b.data));
