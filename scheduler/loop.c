@@ -159,8 +159,9 @@ static void plan(struct sched *s) {
 
 /* --- applied --------------------------------------------------------------------------------- */
 
-static void on_turn(uv_timer_t *t) {
-    struct sched *s = t->data;
+static void on_turn(uv_idle_t *soon) {
+    struct sched *s = soon->data;
+    (void) uv_idle_stop(soon);
     if (s->closing) return;
     agents_push(s->agents, s->planning || has_plans(s, false));
     turns_look(s);
@@ -395,8 +396,8 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
     state_observe(&s->state, observe, s);
     s->clock_offset_ms = clock_unix_ms() - clock_mono_ms();
     int r = uv_timer_init(loop, &s->plan_timer);
-    if (!r) r = uv_timer_init(loop, &s->turn_timer);
-    s->plan_timer.data = s->turn_timer.data = s;
+    if (!r) r = uv_idle_init(loop, &s->soon);
+    s->plan_timer.data = s->soon.data = s;
     if (!r) r = events_new(&s->events);
     if (!r) r = agents_new(s, &s->agents);
     return r < 0 ? err_set(err, r, "start the scheduler") : 0;
@@ -421,5 +422,5 @@ void sched_close(struct sched *s) {
     s->ready = false;
     agents_close(s->agents);
     uv_close((uv_handle_t *) &s->plan_timer, NULL);
-    uv_close((uv_handle_t *) &s->turn_timer, NULL);
+    uv_close((uv_handle_t *) &s->soon, NULL);
 }

@@ -69,7 +69,7 @@ int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, 
 /* --- the next turn --------------------------------------------------------------------------- */
 
 void sched__soon(struct sched *s) {
-    if (!s->closing) ensure(uv_timer_start(&s->turn_timer, s->turn, 0, 0) == 0);
+    if (!s->closing) ensure(uv_idle_start(&s->soon, s->turn) == 0);
 }
 
 struct app_work *sched__work_of(struct sched *s, const char *app) {

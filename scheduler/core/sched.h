@@ -64,13 +64,13 @@ struct sched {
     int64_t clock_offset_ms; /* cluster time = CLOCK_MONOTONIC + this */
 
     uv_timer_t plan_timer; /* the earliest wake of the plans */
-    uv_timer_t turn_timer; /* after applied entries: once per loop turn */
-    uv_timer_cb turn;      /* loop.c: what is done then */
-    bool planning;         /* a plan's entries are in the log and not applied yet */
-    struct map apps;       /* name -> struct app_work */
-    size_t plan_from;      /* the place in APPS of the one that filled the last plan; 0: none did */
-    uint64_t acked_idx;    /* as of the last look */
-    unsigned restores;     /* 1 and those that this process has seen */
+    uv_idle_t soon;   /* no timer of 0: libuv 1.44 runs one that a timer has set without polling */
+    uv_idle_cb turn;  /* loop.c: what is done then */
+    bool planning;    /* a plan's entries are in the log and not applied yet */
+    struct map apps;  /* name -> struct app_work */
+    size_t plan_from; /* the place in APPS of the one that filled the last plan; 0: none did */
+    uint64_t acked_idx; /* as of the last look */
+    unsigned restores;  /* 1 and those that this process has seen */
     struct sched_plans plans;
 
     struct map deleted; /* app -> struct sched_deleted, the last ones */

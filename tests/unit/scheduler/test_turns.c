@@ -219,6 +219,24 @@ static void test_waiters_are_put_off_and_come_first_then(void **state) {
     assert_true(sched.look_ms == INT64_MAX);
 }
 
+static void turn_that_wants_more(struct sched_waiter *w) {
+    count_turn(w);
+    if (container_of(w, struct counted, waiter)->turns < 3) sched__soon(&sched);
+}
+
+static void test_the_loop_polls_between_two_turns(void **state) {
+    struct counted w = {.waiter.turn = turn_that_wants_more};
+    start(*state, 2);
+    sched.ready = false; /* nothing is planned: there is no log */
+    sched_add_waiter(&sched, &w.waiter);
+    sched__soon(&sched);
+    for (unsigned polls = 1; polls <= 3; polls++) {
+        (void) uv_run(&loop, UV_RUN_NOWAIT);
+        assert_int_equal(w.turns, polls);
+    }
+    list_del(&w.waiter.link);
+}
+
 /* How many tasks of APP the next plan makes. */
 static size_t planned_for(const char *app) {
     auto_free struct plan *p = mem_alloc(sizeof *p);
@@ -669,6 +687,7 @@ int main(void) {
         T(test_waiters_are_put_off_and_come_first_then),
         T(test_an_app_that_fills_plans_keeps_nobody_waiting),
         T(test_plans_are_put_off),
+        T(test_the_loop_polls_between_two_turns),
         T(test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do),
         cmocka_unit_test(test_long_lists_of_a_tenants_app_end_at_the_door),
         cmocka_unit_test(test_long_mappings_are_put_in_order_at_once),
