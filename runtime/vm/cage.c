@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/audit.h>
+#include <linux/ioctl.h>
+#include <linux/kvm.h>
 #include <linux/seccomp.h>
 #include <sched.h>
 #include <stddef.h>
@@ -38,7 +40,6 @@ static const int allowed[] = {
     SYS_dup3,
     SYS_fcntl,
     SYS_flock,
-    SYS_ioctl,
     SYS_fstat,
     SYS_stat,
     SYS_lstat,
@@ -57,7 +58,6 @@ static const int allowed[] = {
     SYS_fsync,
     SYS_fdatasync,
     SYS_sync_file_range,
-    SYS_fallocate,
     SYS_ftruncate,
     SYS_fadvise64,
     SYS_pipe,
@@ -200,14 +200,32 @@ static void refuse(struct cage *c, int nr) {
     answer(c, DENY);
 }
 
-/* NR with ARGUMENT, in whose bits of MASK there must be WANTED. */
-static void allow_bits(struct cage *c, int nr, int argument, uint32_t mask, uint32_t wanted) {
-    only_for(c, nr, 5);
+/* NR with ARGUMENT, in whose bits of MASK there must be one of the N values; else it fails with ERROR. */
+static void allow_any(struct cage *c, int nr, int argument, uint32_t mask, const uint32_t *values,
+                      uint8_t n, uint32_t error) {
+    only_for(c, nr, (uint8_t) (n + 4));
     load_low(c, argument);
     add(c, (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask));
-    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, wanted, 0, 1));
+    for (uint8_t i = 0; i < n; i++)
+        add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, values[i],
+                                             (uint8_t) (n - i), 0));
+    answer(c, SECCOMP_RET_ERRNO | error);
     answer(c, SECCOMP_RET_ALLOW);
-    answer(c, DENY);
+}
+
+static void allow_bits(struct cage *c, int nr, int argument, uint32_t mask, uint32_t wanted) {
+    allow_any(c, nr, argument, mask, &wanted, 1, EPERM);
+}
+
+/* RLIMIT_FSIZE does not see room that is reserved behind a file's end, or put into its middle: other modes of fallocate
+ * do that, and the ioctls of file systems. The answers are those of a file system that cannot. */
+static void allow_bounded_files(struct cage *c) {
+    static const uint32_t modes[] = {0, FALLOC_FL_ZERO_RANGE,
+                                     FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE};
+    static const uint32_t kinds[] = {KVMIO << _IOC_TYPESHIFT,
+                                     'T' << _IOC_TYPESHIFT /* of taps, and FIONBIO */};
+    allow_any(c, SYS_fallocate, 1, UINT32_MAX, modes, array_len(modes), EOPNOTSUPP);
+    allow_any(c, SYS_ioctl, 1, _IOC_TYPEMASK << _IOC_TYPESHIFT, kinds, array_len(kinds), ENOTTY);
 }
 
 /* Each half of the key's words, as 32 bits are all that is compared at once. */
@@ -243,6 +261,7 @@ void cage_make(struct cage *c, pid_t self, bool writable, const struct cage_key 
     allow_bits(c, SYS_openat, 2, changes, 0);
     allow_bits(c, SYS_kill, 0, UINT32_MAX, (uint32_t) self);
     allow_bits(c, SYS_tgkill, 0, UINT32_MAX, (uint32_t) self);
+    allow_bounded_files(c);
     allow_exec(c, key);
     for (size_t i = 0; i < array_len(refused); i++) refuse(c, refused[i]);
     for (size_t i = 0; i < array_len(allowed); i++) allow(c, allowed[i]);
@@ -250,18 +269,21 @@ void cage_make(struct cage *c, pid_t self, bool writable, const struct cage_key 
 }
 
 /* Its memory is the guest's: never in a core file. */
-static int limit(struct err *err) {
+static int limit(uint64_t file_bytes, struct err *err) {
     static const struct rlimit none = {0, 0}, files = {1024, 1024};
-    if (setrlimit(RLIMIT_CORE, &none) < 0 || setrlimit(RLIMIT_NOFILE, &files) < 0)
+    const struct rlimit size = {file_bytes, file_bytes};
+    if (setrlimit(RLIMIT_CORE, &none) < 0 || setrlimit(RLIMIT_NOFILE, &files) < 0 ||
+        setrlimit(RLIMIT_FSIZE, &size) < 0)
         return err_set(err, -errno, "limits of the monitor");
     return 0;
 }
 
-int cage_exec(const char *program, char *const argv[], bool writable, struct err *err) {
+int cage_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
+              struct err *err) {
     static struct cage cage;
     static char *const no_environment[] = {NULL};
     struct cage_key key;
-    int r = limit(err);
+    int r = limit(file_bytes, err);
     if (r < 0) return r;
     if (getrandom(&key, sizeof key, 0) != sizeof key) return err_set(err, -EIO, "random bytes");
     cage_make(&cage, getpid(), writable, &key);

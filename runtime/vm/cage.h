@@ -33,7 +33,8 @@ struct cage {
  * for writing; what there is else in its root is read-only. */
 void cage_make(struct cage *c, pid_t self, bool writable, const struct cage_key *key);
 
-/* Become PROGRAM in the cage, with no environment. Returns only on failure. */
-int cage_exec(const char *program, char *const argv[], bool writable, struct err *err);
+/* Become PROGRAM in the cage, with no environment. It can make no file larger than FILE_BYTES. Returns only on failure. */
+int cage_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
+              struct err *err);
 
 #endif

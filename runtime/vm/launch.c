@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cage.h"
@@ -73,16 +74,30 @@ static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, int memory,
     return r < 0 ? err_set(err, r, "hand descriptors to the monitor") : 0;
 }
 
+/* Disks are all the files that the monitor writes to: it maps its memory, and its state goes through a socket. */
+static int find_largest_disk(const Orlop__VmOrder *o, uint64_t *ret, struct err *err) {
+    *ret = 0;
+    for (size_t i = 0; i < o->n_disks; i++) {
+        struct stat st;
+        if (o->disks[i]->read_only) continue;
+        if (fstat(o->disks[i]->fd, &st) < 0) return err_set(err, -errno, "look at its disks");
+        if ((uint64_t) st.st_size > *ret) *ret = (uint64_t) st.st_size;
+    }
+    return 0;
+}
+
 _Noreturn static void become(const struct vmm_ops *vmm, char *const argv[], const struct pairs *p,
                              const Orlop__VmOrder *o, int memory) {
     struct err err = {0};
+    uint64_t file_bytes = 0;
     sigset_t none;
     sigemptyset(&none);
     int r = hand_over(p, o, memory, &err);
+    if (r == 0) r = find_largest_disk(o, &file_bytes, &err);
     if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
         r = err_set(&err, -errno, "die with orlop-vm");
     (void) sigprocmask(SIG_SETMASK, &none, NULL); /* cannot fail */
-    if (r == 0) r = cage_exec(vmm->program, argv, !o->emulated || memory >= 0, &err);
+    if (r == 0) r = cage_exec(vmm->program, argv, !o->emulated || memory >= 0, file_bytes, &err);
     err.code = r;
     (void) !write(p->status[THEIRS], &err, sizeof err);
     _exit(VM_EXIT_FAILED);

@@ -3,12 +3,14 @@
  * one, and as honest as MODE says. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/kvm.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/ptrace.h>
@@ -361,6 +363,44 @@ static void run_cage(void) {
     say_end(0, 0, false);
 }
 
+static int find_disk(void) {
+    for (int fd = 3; fd < 1024; fd++) {
+        char path[32], name[32] = "";
+        snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+        if (readlink(path, name, sizeof name - 1) > 0 && str_starts(name, "/memfd:disk "))
+            return fd;
+    }
+    abort();
+}
+
+/* Without a descriptor: the kernel says EBADF to what gets there. */
+static void asked(const char *what, long result) {
+    errno = errno == EBADF ? 0 : EPERM;
+    tried(what, errno ? result : 0);
+}
+
+static void run_disk(void) {
+    enum { PAGE = 4096 };
+    int disk = find_disk();
+    const off_t end = lseek(disk, 0, SEEK_END);
+    const unsigned long reserve = _IOW('X', 42, char[48]); /* FS_IOC_RESVSP64 */
+    signal(SIGXFSZ, SIG_IGN);
+    start();
+    tried("write its last byte", pwrite(disk, "x", 1, end - 1));
+    tried("write behind it", pwrite(disk, "x", 1, end));
+    tried("truncate", ftruncate(disk, end + PAGE));
+    tried("allocate", fallocate(disk, 0, end, PAGE));
+    tried("zero", fallocate(disk, FALLOC_FL_ZERO_RANGE, end, PAGE));
+    asked("discard", fallocate(-1, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, PAGE));
+    asked("reserve", fallocate(-1, FALLOC_FL_KEEP_SIZE, end, PAGE));
+    asked("reserve zeros", fallocate(-1, FALLOC_FL_ZERO_RANGE | FALLOC_FL_KEEP_SIZE, end, PAGE));
+    asked("insert", fallocate(-1, FALLOC_FL_INSERT_RANGE, 0, PAGE));
+    asked("reserve by ioctl", ioctl(-1, reserve, NULL));
+    asked("KVM", ioctl(-1, KVM_SET_USER_MEMORY_REGION, NULL));
+    asked("FIONBIO", ioctl(-1, FIONBIO, NULL));
+    say_end(0, 0, false);
+}
+
 static const struct mode {
     const char *name;
     void (*run)(void);
@@ -385,7 +425,8 @@ static const struct mode {
              {"noise", run_noise},
              {"monitor flood", run_monitor_flood},
              {"console flood", run_console_flood},
-             {"cage", run_cage}};
+             {"cage", run_cage},
+             {"disk", run_disk}};
 
 int main(int argc, char **argv) {
     if (argc != 5) return 2;

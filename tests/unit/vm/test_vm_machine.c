@@ -70,6 +70,8 @@ static struct vmm_ops fake = {.program = FAKE_VMM,
 
 enum { TEMPLATE_BYTES = 1 << 16 };
 static int template_fd = -1;
+static Orlop__VmDisk *disks[2];
+static size_t n_disks;
 
 struct vm {
     pid_t pid;
@@ -88,6 +90,8 @@ static _Noreturn void run_machine(const int in[2], const int out[2], const int e
     order.start = &start;
     order.fd_kernel = order.fd_initrd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     order.fd_report = report;
+    order.disks = disks;
+    order.n_disks = n_disks;
     Orlop__VmTemplate template = ORLOP__VM_TEMPLATE__INIT;
     template.fd_memory = template.fd_state = template_fd;
     order.memory_bytes = TEMPLATE_BYTES;
@@ -576,6 +580,40 @@ static void test_the_monitor_can_do_next_to_nothing(void **state) {
     fd_close(&v.report);
 }
 
+/* Its image is larger. */
+static void test_the_monitor_cannot_grow_its_disk(void **state) {
+    (void) state;
+    static const char expected[] = "write its last byte: done\n"
+                                   "write behind it: failed\n"
+                                   "truncate: failed\n"
+                                   "allocate: failed\n"
+                                   "zero: failed\n"
+                                   "discard: done\n"
+                                   "reserve: refused\n"
+                                   "reserve zeros: refused\n"
+                                   "insert: refused\n"
+                                   "reserve by ioctl: refused\n"
+                                   "KVM: done\n"
+                                   "FIONBIO: done\n";
+    static Orlop__VmDisk own = ORLOP__VM_DISK__INIT, image = ORLOP__VM_DISK__INIT;
+    char text[512];
+    own.fd = memfd_create("disk", MFD_CLOEXEC);
+    image.fd = memfd_create("image", MFD_CLOEXEC);
+    image.read_only = true;
+    assert_int_equal(ftruncate(own.fd, 1 << 20), 0);
+    assert_int_equal(ftruncate(image.fd, 2 << 20), 0);
+    disks[0] = &image;
+    disks[1] = &own;
+    n_disks = 2;
+    struct vm v = start_vm("disk");
+    n_disks = 0;
+    assert_string_equal(read_all(v.out, text, sizeof text), expected);
+    assert_int_equal(end_vm(&v), 0);
+    fd_close(&v.report);
+    fd_close(&own.fd);
+    fd_close(&image.fd);
+}
+
 static int make_folder(void **state) {
     (void) state;
     if (!mkdtemp(folder)) return -1;
@@ -616,6 +654,7 @@ int main(void) {
         cmocka_unit_test_setup(test_execs_end_as_they_end_in_the_guest, remove_socket),
         cmocka_unit_test(test_an_exec_without_a_machine_fails),
         cmocka_unit_test(test_the_monitor_can_do_next_to_nothing),
+        cmocka_unit_test(test_the_monitor_cannot_grow_its_disk),
     };
     return cmocka_run_group_tests(tests, make_folder, remove_folder);
 }
