@@ -66,8 +66,7 @@ must_use int prepare__seccomp_newer(int fd, int newest);
  * a file system that has no projects. */
 must_use int prepare_seccomp_in_project(int filter, struct err *err);
 /* FILTER without the ways to hold the lock of a pipe for ever: splice, and sendfile without an offset, answer EINVAL.
- * Nor can a packet socket send past the limit of a link, a socket linger, or anybody write the audit log.
- * Of sockets there are the usual five families. */
+ * Nor can a socket linger, or anybody write the audit log. Sockets are unix, IP or netlink. */
 must_use int prepare_seccomp_of_tenant(int filter, struct err *err);
 
 #endif

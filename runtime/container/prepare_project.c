@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/fs.h>
-#include <linux/if_packet.h>
 #include <linux/netlink.h>
 #include <linux/seccomp.h>
 #include <seccomp.h>
@@ -73,9 +72,6 @@ static const struct socket_rule {
     } args[2];
     uint32_t error;
 } socket_rules[] = {
-    /* With this option a packet socket sends past its device's queue, in which a link's limit is. The answer is that of a
-     * kernel without it. */
-    {SYS_setsockopt, {{1, SOL_PACKET}, {2, PACKET_QDISC_BYPASS}}, ENOPROTOOPT},
     /* Whoever closes such a socket last waits, for as long as its maker likes. One that is left in a unix socket is closed
      * by others: by us, or by the kernel's collector in any process. No error, as servers give up on one. */
     {SYS_setsockopt, {{1, SOL_SOCKET}, {2, SO_LINGER}}, 0},
@@ -99,21 +95,24 @@ static int write_socket_rule(int fd, const struct socket_rule *r) {
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
-/* The kernel loads the code of any other family on demand, and some of these linger unasked: TIPC does for 8 s. The answer
- * is that of a kernel without them. */
+/* The kernel loads the code of any other family on demand, and some of these linger unasked: TIPC does for 8 s. The close of
+ * each packet socket waits for a grace period of RCU, and such a socket can send past the limit of its link. With SOCK_PACKET
+ * AF_INET makes one, too. The answer is that of a kernel without them. */
 static int write_families(int fd) {
     const struct sock_filter prefix[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 10), /* killed below */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 12), /* killed below */
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socket, 1, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socketpair, 0, 7),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socketpair, 0, 9),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_UNIX, 5, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET, 4, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET6, 3, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_NETLINK, 2, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_PACKET, 1, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_UNIX, 7, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET6, 6, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_NETLINK, 5, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[1])),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, ~(uint32_t) (SOCK_CLOEXEC | SOCK_NONBLOCK)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SOCK_PACKET, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EAFNOSUPPORT),
     };
     return fd_write_all(fd, prefix, sizeof prefix);

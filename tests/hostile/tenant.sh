@@ -97,13 +97,21 @@ row "(a friend reaches both)" "one network" "$near:5000 $far:5000" eval 'alice e
 for by in box machine; do
     row "$by: ports of another tenant's containers" "another network: net/rules_chains.c, through" "" \
         mallory exec -T $by attack reach "$near:5000" "$far:5000"
-    row "$by: in the name of a friend, by raw and link sockets" "guard: a source is its own link's" "" \
-        send $by "attack forge $friend $near 5000; attack forge $friend $far 5000"
+    row "$by: in the name of a friend, by raw and link sockets" "guard: a source is its own link's" "$([ $by = machine ] || echo no frames)" \
+        send $by "attack forge $friend $near 5000 >/dev/null; attack forge $friend $far 5000"
     row "$by: frames, as the machines send each other" "OWN_PORTS" "" \
         send $by "for node in $(address 1) $(address 2); do attack frame \$node $friend $near 5000; attack frame \$node $friend $far 5000; done"
     row "$by: names of another tenant" "agent/dns: those of one's own networks" "" \
         eval "mallory exec -T $by sh -c 'for n in near near.vault vault-near-1; do nc -w 1 \$n 5000 </dev/null 2>/dev/null && echo \$n; done'"
 done
+# A container of no tenant has link sockets, and the same kind of link.
+forge_at_box() {
+    local pid to
+    pid=$(mallory inspect --format '{{.State.Pid}}' probe-box-1) || return
+    for to in "$near" "$far"; do nsenter --target "$pid" --net "$attack" forge "$friend" "$to" 5000 || return; done
+    send box true
+}
+row "box: the same frames, had it link sockets" "guard: a source is its own link's" "" forge_at_box
 
 # --- the machines
 # A program of the machine's own, on all its addresses.

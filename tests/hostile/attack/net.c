@@ -55,7 +55,8 @@ static void send_to(int fd, const void *p, size_t n, const char *to, unsigned po
     (void) sendto(fd, p, n, 0, (const struct sockaddr *) &a, sizeof a);
 }
 
-/* forge FROM TO PORT: by a raw socket, and by frames of the link with other hardware addresses. */
+/* forge FROM TO PORT: by a raw socket, and by frames of the link with other hardware addresses. It says when it
+ * can send none. */
 int attack_forge(int argc, char **argv) {
     uint8_t frame[ETH_HLEN + PACKET] = {0}, *p = frame + ETH_HLEN;
     if (argc < 4) return 2;
@@ -64,7 +65,7 @@ int attack_forge(int argc, char **argv) {
     if (fd >= 0) send_to(fd, p, PACKET, argv[2], 0);
     int link = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL));
     struct ifreq r = {.ifr_name = "eth0"};
-    if (link < 0 || ioctl(link, SIOCGIFINDEX, &r) < 0) return 0;
+    if (link < 0 || ioctl(link, SIOCGIFINDEX, &r) < 0) return puts("no frames") < 0;
     const struct sockaddr_ll to = {
         .sll_family = AF_PACKET, .sll_ifindex = r.ifr_ifindex, .sll_halen = ETH_ALEN};
     put16(frame + 12, ETH_P_IP);

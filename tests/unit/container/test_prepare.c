@@ -6,7 +6,6 @@
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/fs.h>
-#include <linux/if_packet.h>
 #include <linux/netlink.h>
 #include <linux/seccomp.h>
 #include <sched.h>
@@ -318,19 +317,6 @@ static uint32_t option_answer(uint64_t level, uint64_t name) {
     return filter_answer(program, n_program, &d);
 }
 
-static void test_seccomp_lets_no_tenant_past_the_queue_of_a_link(void **state) {
-    const uint32_t unknown = SECCOMP_RET_ERRNO | ENOPROTOOPT;
-    const uint64_t upper = UINT64_C(1) << 32;
-    (void) state;
-    auto_fd int usual = prepare_seccomp(docker14, NULL);
-    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
-    read_program(fd);
-    assert_int_equal(option_answer(SOL_PACKET, PACKET_QDISC_BYPASS), unknown);
-    assert_int_equal(option_answer(upper | SOL_PACKET, upper | PACKET_QDISC_BYPASS), unknown);
-    assert_int_equal((int) option_answer(SOL_PACKET, PACKET_RX_RING), ALLOW);
-    assert_int_equal((int) option_answer(SOL_SOCKET, PACKET_QDISC_BYPASS), ALLOW);
-}
-
 static void test_seccomp_lets_no_socket_of_a_tenant_linger(void **state) {
     const uint64_t upper = UINT64_C(1) << 32;
     (void) state;
@@ -368,13 +354,20 @@ static void test_seccomp_gives_a_tenant_few_families(void **state) {
     auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
     read_program(fd);
     for (unsigned f = 0; f < 64; f++) {
-        bool has =
-            f == AF_UNIX || f == AF_INET || f == AF_INET6 || f == AF_NETLINK || f == AF_PACKET;
+        bool has = f == AF_UNIX || f == AF_INET || f == AF_INET6 || f == AF_NETLINK;
         assert_int_equal(answer(arch, SYS_socket, f), has ? SECCOMP_RET_ALLOW : none);
         assert_int_equal(answer(arch, SYS_socketpair, f), has ? SECCOMP_RET_ALLOW : none);
     }
     assert_int_equal(answer(arch, SYS_socketpair, UINT64_C(1) << 32 | AF_TIPC), none);
     assert_int_equal((int) answer(arch, SYS_read, AF_TIPC), ALLOW);
+    const uint64_t flags[] = {0, SOCK_CLOEXEC, SOCK_NONBLOCK, UINT64_C(1) << 32};
+    for (size_t i = 0; i < array_len(flags); i++)
+        for (uint64_t type = 0; type < 16; type++) {
+            const struct seccomp_data d = {
+                .nr = SYS_socket, .arch = arch, .args = {AF_INET, type | flags[i]}};
+            assert_int_equal(filter_answer(program, n_program, &d),
+                             type == SOCK_PACKET ? none : SECCOMP_RET_ALLOW);
+        }
 }
 
 /* An old profile under a new libc: what it cannot know is not there, what it leaves out is
@@ -605,7 +598,6 @@ int main(void) {
         cmocka_unit_test(test_seccomp_keeps_files_from_other_projects),
         cmocka_unit_test(test_seccomp_keeps_files_in_their_project),
         cmocka_unit_test(test_seccomp_lets_nobody_hold_a_pipe),
-        cmocka_unit_test(test_seccomp_lets_no_tenant_past_the_queue_of_a_link),
         cmocka_unit_test(test_seccomp_lets_no_socket_of_a_tenant_linger),
         cmocka_unit_test(test_seccomp_keeps_a_tenant_from_the_audit_log),
         cmocka_unit_test(test_seccomp_gives_a_tenant_few_families),
