@@ -65,6 +65,8 @@ static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntr
     /* A clean end is none by OOM, whatever happened to children of it. */
     r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
     if (e->ended && in_machine(a, e->task)) explain_end(a, e->task, &r);
+    if (e->ended && e->relay_lost)
+        snprintf(r.why, sizeof r.why, "killed: its orlop-relay had ended, so its output was lost");
     return r;
 }
 

@@ -78,6 +78,7 @@ void keeper__entry(const struct attempt *a, Orlop__SandboxEntry *ret) {
     e.exit_known = a->exit_known;
     e.never_ran = a->never_ran;
     e.resumed = a->start.flags & RECORD_START_RESUMED;
+    e.relay_lost = a->start.flags & RECORD_START_RELAY_LOST;
     e.started_unix_ns = a->start.time_unix_ns;
     e.ended_unix_ns = a->ended_unix_ns;
     e.start_ticks = a->start.start_ticks;

@@ -267,6 +267,7 @@ must_use int keeper__read_report(int status_fd, struct start_failure *ret);
 void keeper__watch(struct keeper *k, struct attempt *a, int pidfd); /* TAKES */
 void keeper__attempt_ended(struct keeper *k, struct attempt *a, const struct record_exit *how);
 void keeper__kill(const struct attempt *a);
+void keeper__check_relay(struct keeper *k, struct attempt *a); /* without it, it is killed */
 void keeper__end_unknown(struct keeper *k, struct attempt *a); /* records that nobody knows how */
 void keeper__read_exits(struct keeper *k);
 void keeper__await_record(struct keeper *k, struct attempt *a); /* it is gone: unknown, or not? */

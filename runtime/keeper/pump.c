@@ -219,6 +219,7 @@ static void step(struct keeper *k, struct stream *s) {
         keeper__streams_finish(k, s->owner);
         return;
     }
+    keeper__check_relay(k, s->owner);
     int64_t have = waiting_bytes(s);
     if (have <= 0) return; /* idle; the next byte wakes it */
     refill(k, s);

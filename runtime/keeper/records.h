@@ -51,6 +51,7 @@ enum record_start_flag {
     RECORD_START_RESUMES = 8,  /* this process only brings the sandbox, from a snapshot's memory */
     RECORD_START_RESUMED = 16, /* the same attempt's second record: this is the sandbox */
     RECORD_START_RELAYED = 32, /* relay.h */
+    RECORD_START_RELAY_LOST = 64, /* the same attempt's second record: it is killed for that */
 };
 
 struct record_start {

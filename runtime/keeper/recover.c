@@ -47,7 +47,10 @@ static void read_start(void *ctx, const struct record_start *r) {
         known->start.flags = r->flags;
         keeper__attempt_set_pid(v->k, known, r->pid, r->start_ticks);
     }
-    if (known) return;
+    if (known) {
+        known->start.flags |= r->flags & RECORD_START_RELAY_LOST;
+        return;
+    }
     struct attempt *a = t ? keeper__attempt_new(t, r) : NULL;
     if (!a) {
         v->error = -ENOMEM;

@@ -147,8 +147,9 @@ _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
         (void) fcntl(r.near[i], F_SETFL, O_NONBLOCK);
         (void) fcntl(r.outer[i], F_SETFL, O_NONBLOCK);
     }
-    if (signals >= 0) pass_size(&lanes[0]); /* it may have changed already */
-    while (lanes[0].to >= 0 || lanes[1].to >= 0 || lanes[2].to >= 0) {
+    if (signals >= 0) pass_size(&lanes[0]);      /* it may have changed already */
+    int alive = sibling ? dup(lanes[1].to) : -1; /* also when its sandbox closes all its streams */
+    while (alive >= 0 || lanes[0].to >= 0 || lanes[1].to >= 0 || lanes[2].to >= 0) {
         struct pollfd p[] = {awaited(&lanes[0]), awaited(&lanes[1]), awaited(&lanes[2]),
                              (struct pollfd){.fd = over, .events = POLLIN},
                              (struct pollfd){.fd = signals, .events = POLLIN}};
@@ -158,6 +159,7 @@ _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
             if (p[i].revents) step(&lanes[i]);
         if (!p[LANES].revents) continue;
         fd_close(&over);
+        fd_close(&alive);
         wind_up(lanes, &r);
     }
     _exit(0);

@@ -5,7 +5,8 @@
  *          the processor. No call asks for that lock without waiting, and no signal ends the wait. So a tenant gets pipes
  *          that only its relay uses. That is outside of its cgroup, and copies: splice would hold both locks.
  *          A terminal has such locks too, for its size and its end. So the relay has the master, and we that of a second one.
- * Life     it needs neither keeper nor anchor. If it is killed, its process gets SIGPIPE or SIGHUP.
+ * Life     it needs neither keeper nor anchor. If it is killed, its process gets SIGPIPE or SIGHUP. That of a sandbox
+ *          keeps its output open until the sandbox has ended: so the keeper sees that it is gone, and kills the sandbox (stop.c).
  * Thread   [keeper]; the relay is a copy of it without its tables and heap: no libc but plain calls.
  */
 #ifndef ORLOP_KEEPER_RELAY_H

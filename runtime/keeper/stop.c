@@ -222,6 +222,20 @@ void keeper__kill(const struct attempt *a) {
         log_warn("attempt.kill", "task=%s err=\"%s\"", a->task->id, err_text(r));
 }
 
+/* No other relay can take over: only that one had the pipes. One that is well lets go after the sandbox's end, so that is
+ * looked at last. */
+void keeper__check_relay(struct keeper *k, struct attempt *a) {
+    if (!(a->start.flags & RECORD_START_RELAYED) || a->failure || a->terminal.asked) return;
+    struct pollfd end = {.fd = pidfd_of(a), .events = POLLIN};
+    if (keeper__relay_writes(a) || end.fd < 0 || poll(&end, 1, 0) != 0) return;
+    if (!(a->start.flags & RECORD_START_RELAY_LOST)) {
+        a->start.flags |= RECORD_START_RELAY_LOST;
+        int r = records_add_start(&k->records, &a->start); /* else only we know why */
+        log_warn("relay.lost", "task=%s recorded=%d next=\"it is killed\"", a->task->id, r == 0);
+    }
+    keeper__kill(a);
+}
+
 static void add_closer(struct task *t, struct peer *p, uint64_t id) {
     for (size_t i = 0; i < KEEPER_CLOSE_WAITERS_MAX; i++) {
         if (t->closers[i].peer) continue;

@@ -272,3 +272,8 @@ done
 expect "globex goes on" "globex" "$(as_tenant globex exec -T web cat /data/name)"
 on 1 orlop tenant rm acme >/dev/null || fail "tenant rm"
 says "was removed from this cluster" 7 as_tenant acme ps
+
+# Its output would go nowhere.
+relay=$(pgrep -P "$(as 1 holder anchor)" -x orlop-relay) && kill -KILL "$relay" || fail "globex has no relay"
+explained() { [[ $(as_tenant globex why web 2>&1) == *"its orlop-relay had ended"* ]]; }
+wait_until 30 explained || fail "why, without a relay: $(as_tenant globex why web 2>&1)"

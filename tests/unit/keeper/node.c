@@ -183,6 +183,7 @@ static void collect(struct node *n, const Orlop__KeeperMessage *m) {
     n->exits[n->n_exits].attempt = m->exited->attempt;
     n->exits[n->n_exits].wait_status = m->exited->wait_status;
     n->exits[n->n_exits].known = m->exited->exit_known;
+    n->exits[n->n_exits].relay_lost = m->exited->relay_lost;
     n->n_exits++;
 }
 

@@ -24,7 +24,7 @@ struct node {
         char task[64];
         uint32_t attempt;
         int wait_status;
-        bool known;
+        bool known, relay_lost;
     } exits[128];
     size_t n_exits;
     int *given; /* not NULL: where the descriptor of an answer goes */

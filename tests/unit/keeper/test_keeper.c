@@ -553,6 +553,60 @@ static void test_all_output_on_a_tenants_terminal_is_there_at_its_end(void **sta
     node_stop(&n);
 }
 
+static void lose_relay(bool tty, bool with_keeper) {
+    struct node n;
+    node_start(&n);
+    n.relayed = true;
+    n.tty = tty;
+    char path[PATHS_FULL_MAX];
+    start_t1(&n, "trap '' HUP; echo deaf; exec sleep 1000");
+    pid_t relay = relay_of(&n), keeper = node_keeper(&n);
+    assert_true(comes_to_say(paths_state(&n.paths, "tasks/" T1 "/log/1.log", path), "deaf"));
+    node_settle(&n);
+    if (with_keeper) {
+        assert_int_equal(kill(keeper, SIGSTOP), 0);
+        wait_state(keeper, 'T');
+    }
+    assert_int_equal(kill(relay, SIGKILL), 0);
+    if (!with_keeper) assert_true(n.exits[node_exit(&n, T1, 1)].relay_lost);
+    node_kill_keeper(&n);
+    Orlop__KeeperMessage *m = node_list(&n);
+    bool ended = m->listed->entries[0]->ended;
+    keeper_message_free(m);
+    if (!ended) node_exit(&n, T1, 1);
+    m = node_list(&n);
+    assert_true(m->listed->entries[0]->relay_lost);
+    assert_int_equal(m->listed->entries[0]->wait_status, SIGKILL);
+    keeper_message_free(m);
+    node_stop(&n);
+}
+
+static void test_a_tenants_container_ends_with_its_relay(void **state) {
+    (void) state;
+    need_node();
+    for (int i = 0; i < 4; i++) lose_relay(i & 1, i & 2);
+}
+
+static void test_a_tenants_container_may_close_its_streams(void **state) {
+    struct node n;
+    char path[PATHS_FULL_MAX], script[PATHS_FULL_MAX + 64];
+    (void) state;
+    need_node();
+    node_start(&n);
+    n.relayed = true;
+    assert_int_equal(mkfifo(paths_state(&n.paths, "go", path), 0600), 0);
+    snprintf(script, sizeof script, "exec >&- 2>&-; read x <%s", path);
+    start_t1(&n, script);
+    auto_fd int go = open(path, O_WRONLY | O_CLOEXEC); /* it has closed them */
+    node_kill_keeper(&n);
+    keeper_message_free(node_list(&n));
+    assert_int_equal(write(go, "\n", 1), 1);
+    size_t end = node_exit(&n, T1, 1);
+    assert_int_equal(n.exits[end].wait_status, 0);
+    assert_false(n.exits[end].relay_lost);
+    node_stop(&n);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_start_of_a_command_gives_its_output_and_exit_code),
@@ -572,6 +626,8 @@ int main(void) {
         cmocka_unit_test(test_all_output_of_a_tenant_is_there_at_its_end),
         cmocka_unit_test(test_nobody_waits_for_the_locks_of_a_tenants_terminal),
         cmocka_unit_test(test_all_output_on_a_tenants_terminal_is_there_at_its_end),
+        cmocka_unit_test(test_a_tenants_container_ends_with_its_relay),
+        cmocka_unit_test(test_a_tenants_container_may_close_its_streams),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
