@@ -48,6 +48,13 @@ int worker_bound(size_t mib, struct err *err) {
     return r < 0 ? err_set(err, r, "limit its memory") : 0;
 }
 
+/* Without /dev/urandom jansson would take the time. Who guesses that can send keys that all collide, and stop the loop. */
+static void seed_json(void) {
+    size_t seed = 0;
+    (void) !getrandom(&seed, sizeof seed, 0); /* so few never come short */
+    json_object_seed(seed | 1);
+}
+
 int worker_confine(const char *api, struct err *err) {
     const struct confinement c = {
         .calls =
@@ -67,6 +74,7 @@ int worker_confine(const char *api, struct err *err) {
                 "set_robust_list", "sigaltstack", "sysinfo", "tgkill", "uname", NULL},
         .socket = api};
     auto_fd int log = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
+    seed_json();
     int r = confine_self(&c, err);
     if (r == 0 && log >= 0) (void) dup2(log, STDERR_FILENO); /* ours alone */
     return r;

@@ -8,10 +8,12 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -50,6 +52,25 @@ static int make_process(void) {
     return fork();
 }
 
+static bool asked_for_time;
+
+/* In place of the C library's. */
+__attribute__((visibility("default"))) int gettimeofday(struct timeval *restrict now,
+                                                        void *restrict zone) {
+    (void) zone;
+    *now = (struct timeval){0};
+    asked_for_time = true;
+    return 0;
+}
+
+/* Without /dev/urandom, jansson would take the time as the seed of its hash. */
+static int make_object(void) {
+    asked_for_time = false;
+    json_decref(json_object());
+    errno = ETIME;
+    return asked_for_time ? -1 : 0;
+}
+
 static int confined(int (*attempt)(void)) {
     pid_t pid = fork();
     assert_true(pid >= 0);
@@ -71,6 +92,7 @@ static void test_the_worker_reaches_the_api_alone(void **state) {
     } cases[] = {
         {reach_api, 0},     {reach_other, ENOENT},         {reach_nameless, ECONNREFUSED},
         {open_file, EPERM}, {make_internet_socket, EPERM}, {make_process, EPERM},
+        {make_object, 0},
     };
     char dir[] = "/tmp/orlop-http-XXXXXX";
     struct sockaddr_un *all[] = {&api, &other, &nameless};
