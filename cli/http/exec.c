@@ -30,7 +30,6 @@ struct exec {
 /* One end of EXEC or ATTACH. */
 struct console {
     const Orlop__TaskInspectAnswer *found;
-    const Orlop__ExecOutput *detached;
     struct exec *exec; /* NULL: attached */
     struct buf input;  /* that Orlop has not taken yet */
     struct list link;  /* attached: in orlop.consoles */
@@ -75,6 +74,7 @@ static void tell(struct orlop *o, const struct exec *e, const char *what) {
 }
 
 static void note_end(struct orlop *o, struct exec *e, int code) {
+    if (e->ended) return; /* a node may say it again and again */
     e->ended = true;
     e->code = code;
     docker_tell_of(o, e->actor, "exec_die",
@@ -296,6 +296,18 @@ static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err
     if (e->call && !http_is_answered(e->call->http)) call_fail(e->call, err);
 }
 
+/* Not call_ask, which would keep all that the node says, in the room that all calls share. */
+static void on_unfollowed(struct call *c, const uint8_t *body, size_t len) {
+    (void) c, (void) body, (void) len;
+}
+
+static void on_unfollowed_over(struct call *c, const struct err *err) {
+    if (err->code)
+        call_fail(c, err);
+    else
+        on_detached(c);
+}
+
 /* Each that is followed takes one of its node's places for as long as it runs. */
 static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
     static const struct bus_stream_ops ops = {on_followed, NULL, NULL, on_followed_closed};
@@ -312,8 +324,7 @@ static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
         return;
     }
     q->follow = false;
-    call_ask(c, ORLOP__METHOD__EXEC, &q->base, &orlop__exec_output__descriptor, &k->detached);
-    call_then(c, on_detached);
+    call_feed(c, ORLOP__METHOD__EXEC, &q->base, on_unfollowed, on_unfollowed_over);
 }
 
 /* The last row is what clients such as dockerode send along of their own options. */

@@ -161,6 +161,7 @@ static struct {
     unsigned streams_over;
     uint64_t refused_ms, again_ms; /* of the loop: a large request came, and came again */
     struct call *call;             /* the last one */
+    struct bus_stream *exec;       /* the last one, which has not ended */
     size_t arena_used;             /* by it, once it was begun */
 } w;
 
@@ -170,7 +171,7 @@ static void turn(int64_t deadline) {
 }
 
 static void on_viewer(void *ctx, struct http_request *r) {
-    if (str_starts(http_path(r), "/containers/")) {
+    if (str_starts(http_path(r), "/containers/") || str_starts(http_path(r), "/exec/")) {
         docker_serve(ctx, r);
         return;
     }
@@ -230,6 +231,17 @@ static void send_changes(struct bus_stream *s) {
     bus_answer_pb(s, &m.base);
 }
 
+/* It ends twice, and says more after that. */
+static void send_exits(struct bus_stream *s) {
+    static const struct bus_stream_ops nobody = {0};
+    Orlop__ExecOutput m = ORLOP__EXEC_OUTPUT__INIT;
+    m.what_case = ORLOP__EXEC_OUTPUT__WHAT_EXIT;
+    m.exit = &(Orlop__ExecExit) ORLOP__EXEC_EXIT__INIT;
+    bus_stream_accept(w.exec = s, &nobody, NULL);
+    for (int i = 0; i < 2; i++) assert_int_equal(bus_send_pb(s, &m.base), 0);
+    send_line(s, CALL_AHEAD);
+}
+
 static void refuse_once(struct bus_stream *s) {
     *(w.refused_ms ? &w.again_ms : &w.refused_ms) = uv_now(&w.loop);
     bus_fail(s, w.again_ms ? -ENOENT : -EAGAIN, "no");
@@ -249,8 +261,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         bus_answer_pb(s, &nothing.base);
         return;
     }
-    if (method == ORLOP__METHOD__TASK_USAGE) {
-        send_changes(s);
+    if (method == ORLOP__METHOD__TASK_USAGE || method == ORLOP__METHOD__EXEC) {
+        (method == ORLOP__METHOD__EXEC ? send_exits : send_changes)(s);
         return;
     }
     if (method == ORLOP__METHOD__TASK_INSPECT || method == ORLOP__METHOD__COPY) {
@@ -272,6 +284,7 @@ static int start_worker(void **state) {
     ops = serve_ops;
     ops.request = on_viewer;
     list_init(&w.orlop.readers);
+    list_init(&w.orlop.execs);
     assert_int_equal(uv_loop_init(w.orlop.loop = &w.loop), 0);
     assert_int_equal(bus_new(&w.loop, &w.bus), 0);
     assert_int_equal(bus_listen(w.bus, "tcp://127.0.0.1:0", &scheduler, NULL, &l, NULL), 0);
@@ -300,20 +313,26 @@ static int stop_worker(void **state) {
     return 0;
 }
 
-/* LINE: the method and the path. The body has NAMES services, or is empty. */
-static int send_request(const char *line, size_t names) {
+/* LINE: the method and the path. */
+static int send_body(const char *line, const char *body) {
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    struct buf body;
-    buf_init(&body, HTTP_BODY_MAX);
-    for (size_t i = 0; i < names; i++) buf_puts(&body, i ? ",\"\"" : "{\"services\":[\"\"");
-    if (names) buf_puts(&body, "]}");
     assert_int_equal(connect(fd, (struct sockaddr *) &w.at, w.at_len), 0);
     auto_free char *all =
         mem_printf("%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer orlop-api-%032d\r\n"
                    "Content-Length: %zu\r\n\r\n%s",
-                   line, 0, body.len, buf_str(&body));
+                   line, 0, strlen(body), body);
     /* At once: nobody reads yet, and small pieces take twice their size of the socket. */
     assert_int_equal(send(fd, all, strlen(all), MSG_DONTWAIT), strlen(all));
+    return fd;
+}
+
+/* The body has NAMES services, or is empty. */
+static int send_request(const char *line, size_t names) {
+    struct buf body;
+    buf_init(&body, HTTP_BODY_MAX);
+    for (size_t i = 0; i < names; i++) buf_puts(&body, i ? ",\"\"" : "{\"services\":[\"\"");
+    if (names) buf_puts(&body, "]}");
+    int fd = send_body(line, buf_str(&body));
     buf_fini(&body);
     return fd;
 }
@@ -358,6 +377,43 @@ static void test_what_streams_fetch_ahead_is_bounded_for_all(void **state) {
 static void test_a_node_that_lies_about_changes_ends_no_worker(void **state) {
     (void) state;
     assert_status("200", "GET /containers/a/changes", 0);
+}
+
+/* All that send_exits says has come when this returns. */
+static int detach_exec(void) {
+    int64_t end = clock_mono_ms() + DEADLINE_MS;
+    auto_fd int made = send_body("POST /containers/a/exec", "{\"Cmd\": [\"true\"]}");
+    assert_answer("201", made);
+    json_t *ids = docker_exec_ids(&w.orlop, "");
+    auto_free char *line =
+        mem_printf("POST /exec/%s/start", json_string_value(json_array_get(ids, 0)));
+    json_decref(ids);
+    w.exec = NULL;
+    int fd = send_body(line, "{\"Detach\": true}");
+    while (!w.exec) turn(end);
+    assert_status("200", "GET /containers/a/changes", 0);
+    return fd;
+}
+
+static void test_an_exec_ends_once(void **state) {
+    uint64_t before = w.orlop.n_told;
+    (void) state;
+    auto_fd int fd = detach_exec();
+    bus_end(w.exec);
+    assert_answer("200", fd);
+    assert_int_equal(w.orlop.n_told - before, 3); /* exec_create, exec_start, exec_die */
+}
+
+static void test_what_a_node_says_of_an_exec_takes_nobodys_room(void **state) {
+    enum { TOO_MANY = 1000 };
+    (void) state;
+    w.orlop.followed += TOO_MANY;
+    auto_fd int fd = detach_exec();
+    size_t coming = w.orlop.coming;
+    w.orlop.followed -= TOO_MANY;
+    bus_end(w.exec);
+    assert_answer("200", fd);
+    assert_in_range(coming, 0, CALL_AHEAD - 1);
 }
 
 static void test_a_large_request_is_sent_again_less_often(void **state) {
@@ -411,6 +467,8 @@ int main(void) {
         cmocka_unit_test(test_what_streams_fetch_ahead_is_bounded_for_all),
         cmocka_unit_test(test_a_large_request_is_sent_again_less_often),
         cmocka_unit_test(test_a_node_that_lies_about_changes_ends_no_worker),
+        cmocka_unit_test(test_an_exec_ends_once),
+        cmocka_unit_test(test_what_a_node_says_of_an_exec_takes_nobodys_room),
         cmocka_unit_test(test_a_request_under_way_waits_for_its_time),
         cmocka_unit_test(test_an_upload_waits_for_its_time),
         cmocka_unit_test(test_viewers_wait_with_large_requests_alone),
