@@ -300,6 +300,13 @@ int cgroup__write(int dir, const char *file, struct err *err, const char *fmt, .
     return r < 0 ? err_set(err, r, "write \"%s\" to %s", text, file) : 0;
 }
 
+int cgroup__cpuset(int dir, const char *cpus, struct err *err) {
+    int r = fd_write_file(dir, "cpuset.cpus", cpus);
+    if (r == -ERANGE || r == -EINVAL || r == -EACCES) /* never there; not now; not ours */
+        return err_say(err, r, "%.60s is no set of this node's processors", cpus);
+    return r < 0 ? err_set(err, r, "write \"%.60s\" to cpuset.cpus", cpus) : 0;
+}
+
 void cgroup__try_write(int dir, const char *file, const char *text) {
     int r = fd_write_file(dir, file, text);
     (void) r;

@@ -28,6 +28,7 @@ extern const struct cgroup_ops cgroup__v1_ops, cgroup__v2_ops;
 must_use int cgroup__make_dir(int dir, const char *name, struct err *err);
 must_use int cgroup__write(int dir, const char *file, struct err *err, const char *fmt, ...)
     printf_like(4, 5);
+must_use int cgroup__cpuset(int dir, const char *cpus, struct err *err);
 /* Where a failure changes nothing: what could not be done now is no reason to stop. */
 void cgroup__try_write(int dir, const char *file, const char *text);
 must_use int cgroup__read_u64(int dir, const char *file, uint64_t *ret);

@@ -96,7 +96,7 @@ static int set_limits(const struct cgroup_tree *t, int dir, const struct cgroup_
     if (r == 0 && cgroup__tree_has(t, "pids"))
         r = cgroup__write(dir, "pids.max", err, "%llu", (unsigned long long) cgroup__pids(l->pids));
     if (r == 0 && cgroup__tree_has(t, "cpuset") && l->cpuset)
-        r = cgroup__write(dir, "cpuset.cpus", err, "%s", l->cpuset);
+        r = cgroup__cpuset(dir, l->cpuset, err);
     if (r == 0 && cgroup__tree_has(t, "blkio")) r = cgroup__v1_io(dir, l, err);
     return r;
 }

@@ -134,7 +134,7 @@ static int set_limits(int dir, const struct cgroup_limits *l, struct err *err) {
     unsigned long long shares = cgroup__shares(l);
     if (r == 0 && shares)
         r = cgroup__write(dir, "cpu.weight", err, "%llu", cgroup__v2_weight(shares));
-    if (r == 0 && l->cpuset) r = cgroup__write(dir, "cpuset.cpus", err, "%s", l->cpuset);
+    if (r == 0 && l->cpuset) r = cgroup__cpuset(dir, l->cpuset, err);
     if (r == 0) r = cgroup__v2_io(dir, l, err);
     if (r == 0 && faccessat(dir, "pids.max", F_OK, 0) == 0)
         r = cgroup__write(dir, "pids.max", err, "%llu", (unsigned long long) cgroup__pids(l->pids));

@@ -83,6 +83,7 @@ expect "docker update" "$id 67108864 on-failure" "$(docker inspect -f '{{.Id}} {
 expect_match "and so the kernel has it" "/ 64MiB" "$(docker stats --no-stream --format '{{.MemUsage}}' web)"
 expect_code 1 docker update --memory 96m --cpuset-cpus 1000 web
 expect_match "limits that the node refuses" "limits of before" "$out"
+expect_match "and why" "1000 is no set of this node's processors" "$out"
 expect "are not kept" "67108864 ." "$(docker inspect -f '{{.HostConfig.Memory}} {{.HostConfig.CpusetCpus}}.' web)"
 expect_match "nor any of them in the kernel" "/ 64MiB" "$(docker stats --no-stream --format '{{.MemUsage}}' web)"
 expect "its files, and its one address" "written 10.99.0.9/24" "$(docker exec web sh -c "cat /file; ip -o -4 addr show scope global | awk '{print \$4}'" | xargs)"
