@@ -107,7 +107,7 @@ static bool get_field(struct cursor *c, struct frame *f) {
 
 int frame_decode(const uint8_t *p, size_t n, struct frame *ret) {
     struct cursor c = {p, p + n};
-    *ret = (struct frame){.text = ""};
+    *ret = (struct frame){.body = (const uint8_t *) "", .text = ""};
     while (c.p < c.end)
         if (!get_field(&c, ret)) return -EBADMSG;
     return 0;

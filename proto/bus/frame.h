@@ -25,7 +25,7 @@ struct frame {
     uint32_t kind; /* Orlop__Envelope__Kind; unknown kinds are for the caller to refuse */
     uint64_t stream;
     uint32_t method;
-    const uint8_t *body;
+    const uint8_t *body; /* never NULL when decoded: readers may take that for an end */
     size_t len;
     uint64_t credit;
     int32_t error;

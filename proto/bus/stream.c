@@ -383,8 +383,7 @@ static void on_data(struct bus_stream *s, const struct frame *f) {
         return;
     }
     s->held = false;
-    if (s->ops && s->ops->data)
-        s->ops->data(s->ctx, s, f->len ? f->body : (const uint8_t *) "", f->len);
+    if (s->ops && s->ops->data) s->ops->data(s->ctx, s, f->body, f->len);
     if (!s->held) stream__consume(s, f->len);
 }
 

@@ -288,6 +288,23 @@ static void test_taken_node_fills_no_log_by_an_import(void **state) {
     assert_int_equal(names_kept(w)->n_images, 64);
 }
 
+static bool says_nothing_first(struct bus_stream *s, uint32_t method) {
+    if (method == ORLOP__METHOD__IMAGE_PULL) (void) !bus_send(s, "", 0);
+    return says_pulled(s, method);
+}
+
+static void test_an_empty_message_is_not_the_end_of_a_pull(void **state) {
+    struct members *w = *state;
+    Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    const void *answer;
+    two.taken.says = says_nothing_first;
+    q.name = image;
+    q.node = two.taken.name;
+    members_must(w, ORLOP__METHOD__IMAGE_PULL, &q.base, &orlop__image_pull_answer__descriptor,
+                 &answer);
+    assert_int_equal(names_kept(w)->n_images, 1);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_taken_node_decides_nothing_and_hears_no_password),
@@ -298,6 +315,7 @@ int main(void) {
         TWO(test_taken_node_gives_a_tenant_no_image),
         TWO(test_taken_node_has_one_place_for_an_image),
         TWO(test_taken_node_fills_no_log_by_an_import),
+        TWO(test_an_empty_message_is_not_the_end_of_a_pull),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
