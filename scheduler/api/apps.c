@@ -42,11 +42,12 @@ static const struct task *last_one(const struct service *svc) {
     return last && !rule_current(last) && rule_wants(svc, last->slot) ? last : NULL;
 }
 
-static char *gap_of(const struct state *s, const struct service *svc, struct arena *a) {
+static char *gap_of(const struct state *s, const struct service *svc, size_t *steps,
+                    struct arena *a) {
     const struct task *t = last_one(svc);
     struct err why = {0};
     char text[ERR_TEXT_MAX + 200];
-    int r = t ? plan_successor(s, t, &why) : 0;
+    int r = t && describe_may_search(t, steps) ? plan_successor(s, t, &why) : 0;
     if (r == 0) return NULL;
     snprintf(text, sizeof text,
              r == -ENOSPC ? "%s stays as it is: no node can have the new one: %s"
@@ -67,9 +68,9 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     char **warnings =
         m && of ? arena_alloc(&a, (map_len(&of->services) + 1) * sizeof *warnings) : NULL;
-    size_t n = 0;
+    size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
-        warnings[n] = gap_of(s, value, &a);
+        warnings[n] = gap_of(s, value, &steps, &a);
         if (warnings[n]) n++;
     }
     if (n) {

@@ -15,6 +15,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/images.h"
+#include "scheduler/state/jobs.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/slots.h"
@@ -67,6 +68,13 @@ static void trouble_of_end(const struct task *t, struct err *ret) {
         err_say(ret, -EINVAL, "%s: exit code unknown", state);
 }
 
+static int waiting_behind_gate(struct describe *d, const struct task *t) {
+    if (describe_may_search(t, &d->search_steps))
+        return plan_waiting_behind_gate(d->s, t, d->acked_idx, &d->waiting);
+    return err_say(&d->waiting, -EAGAIN, "waits for a node: `orlop why %s` says more",
+                   jobs_service_name(t->service));
+}
+
 /* Asking once for each spec: ten thousand pending replicas wait for the same. */
 static void waiting_of(struct describe *d, const struct task *t, struct err *ret) {
     if (d->waiting_def != t->def || t->more->preemption) {
@@ -75,8 +83,7 @@ static void waiting_of(struct describe *d, const struct task *t, struct err *ret
                           ? GATE_OPEN
                           : gate_check_with(&d->gates, d->s, t->service, t->def, &d->waiting);
         if (g == GATE_OPEN) d->open_def = t->def;
-        int r =
-            g == GATE_OPEN ? plan_waiting_behind_gate(d->s, t, d->acked_idx, &d->waiting) : -EAGAIN;
+        int r = g == GATE_OPEN ? waiting_behind_gate(d, t) : -EAGAIN;
         if (r == -ENOMEM) err_set(&d->waiting, r, "look");
         d->waiting_def = r == -EBUSY || r == -ENODATA ? NULL : t->def; /* of this slot alone */
     }
@@ -84,14 +91,15 @@ static void waiting_of(struct describe *d, const struct task *t, struct err *ret
 }
 
 /* Why it is not elsewhere yet. */
-static void trouble_of_node(const struct describe *d, const struct task *t, struct err *ret) {
+static void trouble_of_node(struct describe *d, const struct task *t, struct err *ret) {
     char what[STAY_TEXT_MAX];
     struct err why = {0};
     if (t->node->returning_idx)
         err_say(ret, -EHOSTDOWN, "its node %s is coming back", t->node->name);
     else if (map_len(&d->s->nodes) > 1 && !spec_is_global(t->def) && stay_ties(t, what))
         err_say(ret, -EHOSTDOWN, "its node %s is down, and %s is there", t->node->name, what);
-    else if (map_len(&d->s->nodes) > 1 && plan_moves_to(d->s, t, &why) < 0 && why.code)
+    else if (map_len(&d->s->nodes) > 1 && describe_may_search(t, &d->search_steps) &&
+             plan_moves_to(d->s, t, &why) < 0 && why.code)
         err_say(ret, -EHOSTDOWN, "its node %s is down, and no other can take it: %s", t->node->name,
                 why.text);
     else

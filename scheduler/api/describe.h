@@ -13,6 +13,7 @@
 
 #include "api.pb-c.h"
 #include "proto/bus/bus.h"
+#include "proto/tenant.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/state.h"
 
@@ -30,9 +31,10 @@ struct describe {
     const struct spec_service *open_def; /* the last one whose gate was open */
     struct gate_memo gates;
     size_t repeated_bytes; /* describe_repeats */
+    size_t search_steps;   /* describe_may_search */
 };
 
-enum { DESCRIBE_BUDGET_BYTES = 64 << 20 };
+enum { DESCRIBE_BUDGET_BYTES = 64 << 20, DESCRIBE_SEARCH_STEPS = 2 << 20 };
 
 struct sched;
 /* End it with arena_fini. */
@@ -43,6 +45,16 @@ void describe_init(struct describe *d, struct sched *s);
 static inline bool describe_repeats(struct describe *d, size_t bytes) {
     d->repeated_bytes += bytes;
     return d->repeated_bytes <= BUS_FRAME_MAX;
+}
+
+/* To say where T can run may take a look at each node and each task, and a tenant chooses for how many that is asked. False:
+ * this answer, whose count is *STEPS, has had its part. */
+static inline bool describe_may_search(const struct task *t, size_t *steps) {
+    const struct app *a = t->service->app;
+    if (!tenant_len(a->name)) return true;
+    if (*steps >= DESCRIBE_SEARCH_STEPS) return false;
+    *steps += map_len(&a->state->nodes) + map_len(&a->state->tasks);
+    return true;
 }
 
 /* Why something has returned NULL. */

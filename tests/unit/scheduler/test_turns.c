@@ -20,6 +20,7 @@
 #include "proto/limits.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/api/describe.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/api/methods.h"
@@ -516,6 +517,49 @@ static void test_a_service_that_many_need_is_looked_at_few_times(void **state) {
     assert_in_range(seen.looks, REPLICAS, FEW * REPLICAS);
 }
 
+/* In APP two services with a priority wait by turns, for more room than there is. How many are told why. */
+static size_t told_why(char *app, uint32_t replicas) {
+    struct describe d;
+    struct err why;
+    size_t told = 0;
+    describe_init(&d, &sched);
+    for (uint32_t i = 0; i < 2 * replicas; i++) {
+        struct service *svc = state_service(&sched.state, app, i % 2 ? "web" : "twin");
+        describe_trouble(&d, add_task(svc, i / 2 + 1), &why);
+        told += why.code == -ENOSPC;
+    }
+    arena_fini(&d.arena);
+    return told;
+}
+
+static void up_twins(struct fixture *f, char *tenant, uint32_t replicas) {
+    Orlop__Choice choice = ORLOP__CHOICE__INIT;
+    struct shop s;
+    tenancy_shop_init(&s, tenant);
+    choice.priority = 1;
+    s.web.choice = &choice;
+    s.web.replicas = replicas;
+    s.resources.memory_reservation_bytes = s.resources.memory_limit_bytes;
+    s.web.n_mounts = s.web.n_networks = s.app.n_volumes = s.app.n_networks = 0;
+    Orlop__Service twin = s.web, *both[] = {&s.web, &twin};
+    twin.name = "twin";
+    s.app.name = "twins";
+    s.app.services = both;
+    s.app.n_services = 2;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+static void test_one_answer_has_few_searches_for_a_tenant(void **state) {
+    enum { N = 1500 };
+    assert_int_equal(tenancy_set(*state, tenancy_tenant("big"), true).code, 0);
+    up_twins(*state, "big", N);
+    up_twins(*state, "", N);
+    start(*state, 2);
+    add_node();
+    assert_in_range(told_why("big@twins", N), 1, 2 * N - 1);
+    assert_int_equal(told_why("twins", N), 2 * N);
+}
+
 /* They have no end, but for a page that nobody may read. */
 static void test_an_event_does_not_measure_all_labels(void **state) {
     enum { N = 32 };
@@ -692,6 +736,7 @@ int main(void) {
         cmocka_unit_test(test_long_lists_of_a_tenants_app_end_at_the_door),
         cmocka_unit_test(test_long_mappings_are_put_in_order_at_once),
         T(test_a_service_that_many_need_is_looked_at_few_times),
+        T(test_one_answer_has_few_searches_for_a_tenant),
         T(test_an_overview_that_was_given_keeps_nothing),
         T(test_who_follows_logs_forgets_tasks_that_are_gone),
         T(test_an_event_does_not_measure_all_labels),
