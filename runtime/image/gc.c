@@ -35,11 +35,14 @@ static int mark_image(struct image_store *s, const char *hex, struct map *blobs,
     return r < 0 ? err_set(err, r, "collect garbage") : 0;
 }
 
-/* An index with all its platforms. */
+/* An index with all its platforms. One that makes no sense can be neither pushed nor saved, so it keeps nothing: a
+ * registry must not end all collecting. */
 static int mark_index(struct image_store *s, const char *hex, struct map *blobs, struct err *err) {
     struct image_pieces p = {0};
-    int r = image__pieces_list(s, hex, &p, err);
-    if (r < 0) return r;
+    struct err why = {0};
+    int r = image__pieces_list(s, hex, &p, &why);
+    if (r == -EINVAL || r == -EFBIG) return 0;
+    if (r < 0) return err_say(err, r, "%s", why.text);
     for (size_t i = 0; r == 0 && i < p.n; i++) r = mark(blobs, p.v[i].hex);
     image__pieces_fini(&p);
     return r < 0 ? err_set(err, r, "collect garbage") : 0;
@@ -146,7 +149,7 @@ static int sweep_all(struct image_store *s, const struct map *blobs, const struc
 }
 
 int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err) {
-    struct map blobs = {0}, layers = {0}, images = {0};
+    struct map blobs = {0}, layers = {0}, followed = {0};
     struct image_index x = {0};
     uint64_t freed = 0;
     pthread_mutex_lock(&s->mutex);
@@ -155,17 +158,17 @@ int image__gc(struct image_store *s, uint64_t *ret_freed, struct err *err) {
     if (r < 0) (void) err_set(err, r, "collect garbage");
     for (size_t i = 0; r == 0 && i < x.n; i++) {
         const char *index = x.v[i].index;
-        if (*index && !map_get(&blobs, index)) r = mark_index(s, index, &blobs, err);
-        if (r < 0 || map_get(&images, x.v[i].hex)) continue; /* another name of it */
-        r = mark_image(s, x.v[i].hex, &blobs, &layers, err);
-        if (r == 0 && (r = mark(&images, x.v[i].hex)) < 0)
-            (void) err_set(err, r, "collect garbage");
+        const char *hex = x.v[i].hex; /* each name of an image has an entry */
+        if (*index && !map_get(&followed, index)) r = mark_index(s, index, &blobs, err);
+        if (r == 0 && !map_get(&followed, hex)) r = mark_image(s, hex, &blobs, &layers, err);
+        if (r == 0 && (mark(&followed, index) < 0 || mark(&followed, hex) < 0))
+            r = err_set(err, -ENOMEM, "collect garbage");
     }
     if (r == 0 && (r = sweep_all(s, &blobs, &layers, &freed)) < 0)
         (void) err_set(err, r, "collect garbage");
     map_fini(&blobs);
     map_fini(&layers);
-    map_fini(&images);
+    map_fini(&followed);
     image__index_fini(&x);
     if (r == 0 && ret_freed) *ret_freed = freed;
     return r;
