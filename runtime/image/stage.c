@@ -147,10 +147,13 @@ int image__stage_check(struct image_stage *g, const char *hex) {
     return check_digest(g, staged('b', hex, name), hex);
 }
 
-static bool is_same(struct image_stage *g, const char *name, const char *hex) {
-    struct stat a, b;
-    return fstatat(g->dir, name, &a, AT_SYMLINK_NOFOLLOW) == 0 &&
-           fstatat(g->store->blobs, hex, &b, AT_SYMLINK_NOFOLLOW) == 0 && a.st_ino == b.st_ino;
+/* A pull holds on to what it found there. A tenant's large blob replaces none: all would wait while it is hashed. */
+static bool may_stay(struct image_stage *g, const char *name, const char *hex) {
+    struct stat ours, there;
+    if (fstatat(g->dir, name, &ours, AT_SYMLINK_NOFOLLOW) < 0) return false;
+    if (fstatat(g->store->blobs, hex, &there, AT_SYMLINK_NOFOLLOW) < 0) return false;
+    if (ours.st_ino == there.st_ino) return true;
+    return g->foreign && ours.st_size > IMAGE_JSON_MAX && ours.st_size == there.st_size;
 }
 
 /* The manifest of a tenant's image may come again as another image's config or layer: it is still the tenant's. */
@@ -170,7 +173,7 @@ static int pass_mark_on(struct image_stage *g, const char *name, const char *hex
 static int move_blob(struct image_stage *g, const char *name, const char *hex) {
     if (renameat2(g->dir, name, g->store->blobs, hex, RENAME_NOREPLACE) == 0) return 0;
     int r = errno == EEXIST ? 0 : -errno;
-    if (r == 0 && is_same(g, name, hex)) return 0; /* a pull holds on to what it found there */
+    if (r == 0 && may_stay(g, name, hex)) return 0;
     if (r == 0) r = check_digest(g, name, hex);
     if (r == 0) r = pass_mark_on(g, name, hex);
     return r < 0 || renameat(g->dir, name, g->store->blobs, hex) == 0 ? r : -errno;
