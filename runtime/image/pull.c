@@ -179,7 +179,8 @@ int pull__check_room(const struct pull *p, struct err *err) {
     struct statvfs v;
     for (size_t i = 0; i < p->n; i++) {
         bool there = p->blobs[i].state != IMAGE_LAYER_WAITING ||
-                     faccessat(s->blobs, p->blobs[i].hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+                     (pull__may_skip(p, &p->blobs[i], "") &&
+                      faccessat(s->blobs, p->blobs[i].hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0);
         if (!there && p->blobs[i].size > UINT64_MAX / 2 - need)
             return err_say(err, -EFBIG, "the manifest gives its layers sizes that cannot be");
         need += there ? 0 : p->blobs[i].size;
@@ -215,9 +216,7 @@ static bool is_wanted(void *ctx, const char *hex, uint64_t bytes) {
 static int begin_share(struct pull *p, struct err *err) {
     const struct image_share *share = &p->request->share;
     p->stage.foreign = share->tenant != NULL;
-    int r = share->tenant ? image__share_layers(p->store, share, &p->own_layers) : 0;
-    if (r < 0) return err_set(err, r, "look at the tenant's images");
-    r = image__share_room(p->store, share, &p->room, err);
+    int r = image__share_room(p->store, share, &p->room, err);
     if (r < 0 || !p->room) return r;
     p->stage.room = p->room;
     p->processes_max = 1;
@@ -391,7 +390,9 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     char hex[IMAGE_HEX_MAX];
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     p->processes_max = cpus < 1 ? 1 : cpus > PROCESSES_MAX ? PROCESSES_MAX : (unsigned) cpus;
-    int r = pull__check_room(p, err);
+    const struct image_share *share = &p->request->share;
+    int r = share->tenant ? image__share_layers(p->store, share, &p->own_layers) : 0;
+    r = r < 0 ? err_set(err, r, "look at the tenant's images") : pull__check_room(p, err);
     if (r == 0) r = image__stage_open(p->store, &p->stage, err);
     if (r == 0) r = begin_share(p, err);
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);

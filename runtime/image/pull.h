@@ -46,6 +46,8 @@ struct pull {
 /* D is wanted, too, unless it is already. -EFBIG: too much is. */
 must_use int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
                        struct err *err);
+/* May it use the store's blob B, or its layer DIFF ("": the blob), if that is there? */
+bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char *diff);
 /* Room for what is still to come? */
 must_use int pull__check_room(const struct pull *p, struct err *err);
 

@@ -55,8 +55,8 @@ static bool is_damaged(const struct pull *p, const struct pull_blob *b) {
 }
 
 /* A digest is no secret: what the store has by others' logins, a tenant gets from its own registry or not at all. Others
- * may pull for a tenant, so they get nothing private. DIFF: that the blob is said to unpack to; "": whichever. */
-static bool may_skip(const struct pull *p, const struct pull_blob *b, const char *diff) {
+ * may pull for a tenant, so they get nothing private. */
+bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char *diff) {
     char pair[2 * IMAGE_HEX_MAX];
     (void) snprintf(pair, sizeof pair, "%s/%s", b->hex, diff);
     for (size_t i = 0; i < p->own_layers.n; i++)
@@ -68,7 +68,7 @@ static bool may_skip(const struct pull *p, const struct pull_blob *b, const char
 
 /* A link in our stage keeps it from the garbage. */
 static bool is_in_store(struct pull *p, const struct pull_blob *b) {
-    if (!may_skip(p, b, "")) return false;
+    if (!pull__may_skip(p, b, "")) return false;
     auto_fd int fd = openat(p->store->blobs, b->hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
     return fd >= 0 && fstat(fd, &st) == 0 && (uint64_t) st.st_size == b->size &&
@@ -209,7 +209,7 @@ static bool is_under_way(const struct pull *p, const char *diff) {
 static int begin_unpack(struct pull *p, struct pull_blob *b, struct err *err) {
     char what[2 * IMAGE_HEX_MAX];
     if (!p->configured || is_under_way(p, b->diff)) return 0;
-    if (!b->new &&may_skip(p, b, b->diff) && image__stage_has_layer(&p->stage, b->diff)) {
+    if (!b->new &&pull__may_skip(p, b, b->diff) && image__stage_has_layer(&p->stage, b->diff)) {
         become(p, b, IMAGE_LAYER_WAS_HERE);
         return 0;
     }
