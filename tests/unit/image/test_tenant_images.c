@@ -6,6 +6,7 @@
 
 #include "images_rig.h"
 #include "runtime/image/parts.h"
+#include "runtime/image/pull.h"
 
 static char acme[] = "acme", globex[] = "globex", no_tenant[] = "";
 
@@ -759,6 +760,73 @@ static void test_what_an_administrator_pulls_is_no_tenants(void **state) {
     registries_end(&g, 1);
 }
 
+/* Its layer is that of others' images. */
+static struct registry *registry_with_label(const struct rig *r, size_t bytes, const char *labels) {
+    struct registry *g = mem_zalloc(sizeof *g);
+    auto_free char *data = mem_printf("%*s", (int) bytes, "");
+    archive_image_init(&g->image, &(struct tar_entry){'0', "file", .data = data}, 1);
+    g->image.labels = labels;
+    archive_image_describe(&g->image, NULL);
+    registry_serve(g);
+    admit_registry(r, g->server.host);
+    return g;
+}
+
+/* To take the other's place it would be read once more, while all wait for the store. */
+static void test_a_large_blob_that_is_here_stays(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g[] = {registry_with_label(r, IMAGE_JSON_MAX, NULL),
+                            registry_with_label(r, IMAGE_JSON_MAX, "\"a\":\"b\"")};
+    struct stat before, after;
+    struct err why;
+    assert_int_equal(pull_for(r, globex, g[0]->name, 0, &why), 0);
+    assert_int_equal(fstatat(r->store.store->blobs, g[0]->image.layer_hex, &before, 0), 0);
+    assert_int_equal(pull_for(r, acme, g[1]->name, 0, &why), 0);
+    assert_int_equal(fstatat(r->store.store->blobs, g[1]->image.layer_hex, &after, 0), 0);
+    registries_end(g, array_len(g));
+    assert_int_equal(before.st_ino, after.st_ino);
+}
+
+/* Else the refusal would tell which layers others have here. */
+static void test_room_is_needed_for_what_only_others_have(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g = registry_of(r, 'a', 10, false);
+    struct err why;
+    assert_int_equal(pull_for(r, globex, g->name, 0, &why), 0);
+    struct image_pull_request q = {.share.tenant = "acme@"};
+    struct pull_blob b = {.size = UINT64_C(1) << 60, .state = IMAGE_LAYER_WAITING};
+    const struct pull p = {.store = r->store.store, .request = &q, .blobs = &b, .n = 1};
+    memcpy(b.hex, g->image.layer_hex, sizeof b.hex);
+    registries_end(&g, 1);
+    assert_int_equal(pull__check_room(&p, &why), -ENOSPC);
+}
+
+/* It names the image's config as the manifest of another platform. */
+static void test_a_senseless_index_keeps_no_garbage(void **state) {
+    struct rig *r = rig_of(state);
+    struct image_store *s = r->store.store;
+    struct registry *g[] = {registry_of(r, 'a', 10, false), registry_of(r, 'b', 10, false)};
+    const struct archive_image *im = &g[0]->image;
+    auto_free char *name = mem_printf("%s:all", g[0]->name);
+    const struct image_pull_request q = {
+        .name = name, .user = "me", .password = "x", .all_platforms = true};
+    struct image_info info;
+    struct image_removed removed = {0};
+    struct err why = {0};
+    (void) snprintf(g[0]->index, sizeof g[0]->index,
+                    "{\"schemaVersion\":2,\"manifests\":[{\"platform\":{},\"digest\":\"sha256:%s\","
+                    "\"size\":%zu},{\"digest\":\"sha256:%s\",\"size\":%zu}]}",
+                    im->config_hex, im->config.len, im->manifest_hex, im->manifest.len);
+    if (image_pull(s, &q, &info, &why) < 0) fail_msg("%s", why.text);
+    assert_int_equal(pull_for(r, acme, g[1]->name, 0, &why), 0);
+    int code = image_remove(s, g[1]->digest, NULL, false, &removed, &why);
+    registries_end(g, array_len(g));
+    image_info_fini(&info);
+    image_removed_fini(&removed);
+    assert_int_equal(code, 0);
+    assert_int_equal(test_store_count(&r->store, "layers"), 1);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_pulls_of_tenants_are_in_nobodys_way),
@@ -784,6 +852,9 @@ int main(void) {
         T(test_no_node_gives_a_tenant_a_layer_by_its_id),
         T(test_an_administrator_gets_no_private_layer_by_its_id),
         T(test_what_an_administrator_pulls_is_no_tenants),
+        T(test_a_large_blob_that_is_here_stays),
+        T(test_room_is_needed_for_what_only_others_have),
+        T(test_a_senseless_index_keeps_no_garbage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
