@@ -17,11 +17,11 @@ static json_t *words(char *const *v, size_t n) {
     return list;
 }
 
-/* The list or object KEY of CONFIG, made when it is missing. */
+/* The list or object KEY of CONFIG, made when it is missing, or when an image has something else there. */
 static json_t *part(json_t *config, const char *key, json_t *(*make)(void) ) {
-    json_t *have = json_object_get(config, key);
-    if (have && !json_is_null(have)) return have;
-    set(config, key, make());
+    json_t *have = json_object_get(config, key), *empty = need(make());
+    if (!have || json_typeof(have) != json_typeof(empty)) set(config, key, json_incref(empty));
+    json_decref(empty);
     return json_object_get(config, key);
 }
 

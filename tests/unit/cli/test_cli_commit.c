@@ -42,7 +42,20 @@ static void test_changes(void **state) {
         assert_string_equal(config_after(cases[i][0]), cases[i][1]);
 }
 
+static void test_a_member_of_another_type_is_replaced(void **state) {
+    json_t *config =
+        json_pack("{s:i, s:[], s:s, s:b}", "Env", 1, "Labels", "Volumes", "v", "ExposedPorts", 1);
+    (void) state;
+    assert_true(commit_change(config, "LABEL a=b") && commit_change(config, "ENV A=1") &&
+                commit_change(config, "VOLUME /v") && commit_change(config, "EXPOSE 80"));
+    auto_free char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+    assert_string_equal(text, "{\"Env\":[\"A=1\"],\"ExposedPorts\":{\"80/tcp\":{}},"
+                              "\"Labels\":{\"a\":\"b\"},\"Volumes\":{\"/v\":{}}}");
+    json_decref(config);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes),
+                                       cmocka_unit_test(test_a_member_of_another_type_is_replaced)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
