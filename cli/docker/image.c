@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "image.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "cli/cli.h"
@@ -9,6 +10,19 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "shape.h"
+
+int docker_image_admit(const Orlop__ImageInfo *m, struct err *err) {
+    size_t values = 0; /* about */
+    bool quoted = false;
+    for (const char *p = m->config_json; *p; p++) {
+        if (*p == '"') quoted = !quoted;
+        values += !quoted && (*p == '{' || *p == '[' || *p == ',');
+        if (*p == '\\' && p[1]) p++;
+    }
+    if (values <= DOCKER_IMAGE_VALUES_MAX) return 0;
+    return err_say(err, -EFBIG, "the image's config has more than %d values",
+                   DOCKER_IMAGE_VALUES_MAX);
+}
 
 static void set(json_t *to, const char *key, json_t *value) {
     ensure(json_object_set_new(to, key, need(value)) == 0);

@@ -6,7 +6,12 @@
 #include <jansson.h>
 
 #include "api.pb-c.h"
+#include "runtime/base/err.h"
 
+enum { DOCKER_IMAGE_VALUES_MAX = 32768 };
+
+/* Before M's config is parsed: a value of two bytes takes up to a thousand on its way into an answer. -EFBIG. */
+must_use int docker_image_admit(const Orlop__ImageInfo *m, struct err *err);
 /* An object, which is the caller's: {{.Id}}, {{.RepoTags}}, {{.Config.Labels}}, ... M is of IMAGE_INSPECT. */
 json_t *docker_image(const Orlop__ImageInfo *m);
 /* The same in a list. */

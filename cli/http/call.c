@@ -8,6 +8,7 @@
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/dump.h"
+#include "cli/docker/image.h"
 #include "http.pb-c.h"
 #include "pace.h"
 #include "proto/unsure.h"
@@ -102,16 +103,16 @@ static int unpack_answer(struct ask *a, struct err *why) {
 
 static void take_answer(struct ask *a, const struct err *err) {
     struct call *c = a->call;
-    struct err why = *err;
+    struct err why = *err, failure = {0}; /* of the question, of the call */
     if (a->unsure) unsure_say(&why);
+    if (!why.code && unpack_answer(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
+        (void) !docker_image_admit(*a->ret, &why); /* here, as many handlers parse its config */
     if (a->why) *a->why = why;
-    if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss)) {
-        why.code = 0;
+    if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss))
         *a->ret = NULL;
-    } else if (!why.code) {
-        (void) !unpack_answer(a, &why);
-    }
-    if (!c->err.code) c->err = why;
+    else if (why.code)
+        failure = why;
+    if (!c->err.code) c->err = failure;
     end_ask(a);
     go_on(c);
 }

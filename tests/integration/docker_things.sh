@@ -24,6 +24,16 @@ expect_code 1 docker commit -c 'RUN true' web
 expect_match "a change that is none" "'RUN true' is nothing that an image can say" "$out"
 docker export web | quiet docker import - flat:1
 expect "docker import" written "$(docker run --pull never --rm flat:1 cat /file)"
+# An image's config is a stranger's.
+mkdir "$test_dir/odd" && cd "$test_dir/odd" && echo odd >file && tar -cf layer.tar file || fail "a layer"
+echo '[{"Config":"config.json","RepoTags":["odd:1"],"Layers":["layer.tar"]}]' >manifest.json
+printf '{"config":{},"rootfs":{"type":"layers","diff_ids":["sha256:%s"]},"history":[%s0]}' \
+    "$(sha256sum layer.tar | cut -c-64)" "$(yes 0, | head -n 40000 | tr -d '\n')" >config.json
+tar -c config.json manifest.json layer.tar | quiet docker load
+cd - >/dev/null || fail "cd"
+expect_code 1 docker history -q odd:1
+expect_match "a config that would take the worker's memory" "more than 32768 values" "$out"
+quiet docker rmi -f odd:1
 
 # A registry.
 expect_code 1 docker login -u "$registry_user" --password-stdin localhost:5000 <<<wrong
