@@ -31,14 +31,6 @@ struct search {
     const struct service *svc;
 };
 
-/* Set aside by the file. Asked last: it reads texts. */
-static bool is_aux(const Orlop__Network *def, uint32_t address) {
-    uint32_t aux;
-    for (size_t i = 0; def && i < def->n_aux_addresses; i++)
-        if (str_to_ipv4(def->aux_addresses[i], &aux) == 0 && aux == address) return true;
-    return false;
-}
-
 /* --- blocks ---------------------------------------------------------------------------------- */
 
 /* What the plan has done to a block, as the value of an index. */
@@ -58,10 +50,15 @@ static uint32_t owner_of(const struct search *x, uint32_t block) {
     return b ? b->owner : picked_of(x, block).owner;
 }
 
-/* A bit for each address of BLOCK that a task has, or gets by this plan. */
+/* A bit for each of the aux_addresses in BLOCK. */
+static uint32_t aux_of(const struct search *x, uint32_t block) {
+    return (uint32_t) (uintptr_t) index_get(&x->p->aux, index_pair(x->n->id, block));
+}
+
+/* A bit for each address of BLOCK that a task has, or gets by this plan, or that none is to get. */
 static uint32_t taken_of(const struct search *x, uint32_t block) {
     const struct block *b = blocks_of(x->n, block);
-    return (b ? b->held : 0U) | picked_of(x, block).bits;
+    return (b ? b->held : 0U) | picked_of(x, block).bits | aux_of(x, block);
 }
 
 /* ADDRESS is not taken. USED: also one that has rested. */
@@ -70,7 +67,7 @@ static bool is_usable(const struct search *x, uint32_t address, bool used) {
     if (address - x->first >= x->hosts || index_get(&n->reserved, address)) return false;
     const struct holding *h = state_holding(x->p->s, n->id, address);
     if (h && (!used || h->barrier_idx > x->p->acked_idx)) return false;
-    return net_address_free(x->p->s, n, address, x->svc, NULL) == 0 && !is_aux(x->def, address);
+    return net_address_free(x->p->s, n, address, x->svc, NULL) == 0;
 }
 
 static uint32_t in_block(const struct search *x, uint32_t block, bool used) {
@@ -181,6 +178,19 @@ static struct search begin(struct plan *p, const struct network *n) {
     return x;
 }
 
+/* Once for a plan: the blocks that they fill are passed for each task. */
+static int note_aux(const struct search *x) {
+    uint32_t address;
+    int r = 0;
+    for (size_t i = 0; !r && x->def && i < x->def->n_aux_addresses; i++) {
+        if (str_to_ipv4(x->def->aux_addresses[i], &address) < 0) continue;
+        uint32_t block = blocks_first(address);
+        uintptr_t bits = aux_of(x, block) | 1U << (address - block);
+        r = index_set(&x->p->aux, index_pair(x->n->id, block), (void *) bits);
+    }
+    return r;
+}
+
 /* NULL: no memory. */
 static struct search *search_in(struct plan *p, const struct network *n) {
     struct search *x = index_get(&p->networks, n->id);
@@ -188,16 +198,18 @@ static struct search *search_in(struct plan *p, const struct network *n) {
     x = arena_alloc(&p->arena, sizeof *x);
     if (!x || index_set(&p->networks, n->id, x) < 0) return NULL;
     *x = begin(p, n);
-    return x;
+    return note_aux(x) < 0 ? NULL : x;
 }
 
 int address_none(struct plan *p, const struct network *n, struct err *why) {
     uint32_t room = 0;
     if (!why) return -ENOSPC;
     const struct search x = begin(p, n);
-    for (uint32_t i = 0; i < x.hosts; i++)
-        room += blocks_holder(n, x.first + i) || state_holding(p->s, n->id, x.first + i) ||
-                is_usable(&x, x.first + i, true);
+    for (uint32_t at = x.first; at - x.first < x.hosts; at++) {
+        bool is_aux = aux_of(&x, blocks_first(at)) >> at % BLOCK_SIZE & 1;
+        room += blocks_holder(n, at) || state_holding(p->s, n->id, at) ||
+                (!is_aux && is_usable(&x, at, true));
+    }
     char text[STR_IPV4_MAX];
     struct err against = {0};
     if (net_may_grow(p->s, n, n->prefix_len - 1, &against) == -EBUSY)

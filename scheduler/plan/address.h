@@ -15,7 +15,7 @@
 uint32_t address_take(struct plan *p, const struct network *n, uint32_t node,
                       const struct service *svc);
 
-/* -ENOSPC, and why: how many the network has room for. */
+/* After that has found none. -ENOSPC, and why: how many the network has room for. */
 int address_none(struct plan *p, const struct network *n, struct err *why);
 
 #endif

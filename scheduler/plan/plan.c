@@ -22,6 +22,7 @@ void plan_fini(struct plan *p) {
     index_fini(&p->networks);
     index_fini(&p->picked);
     index_fini(&p->given);
+    index_fini(&p->aux);
     arena_fini(&p->arena);
 }
 

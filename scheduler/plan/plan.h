@@ -56,8 +56,8 @@ struct plan {
     struct gate_memo gates;
     struct preempting preempting;
     struct index moving; /* containers that change their node, by tenant; empty: not counted yet */
-    struct index networks, picked, given; /* address.h */
-    int error;                            /* -ENOMEM */
+    struct index networks, picked, given, aux; /* address.h */
+    int error;                                 /* -ENOMEM */
 };
 
 void plan_init(struct plan *p, const struct state *s, int64_t now_ms, uint64_t acked_idx);

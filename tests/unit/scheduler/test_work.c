@@ -12,7 +12,9 @@
 
 #include "proto/check.h"
 #include "runtime/base/image_name.h"
+#include "runtime/base/str.h"
 #include "scheduler/api/describe.h"
+#include "scheduler/plan/address.h"
 #include "scheduler/plan/foresee.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
@@ -23,6 +25,7 @@
 #include "scheduler/snapshot/move.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/job_app.h"
+#include "scheduler/state/net.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/swaps.h"
@@ -38,6 +41,12 @@ __typeof__(preemption_may_take) __real_preemption_may_take, __wrap_preemption_ma
 __typeof__(template_gives_volume) __real_template_gives_volume, __wrap_template_gives_volume;
 __typeof__(strcmp) __real_strcmp, __wrap_strcmp;
 __typeof__(image_name_parse) __real_image_name_parse, __wrap_image_name_parse;
+__typeof__(str_to_ipv4) __real_str_to_ipv4, __wrap_str_to_ipv4;
+
+int __wrap_str_to_ipv4(const char *s, uint32_t *ret) {
+    parsed++;
+    return __real_str_to_ipv4(s, ret);
+}
 
 int __wrap_strcmp(const char *a, const char *b) {
     compared++;
@@ -558,6 +567,35 @@ static void test_nodes_are_not_asked_for_each_dependency_on_a_global_service(voi
     plan_fini(&p);
 }
 
+static void test_aux_addresses_are_not_read_for_each_address(void **state) {
+    enum { AUX = 64, FIRST = 32, HOSTS = 256 - 3 };
+    static char texts[AUX][STR_IPV4_MAX], *aux[AUX];
+    struct fixture *f = *state;
+    struct shop s;
+    struct plan p;
+    struct err why;
+    uint32_t given = 0;
+    add_nodes(f, 2);
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    for (int i = 0; i < AUX; i++)
+        snprintf(aux[i] = texts[i], STR_IPV4_MAX, "10.80.0.%d", FIRST + i);
+    s.network.subnet = "10.80.0.0/24";
+    s.network.aux_addresses = aux;
+    s.network.n_aux_addresses = AUX;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    const struct network *n = state_network_named(&f->state, "acme", s.network.name);
+    plan_init(&p, &f->state, f->state.now_ms, 0);
+    parsed = 0;
+    for (uint32_t address; (address = address_take(&p, n, 1, NULL)); given++)
+        assert_not_in_range(address - n->subnet, FIRST, FIRST + AUX - 1);
+    assert_int_equal(address_none(&p, n, &why), -ENOSPC);
+    assert_int_equal(given, HOSTS - AUX);
+    assert_non_null(strstr(why.text, "has room for 189 containers"));
+    assert_in_range(parsed, 0, 2 * AUX);
+    plan_fini(&p);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -578,6 +616,7 @@ int main(void) {
         TEST(test_a_move_does_not_hold_each_service_against_each),
         TEST(test_nodes_are_not_asked_for_each_dependency_on_a_global_service),
         TEST(test_a_swap_does_not_hold_each_mount_against_each_fill),
+        TEST(test_aux_addresses_are_not_read_for_each_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
