@@ -15,18 +15,22 @@
 
 enum { SWEEP_BUSY_MS = 2000, SWEEP_FAILED_MS = 600000 };
 
-enum { SWEEP_ANSWER_BYTES = 1 << 20 };
+/* A request has stores up to so much, or one alone: a tenant's share of the rows (state/snaps.h) fits a message. */
+enum { SWEEP_REQUEST_BYTES = BUS_FRAME_MAX / 2, SWEEP_ANSWER_BYTES = 1 << 20 };
 
 /* Each tenant has a store of its own on a node: what one does there keeps nobody else's from being swept. */
 struct store_sweep {
     size_t holds;
     bool left_out;  /* of the last sweep, as it was held */
+    bool asked;     /* the last request is for it */
+    bool had_turn;  /* a request of this sweep was */
     unsigned begun; /* since a sweep is due */
 };
 
 struct node_sweep {
     size_t holds; /* of all stores */
     bool due, asked;
+    bool goes_on; /* the sweep needs another request */
     int64_t not_before_ms;
     struct map stores; /* tenant -> struct store_sweep */
     char node[];
@@ -47,12 +51,16 @@ static const char *tenant_of_app(const char *app, char buf[static TENANT_FULL_MA
     return buf;
 }
 
-static struct store_sweep *store_sweep_of(struct node_sweep *w, const char *app) {
-    char tenant[TENANT_FULL_MAX];
-    struct store_sweep *t = map_get(&w->stores, tenant_of_app(app, tenant));
+static struct store_sweep *store_sweep_named(struct node_sweep *w, const char *tenant) {
+    struct store_sweep *t = map_get(&w->stores, tenant);
     if (!t && (!(t = mem_zalloc(sizeof *t)) || map_set(&w->stores, tenant, t) < 0))
         sched_die("no memory");
     return t;
+}
+
+static struct store_sweep *store_sweep_of(struct node_sweep *w, const char *app) {
+    char tenant[TENANT_FULL_MAX];
+    return store_sweep_named(w, tenant_of_app(app, tenant));
 }
 
 static void free_node_sweep(struct node_sweep *w) {
@@ -68,7 +76,7 @@ int sweeps_admit(struct snapshots *x, const char *node, const char *app, struct 
     const Orlop__Tenant *owner = tenants_find(&x->sched->state, tenant_of_app(app, tenant));
     if (!w || !owner || !owner->disk_bytes) return 0;
     struct store_sweep *t = store_sweep_of(w, app);
-    if (!w->due && !w->asked && !t->left_out) return 0;
+    if (!w->due && !w->asked && !w->goes_on && !t->left_out) return 0;
     if (t->begun == SWEEPS_BEGUN_MAX)
         return err_say(
             why, -EBUSY,
@@ -169,7 +177,7 @@ static void on_sweep_answer(void *ctx, struct bus_stream *stream, const uint8_t 
         arena_unpack(&a, &orlop__node_sweep_answer__descriptor, body, len);
     for (size_t i = 0; m && map_next(&w->stores, &i, &tenant, &value);) {
         struct store_sweep *t = value;
-        if (!t->left_out && !lists_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
+        if (t->asked && !lists_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
     }
     arena_fini(&a);
 }
@@ -187,8 +195,33 @@ static void leave_out_held(struct roots *o, struct node_sweep *w) {
     for (size_t i = 0; map_next(&w->stores, &i, &tenant, &value);) {
         struct store_sweep *t = value;
         t->left_out = t->holds > 0;
+        t->asked = !t->left_out;
+        t->had_turn &= w->goes_on;
         if (t->left_out) LISTS_ADD_WORD(&o->arena, &o->request, busy, tenant);
     }
+}
+
+/* The stores of all tenants may not fit one message: those that are not in this one are left alone. */
+static int choose_stores(struct roots *o, struct node_sweep *w) {
+    Orlop__NodeSweepRequest *q = &o->request;
+    size_t had = q->n_stores, bytes = 0;
+    q->n_stores = 0;
+    w->goes_on = false;
+    for (size_t i = 0; i < had; i++) {
+        struct store_sweep *t = store_sweep_named(w, q->stores[i]->tenant);
+        size_t more = protobuf_c_message_get_packed_size(&q->stores[i]->base);
+        bool wants = !t->left_out && !t->had_turn;
+        t->asked = wants && (!bytes || bytes + more <= SWEEP_REQUEST_BYTES);
+        t->had_turn |= t->asked;
+        w->goes_on |= wants && !t->asked;
+        if (t->asked) {
+            q->stores[q->n_stores++] = q->stores[i];
+            bytes += more;
+        } else {
+            LISTS_ADD_WORD(&o->arena, q, busy, q->stores[i]->tenant);
+        }
+    }
+    return o->arena.exhausted ? -ENOMEM : 0;
 }
 
 static void ask_to_sweep(struct snapshots *x, struct node_sweep *w, struct bus_conn *conn) {
@@ -196,13 +229,14 @@ static void ask_to_sweep(struct snapshots *x, struct node_sweep *w, struct bus_c
     struct roots o = {.request = ORLOP__NODE_SWEEP_REQUEST__INIT};
     struct bus_stream *stream;
     arena_init(&o.arena, LISTS_BUDGET_BYTES);
+    if (!w->goes_on) w->due = false;
     leave_out_held(&o, w);
     int r = find_roots(&o, &x->sched->state, w->node);
+    if (!r) r = choose_stores(&o, w);
     if (!r)
         r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base, &ops, w,
                            &stream);
     w->asked = r == 0;
-    w->due = false;
     if (r < 0) sweep_again(w, r);
     map_fini(&o.tenants);
     map_fini(&o.seen);
@@ -227,7 +261,7 @@ void sweeps_tick(struct snapshots *x) {
     for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &value);) {
         struct node_sweep *w = value;
         struct bus_conn *conn = agents_conn(x->sched->agents, w->node);
-        bool is_due = w->due && state_node(&x->sched->state, w->node);
+        bool is_due = (w->due || w->goes_on) && state_node(&x->sched->state, w->node);
         if (w->asked || (w->holds && !is_due)) continue;
         if (!is_due)
             free_node_sweep(map_del(&x->sweeps, w->node));

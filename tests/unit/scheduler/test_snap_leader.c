@@ -17,10 +17,12 @@
 #include "scheduler/snapshot/copying.h"
 #include "scheduler/snapshot/create.h"
 #include "scheduler/snapshot/file.h"
+#include "scheduler/snapshot/lists.h"
 #include "scheduler/snapshot/swapper.h"
 #include "scheduler/snapshot/sweeps.h"
 #include "scheduler/snapshot/taking.h"
 #include "scheduler/snapshot/timetable.h"
+#include "scheduler/state/shares.h"
 #include "scheduler/state/snaps.h"
 #include "scheduler/state/tables.h"
 #include "snapshot_api.pb-c.h"
@@ -95,7 +97,7 @@ static void lead(const struct fixture *f) {
     x = (struct snapshots){.sched = &sched};
     arena_fini(&seen.arena);
     memset(&seen, 0, sizeof seen);
-    arena_init(&seen.arena, 1 << 20);
+    arena_init(&seen.arena, LISTS_BUDGET_BYTES);
 }
 
 /* "shop" runs on "node". */
@@ -266,6 +268,55 @@ static void test_an_import_goes_where_all_its_services_may(void **state) {
     assert_string_equal(node, "lead");
 }
 
+enum { SNAPS = 32, TREES = SNAPS * SNAPS_PARTS_MAX };
+
+/* "n" has TREES of them, within the shares of APP's tenant. */
+static void add_snapshots(struct state *s, char *app) {
+    static Orlop__SnapPart parts[SNAPS_PARTS_MAX], *list[SNAPS_PARTS_MAX];
+    static char trees[SNAPS_PARTS_MAX][SNAPS_DIGEST_MAX], *holders[] = {"n"};
+    Orlop__Snap m = ORLOP__SNAP__INIT;
+    char name[16];
+    m.app = app;
+    m.name = name;
+    m.parts = list;
+    m.n_parts = SNAPS_PARTS_MAX;
+    for (unsigned i = 0; i < SNAPS; i++) {
+        snprintf(name, sizeof name, "s%u", i);
+        for (unsigned k = 0; k < SNAPS_PARTS_MAX; k++) {
+            orlop__snap_part__init(list[k] = &parts[k]);
+            snprintf(parts[k].tree = trees[k], SNAPS_DIGEST_MAX, "%032x%032x", i, k);
+            parts[k].nodes = holders;
+            parts[k].n_nodes = 1;
+        }
+        assert_int_equal(snaps__set(s, &m), 0);
+    }
+    assert_in_range(snaps_count(s, app).own.state_bytes, 0, shares_one(SNAPS_BYTES));
+}
+
+static void expect_sweep(const char *of, const char *not_of) {
+    sweeps_tick(&x);
+    const Orlop__NodeSweepRequest *q = seen.request;
+    assert_in_range(protobuf_c_message_get_packed_size(&q->base), 0, BUS_FRAME_MAX);
+    assert_true(q->n_stores == 1 && q->stores[0]->n_trees == TREES && q->n_busy == 1);
+    assert_string_equal(q->stores[0]->tenant, of);
+    assert_string_equal(q->busy[0], not_of);
+    node_ends();
+}
+
+static void test_tenants_with_many_trees_keep_no_node_from_being_swept(void **state) {
+    struct fixture *f = *state;
+    add_node(f, "n", false);
+    add_snapshots(&f->state, "acme@shop");
+    add_snapshots(&f->state, "other@shop");
+    lead(f);
+    assert_int_equal(snaps__stale(&f->state, "n"), 0);
+    expect_sweep("acme", "other");
+    expect_sweep("other", "acme");
+    sweeps_tick(&x);
+    assert_true(seen.n == 2 && !map_len(&x.sweeps));
+    sweeps_fini(&x);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -275,6 +326,7 @@ int main(void) {
         TEST(test_a_tenants_swaps_keep_to_its_share_of_time),
         TEST(test_no_node_draws_the_parts_of_others),
         TEST(test_an_import_goes_where_all_its_services_may),
+        TEST(test_tenants_with_many_trees_keep_no_node_from_being_swept),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     arena_fini(&seen.arena);
