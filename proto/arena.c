@@ -167,6 +167,25 @@ void pb_forget_unknown(ProtobufCMessage *m) {
     }
 }
 
+size_t pb_count_items(const ProtobufCMessage *m) {
+    size_t items = m->n_unknown_fields;
+    for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
+        const void *at = (const char *) m + f->offset;
+        const void *quantifier = (const char *) m + f->quantifier_offset;
+        bool many = f->label == PROTOBUF_C_LABEL_REPEATED;
+        size_t n = many ? *(const size_t *) quantifier : 1;
+        if (many && f->type == PROTOBUF_C_TYPE_STRING) items += n;
+        if (f->type != PROTOBUF_C_TYPE_MESSAGE) continue;
+        if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) && *(const uint32_t *) quantifier != f->id)
+            continue;
+        ProtobufCMessage *const *list = many ? *(ProtobufCMessage * *const *) at : at;
+        for (size_t k = 0; k < n; k++)
+            if (list[k]) items += 1 + pb_count_items(list[k]);
+    }
+    return items;
+}
+
 uint8_t *pb_pack(const ProtobufCMessage *m, size_t *ret_len) {
     size_t len = protobuf_c_message_get_packed_size(m);
     uint8_t *data = mem_alloc(len);

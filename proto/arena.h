@@ -51,6 +51,10 @@ int arena_error(const struct arena *a, const char *what, struct err *err);
 /* M, and all below it, without fields that this version does not know. */
 void pb_forget_unknown(ProtobufCMessage *m);
 
+/* The messages, items of lists of texts, and unknown fields in M and below it. Packed, one may be two bytes; unpacked, it takes
+ * some dozens. */
+size_t pb_count_items(const ProtobufCMessage *m);
+
 /* Pack M into memory of its own (mem_free). NULL = no memory. */
 must_use uint8_t *pb_pack(const ProtobufCMessage *m, size_t *ret_len);
 

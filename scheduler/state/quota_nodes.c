@@ -260,8 +260,26 @@ static int check_logins_of(const struct quota_nodes *q, struct err *why) {
 
 /* --- a change -------------------------------------------------------------------------------- */
 
+/* A task goes to its node in one message. A tenant's leaves room there for all logins that it may get later, and for what else is
+ * in that part of the set. */
+static int check_each(const struct quota_nodes *q, struct err *why) {
+    size_t most = *q->spec->app->tenant ? QUOTA_TASK_BYTES : CHECK_TASK_CONTENT_BYTES;
+    for (size_t i = 0; i < q->spec->app->n_services; i++) {
+        const struct spec_service *svc = &q->spec->services[i];
+        if (q->oneoff ? !str_eq(svc->def->name, q->oneoff) : !svc->def->replicas) continue;
+        if (svc->task_bytes <= most) continue;
+        return err_say(why, -EINVAL,
+                       "service %s: what a container is made of, with its labels, volumes, secrets "
+                       "and configs, would take %zu KiB; at most %zu",
+                       svc->def->oneoff ? svc->def->oneoff->service : svc->def->name,
+                       svc->task_bytes >> 10, most >> 10);
+    }
+    return 0;
+}
+
 int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    int r = check_beside(s, q, sum_spec(s, q), why);
+    int r = check_each(q, why);
+    if (!r) r = check_beside(s, q, sum_spec(s, q), why);
     return !r && q->n_logins && q->app && tenant_len(q->app->name) ? check_logins_of(q, why) : r;
 }
 

@@ -12,6 +12,8 @@
 
 #include "state.h"
 
+enum { QUOTA_TASK_BYTES = 3 << 20 }; /* of one task of a tenant, without its logins */
+
 /* What is to be in the place of APP (NULL: none), or, with ONEOFF, its service beside it. */
 struct quota_nodes {
     const struct app *app;
@@ -21,7 +23,7 @@ struct quota_nodes {
     size_t n_logins;
 };
 
-/* -EDQUOT, -ENOSPC with a sentence. What takes no more than it did may always come. */
+/* -EDQUOT, -ENOSPC with a sentence; what takes no more than it did has room. -EINVAL: one task alone is too large. */
 must_use int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why);
 /* The same of SVC as the revision has it that its update goes back to. */
 must_use int quota_nodes_check_back(const struct service *svc, struct err *why);

@@ -201,11 +201,17 @@ static size_t size_of(const ProtobufCMessage *m) {
     return protobuf_c_message_get_packed_size(m);
 }
 
+/* A node keeps each task unpacked, so the shortest item of a tenant's counts as a longer one. */
+static size_t size_in_task(const struct spec *p, const ProtobufCMessage *m) {
+    enum { ITEM_BYTES = 32 };
+    return size_of(m) + (*p->app->tenant ? ITEM_BYTES * pb_count_items(m) : 0);
+}
+
 static size_t size_of_volumes(const struct spec *p, const Orlop__Service *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Volume *v = spec_volume(p, s->mounts[i]->source);
-        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && v) n += size_of(&v->base);
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && v) n += size_in_task(p, &v->base);
     }
     return n;
 }
@@ -214,11 +220,11 @@ static size_t size_of_contents(const struct spec *p, const Orlop__Service *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_secrets; i++) {
         const Orlop__Content *c = spec_secret(p, s->secrets[i]->source);
-        if (c) n += size_of(&c->base);
+        if (c) n += size_in_task(p, &c->base);
     }
     for (size_t i = 0; i < s->n_configs; i++) {
         const Orlop__Content *c = spec_config(p, s->configs[i]->source);
-        if (c) n += size_of(&c->base);
+        if (c) n += size_in_task(p, &c->base);
     }
     return n;
 }
@@ -322,7 +328,7 @@ int spec_seal(struct spec *p) {
         struct spec_service *s = &p->services[i];
         *s = (struct spec_service){.def = p->app->services[i]};
         s->once = s->def->oneoff || s->def->mode >= ORLOP__SERVICE__MODE__REPLICATED_JOB;
-        s->ended_bytes = size_of(&s->def->base) + size_of_volumes(p, s->def);
+        s->ended_bytes = size_in_task(p, &s->def->base) + size_of_volumes(p, s->def);
         s->task_bytes = s->ended_bytes + size_of_contents(p, s->def);
         s->for_managers = docker_socket_needs_manager(p->app, s->def);
         p->has_jobs |= s->def->schedule != NULL;

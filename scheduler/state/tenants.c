@@ -61,6 +61,7 @@ static void hide_nodes_socket(const Orlop__Service *d) {
 
 int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? tenants_find(s, app->tenant) : NULL;
+    if (*app->tenant) pb_forget_unknown((ProtobufCMessage *) (uintptr_t) &app->base);
     for (size_t i = 0; *app->tenant && i < app->n_services; i++)
         hide_nodes_socket(app->services[i]);
     for (size_t i = 0; t && *t->isolation && i < app->n_services; i++) {

@@ -26,7 +26,8 @@ const char *tenants_app_key(const struct state *s, const Orlop__App *a,
 must_use int tenants_name_volumes(const struct state *s, struct spec *p);
 
 /* Before the log has it: services that say no isolation get the one that the tenant must have (borrowed from
- * S), and no mount names a node's docker.sock. -EPERM: one says another isolation. */
+ * S), and no mount names a node's docker.sock. Fields that this version does not know go: nothing checks or counts them, and
+ * nodes would get them. -EPERM: one says another isolation. */
 must_use int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why);
 /* ASK once for each image of APP's services, or of those that ONLY names, until it returns an error. */
 typedef int (*tenants_image)(void *ctx, const Orlop__Service *d, const char *image,

@@ -589,7 +589,7 @@ static void test_tenants_leave_room_on_each_node(void **unused) {
 static void test_a_tenants_ended_containers_do_not_overwhelm_a_node(void **unused) {
     static struct large a;
     static char *names[] = {"a", "b", "c", "d"}, *images[] = {"image:1", "image:2", "image:3"};
-    static char text[1000], keys[LINKS][16];
+    static char text[968], keys[LINKS][16];
     (void) unused;
     const struct node *n = make_cluster(1);
     memset(text, 'a', sizeof text - 1);

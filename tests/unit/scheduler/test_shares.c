@@ -10,17 +10,21 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/bus/bus.h"
 #include "proto/check.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/core/events.h"
 #include "scheduler/plan/foresee.h"
+#include "scheduler/session/view.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/quota_bytes.h"
 #include "scheduler/state/quota_counts.h"
+#include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/stay.h"
+#include "scheduler/state/tenants.h"
 #include "tenancy.h"
 
 static struct err make_secret(struct fixture *f, char *tenant_name, int number, size_t len) {
@@ -571,8 +575,102 @@ static void test_a_tenant_pushes_out_no_clients_of_others(void **state) {
     state_fini(&later.state);
 }
 
+/* If S is taken, the node of its container takes what it is told, within the memory that was counted. */
+static int offer(struct fixture *f, struct shop *s) {
+    struct view_sent sent = {0};
+    struct view_shared shared = {0};
+    struct list parts;
+    struct arena a;
+    bool any;
+    int e = tenancy_up(f, s).code;
+    if (e < 0) return e;
+    const struct task *t = tenancy_run_task(f, "acme@shop", 1);
+    const struct view_request r = {
+        .s = &f->state, .node = t->node, .full = true, .sent = &sent, .shared = &shared};
+    list_init(&parts);
+    arena_init(&a, SIZE_MAX / 2);
+    assert_int_equal(view_build(&r, &parts, &any), 0);
+    list_each (it, &parts) {
+        const struct view_part *p = list_entry(it, struct view_part, link);
+        assert_in_range(p->len, 0, BUS_FRAME_MAX);
+        assert_non_null(arena_unpack(&a, &orlop__agent_down__descriptor, p->data, p->len));
+    }
+    assert_in_range(a.used, 0, 5 * t->node->told_bytes);
+    arena_fini(&a);
+    view_free_parts(&parts);
+    view_sent_fini(&sent);
+    view_shared_fini(&shared);
+    return 0;
+}
+
+/* The one container of acme has its volume N times. */
+static void mount_often(struct fixture *f, struct shop *s, size_t n) {
+    static Orlop__Mount mounts[LIMIT_SERVICE_MOUNTS], *list[LIMIT_SERVICE_MOUNTS];
+    static char targets[LIMIT_SERVICE_MOUNTS][24];
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(s, "acme");
+    for (size_t i = 0; i < n; i++) {
+        *(list[i] = &mounts[i]) = s->mount;
+        snprintf(mounts[i].target = targets[i], sizeof targets[i], "/v%zu", i);
+    }
+    s->web.mounts = list;
+    s->web.n_mounts = n;
+    s->web.replicas = 1;
+}
+
+static void test_a_task_fits_a_message_to_its_node(void **state) {
+    enum { LARGE = 6 << 20, SMALL = 15 << 10 };
+    _Static_assert(QUOTA_TASK_BYTES + CHECK_LOGINS_MAX * 3 * CHECK_LOGIN_BYTES <=
+                       BUS_FRAME_MAX - 4 * VIEW_PART_BYTES,
+                   "with logins, behind others");
+    Orlop__KeyValue of_service = ORLOP__KEY_VALUE__INIT, of_volume = of_service;
+    auto_free char *text = mem_zalloc(LARGE + 1);
+    struct shop s;
+    mount_often(*state, &s, LIMIT_SERVICE_MOUNTS);
+    of_service.value = memset(text, 'x', LARGE);
+    of_volume.value = text + LARGE - SMALL;
+    s.web.labels = (Orlop__KeyValue *[]){&of_service};
+    s.volume.labels = (Orlop__KeyValue *[]){&of_volume};
+    s.web.n_labels = s.volume.n_labels = 1;
+    assert_int_equal(offer(*state, &s), -EINVAL);
+    s.web.n_labels = 0;
+    assert_int_equal(offer(*state, &s), 0);
+    s.web.n_labels = 1;
+    assert_int_equal(tenancy_run_once(*state, &s, "once").code, -EINVAL);
+}
+
+static void test_a_task_counts_as_its_node_keeps_it(void **state) {
+    static Orlop__KeyValue empty = ORLOP__KEY_VALUE__INIT, *labels[5000];
+    struct shop s;
+    mount_often(*state, &s, 8);
+    for (size_t i = 0; i < array_len(labels); i++) labels[i] = &empty;
+    s.volume.labels = labels;
+    s.volume.n_labels = array_len(labels);
+    assert_int_equal(offer(*state, &s), 0);
+}
+
+/* Proxies get routes whole, and no share counts them. */
+static void test_a_tenant_sends_nodes_no_unknown_fields(void **state) {
+    struct fixture *f = *state;
+    Orlop__Route route = ORLOP__ROUTE__INIT;
+    struct shop s;
+    mount_often(f, &s, 1);
+    route.base.unknown_fields = &(ProtobufCMessageUnknownField){.tag = 9999};
+    route.base.n_unknown_fields = 1;
+    s.web.routes = (Orlop__Route *[]){&route};
+    s.web.n_routes = 1;
+    assert_int_equal(tenants_isolate(&f->state, &s.app, NULL), 0);
+    assert_int_equal(route.base.n_unknown_fields, 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_task_fits_a_message_to_its_node, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_task_counts_as_its_node_keeps_it, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_tenant_sends_nodes_no_unknown_fields, tenancy_setup,
+                                        tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_has_its_share_of_the_store, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_manifests_leave_room_in_the_snapshot, tenancy_setup,
