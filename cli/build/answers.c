@@ -141,12 +141,35 @@ static int digest_of(void *ctx, const char *from, const char *text, const char *
     return r;
 }
 
+/* ---- images ---- */
+
+static int environment(void *ctx, const char *image, struct variables *ret) {
+    struct build *b = ctx;
+    char hex[FILES_HEX] = "";
+    size_t i;
+    const json_t *one;
+    int r = digest_of_image(b, image, hex);
+    if (r < 0) return r;
+    auto_free char *digest = need(mem_printf("sha256:%s", hex));
+    json_t *doc = build_base_config(&b->base, digest);
+    const json_t *config = json_object_get(doc, "config");
+    ret->whole = doc && !json_array_size(json_object_get(config, "OnBuild"));
+    json_array_foreach(json_object_get(config, "Env"), i, one) {
+        const char *s = json_string_value(one);
+        if (s && strchr(s, '=')) ensure(strv_add(&ret->all, s) == 0);
+    }
+    json_decref(doc);
+    return 0;
+}
+
 void build__answers(struct build *b, struct dockerfile_asks *ret) {
     *ret = (struct dockerfile_asks){.host_network =
                                         b->what->network && str_eq(b->what->network, "host"),
                                     .arguments = b->what->args,
                                     .contexts = b->what->contexts,
+                                    .open_source = &b->open_source,
                                     .digest = digest_of,
+                                    .environment = environment,
                                     .find = find_files,
                                     .is_dir = is_dir,
                                     .show = show_part,

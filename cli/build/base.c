@@ -146,25 +146,27 @@ static void amend_config(json_t *config, size_t n_layers) {
     (void) json_object_del(json_object_get(config, "config"), "Volumes"); /* -1: it has none */
 }
 
-static int check_list(const json_t *triggers, const char *name, struct err *err) {
+static int check_list(struct build_base *b, const json_t *triggers, const char *name,
+                      struct err *err) {
     const json_t *one;
     size_t i;
     json_array_foreach(triggers, i, one) {
         const char *s = json_string_value(one);
         if (s && !dockerfile_is_plain_trigger(s))
             return err_say(err, -EPERM, "image %s: 'ONBUILD %.100s' is not supported", name, s);
+        b->adds |= s && dockerfile_is_add(s);
     }
     return 0;
 }
 
 /* To Buildah keys are the same in any case. */
-static int check_triggers(json_t *config, const char *name, struct err *err) {
+static int check_triggers(struct build_base *b, json_t *config, const char *name, struct err *err) {
     const char *outer, *key;
     json_t *part, *value;
     int r = 0;
     json_object_foreach(config, outer, part) {
         json_object_foreach(part, key, value) {
-            if (r == 0 && strcasecmp(key, "OnBuild") == 0) r = check_list(value, name, err);
+            if (r == 0 && strcasecmp(key, "OnBuild") == 0) r = check_list(b, value, name, err);
         }
     }
     return r;
@@ -248,7 +250,7 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
     if (config) {
         amend_config(config, image->n_layers);
         trim_manifest(manifest);
-        r = check_triggers(config, name, err);
+        r = check_triggers(b, config, name, err);
         if (r == 0) r = put_image(b, manifest, config, name, layer, err);
     } else if (r == 0) {
         r = -EBADMSG;
@@ -287,10 +289,16 @@ static json_t *document_if_here(const struct build_base *b, const char *digest) 
     return is_digest(digest) ? build_base_document(b, digest, &err) : NULL;
 }
 
-void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a) {
-    json_t *manifest = document_if_here(b, image->digest);
+json_t *build_base_config(const struct build_base *b, const char *digest) {
+    json_t *manifest = document_if_here(b, digest);
     json_t *config = document_if_here(
         b, json_string_value(json_object_get(json_object_get(manifest, "config"), "digest")));
+    json_decref(manifest);
+    return config;
+}
+
+void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a) {
+    json_t *config = build_base_config(b, image->digest);
     const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
     size_t n = json_array_size(diffs), i = 0;
     image->layers = need(arena_alloc(a, (n + 1) * sizeof *image->layers));
@@ -298,7 +306,6 @@ void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image,
         image->layers[i] = need(arena_strdup(a, diff));
     image->n_layers = i == n ? n : 0;
     json_decref(config);
-    json_decref(manifest);
 }
 
 void build_base_sift(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a) {

@@ -21,6 +21,7 @@ struct build_base {
     char images[PATHS_FULL_MAX]; /* the node's store */
     json_t *layers, *list;
     json_t *taken; /* keys: digests of the images that the result may be made of */
+    bool adds;     /* one of those that were added has ONBUILD ADD */
 };
 
 /* Any node may say anything in a list, and layers become paths here. ALL loses its names, and its layers are read
@@ -43,6 +44,9 @@ bool build_base_is_private(const struct build_base *b, const char *digest);
 
 /* A document of the store among its blobs; new reference, NULL with ERR. */
 json_t *build_base_document(const struct build_base *b, const char *digest, struct err *err);
+
+/* The config of the image DIGEST; new reference. NULL: it is not here. */
+json_t *build_base_config(const struct build_base *b, const char *digest);
 
 /* Does the cache of Buildah in ROOT build on layers that are gone? Every command of it would fail. */
 bool build_base_lost(const struct build_base *b, const char *root);

@@ -234,6 +234,7 @@ int build__make(struct build *b) {
     int r;
     build_call_build(b->what, &b->places, &args, &env);
     for (;;) {
+        if (b->open_source || b->base.adds) build_call_without_git(&env);
         r = call(b, &args, &env, b->quiet, error);
         auto_free char *missing = r == OWN_FAILURE ? build_call_missing(error) : NULL;
         if (!missing || strv_has(&b->given, missing) || b->given.n == BASES_MAX) break;

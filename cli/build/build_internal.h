@@ -36,6 +36,7 @@ struct build {
     struct strv folders; /* call.h */
     struct strv known;   /* "STAGE=DIGEST" */
     char *seen;          /* the context, as it is built */
+    bool open_source;    /* dockerfile.h */
 };
 
 /* An exit code; the reason is printed. Of build.c. */

@@ -42,10 +42,10 @@ void build_call_store(const struct build_places *p, struct strv *args) {
 
 /* Buildah and what it calls read these for themselves: such an argument cannot be given by the environment. */
 static bool means_something(const char *name, size_t n) {
-    static const char *const prefixes[] = {"BUILDAH", "CONTAINER", "STORAGE", "REGISTRY", "DOCKER",
-                                           "XDG_",    "LD_",       "GO",      "SSL_",     "NOTIFY_",
-                                           "TMPDIR",  "PATH",      "HOME",    "USER",     "_",
-                                           "LC_",     "LANG",      "MALLOC_", "GCONV",    "SSH_"};
+    static const char *const prefixes[] = {
+        "BUILDAH", "CONTAINER", "STORAGE", "REGISTRY", "DOCKER", "XDG_", "LD_",
+        "GO",      "SSL_",      "NOTIFY_", "TMPDIR",   "PATH",   "HOME", "USER",
+        "_",       "LC_",       "LANG",    "MALLOC_",  "GCONV",  "SSH_", "GIT_ALLOW_PROTOCOL"};
     for (size_t i = 0; i < array_len(prefixes); i++)
         if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) return true;
     return n == 0;
@@ -140,6 +140,11 @@ void build_call_build(const struct compose_build *b, const struct build_places *
     add_pair(args, "--file", "%s", p->dockerfile);
     add_pair(args, "--runtime", "%s", p->runtime);
     add(args, p->context);
+}
+
+void build_call_without_git(struct strv *env) {
+    static const char none[] = "GIT_ALLOW_PROTOCOL=none";
+    if (!strv_has(env, none)) add(env, none);
 }
 
 char *build_call_missing(const char *line) {

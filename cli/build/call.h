@@ -29,6 +29,10 @@ void build_call_store(const struct build_places *p, struct strv *args);
 void build_call_build(const struct compose_build *b, const struct build_places *p,
                       struct strv *args, struct strv *env);
 
+/* A newer Buildah clones "ADD https://HOST/x.git#REF:FOLDER", and follows FOLDER to anywhere on this machine. So where an
+ * image has a say in a source of ADD, ENV leaves git no protocol. */
+void build_call_without_git(struct strv *env);
+
 /* The image that a failed build lacks, when LINE, its last, says so: mem_free. NULL: it is another failure. */
 char *build_call_missing(const char *line);
 

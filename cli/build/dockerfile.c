@@ -40,8 +40,26 @@ static void end_stage(struct reader *r) {
     r->shell = NULL;
 }
 
+/* Whether a mount of TEXT has a variable. */
+static bool needs_images(const char *text) {
+    for (const char *at = text; (at = strstr(at, "--mount=")) != NULL;) {
+        at += strcspn(at, " \t\n$");
+        if (*at == '$') return true;
+    }
+    return false;
+}
+
+/* CONTEXT: what the Compose file has in the place of IMAGE, or NULL. */
+static int ask_image(struct reader *r, const char *image, const char *context) {
+    static const char prefix[] = "docker-image://";
+    if (context) image = str_starts(context, prefix) ? context + sizeof prefix - 1 : "scratch";
+    if (!r->asks_images || str_empty(image)) return 0;
+    r->seen.whole = str_eq(image, "scratch");
+    return r->seen.whole ? 0 : r->asks->environment(r->asks->ctx, image, &r->seen);
+}
+
 /* What FROM begins with: a stage, a context, or an image, which is noted. */
-static void begin(struct reader *r, const char *image, const char **ret_context) {
+static int begin(struct reader *r, const char *image, bool ask, const char **ret_context) {
     /* Buildah 1.28 skips a stage that only a variable names, as in FROM base-$TARGETARCH. */
     auto_free char *meant = dockerfile__value(r, &r->global, image),
                    *stage = dockerfile__stage(r, meant ? meant : image);
@@ -57,6 +75,8 @@ static void begin(struct reader *r, const char *image, const char **ret_context)
     if (!stage && !context && *image && !strchr(image, '$') && !str_eq(image, "scratch") &&
         !strv_has(&r->out->bases, image))
         ensure(strv_add(&r->out->bases, image) == 0);
+    if (!context && meant) context = dockerfile__context(r, meant);
+    return ask && (context || !stage) ? ask_image(r, meant, context) : 0;
 }
 
 /* Buildah would look for an image of that kind, and say that it knows none of this name. */
@@ -85,7 +105,7 @@ static int from(struct reader *r, const struct instruction *in, struct err *err)
     int e = check_platform(r, f.platform, err);
     end_stage(r);
     dockerfile__put(r, "FROM%s%.*s", f.n_options ? " " : "", (int) f.n_options, in->rest);
-    begin(r, f.image, &context);
+    int asked = begin(r, f.image, e == 0, &context);
     dockerfile__put(r, "%s%s\n", *f.name ? " AS " : "", f.name);
     ensure(strv_add(&r->stages, f.name) == 0);
     ensure(strv_add(&r->shells, "") == 0);
@@ -94,7 +114,7 @@ static int from(struct reader *r, const struct instruction *in, struct err *err)
         dockerfile__put(r, "%s %s%s", i ? "" : "ARG", r->arguments.v[i],
                         i + 1 < r->arguments.n ? "" : "\n");
     dockerfile__free_from(&f);
-    return e;
+    return e < 0 ? e : asked;
 }
 
 /* It is written at the end of its stage, where a variable may have another value. */
@@ -219,6 +239,8 @@ static int translate(struct reader *r, struct instruction *in, struct err *err) 
     if (str_eq(k, "COPY") || str_eq(k, "ADD")) return dockerfile__copy(r, in, err);
     if (str_eq(k, "HEALTHCHECK")) return healthcheck(r, in, err);
     if (str_eq(k, "FROM")) return from(r, in, err);
+    if (str_eq(k, "ONBUILD") && dockerfile_is_add(in->rest) && strchr(in->rest, '$'))
+        dockerfile__note_open_source(r); /* a later stage may begin with this one */
     if (str_eq(k, "VOLUME"))
         keep_volume(r, in->rest);
     else if (r->shell && (str_eq(k, "CMD") || str_eq(k, "ENTRYPOINT")))
@@ -240,6 +262,7 @@ int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,
     *ret = (struct dockerfile){0};
     buf_init(&ret->text, 4 * DOCKERFILE_MAX);
     dockerfile__begin(&r, text, asks, ret);
+    r.asks_images = asks->environment && needs_images(text);
     while ((e = dockerfile__next(&r, &in, err)) > 0) {
         e = translate(&r, &in, err);
         dockerfile__free(&in);
@@ -280,6 +303,10 @@ bool dockerfile_is_plain_trigger(const char *s) {
         if (!is_plain_option(s, n)) return false;
     }
     return *s != '\\'; /* it would go on in the next one */
+}
+
+bool dockerfile_is_add(const char *trigger) {
+    return strncasecmp(trigger, "ADD", 3) == 0;
 }
 
 void dockerfile_fini(struct dockerfile *d) {

@@ -15,6 +15,8 @@
  * - `HEALTHCHECK --start-interval`, which Buildah 1.28 does not know, goes by a label.
  * - CMD, ENTRYPOINT and HEALTHCHECK have the shell of SHELL in them.
  * - `${V%.*}`, `${V/a/b}` and variables in a heredoc of COPY are replaced by what ARG and ENV say (before 1.33).
+ * - Sources of ADD have what ARG and ENV say written out: to Buildah the image's variables come first (since 1.33).
+ * - Variables in `--mount` and `--from` are written out, or refused: by a comma in one, an image would add options.
  * - `--link` goes: it says how layers are stored, not what is in them.
  * - Names of stages are small: to Docker they are the same in any case.
  *
@@ -29,6 +31,7 @@
 #include "files.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/str.h"
+#include "variables.h"
 
 enum { DOCKERFILE_MAX = 4 << 20 };
 
@@ -62,10 +65,13 @@ struct dockerfile_asks {
     const char
         *architecture;     /* "amd64", that it is built on and for; NULL: nothing is said of it */
     char *const *contexts; /* "NAME=VALUE": additional ones; NULL: none */
+    bool *open_source; /* is set where an image has a say in a source of ADD; NULL: nobody asks */
     /* What changes with what is at SOURCE of FROM: "" is the context; else an additional one, an image, or a stage of
      * TEXT, which is NULL otherwise. -ENOENT: the context has no SOURCE. */
     int (*digest)(void *ctx, const char *from, const char *text, const char *source,
                   char ret[static FILES_HEX], struct err *err);
+    /* What ENV of IMAGE says goes to RET. -ECANCELED: the reason is printed. NULL: images say nothing. */
+    int (*environment)(void *ctx, const char *image, struct variables *ret);
     /* Of the context: what GLOB means; whether that is a folder; a name for `COPY --from` (mem_free). */
     int (*find)(void *ctx, const char *glob, struct strv *ret, struct err *err);
     bool (*is_dir)(void *ctx, const char *path);
@@ -89,6 +95,7 @@ void dockerfile_fini(struct dockerfile *d);
 /* Buildah runs what ONBUILD of an image says as it stands, and makes folders of this machine for its mounts. True: it is one
  * instruction, without options but --chown, --chmod, --link, and --from with a name alone. */
 bool dockerfile_is_plain_trigger(const char *trigger);
+bool dockerfile_is_add(const char *trigger); /* of a plain one */
 
 /* A LINE of Buildah's about such a text, as the file has it: without what is said for Buildah alone. */
 void dockerfile_plain(char *line);

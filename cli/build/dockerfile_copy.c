@@ -19,20 +19,29 @@ struct copy {
 
 /* ---- what is said ---- */
 
-static void read_option(struct reader *r, struct copy *c, const char *s) {
+/* To Buildah an image may set a variable in NAME, and "tarball:/path" is a file of this machine. */
+static int read_from(const struct reader *r, struct copy *c, const char *name, struct err *err) {
+    auto_free char *meant =
+        strchr(name, '$') ? dockerfile__option_value(r, name, false) : need(mem_strdup(name));
+    if (!meant) return dockerfile__wrong(r, err, "--from=%.100s " NO_PLAIN_VALUE, name);
+    auto_free char *stage = dockerfile__stage(r, meant);
+    buf_printf(&c->options, " --from=%s", stage ? stage : meant);
+    return 0;
+}
+
+static int read_option(struct reader *r, struct copy *c, const char *s, struct err *err) {
     static const char from[] = "--from=", exclude[] = "--exclude=";
-    if (str_eq(s, "--link") || str_starts(s, "--link=")) return;
+    if (str_eq(s, "--link") || str_starts(s, "--link=")) return 0;
+    if (str_starts(s, from)) return read_from(r, c, s + sizeof from - 1, err);
     c->owner |= str_starts(s, "--chown=");
-    if (str_starts(s, from)) {
-        auto_free char *stage = dockerfile__stage(r, s + sizeof from - 1);
-        buf_printf(&c->options, " %s%s", from, stage ? stage : s + sizeof from - 1);
-    } else if (c->ours && str_starts(s, exclude)) {
+    if (c->ours && str_starts(s, exclude)) {
         ensure(strv_add(&c->less, s + sizeof exclude - 1) == 0);
     } else if (c->ours && (str_eq(s, "--parents") || str_eq(s, "--parents=true"))) {
         c->parents = true;
     } else if (!c->ours || !str_eq(s, "--parents=false")) {
         buf_printf(&c->options, " %s", s);
     }
+    return 0;
 }
 
 /* ["a b", "/c"], or words with blanks between. */
@@ -49,8 +58,10 @@ static void read_words(struct copy *c) {
     json_decref(list);
 }
 
-static void read_copy(struct reader *r, const struct instruction *in, struct copy *c) {
+static int read_copy(struct reader *r, const struct instruction *in, struct copy *c,
+                     struct err *err) {
     const char *next;
+    int e = 0;
     *c = (struct copy){
         .in = in, .rest = in->rest, .ours = str_eq(in->keyword, "COPY") && !in->n_docs};
     buf_init(&c->options, LONGEST);
@@ -59,10 +70,11 @@ static void read_copy(struct reader *r, const struct instruction *in, struct cop
         s += strcspn(s, " \t");
     }
     for (char *option; (next = dockerfile__option(c->rest, &option)) != NULL; c->rest = next) {
-        read_option(r, c, option);
+        if (e == 0) e = read_option(r, c, option, err);
         mem_free(option);
     }
     read_words(c);
+    return e;
 }
 
 static void free_copy(struct copy *c) {
@@ -269,12 +281,54 @@ static int copy_context(struct reader *r, const struct copy *c, struct err *err)
     return e;
 }
 
+/* ---- sources of ADD ---- */
+
+/* What the file alone makes of SOURCE, as a word that Buildah takes as it is: mem_free. NULL: there is none. */
+static char *settled(const struct reader *r, const char *source) {
+    auto_free char *value = dockerfile__value(r, &r->own, source);
+    bool plain = !str_empty(value) && *value != '-' && !strpbrk(value, "\"'\\`$<") &&
+                 str_is_utf8(value, strlen(value));
+    return plain ? steal_ptr(&value) : NULL;
+}
+
+/* True: one of them has changed. */
+static bool settle_sources(const struct reader *r, struct copy *c) {
+    bool changed = false, is_text = str_is_utf8(c->rest, strlen(c->rest));
+    for (size_t i = 0; i + 1 < c->words.n; i++) {
+        if (!strchr(c->words.v[i], '$')) continue;
+        char *value = c->in->n_docs || !is_text ? NULL : settled(r, c->words.v[i]);
+        if (!value) {
+            dockerfile__note_open_source(r);
+            continue;
+        }
+        mem_free(c->words.v[i]);
+        c->words.v[i] = value;
+        changed = true;
+    }
+    return changed;
+}
+
+static void put_words(struct reader *r, const struct copy *c) {
+    json_t *sources = need(json_array());
+    for (size_t i = 0; i + 1 < c->words.n; i++)
+        ensure(json_array_append_new(sources, json_string(c->words.v[i])) == 0);
+    dockerfile__put(r, "%s%s ", c->in->keyword, buf_str(&c->options));
+    dockerfile__put_exec(r, sources, c->words.v[c->words.n - 1]);
+    dockerfile__put(r, "\n");
+    json_decref(sources);
+}
+
 int dockerfile__copy(struct reader *r, const struct instruction *in, struct err *err) {
     struct copy c;
-    int e = 0;
-    read_copy(r, in, &c);
+    int e = read_copy(r, in, &c, err);
+    if (e < 0) {
+        free_copy(&c);
+        return e;
+    }
     if (in->n_docs && !r->asks->heredocs) {
         e = copy_heredocs(r, &c, err);
+    } else if (r->asks->heredocs && str_eq(in->keyword, "ADD") && settle_sources(r, &c)) {
+        put_words(r, &c);
     } else if (!c.ours) {
         dockerfile__put(r, "%s%s %s\n", in->keyword, buf_str(&c.options), c.rest);
         dockerfile__put_docs(r, in);

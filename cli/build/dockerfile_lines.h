@@ -15,6 +15,8 @@
 
 enum { HEREDOCS_MAX = 16, LONGEST = DOCKERFILE_MAX };
 
+#define NO_PLAIN_VALUE "has no plain value: give it one by ARG or ENV"
+
 struct heredoc {
     char *name, *body;
     bool quoted, tabs; /* <<'X': without variables; <<-X: leading tabs go */
@@ -22,7 +24,7 @@ struct heredoc {
 
 /* What a stage hands on to one that begins with it. */
 struct kept {
-    struct variables variables;
+    struct variables variables, seen;
     struct strv arguments;
 };
 
@@ -39,6 +41,8 @@ struct reader {
     unsigned n_files;
     unsigned first_line, first_column; /* of the instruction at hand */
     struct variables global, own;      /* before the first FROM; of the stage at hand */
+    struct variables seen;             /* OWN, and what its image says */
+    bool asks_images;                  /* SEEN is needed */
     struct kept *kept;                 /* of the stages so far */
     size_t n_kept;
     struct strv arguments; /* what ARG has given the stage at hand: "NAME", or "NAME=DEFAULT" */
@@ -104,12 +108,18 @@ must_use int dockerfile__fill_heredoc(struct reader *r, const struct instruction
                                       char **ret, struct err *err);
 /* What the word TEXT is by V: mem_free. NULL: not known. */
 char *dockerfile__value(const struct reader *r, const struct variables *v, const char *text);
+/* The same as a value of an option, which Buildah takes for nothing more. SEEN: the image may have a say. */
+char *dockerfile__option_value(const struct reader *r, const char *text, bool seen);
 void dockerfile__learn(struct reader *r, const struct instruction *in); /* what ARG and ENV say */
 void dockerfile__begin_variables(struct reader *r);
 void dockerfile__keep_variables(struct reader *r); /* a stage ends; */
 void dockerfile__take_variables(struct reader *r, const char *image,
                                 const char *stage); /* begins */
 void dockerfile__end_variables(struct reader *r);
+
+static inline void dockerfile__note_open_source(const struct reader *r) {
+    if (r->asks->open_source) *r->asks->open_source = true;
+}
 
 must_use int dockerfile__copy(struct reader *r, const struct instruction *in, struct err *err);
 

@@ -10,7 +10,7 @@
 
 struct mount {
     char *type, *target, *source, *from, *id, *env; /* NULL: not said */
-    bool writes, pinned;
+    bool writes;
     struct buf rest; /* ",ro,sharing=locked" */
 };
 
@@ -45,11 +45,39 @@ static bool says_writes(const char *s, size_t n) {
     return false;
 }
 
-static void read_mount(const char *option, struct mount *m) {
+/* PART, "KEY=VALUE", without its variables; false: it cannot be. No image says what is mounted from where. */
+static bool put_filled(const struct reader *r, const char *part, struct buf *to) {
+    size_t key = strspn(part, "abcdefghijklmnopqrstuvwxyz-");
+    if (part[key] != '=') return false;
+    bool seen = !str_starts(part, "from=") && !str_starts(part, "type=");
+    auto_free char *value = dockerfile__option_value(r, part + key + 1, seen);
+    if (value) buf_printf(to, "%.*s=%s", (int) key, part, value);
+    return value != NULL;
+}
+
+/* OPTION without quotation marks and variables: mem_free. NULL with ERR. */
+static char *fill_mount(const struct reader *r, const char *option, struct err *err) {
     auto_free char *bare = need(mem_zalloc(strlen(option) + 1));
-    const char *s = bare;
+    char *rest = bare;
+    struct buf b;
+    int e = 0;
     for (char *to = bare; *option; option++)
         if (*option != '"' && *option != '\'') *to++ = *option;
+    buf_init(&b, LONGEST);
+    for (const char *part; e == 0 && (part = strsep(&rest, ",")) != NULL;) {
+        if (!strchr(part, '$'))
+            buf_puts(&b, part);
+        else if (!put_filled(r, part, &b))
+            e = dockerfile__wrong(r, err, "--mount: %.100s " NO_PLAIN_VALUE, part);
+        if (rest) buf_putc(&b, ',');
+    }
+    if (e == 0 && buf_error(&b)) e = dockerfile__wrong(r, err, "--mount is too long");
+    char *filled = e == 0 ? need(mem_strdup(buf_str(&b))) : NULL;
+    buf_fini(&b);
+    return filled;
+}
+
+static void read_mount(const char *s, struct mount *m) {
     buf_init(&m->rest, LONGEST);
     for (size_t n; *s; s += n + (s[n] != 0)) {
         n = strcspn(s, ",");
@@ -68,17 +96,16 @@ static void read_mount(const char *option, struct mount *m) {
     }
 }
 
-/* Only the text of a step counts for Buildah's cache. What is known when the step runs alone has none. */
+/* Only the text of a step counts for Buildah's cache. */
 static int digest_of(const struct reader *r, const struct mount *m, char ret[static FILES_HEX],
                      struct err *err) {
     const char *from = m->from ? m->from : "", *source = m->source ? m->source : "";
     ret[0] = '0';
     ret[1] = 0;
-    if (!is_type(m, "bind") || strchr(from, '$')) return 0;
+    if (!is_type(m, "bind")) return 0;
     auto_free char *stage = dockerfile__stage(r, from);
     return r->asks->digest(r->asks->ctx, stage ? stage : from,
-                           stage ? buf_str(&r->out->text) : NULL, strchr(source, '$') ? "" : source,
-                           ret, err);
+                           stage ? buf_str(&r->out->text) : NULL, source, ret, err);
 }
 
 /* Of a type that is "bind" nothing is said: Buildah 1.39 would make a digest of its own, with times in it. */
@@ -88,25 +115,18 @@ static void put_mount(const struct reader *r, const struct mount *m, const char 
     buf_puts(to, " --mount=");
     if (!is_type(m, "bind")) buf_printf(to, "type=%s,", m->type);
     buf_printf(to, "target=%s", target);
-    if (m->id && !m->pinned) buf_printf(to, ",id=%s", m->id);
+    if (m->id) buf_printf(to, ",id=%s", m->id);
     if (m->source) buf_printf(to, ",source=%s", m->source);
     if (m->from) buf_printf(to, ",from=%s", stage ? stage : m->from);
     if (m->writes) buf_puts(to, ",rw");
     buf_puts(to, buf_str(&m->rest));
-    if (m->pinned) buf_printf(to, ",type=%s", m->type ? m->type : "bind");
-    if (m->pinned && m->id) buf_printf(to, ",id=%s", m->id);
 }
 
-/* The image may give a variable any value, with ".." and with commas, and an old Buildah makes the folder of a cache
- * wherever its id leads. So the id has no variable, and it and the type come at the end: the last ones count. */
-static void pin(const struct reader *r, struct mount *m) {
-    const struct strv *bases = &r->out->bases;
+/* An old Buildah makes the folder of a cache wherever its id leads. */
+static void confine(struct mount *m) {
     char sum[FILES_HEX];
-    m->pinned = true;
-    if (!is_type(m, "cache") || !m->id || !strchr(m->id, '$')) return;
-    auto_free char *id = dockerfile__value(r, &r->own, m->id);
-    if (!id) id = need(mem_printf("%s %s", m->id, bases->n ? bases->v[bases->n - 1] : ""));
-    files_sha256(id, strlen(id), sum);
+    if (!is_type(m, "cache") || !m->id || !strstr(m->id, "..")) return;
+    files_sha256(m->id, strlen(m->id), sum);
     mem_free(m->id);
     m->id = need(mem_strndup(sum, 16));
 }
@@ -125,9 +145,11 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
                        struct err *err) {
     char digest[FILES_HEX];
     struct mount m = {0};
-    read_mount(option, &m);
+    auto_free char *filled = fill_mount(r, option, err);
+    if (!filled) return -EINVAL;
+    read_mount(filled, &m);
     fill_in(&m);
-    if (!r->asks->heredocs && strchr(option, '$')) pin(r, &m);
+    if (strchr(option, '$')) confine(&m);
     struct buf *to = is_type(&m, "bind") ? binds : others;
     int e = digest_of(r, &m, digest, err);
     if (e == -ENOENT && !m.from && m.source)
@@ -143,7 +165,7 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
     if (e == 0 && m.target) put_mount(r, &m, target, to);
     if (e == 0 && !m.env && !m.target) { /* an ssh agent has a place of its own */
         if (is_type(&m, "ssh"))
-            buf_printf(to, " --mount=%s%s", option, m.pinned ? ",type=ssh" : "");
+            buf_printf(to, " --mount=%s", filled);
         else
             e = dockerfile__wrong(r, err, "--mount=%.100s lacks a target", option);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* What ARG and ENV say, for what Buildah before 1.33 does not do: `${V%.*}` and its kind, and variables in a heredoc of
  * COPY. They are replaced here, or refused where the file alone does not say what they are. */
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -148,6 +149,15 @@ char *dockerfile__value(const struct reader *r, const struct variables *v, const
     return variables_expand(v, &t, &value, NULL) == 0 ? value : NULL;
 }
 
+char *dockerfile__option_value(const struct reader *r, const char *text, bool seen) {
+    auto_free char *value = dockerfile__value(r, &r->own, text);
+    if (!value) value = dockerfile__value(r, seen ? &r->seen : &r->global, text);
+    if (!value || (!seen && !*value)) return NULL;
+    for (const char *s = value; *s; s++)
+        if (!isgraph((unsigned char) *s) || strchr(",\"'\\`$<", *s)) return NULL;
+    return steal_ptr(&value);
+}
+
 static bool is_argument(const struct reader *r, const char *name, size_t n) {
     for (size_t i = 0; i < r->arguments.n; i++)
         if (strncmp(r->arguments.v[i], name, n) == 0 && strchr("=", r->arguments.v[i][n]))
@@ -170,43 +180,44 @@ static void learn_argument(struct reader *r, const char *word) {
     if (env) said = NULL;
     if (said || word[n] || env || (before && !before[n])) variables_set(to, word, n, said);
     if (global) return;
+    auto_free char *seen = !said && word[n] ? dockerfile__value(r, &r->seen, word + n + 1) : NULL;
+    if (!env && (said || word[n])) variables_set(&r->seen, word, n, said ? said : seen);
     /* A default as it is now: the variables in it may change before it is said again. */
     char *again =
         own && is_plain(own) ? mem_printf("%.*s=%s", (int) n, word, own) : mem_strdup(word);
     ensure(strv_take(&r->arguments, need(again)) == 0);
 }
 
-static void learn_variable(struct reader *r, const char *name, size_t n, const char *text,
-                           struct variables *to) {
-    auto_free char *value = dockerfile__value(r, &r->own, text);
-    variables_set(to, name, n, value);
-}
-
 /* All of them are read with what was set before. */
-static void learn_variables(struct reader *r, const char *s) {
+static void learn_variables(const struct reader *r, struct variables *v, const char *s) {
     struct variables new = {0};
     const char *at = s;
     char *word = next_word(r, &at);
     if (word && !strchr(word, '=')) { /* ENV NAME all of this */
-        learn_variable(r, word, strlen(word), at + strspn(at, " \t"), &new);
+        auto_free char *value = dockerfile__value(r, v, at + strspn(at, " \t"));
+        variables_set(&new, word, strlen(word), value);
         mem_free(steal_ptr(&word));
     }
     for (; word; word = next_word(r, &at)) {
         size_t n = strcspn(word, "=");
-        learn_variable(r, word, n, word + n + (word[n] != 0), &new);
+        auto_free char *value = dockerfile__value(r, v, word + n + (word[n] != 0));
+        variables_set(&new, word, n, value);
         mem_free(word);
     }
     for (size_t i = 0; i < new.all.n; i++) {
         const char *entry = new.all.v[i];
         size_t n = strcspn(entry, "=");
-        variables_set(&r->own, entry, n, entry[n] ? entry + n + 1 : NULL);
+        variables_set(v, entry, n, entry[n] ? entry + n + 1 : NULL);
     }
     strv_fini(&new.all);
 }
 
 void dockerfile__learn(struct reader *r, const struct instruction *in) {
     const char *s = in->rest;
-    if (str_eq(in->keyword, "ENV")) learn_variables(r, s);
+    if (str_eq(in->keyword, "ENV")) {
+        learn_variables(r, &r->own, s);
+        learn_variables(r, &r->seen, s);
+    }
     if (!str_eq(in->keyword, "ARG")) return;
     for (char *word; (word = next_word(r, &s)) != NULL; mem_free(word)) learn_argument(r, word);
 }
@@ -217,9 +228,9 @@ void dockerfile__keep_variables(struct reader *r) {
     if (!r->stages.n) return;
     struct kept *kept = mem_resize(r->kept, r->stages.n, sizeof *kept);
     r->kept = need(kept);
-    kept[r->stages.n - 1] = (struct kept){r->own, r->arguments};
+    kept[r->stages.n - 1] = (struct kept){r->own, r->seen, r->arguments};
     r->n_kept = r->stages.n;
-    r->own = (struct variables){0};
+    r->own = r->seen = (struct variables){0};
     r->arguments = (struct strv){0};
 }
 
@@ -229,12 +240,14 @@ static void copy_all(const struct strv *from, struct strv *to) {
 }
 
 void dockerfile__take_variables(struct reader *r, const char *image, const char *stage) {
-    r->own.whole = str_eq(image, "scratch");
+    r->own.whole = r->seen.whole = str_eq(image, "scratch");
     if (r->own.whole) variables_set(&r->own, "PATH", 4, NULL); /* that has one by itself */
     for (size_t i = 0; stage && i < r->stages.n; i++) {
         if (!str_eq(r->stages.v[i], stage)) continue;
         r->own.whole = r->kept[i].variables.whole;
         copy_all(&r->kept[i].variables.all, &r->own.all);
+        r->seen.whole = r->kept[i].seen.whole;
+        copy_all(&r->kept[i].seen.all, &r->seen.all);
         copy_all(&r->kept[i].arguments, &r->arguments);
     }
 }
@@ -259,10 +272,12 @@ void dockerfile__begin_variables(struct reader *r) {
 void dockerfile__end_variables(struct reader *r) {
     for (size_t i = 0; r->kept && i < r->n_kept; i++) {
         strv_fini(&r->kept[i].variables.all);
+        strv_fini(&r->kept[i].seen.all);
         strv_fini(&r->kept[i].arguments);
     }
     mem_free(r->kept);
     strv_fini(&r->own.all);
+    strv_fini(&r->seen.all);
     strv_fini(&r->global.all);
     strv_fini(&r->arguments);
 }

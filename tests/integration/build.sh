@@ -95,6 +95,13 @@ ONBUILD RUN --mount=type=cache,id=../../../../outside,target=/m cat /m/file"
 expect_code 1 folder child "FROM parent"
 expect_match "a trigger" "image docker.io/library/parent:latest: 'ONBUILD RUN --mount.*' is not supported" "$out"
 expect_code 0 orlop image rm parent
+expect_code 0 folder parent $'FROM busybox\nENV GOOD=/c BAD=/m,from=busybox\nONBUILD ADD link /l'
+expect_code 1 folder child $'FROM parent\nRUN --mount=type=cache,target=$GOOD --mount=target=$BAD true'
+expect_match "an image adds nothing to a mount" 'target=.BAD has no plain value' "$out"
+mkdir spy && printf '#!/bin/sh\necho "git may use: $GIT_ALLOW_PROTOCOL"; exit 1\n' >spy/buildah && chmod +x spy/buildah
+PATH=$test_dir/spy:$PATH expect_code 1 folder child "FROM parent"
+expect_match "an image chooses no repository" "git may use: none" "$out"
+expect_code 0 orlop image rm parent
 
 # A cache that builds on an image which is gone would fail every build: it goes, too.
 mkdir -p root/bin && cp "$(command -v busybox)" root/bin/sh && orlop image import -q root gone >/dev/null || fail "import"

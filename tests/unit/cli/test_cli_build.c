@@ -77,11 +77,22 @@ static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, 
     return 0;
 }
 
+static int environment(void *ctx, const char *image, struct variables *ret) {
+    static const char *const all[] = {"P=/p", "UP=../up", "TAR=tarball:/t", "MORE=/m,from=b",
+                                      "BLANK=/m\xc2\xa0--network=host"};
+    (void) ctx;
+    assert_string_equal(image, "a");
+    for (size_t i = 0; i < array_len(all); i++) assert_int_equal(strv_add(&ret->all, all[i]), 0);
+    ret->whole = true;
+    return 0;
+}
+
 static char *const contexts[] = {(char[]){"base=docker-image://busybox"}, (char[]){"more=/dir"},
                                  NULL};
 static const struct dockerfile_asks asks = {.architecture = "amd64",
                                             .contexts = contexts,
                                             .digest = digest,
+                                            .environment = environment,
                                             .find = find,
                                             .is_dir = is_dir,
                                             .show = show};
@@ -119,10 +130,13 @@ static void test_dockerfile_is_translated(void **state) {
          "--mount=target=/.orlop/b*:/t=/b,from=b "
          "--mount=type=cache,target=/.orlop/0/t=/c,id=/c,sharing=locked "
          "--mount=type=secret,target=/.orlop/0/e=S,id=s,required=true x\n"},
-        {"a variable of the image chooses neither the type of a mount nor the folder of a cache",
-         "FROM a\nRUN --mount=type=cache,target=$P/c --mount=source=f,target=$P x\n",
-         "FROM a\nRUN --mount=target=/.orlop/:f/t=$P,source=f,type=bind "
-         "--mount=type=cache,target=/.orlop/0/t=$P/c,type=cache,id=9bfcc8564fb70d2a x\n"},
+        {"variables of a mount are written out",
+         "ARG S=b\nFROM a AS b\nENV Q=$P/q\nFROM b\nARG R=$Q/r\n"
+         "RUN --mount=type=cache,target=$R$NONE --mount=type=cache,id=$UP,target=/u x\n"
+         "COPY --from=$S / /\n",
+         "ARG S=b\nFROM a AS b\nENV Q=$P/q\nFROM b\nARG R=$Q/r\n"
+         "RUN --mount=type=cache,target=/.orlop/0/t=/p/q/r,id=/p/q/r "
+         "--mount=type=cache,target=/.orlop/0/t=/u,id=8c722b8ae2c9de45 x\nCOPY --from=b / /\n"},
         {"a pattern may mean nothing", "FROM a\nCOPY .npmrc* app/*.md .en[v] ./\nCOPY none/* /\n",
          "FROM a\nCOPY --from=orlop-context --chown=0:0 none/* /\n"},
         {"a mount that is written to, and a step without a network",
@@ -515,6 +529,46 @@ static void test_a_trigger_has_plain_options_alone(void **state) {
         if (dockerfile_is_plain_trigger(others[i])) fail_msg("%s", others[i]);
 }
 
+static void test_an_image_adds_nothing_to_a_mount(void **state) {
+    static const char *const all[] = {"RUN --mount=target=$MORE x", "RUN --mount=target=$BLANK x",
+                                      "RUN --mount=from=$TAR,target=/m x", "RUN --mount=$P x",
+                                      "COPY --from=$TAR / /"};
+    (void) state;
+    for (size_t i = 0; i < array_len(all); i++) {
+        auto_free char *text = mem_printf("FROM a\n%s\n", all[i]);
+        struct dockerfile d;
+        struct err err = {0};
+        assert_int_equal(dockerfile_translate(text, &asks, &d, &err), -EINVAL);
+        assert_non_null(strstr(err.text, "has no plain value"));
+    }
+}
+
+static void test_the_file_alone_chooses_a_repository(void **state) {
+    static const struct {
+        const char *from, *to; /* NULL: an image has a say */
+    } cases[] = {{"ARG V=1\nADD --chown=1 https://h/x.git#$V b $D/",
+                  "ARG V=1\nADD --chown=1 [\"https://h/x.git#1\",\"b\",\"$D/\"]"},
+                 {"ADD https://h/x.git $D/", "ADD https://h/x.git $D/"},
+                 {"ADD https://h/x.git#$V /", NULL},
+                 {"ARG V='$W'\nADD [\"$V\", \"/\"]", NULL},
+                 {"ARG V=1\nADD $V <<E /\nE", NULL},
+                 {"ARG V=1\nONBUILD add $V /", NULL}};
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        auto_free char *from = mem_printf("FROM a\n%s\n", cases[i].from),
+                       *to = mem_printf("FROM a\n%s\n", cases[i].to ? cases[i].to : cases[i].from);
+        struct dockerfile_asks with = asks;
+        struct dockerfile d;
+        bool open = false;
+        with.heredocs = true;
+        with.open_source = &open;
+        assert_int_equal(dockerfile_translate(from, &with, &d, NULL), 0);
+        assert_string_equal(buf_str(&d.text), to);
+        assert_int_equal(open, !cases[i].to);
+        dockerfile_fini(&d);
+    }
+}
+
 /* STATE is "/a b", and the context lies on the machine's root, which is an overlay. */
 static void test_a_step_mounts_what_is_of_its_build(void **state) {
     static const char table[] =
@@ -740,6 +794,8 @@ int main(void) {
         cmocka_unit_test(test_call_knows_which_image_is_missing),
         cmocka_unit_test(test_a_tenants_image_is_no_base_unless_it_is_named),
         cmocka_unit_test(test_a_trigger_has_plain_options_alone),
+        cmocka_unit_test(test_an_image_adds_nothing_to_a_mount),
+        cmocka_unit_test(test_the_file_alone_chooses_a_repository),
         cmocka_unit_test(test_a_step_mounts_what_is_of_its_build),
         cmocka_unit_test(test_a_list_says_neither_names_nor_layers),
         cmocka_unit_test(test_no_link_leads_out_of_the_context),
