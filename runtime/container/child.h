@@ -112,6 +112,7 @@ int rootfs__pivot(struct child *c, struct err *err);
 /* mounts.c */
 int mounts__apply(struct child *c, struct err *err);
 int mounts__workdir(struct child *c, struct err *err);
+int mounts__shut_devices(const struct child *c, int mount, struct err *err); /* with guard_proc */
 /* May anything be mounted on TARGET, which the spec calls NAME? */
 int mounts__check_target(const struct child *c, int target, const char *name, struct err *err);
 

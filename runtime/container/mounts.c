@@ -188,6 +188,14 @@ uint64_t mounts__id(int fd) {
     return sx.stx_mnt_id;
 }
 
+/* The cgroup holds back only who is in it. A user of the node with the uid of one of its processes comes in by
+ * /proc/PID/root, and could open any device for which the container or its image has made a node. */
+int mounts__shut_devices(const struct child *c, int mount, struct err *err) {
+    const struct mount_attr a = {.attr_set = MOUNT_ATTR_NODEV};
+    int r = c->spec->guard_proc ? sys_mount_setattr(mount, "", AT_EMPTY_PATH, &a) : 0;
+    return r < 0 ? err_set(err, r, "forbid devices on a mount") : 0;
+}
+
 /* --- the spec's list --- */
 
 /* Whatever way the target was written or linked: what counts is where it ended. The host's own /proc
@@ -241,7 +249,8 @@ static int apply_one(struct child *c, const Orlop__SandboxMount *m, struct err *
     if (source < 0) return err_wrap(err, source, "mount %s", m->target);
     r = check_kind(m, source, target, err);
     if (r < 0) return r;
-    r = mounts__move(source, target, err);
+    r = mounts__shut_devices(c, source, err);
+    if (r == 0) r = mounts__move(source, target, err);
     return r < 0 ? err_wrap(err, r, "mount %s", m->target) : 0;
 }
 

@@ -43,7 +43,8 @@ int rootfs__attach(struct child *c, struct err *err) {
         snprintf(place, sizeof place, "%s/rootfs", c->spec->bundle);
     c->root = c->fds[c->spec->fd_root];
     int r = sys_move_mount(c->root, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH);
-    return r < 0 ? err_set(err, r, "mount the root on %s", place) : 0;
+    return r < 0 ? err_set(err, r, "mount the root on %s", place)
+                 : mounts__shut_devices(c, c->root, err);
 }
 
 /* M, a mount or what making one said, is the kernel's: nobody mounts anything on it. */
@@ -142,6 +143,16 @@ static int make_nodes(int dev, struct err *err) {
     return 0;
 }
 
+/* Ours become mounts of their own, and so are the only ones that work there. */
+static int shut_other_nodes(const struct child *c, int dev, struct err *err) {
+    for (size_t i = 0; c->spec->guard_proc && i < array_len(nodes); i++) {
+        auto_fd int m = sys_open_tree(dev, nodes[i].name, OPEN_TREE_CLONE);
+        int r = m < 0 ? m : sys_move_mount(m, "", dev, nodes[i].name, MOVE_MOUNT_F_EMPTY_PATH);
+        if (r < 0) return err_set(err, r, "mount /dev/%s", nodes[i].name);
+    }
+    return mounts__shut_devices(c, dev, err);
+}
+
 /* Masks and standard input rest on it: prove that it is the real one. */
 static int open_null(int dev, struct err *err) {
     auto_fd int fd = openat(dev, "null", O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY);
@@ -193,6 +204,7 @@ int rootfs__dev(struct child *c, struct err *err) {
     auto_fd int dev = mounts__put(c->root, "dev", "tmpfs", dev_options, MOUNT_ATTR_NOSUID, err);
     if (dev < 0) return dev;
     int r = make_nodes(dev, err);
+    if (r == 0) r = shut_other_nodes(c, dev, err);
     if (r < 0) return r;
     if ((c->null = open_null(dev, err)) < 0) return c->null;
     if ((r = make_pts(c, dev, err)) < 0) return r;

@@ -70,6 +70,25 @@ static void test_spawn_guarded_proc_keeps_its_modes(void **state) {
     assert_string_equal(res.out, "1\nown\n");
 }
 
+/* No cgroup here, as for a user of the node who comes by /proc/PID/root. */
+static void test_spawn_guarded_opens_no_device_of_its_own(void **state) {
+    (void) state;
+    need_rig();
+    struct rig_spec s;
+    rig_spec_init(
+        &rig, &s,
+        SH("for d in / /dev /vol; do mknod $d/z c 1 5 || echo none in $d;"
+           " true <$d/z && echo opens in $d; done;"
+           "for n in null zero full random urandom ptmx; do true </dev/$n && echo -n +; done"));
+    Orlop__SandboxMount m, *list[1];
+    char vol[] = "/vol";
+    rig_mount(&s, &m, list, vol, mounts__new_fs("tmpfs", NULL, 0, NULL));
+    s.spec.guard_proc = true;
+    run(&s);
+    assert_int_equal(res.failed, 0);
+    assert_string_equal(res.out, "++++++");
+}
+
 static void test_spawn_dev_has_the_harmless_nodes(void **state) {
     (void) state;
     need_rig();
@@ -346,6 +365,7 @@ int main(void) {
         cmocka_unit_test(test_spawn_mounts_are_the_expected_ones),
         cmocka_unit_test(test_spawn_kernel_files_are_masked_r13),
         cmocka_unit_test(test_spawn_guarded_proc_keeps_its_modes),
+        cmocka_unit_test(test_spawn_guarded_opens_no_device_of_its_own),
         cmocka_unit_test(test_spawn_dev_has_the_harmless_nodes),
         cmocka_unit_test(test_spawn_devices_are_nodes_of_its_own),
         cmocka_unit_test(test_spawn_devices_on_kernel_places_are_refused),
