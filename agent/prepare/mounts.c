@@ -230,17 +230,37 @@ static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir
     return add_bind(m, &how, mount->target, err);
 }
 
+/* The volume DIR has its limit from another service or app. A micro-VM's folder has none, nor has one of before the
+ * quota. What is made by hand is an administrator's gift. */
+static int admit_foreign(const struct mounts *m, const Orlop__Mount *mount, const char *dir,
+                         struct err *err) {
+    const Orlop__TaskSpec *task = m->in->task;
+    const Orlop__Resources *r = task->spec->resources;
+    char data[VOLUMES_PATH_MAX + 8];
+    snprintf(data, sizeof data, "%s/_data", dir);
+    bool has_quota = tenant_len(task->app) && task->disk_bytes && r && r->root_bytes;
+    if (!has_quota || quota_is_limited(data) || volumes_is_made(dir, ".")) return 0;
+    return err_say(
+        err, -EAGAIN,
+        "the volume at %.100s has no limit: it gets one when a container starts whose own it is",
+        mount->target);
+}
+
 static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
     const Orlop__Volume *v = volume_of(m->in->task, mount->source);
     if (v && v->n_options) return add_elsewhere(m, mount, v, err);
     const char *other = borrowed(m, mount);
-    if (other) return add_data(m, mount, other, err);
+    if (other) {
+        int r = admit_foreign(m, mount, other, err);
+        return r < 0 ? r : add_data(m, mount, other, err);
+    }
     char dir[VOLUMES_PATH_MAX];
     bool anonymous = str_empty(mount->source);
     int r = anonymous ? anonymous_dir(m, mount->target, dir, err) : named_dir(m, mount, dir, err);
     if (r < 0) return r;
     if (m->vm) return microvm_add_volume(m->vm, dir, mount, err);
     if (!anonymous && (r = add_made(m, mount, v, dir, err)) <= 0) return r;
+    if (!anonymous && v->external && (r = admit_foreign(m, mount, dir, err)) < 0) return r;
     int root = mount->nocopy ? -1 : m->out->fds[m->out->spec.fd_root];
     r = anonymous || v->external
             ? volumes_make(dir, anonymous ? "" : m->in->task->app, root, mount->target, err)

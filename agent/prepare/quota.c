@@ -8,10 +8,12 @@
 #include <linux/fs.h>
 #include <linux/quota.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
 #include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
 #include "runtime/base/reopen.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
@@ -109,6 +111,14 @@ int quota_project_at(const char *path, uint32_t *ret) {
     return 0;
 }
 
+bool quota_is_limited(const char *path) {
+    struct fsxattr x;
+    struct quota_use has;
+    auto_fd int dir = open_dir(path);
+    return dir >= 0 && ioctl(dir, FS_IOC_FSGETXATTR, &x) == 0 && x.fsx_projid >> 31 &&
+           quota_read(dir, x.fsx_projid, &has) == 0 && has.most_bytes;
+}
+
 bool quota_is_offered(const char *path) {
     auto_fd int dir = open_dir(path);
     return dir >= 0 && is_enforced(dir);
@@ -202,7 +212,7 @@ int quota_join(const struct paths *p, const char *path, const char *upper, uint6
     if (u < 0 || dir < 0) return err_set(err, -errno, "open %s and %s", upper, path);
     int r = project_of(p, u, &project);
     if (r == 0 && ioctl(dir, FS_IOC_FSGETXATTR, &x) < 0) r = -errno;
-    if (r == 0 && x.fsx_projid && x.fsx_projid != project) r = move_folder(dir, project, 0, &has);
+    if (r == 0 && x.fsx_projid != project) r = move_folder(dir, project, 0, &has);
     if (r == -EDQUOT || (r == 0 && (has.bytes > bytes || has.left > quota_files(bytes))))
         return err_say(err, -EFBIG,
                        "its anonymous volumes have more than the %llu MiB of its root: give it a "
@@ -225,4 +235,45 @@ int quota_limit_volume(const struct paths *p, const char *path, uint64_t bytes, 
     if (r == 0) r = quota_set(dir, project, bytes, files);
     if (r == 0) r = set_project(dir, project);
     return r < 0 ? err_set(err, r, "limit what is written to %s", path) : 0;
+}
+
+/* Beside the volume's files, where no container and no snapshot comes. */
+#define BEFORE "../before"
+
+static int read_before(int dir, struct quota_use *ret) {
+    auto_free char *text = NULL;
+    unsigned long long bytes = 0, files = 0;
+    int r = fd_read_file(dir, BEFORE, 64, &text, NULL);
+    if (r == 0 && sscanf(text, "%llu %llu", &bytes, &files) != 2) r = -EIO;
+    *ret = (struct quota_use){.bytes = bytes, .files = files};
+    return r == -ENOENT ? 0 : r;
+}
+
+/* A file outside of the project could grow for ever. DIR itself is marked last, as by quota_join. */
+static int take_in(const struct paths *p, int dir) {
+    char text[64];
+    struct found found = {0};
+    struct quota_use has;
+    uint32_t project = 0;
+    int r = project_of(p, dir, &project);
+    if (r == 0) r = quota_set(dir, project, 0, 0);
+    if (r == 0) r = move_folder(dir, project, 0, &found);
+    if (r == 0) r = quota_read(dir, project, &has);
+    if (r < 0) return r;
+    snprintf(text, sizeof text, "%llu %llu", (unsigned long long) has.bytes,
+             (unsigned long long) has.files);
+    if (has.files) r = fd_replace_file(dir, BEFORE, text, strlen(text), 0600);
+    return r < 0 ? r : set_project(dir, project);
+}
+
+int quota_limit_tenants_volume(const struct paths *p, const char *path, uint64_t bytes,
+                               struct err *err) {
+    struct quota_use before = {0};
+    auto_fd int dir = open_dir(path);
+    int r = dir < 0 ? -errno : 0;
+    if (r == 0 && bytes && is_enforced(dir) && !own_project(dir)) r = take_in(p, dir);
+    if (r == 0 && bytes) r = read_before(dir, &before);
+    if (r < 0) return err_set(err, r, "limit what is written to %s", path);
+    return quota_limit_volume(p, path, bytes + before.bytes, quota_files(bytes) + before.files,
+                              err);
 }

@@ -34,6 +34,11 @@ must_use int quota_join(const struct paths *p, const char *dir, const char *uppe
 must_use int quota_limit_volume(const struct paths *p, const char *dir, uint64_t bytes,
                                 uint64_t files, struct err *err);
 
+/* The same for a tenant's `_data`. What it holds when it first gets a limit joins the project, and has its room beside BYTES. */
+must_use int quota_limit_tenants_volume(const struct paths *p, const char *dir, uint64_t bytes,
+                                        struct err *err);
+bool quota_is_limited(const char *dir); /* by its own project, or by that of a directory above it */
+
 /* --- for remains.h. HOME: any directory of the project's file system --- */
 
 #define QUOTA_NOTES                                                                                \

@@ -50,8 +50,9 @@ struct origin {
 };
 
 static int limit(const char *path, const struct origin *o, struct err *err) {
-    uint64_t files = tenant_len(o->app) ? quota_files(o->size_bytes) : 0;
-    return o->limited ? quota_limit_volume(o->limited, path, o->size_bytes, files, err) : 0;
+    if (!o->limited) return 0;
+    return tenant_len(o->app) ? quota_limit_tenants_volume(o->limited, path, o->size_bytes, err)
+                              : quota_limit_volume(o->limited, path, o->size_bytes, 0, err);
 }
 
 static int make_new(const char *tmp, const struct origin *o, struct err *err) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* agent/prepare/volumes.h - the node's named volumes: STATE/volumes/NAME/{_data,app,made}.
+/* agent/prepare/volumes.h - the node's named volumes: STATE/volumes/NAME/{_data,app,made,before}.
  *
  * Role     make, fill from the image, list, remove. A volume is made under a temporary name and
  *          renamed, so that it is there whole or not at all; an anonymous one lies in its task's

@@ -81,6 +81,8 @@ on() { # MKFS...: of an empty disk
     of_acme up -d | grep -q "quota of disk of tenant acme: .* of 100 MiB" || fail "a root has 1 GiB unless its file says less"
     file=sized.yaml
     sed 's/#//' acme.yaml >$file
+    old=$ORLOP_STATE_DIR/volumes/acme@acme_data/_data/old # of before the quota, and more than its size
+    mkdir -p "$old" && fallocate -l 25M "$old/f" || fail "an old volume"
     out=$(of_acme create) || fail "create of acme: $out"
     head -c 30M /dev/zero >large
     expect_match "files that are sent to one that has never run" "quota exceeded|No space left" "$(of_acme cp large box:/)"
@@ -88,7 +90,10 @@ on() { # MKFS...: of an empty disk
     out=$(of_acme up -d) || fail "up of acme: $out"
     acme_runs() { of_acme exec -T box true >/dev/null; }
     wait_until 60 acme_runs || fail "acme does not run: $(of_acme why box)"
-    fills() { of_acme exec -T box dd if=/dev/zero of="$1" bs=1M count="$2"; }
+    fills() { of_acme exec -T box dd if=/dev/zero of="$1" bs=1M count="$2" "${@:3}"; }
+    expect_match "an old file grows by the size" "12\+0 records out" "$(fills /data/old/f 12 seek=25)"
+    expect_match "and no more" "quota exceeded|No space left" "$(fills /data/old/g 12)"
+    of_acme exec -T box sh -c 'rm /data/old/g; truncate -s 25M /data/old/f' >/dev/null
     expect_match "a tenant's volume" "quota exceeded|No space left" "$(fills /data/f 30)"
     of_acme exec -T box rm /data/f >/dev/null
     expect_match "files that are sent to it" "quota exceeded|No space left" "$(of_acme cp large box:/data/)"
@@ -109,6 +114,15 @@ on() { # MKFS...: of an empty disk
     expect "what its volume takes" "20.0 MiB/100 MiB" "$(orlop tenant ls --format '{{.Disk}}')"
     of_acme down -v >/dev/null; of_acme volume rm acme_data >/dev/null
     expect "with nothing left" "0 B/100 MiB" "$(orlop tenant ls --format '{{.Disk}}')"
+
+    # A folder without a limit, as a micro-VM has one before its disk is made.
+    file=loose.yaml
+    sed 's/driver_opts.*/external: true/' sized.yaml >$file
+    mkdir -p "$ORLOP_STATE_DIR/volumes/acme@data/_data"
+    of_acme up -d >/dev/null
+    unlimited() { of_acme why box | grep -q "has no limit"; }
+    wait_until 60 unlimited || fail "a volume that no quota counts: $(of_acme why box)"
+    of_acme down >/dev/null || fail "down of acme"
 
     # What stays open of a removed root counts: here for more than the quota is then.
     file=held.yaml

@@ -20,6 +20,7 @@
 
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/microvm.h"
+#include "agent/prepare/mounts.h"
 #include "agent/prepare/prepare_task.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/remains.h"
@@ -145,12 +146,16 @@ static size_t n_limits_set;
 static uint32_t limited;       /* the last project that got a limit */
 static uint32_t marked;        /* that all directories have */
 static uint32_t with_files[2]; /* projects */
-static uint64_t their_bytes;   /* of each of these */
+static bool marks_stay;        /* what is given to a project is in it */
+static size_t n_marks;
+static uint64_t their_bytes; /* of each of these */
 
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x);
 int __wrap_ioctl(int fd, unsigned long request, struct fsxattr *x) {
     (void) fd;
     if (request == FS_IOC_FSGETXATTR) *x = (struct fsxattr){.fsx_projid = marked};
+    n_marks += request == FS_IOC_FSSETXATTR;
+    if (request == FS_IOC_FSSETXATTR && marks_stay) marked = with_files[0] = x->fsx_projid;
     return 0;
 }
 
@@ -199,6 +204,7 @@ static int make_top(void **state) {
     (void) state;
     going = NULL;
     marked = 1;
+    marks_stay = false;
     their_bytes = n_limits_set = with_files[0] = with_files[1] = 0;
     snprintf(top, sizeof top, "/dev/shm/orlop-quota-XXXXXX");
     if (!mkdtemp(top) || paths_init(&paths, top, top, NULL) < 0) return -1;
@@ -234,6 +240,63 @@ static void test_links_in_anonymous_volumes_do_not_pile_up(void **state) {
         assert_int_equal(mkfifo(name, 0600), 0);
     }
     assert_int_equal(quota_join(&paths, "anon", ".", 1 << 20, NULL), -EFBIG);
+}
+
+static void test_anonymous_volumes_of_before_the_quota_join_the_root(void **state) {
+    (void) state;
+    marked = 0;
+    assert_int_equal(fd_replace_file(AT_FDCWD, "anon/file", "x", 1, 0600), 0);
+    assert_int_equal(quota_join(&paths, "anon", ".", 1, NULL), -EFBIG);
+}
+
+static void test_files_of_before_the_quota_grow_within_the_size(void **state) {
+    (void) state;
+    assert_int_equal(fd_mkdirs(AT_FDCWD, "v/_data/old", 0700), 0);
+    assert_int_equal(fd_replace_file(AT_FDCWD, "v/_data/old/file", "x", 1, 0600), 0);
+    n_marks = marked = 0;
+    marks_stay = true;
+    for (int i = 0; i < 2; i++) { /* what it writes later gives it no room */
+        their_bytes += 5 << 20;
+        n_limits_set = 0;
+        assert_int_equal(volumes_make_limited(&paths, "v", "acme@shop", -1, "/", 1 << 20, NULL), 0);
+        assert_int_equal(limits_set[n_limits_set - 1].dqb_bhardlimit, 6 << 10);
+        assert_true(n_marks >= 3);
+    }
+}
+
+/* As the folder of a micro-VM's volume: as `external`, and by `volumes_from`. */
+static void test_a_tenant_mounts_no_volume_without_a_limit(void **state) {
+    Orlop__Resources limits = ORLOP__RESOURCES__INIT;
+    Orlop__Volume volume = ORLOP__VOLUME__INIT, *volumes[] = {&volume};
+    Orlop__Mount at = ORLOP__MOUNT__INIT, *mounts[] = {&at};
+    Orlop__Service service = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
+    const char *borrowed[] = {NULL};
+    const struct prepare_input in = {.task = &task, .paths = &paths, .borrowed = borrowed};
+    static const struct image_config image;
+    struct mounts m = {.in = &in, .out = prepared_new(), .image = &image};
+    (void) state;
+    if (geteuid() != 0) skip();
+    at.kind = ORLOP__MOUNT__KIND__VOLUME;
+    at.source = volume.key = volume.name = (char[]){"acme@data"};
+    at.target = (char[]){"/data"};
+    at.nocopy = volume.external = true;
+    task.disk_bytes = limits.root_bytes = 1 << 20;
+    service.resources = &limits;
+    service.mounts = mounts;
+    task.volumes = volumes;
+    service.n_mounts = task.n_volumes = 1;
+    task.spec = &service;
+    task.app = (char[]){"acme@shop"};
+    assert_int_equal(fd_mkdirs(AT_FDCWD, "volumes/acme@data/_data", 0700), 0);
+    for (int i = 0; i < 2; i++) {
+        marked = 0;
+        assert_int_equal(mounts_add_service(&m, NULL), -EAGAIN);
+        marked = with_files[0] = UINT32_MAX;
+        assert_int_equal(mounts_add_service(&m, NULL), 0);
+        borrowed[0] = "volumes/acme@data";
+    }
+    prepared_free(m.out);
 }
 
 /* A directory with this inode was removed, and has left files behind. */
@@ -355,6 +418,9 @@ int main(void) {
         cmocka_unit_test(test_anonymous_disks_of_a_tenant_do_not_pile_up),
         T(test_a_file_may_be_removed_while_its_volume_gets_another_root),
         T(test_links_in_anonymous_volumes_do_not_pile_up),
+        T(test_anonymous_volumes_of_before_the_quota_join_the_root),
+        T(test_files_of_before_the_quota_grow_within_the_size),
+        T(test_a_tenant_mounts_no_volume_without_a_limit),
         T(test_a_new_directory_gets_a_project_without_files_and_keeps_it),
         T(test_a_tenants_root_has_a_limit_while_it_is_mounted),
         T(test_what_stays_of_removed_roots_and_volumes_counts_until_it_is_gone),
