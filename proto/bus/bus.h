@@ -153,7 +153,8 @@ struct bus_conn *bus_stream_conn(struct bus_stream *s);
 /* Queue one DATA message. 0; -EAGAIN: no credit or connection queue full, nothing was taken, wait
  * for writable(); -EFBIG above BUS_FRAME_MAX; -EPIPE after our END and when the stream is over;
  * -ENOMEM. Only after -EAGAIN does writable() follow. A
- * message larger than half the window goes when half of the window is free. */
+ * message larger than half the window goes when half of the window is free. The first one to who has asked, up to 16 KiB, goes
+ * whenever bus_answer_pb's would. */
 must_use int bus_send(struct bus_stream *s, const void *body, size_t len);
 /* Whether a message of LEN may be sent now, or would fail; if not, writable() follows. */
 bool bus_may_send(struct bus_stream *s, size_t len);
@@ -177,6 +178,9 @@ void bus_consumed(struct bus_stream *s, size_t n);
  * END, ERROR passed on. Both lose their ops; nothing is called back. What one reader leaves unread
  * waits here: BUS_RELAY_BYTES. Where one was opened by us and the other to us, the end of the answer ends the request, too. */
 void bus_relay(struct bus_stream *a, struct bus_stream *b);
+/* Just before bus_relay: a message that came on the other stream, and whose credit is still held, goes out on TO first.
+ * As bus_send, but never -EAGAIN. */
+must_use int bus_relay_first(struct bus_stream *to, const void *body, size_t len);
 /* S is relayed: OPS are told what comes on it, before it is passed on, and of its end (data, closed; they do
  * nothing with S). */
 void bus_overhear(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx);

@@ -44,7 +44,22 @@ static void put_kind(struct bus_conn *c, Orlop__Envelope__Kind kind) {
     conn__put_control(c, &(struct frame){.kind = kind});
 }
 
+void conn__ping(struct bus_conn *c) {
+    c->pings++;
+    put_kind(c, ORLOP__ENVELOPE__KIND__PING);
+}
+
 /* --- in ------------------------------------------------------------------------------------- */
+
+/* Those that have waited for it take turns at being the first. */
+static void take_pong(struct bus_conn *c) {
+    if (c->pongs < c->pings) c->pongs++;
+    if (list_empty(&c->ahead)) return;
+    struct list *first = c->ahead.next;
+    list_del(first);
+    list_move_all(&c->blocked, &c->ahead);
+    list_add_tail(&c->blocked, first);
+}
 
 static void take_frame(struct bus_conn *c, const struct frame *f) {
     switch (f->kind) {
@@ -52,7 +67,8 @@ static void take_frame(struct bus_conn *c, const struct frame *f) {
         put_kind(c, ORLOP__ENVELOPE__KIND__PONG);
         break;
     case ORLOP__ENVELOPE__KIND__PONG:
-        break; /* its bytes ended the silence */
+        take_pong(c);
+        break;
     default:
         stream__frame(c, f);
     }
@@ -131,6 +147,7 @@ static struct bus_conn *conn_new(struct bus *b, const struct bus_conn_ops *ops, 
     list_init(&c->ready);
     list_init(&c->over);
     list_init(&c->blocked);
+    list_init(&c->ahead);
     list_init(&c->place);
     list_add_tail(&b->conns, &c->link);
     return c;
@@ -155,6 +172,7 @@ static void conn_up(struct bus_conn *c, struct wire *w) {
     c->next_id = c->dialer ? 1 : 2;
     c->peer_id = 0;
     c->control = 0;
+    c->messages = c->pings = c->pongs = 0;
     c->silent = 0;
     c->why = (struct err){0};
     conn__ready(c);
@@ -203,7 +221,7 @@ void conn__beat(struct bus_conn *c) {
     if (c->silent > SILENT_DEAD * slow)
         conn__break(c, -ETIMEDOUT, "no answer for %u s", BUS_DEAD_MS / 1000 * slow);
     else if (c->silent % (SILENT_PING * slow) == 0)
-        put_kind(c, ORLOP__ENVELOPE__KIND__PING);
+        conn__ping(c);
 }
 
 /* --- dialing -------------------------------------------------------------------------------- */

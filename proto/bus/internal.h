@@ -26,6 +26,8 @@ enum {
     ANSWERS_QUEUE = 12 << 20,           /* and none that is longer than its refusal, than this */
     SHARED_BYTES = 3 * BUS_QUEUE_BYTES, /* of all shared connections; large answers: half of it */
     FRAMES_PER_TURN = 64,
+    MESSAGES_PER_PING = 512,
+    PINGS_AHEAD = 4, /* without a PONG: then each stream has one message under way */
     BEAT_MS = BUS_PING_MS / 2,
     ACCEPTED_MAX = 16384,      /* connections per listener */
     STRANGERS_MAX = 256,       /* of them, whose certificate is none or counts no more */
@@ -107,6 +109,9 @@ struct bus_conn {
     struct table streams;
     struct list over;          /* streams whose closed() is due */
     struct list blocked;       /* streams that wait for room in the queue */
+    struct list ahead;         /* streams that wait for a PONG */
+    uint64_t messages;         /* that we have sent */
+    uint64_t pings, pongs;     /* sent, and answered */
     uint64_t next_id, peer_id; /* the next of ours; the last one of the peer */
     size_t control;            /* at most this much of the queue is CONTROL_MAX's */
     int64_t moved_at;          /* when the queue became shorter, or began */
@@ -126,10 +131,11 @@ struct bus_conn {
 struct relay_queue {
     struct wire_bytes bytes; /* u32 length, message, ... */
     bool end;                /* END behind the last */
+    size_t early;            /* bytes of the messages of bus_relay_first */
 };
 
 struct bus_stream {
-    struct list link;        /* conn->over or conn->blocked, or none */
+    struct list link;        /* conn->over, ->blocked or ->ahead, or none */
     struct bus_stream *next; /* in its bucket */
     struct bus_conn *conn;
     uint64_t id;
@@ -146,6 +152,7 @@ struct bus_stream {
     size_t outstanding; /* DATA bytes received and not credited */
     size_t owed;        /* of these: consumed */
     size_t want;        /* size of the message that got -EAGAIN; SIZE_MAX: none */
+    uint64_t read_by;   /* the PONG that says that its last message was read; 0: it has sent none */
     bool relayed;
     struct bus_stream *relay; /* NULL though relayed: the other one is over */
     struct relay_queue queue; /* came from relay, to be sent on this one */
@@ -163,6 +170,7 @@ void conn__dial(struct bus_conn *c);
 void conn__beat(struct bus_conn *c);
 void conn__tick(struct bus_conn *c);
 void conn__ready(struct bus_conn *c);
+void conn__ping(struct bus_conn *c);
 void conn__break(struct bus_conn *c, int code, const char *fmt, ...) printf_like(3, 4);
 /* Queue a frame. Room for F->len bytes of body is returned, to be filled at once: F->body is not
  * looked at. NULL: no memory, nothing was queued. CONTROL: see CONTROL_MAX. */

@@ -174,7 +174,16 @@ static void join(struct bus_stream *s, struct bus_stream *other) {
     s->ctx = NULL;
     s->relayed = true;
     s->relay = other;
-    stream__consume(s, s->outstanding - s->owed); /* what the old reader still held */
+    /* What the old reader still held. */
+    stream__consume(s, s->outstanding - s->owed - other->queue.early);
+}
+
+int bus_relay_first(struct bus_stream *to, const void *body, size_t len) {
+    int r = waiting(&to->queue) > 0 ? -EAGAIN : bus_send(to, body, len);
+    if (r != -EAGAIN) return r;
+    r = append(to, body, len);
+    if (r == 0) to->queue.early += len;
+    return r;
 }
 
 void bus_relay(struct bus_stream *a, struct bus_stream *b) {

@@ -6,6 +6,9 @@
  * up (the credit then turns negative). The reader gives credit back in quarters of the window: a
  * sender whose messages were all consumed always has more than half of it.
  *
+ * Credit counts bytes, but a reader takes FRAMES_PER_TURN however short they are: behind a window of tiny ones all others
+ * would wait for minutes. So a PING follows each MESSAGES_PER_PING, and its PONG says how far the peer has read.
+ *
  * The end. ERROR in either direction, END in both, or the loss of the connection: out of the table
  * at once, so that late frames meet nobody, closed() at the next tick, then freed. */
 #include <errno.h>
@@ -152,6 +155,16 @@ static bool has_room(const struct bus_stream *s) {
     return s->urgent || wire_queued(s->conn->wire) < QUEUE_SOFT;
 }
 
+/* A short first message to who has asked is often the whole answer: others that keep the queue full do not make it fail. */
+static bool is_answer(const struct bus_stream *s, size_t len) {
+    return !s->ours && !s->read_by && len <= ANSWER_LARGE && queues__take_answer(s->conn, len);
+}
+
+static bool is_ahead(const struct bus_stream *s) {
+    const struct bus_conn *c = s->conn;
+    return !s->urgent && c->pings - c->pongs >= PINGS_AHEAD && s->read_by > c->pongs;
+}
+
 static void wait_for_room(struct bus_stream *s) {
     list_del(&s->link);
     if (s->urgent)
@@ -164,7 +177,7 @@ static void wait_for_room(struct bus_stream *s) {
 static int admit(struct bus_stream *s, size_t len) {
     if (s->over || s->local_end) return -EPIPE;
     if (len > BUS_FRAME_MAX) return -EFBIG;
-    if (may_send(s, len) && has_room(s)) return 0;
+    if (may_send(s, len) && (has_room(s) || is_answer(s, len)) && !is_ahead(s)) return 0;
     s->want = len;
     if (may_send(s, len)) wait_for_room(s); /* else CREDIT brings it there */
     return -EAGAIN;
@@ -176,8 +189,10 @@ bool bus_may_send(struct bus_stream *s, size_t len) {
 
 static uint8_t *put_data(struct bus_stream *s, size_t len, bool control) {
     struct frame f = {.kind = ORLOP__ENVELOPE__KIND__DATA, .stream = s->id, .len = len};
+    if (++s->conn->messages % MESSAGES_PER_PING == 0) conn__ping(s->conn);
     uint8_t *p = conn__put(s->conn, &f, control);
     if (!p) return NULL;
+    s->read_by = s->conn->pings + 1;
     s->credit -= (int64_t) len;
     s->want = NOTHING;
     return p;
@@ -278,6 +293,10 @@ void stream__run_blocked(struct bus_conn *c) {
         struct bus_stream *s = list_entry(c->blocked.next, struct bus_stream, link);
         if (!has_room(s)) return;
         list_del(&s->link);
+        if (is_ahead(s)) {
+            list_add_tail(&c->ahead, &s->link);
+            continue;
+        }
         s->want = NOTHING;
         if (s->relayed)
             relay__writable(s);

@@ -60,7 +60,7 @@ static int send_input(const struct held *h, struct bus_stream *to) {
     for (size_t at = 0; at < h->input.len && !r;) {
         uint32_t len;
         memcpy(&len, h->input.data + at, sizeof len);
-        r = bus_send(to, h->input.data + at + sizeof len, len);
+        r = bus_relay_first(to, h->input.data + at + sizeof len, len);
         at += sizeof len + len;
     }
     return r;

@@ -419,6 +419,10 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     bus_fail(b, -ENOSYS, "nothing is relayed here");
 }
 
+int bus_relay_first(struct bus_stream *to, const void *body, size_t len) {
+    return bus_send(to, body, len);
+}
+
 void bus_overhear(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     const struct err over = {.code = -ENOSYS};
     ops->closed(ctx, s, &over);

@@ -116,6 +116,10 @@ static void test_urgent_stream_passes_a_full_queue(void **state) {
     rig_dial(r);
     static struct rec bulk[4], plain, urgent;
     static char block[BUS_WINDOW / 2];
+    static struct rec asker;
+    size_t one = 1;
+    assert_int_equal(bus_request(r->accepted, M_TAKE, NULL, 0, &rec_ops, &asker, &asker.s), 0);
+    assert_true(rig_until(r, server_has, &one));
     for (size_t i = 0; i < array_len(bulk); i++) {
         (void) rig_request(r, &bulk[i], M_TAKE_HOLD, "");
         while (bus_send(bulk[i].s, block, sizeof block) == 0) continue;
@@ -125,6 +129,32 @@ static void test_urgent_stream_passes_a_full_queue(void **state) {
     bus_stream_urgent(urgent.s);
     assert_int_equal(bus_send(plain.s, "x", 1), -EAGAIN);
     assert_int_equal(bus_send(urgent.s, "x", 1), 0);
+    assert_int_equal(bus_send(r->recs[0].s, block, sizeof block), -EAGAIN);
+    assert_int_equal(bus_send(r->recs[0].s, "x", 1), 0); /* nor for a short answer to fail */
+    assert_int_equal(bus_send(r->recs[0].s, "x", 1), -EAGAIN);
+}
+
+static bool all_have_come(struct rig *r, void *arg) {
+    return r->recs[0].messages + r->recs[1].messages == *(size_t *) arg;
+}
+
+/* A reader takes a few frames a turn, however short they are. */
+static void test_tiny_messages_keep_nobody_waiting(void **state) {
+    struct rig *r = *state;
+    enum { EACH = 20000 };
+    rig_listen(r);
+    rig_dial(r);
+    static struct rec empty = {.to_send = EACH}, tiny = {.to_send = EACH, .size = 1}, other;
+    (void) rig_request(r, &empty, M_TAKE, "");
+    (void) rig_request(r, &tiny, M_TAKE, "");
+    rec_pump(&empty);
+    rec_pump(&tiny);
+    (void) rig_request(r, &other, M_ECHO, "x");
+    assert_true(rig_until_closed(r, &other));
+    assert_in_range(r->recs[0].messages + r->recs[1].messages, 1, EACH / 2);
+    size_t all = 2 * EACH;
+    assert_true(rig_until(r, all_have_come, &all));
+    assert_false(r->recs[1].torn);
 }
 
 static void test_messages_of_every_size_arrive_whole(void **state) {
@@ -453,6 +483,37 @@ static void test_relay_passes_data_and_end(void **state) {
     assert_int_equal(r->recs[0].err.code, 0);
 }
 
+static bool holds_all(struct rig *r, void *arg) {
+    return r->n_recs && r->recs[0].messages == *(size_t *) arg;
+}
+
+/* More of them than go at once; their credit is given once. */
+static void test_relay_passes_on_what_came_before_it(void **state) {
+    struct rig *r = *state;
+    enum { SIZE = 128, HELD = 5000, LATER = 10000 };
+    static struct rec asker = {.to_send = HELD, .size = SIZE};
+    uint8_t body[SIZE];
+    struct bus_stream *to;
+    size_t held = HELD;
+    relay_to_client(r);
+    (void) rig_request(r, &asker, M_TAKE_HOLD, "");
+    rec_pump(&asker);
+    assert_true(rig_until(r, holds_all, &held));
+    assert_int_equal(bus_request(r->relay_to, M_TAKE, NULL, 0, &rec_ops, NULL, &to), 0);
+    for (size_t i = 0; i < HELD; i++) {
+        for (size_t k = 0; k < SIZE; k++) body[k] = (uint8_t) (i * SIZE + k);
+        assert_int_equal(bus_relay_first(to, body, SIZE), 0);
+    }
+    bus_relay(r->recs[0].s, to);
+    asker.to_send = LATER;
+    asker.end_after = true;
+    rec_pump(&asker);
+    assert_true(rig_until_closed(r, &asker));
+    assert_int_equal(asker.err.code, 0);
+    assert_int_equal(r->recs[1].messages, HELD + LATER);
+    assert_false(r->recs[1].torn);
+}
+
 static bool is_ended(struct rig *r, void *arg) {
     (void) r;
     return ((const struct rec *) arg)->ends > 0;
@@ -719,6 +780,7 @@ int main(void) {
         T(test_both_sides_open_streams),
         T(test_slow_reader_stops_its_own_stream_only),
         T(test_urgent_stream_passes_a_full_queue),
+        T(test_tiny_messages_keep_nobody_waiting),
         T(test_messages_of_every_size_arrive_whole),
         T(test_send_needs_no_other_thread_until_the_socket_is_full),
         T(test_loop_does_not_sleep_in_the_turn_of_a_callback),
@@ -733,6 +795,7 @@ int main(void) {
         T(test_tcp),
         T(test_thousand_streams),
         T(test_relay_passes_data_and_end),
+        T(test_relay_passes_on_what_came_before_it),
         T(test_relay_ends_for_an_asker_that_never_does),
         T(test_relay_passes_errors_both_ways),
         T(test_relay_stops_the_sender_of_a_slow_reader),
