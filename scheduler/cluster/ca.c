@@ -22,6 +22,7 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/core/roles.h"
 #include "scheduler/session/agents.h"
 #include "sign.h"
 
@@ -331,10 +332,21 @@ static bool is_due(const struct cluster *c) {
            clock_unix_ms() / 1000 > i->from_s + (i->until_s - i->from_s) / 2;
 }
 
+static bool is_judged(void *ctx, const struct bus_peer *p) {
+    const Orlop__StoredPrincipal *row;
+    return !*p->name || roles_find(ctx, p, &row, NULL) != -EAGAIN;
+}
+
+void ca_hang_up_unknown(struct cluster *c) {
+    bus_hang_up_others(c->sched->bus, is_judged, c->sched);
+}
+
 static void renew_own(struct cluster *c, const Orlop__StoredPrincipal *self) {
     struct err err = {0};
     int r = sign_own(c, self, &err);
     if (!r) r = cluster_load(c, &err);
+    if (!r) ca_hang_up_unknown(c);
+    if (!r) c->renewed = true;
     if (r < 0)
         log_warn("identity.renew", "error=\"%s\" next=\"again in a minute\"", err.text);
     else

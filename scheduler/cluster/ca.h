@@ -13,6 +13,9 @@
  * CA that nobody needs any more. After entries were applied, and each minute. */
 void ca_turn(struct cluster *c);
 
+/* Whom a follower does not know may have just joined, or be forged with a CA that has gone: it must show its certificate anew. */
+void ca_hang_up_unknown(struct cluster *c);
+
 /* Of api/methods.c. */
 void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void ca_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

@@ -32,6 +32,8 @@ static void on_turn(struct sched_waiter *w) {
 /* Of a machine that was demoted the agent gets a node's certificate: the next process is a bystander. */
 static void on_minute(uv_timer_t *t) {
     struct cluster *c = t->data;
+    if (c->renewed) ca_hang_up_unknown(c); /* those whose handshake was under way then */
+    c->renewed = false;
     if (bystander_is(&c->sched->paths))
         (void) kill(getpid(), SIGTERM);
     else

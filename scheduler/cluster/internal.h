@@ -57,6 +57,7 @@ struct cluster {
     struct map spreading; /* digest -> struct spread_image: of those that nodes have asked for */
     uint64_t leader;      /* as of the last look */
     bool closing, proposing, dropping;
+    bool renewed; /* our certificate, and the CAs that we trust, since the last minute */
     bool removed; /* the others have gone on without us */
 
     char log_dir[PATHS_FULL_MAX]; /* "" unless we join */

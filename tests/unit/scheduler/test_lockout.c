@@ -120,7 +120,7 @@ static struct who forge(const struct who *p, const Orlop__StoredCa *ca) {
     char *request;
     assert_int_equal(cert_look(p->cert, &info, &err), 0);
     struct cert_grant grant = {.role = info.role,
-                               .name = info.name,
+                               .name = p->name,
                                .id = info.id,
                                .now_s = clock_unix_ms() / 1000,
                                .days = CERT_DAYS};
@@ -549,6 +549,29 @@ static void test_scheduler_passes_on_a_tenants_share_alone(void **state) {
     members_forget(&ada, false);
 }
 
+/* A follower takes a scheduler that it does not know for one that has just joined. */
+static void test_forged_scheduler_does_not_outlast_its_ca(void **state) {
+    struct members *w = *state;
+    struct members second = {0};
+    struct who s = members_join(w, "scheduler", "s"), nobody = s;
+    nobody.name = "nobody";
+    struct who forged = forge(&nobody, members_look_inside(w)->cas[0]);
+    run_second(w, &s, &second);
+    struct client *c = dial_at("tls://127.0.0.1:7673", &forged);
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct err err;
+    begin_asking(c, ORLOP__METHOD__VERSION, &q.base, &err);
+    assert_int_equal(end_asking(c, &err), -EAGAIN);
+    rotate(w);
+    int64_t left = MEMBERS_PATIENCE_MS;
+    for (; left > 0 && bus_conn_is_up(client_conn(c)); left -= 10) (void) client_wait(c, 10);
+    client_close(c);
+    members_kill(&second);
+    assert_true(left > 0);
+    members_forget(&s, false);
+    members_forget(&forged, true);
+}
+
 /* It stands still while she is removed, and finds her request beside that news, which it must write first. */
 static void test_scheduler_that_is_behind_lets_nobody_in(void **state) {
     struct members *w = *state;
@@ -806,6 +829,7 @@ int main(void) {
         TEST(test_log_gets_another_key_with_the_ca),
         TEST(test_scheduler_without_a_log_lets_nobody_in),
         TEST(test_scheduler_that_is_behind_lets_nobody_in),
+        TEST(test_forged_scheduler_does_not_outlast_its_ca),
         TEST(test_scheduler_passes_on_a_tenants_share_alone),
         TEST(test_roles_do_no_more_than_they_may),
         TEST(test_nobody_renews_for_all),
