@@ -22,6 +22,10 @@ static int by_first(const void *a, const void *b) {
     return x < y ? -1 : x > y;
 }
 
+static char *volume_key(const char *node, const char *name) {
+    return need(mem_printf("%s/%s", node, name));
+}
+
 void docker_index_init(struct docker_index *x, const Orlop__NetworkListAnswer *networks,
                        const Orlop__VolumeListAnswer *volumes) {
     *x = (struct docker_index){0};
@@ -29,8 +33,10 @@ void docker_index_init(struct docker_index *x, const Orlop__NetworkListAnswer *n
     for (size_t i = 0; i < networks->n_networks; i++)
         x->n_subnets += docker_subnet_of(networks->networks[i], &x->subnets[x->n_subnets]);
     qsort(x->subnets, x->n_subnets, sizeof *x->subnets, by_first);
-    for (size_t i = 0; i < volumes->n_volumes; i++)
-        ensure(map_set(&x->volumes, volumes->volumes[i]->name, volumes->volumes[i]) == 0);
+    for (size_t i = 0; i < volumes->n_volumes; i++) {
+        auto_free char *key = volume_key(volumes->volumes[i]->node, volumes->volumes[i]->name);
+        ensure(map_set(&x->volumes, key, volumes->volumes[i]) == 0);
+    }
 }
 
 void docker_index_fini(struct docker_index *x) {
@@ -52,6 +58,9 @@ const struct docker_subnet *docker_index_subnet(const struct docker_index *x, ui
     return to && docker_subnet_has(&x->subnets[to - 1], address) ? &x->subnets[to - 1] : NULL;
 }
 
-const Orlop__VolumeInfo *docker_index_volume(const struct docker_index *x, const char *name) {
-    return map_get(&x->volumes, name);
+const Orlop__VolumeInfo *docker_index_volume(const struct docker_index *x, const char *node,
+                                             const char *name) {
+    auto_free char *key = volume_key(node, name);
+    const Orlop__VolumeInfo *v = map_get(&x->volumes, key);
+    return v ? v : map_get(&x->volumes, key + strlen(node)); /* there is one node */
 }

@@ -17,7 +17,7 @@ struct docker_subnet {
 struct docker_index {
     struct docker_subnet *subnets; /* by FIRST; they have no address in common */
     size_t n_subnets;
-    struct map volumes; /* -> const Orlop__VolumeInfo */
+    struct map volumes; /* "NODE/NAME" -> const Orlop__VolumeInfo */
 };
 
 /* Both are borrowed. */
@@ -26,7 +26,9 @@ void docker_index_init(struct docker_index *x, const Orlop__NetworkListAnswer *n
 void docker_index_fini(struct docker_index *x);
 /* NULL: it is in none. */
 const struct docker_subnet *docker_index_subnet(const struct docker_index *x, uint32_t address);
-const Orlop__VolumeInfo *docker_index_volume(const struct docker_index *x, const char *name);
+/* Any node may list a volume of that name: this is NODE's. */
+const Orlop__VolumeInfo *docker_index_volume(const struct docker_index *x, const char *node,
+                                             const char *name);
 
 /* False: the network has none that we know. */
 bool docker_subnet_of(const Orlop__NetworkInfo *n, struct docker_subnet *ret);

@@ -114,16 +114,21 @@ json_t *docker_exposed(const Orlop__Service *s) {
     return all;
 }
 
-/* By the volume's name; one without a name has none here, and what lies elsewhere no path. */
-static void set_volume(json_t *mount, const char *key, const struct docker_around *x) {
+/* By the volume's name; one without a name has none here, and what lies elsewhere no path. Any node may list a volume of
+ * that name: only NODE's is the container's. */
+static void set_volume(json_t *mount, const char *key, const char *node,
+                       const struct docker_around *x) {
     const char *name = NULL;
     for (size_t i = 0; x->app && i < x->app->n_volumes; i++)
         if (str_eq(x->app->volumes[i]->key, key)) name = x->app->volumes[i]->name;
     set(mount, "Driver", json_string("local"));
     if (name) set(mount, "Name", json_string(name));
-    for (size_t i = 0; name && x->volumes && i < x->volumes->n_volumes; i++)
-        if (str_eq(x->volumes->volumes[i]->name, name))
-            set(mount, "Source", json_string(x->volumes->volumes[i]->path));
+    for (size_t i = 0; name && x->volumes && i < x->volumes->n_volumes; i++) {
+        const Orlop__VolumeInfo *v = x->volumes->volumes[i];
+        if (!str_eq(v->name, name) || (*v->node && !str_eq(v->node, node))) continue;
+        set(mount, "Source", json_string(v->path));
+        return;
+    }
 }
 
 const char *docker_mount_type(const Orlop__Mount *m) {
@@ -131,7 +136,7 @@ const char *docker_mount_type(const Orlop__Mount *m) {
     return (size_t) m->kind < array_len(kinds) ? kinds[m->kind] : "";
 }
 
-static json_t *mounts(const Orlop__Service *s, const struct docker_around *x) {
+static json_t *mounts(const Orlop__Service *s, const char *node, const struct docker_around *x) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
@@ -139,7 +144,7 @@ static json_t *mounts(const Orlop__Service *s, const struct docker_around *x) {
         json_t *one =
             need(json_pack("{s:s, s:s, s:s, s:b}", "Type", docker_mount_type(m), "Source",
                            volume ? "" : m->source, "Destination", m->target, "RW", !m->read_only));
-        if (volume) set_volume(one, m->source, x);
+        if (volume) set_volume(one, m->source, node, x);
         ensure(json_array_append_new(list, one) == 0);
     }
     return list;
@@ -232,7 +237,7 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
         container_id(t->container, t->task), "Created", docker_stamp(docker_created_ms(t)), "State",
         state(t), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
         t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
-        docker_host_config(t, s, around), "Mounts", mounts(s, around), "Config",
+        docker_host_config(t, s, around), "Mounts", mounts(s, t->node, around), "Config",
         docker_config(t, s), "NetworkSettings", network));
 }
 

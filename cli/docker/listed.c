@@ -126,7 +126,7 @@ static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct 
     for (size_t n = 0; n < at->n_mounts;) {
         const Orlop__Mount *m = at->mounts[n];
         bool volume = m->kind == ORLOP__MOUNT__KIND__VOLUME;
-        const Orlop__VolumeInfo *v = volume ? docker_index_volume(x, m->source) : NULL;
+        const Orlop__VolumeInfo *v = volume ? docker_index_volume(x, t->node, m->source) : NULL;
         next(d, &n);
         text(d, "{\"Type\":\"", docker_mount_type(m));
         if (volume && *m->source) text(d, "\",\"Name\":\"", m->source);

@@ -39,6 +39,7 @@ struct world {
     Orlop__Port port, *ports[1];
     Orlop__TaskInfo task, *tasks[1];
     Orlop__Service *services[1];
+    Orlop__VolumeListAnswer volumes;
 };
 
 static struct docker_around build(struct world *w) {
@@ -52,7 +53,8 @@ static struct docker_around build(struct world *w) {
                         .status = ORLOP__TASK_STATUS__INIT,
                         .address = ORLOP__TASK_ADDRESS__INIT,
                         .port = ORLOP__PORT__INIT,
-                        .task = ORLOP__TASK_INFO__INIT};
+                        .task = ORLOP__TASK_INFO__INIT,
+                        .volumes = ORLOP__VOLUME_LIST_ANSWER__INIT};
     w->joined.network = w->network.key = "default";
     w->network.name = w->net.name = "shop_default";
     w->net.subnet = "10.80.0.0/22", w->net.gateway = "10.80.0.1";
@@ -75,12 +77,11 @@ static struct docker_around build(struct world *w) {
 
 static json_t *listed(struct world *w) {
     Orlop__NetworkListAnswer networks = ORLOP__NETWORK_LIST_ANSWER__INIT;
-    Orlop__VolumeListAnswer volumes = ORLOP__VOLUME_LIST_ANSWER__INIT;
     struct docker_index x;
     struct buf text;
     struct dump d = {.to = &text};
     networks.networks = w->nets, networks.n_networks = 2;
-    docker_index_init(&x, &networks, &volumes);
+    docker_index_init(&x, &networks, &w->volumes);
     buf_init(&text, 1 << 20);
     dump_raw(&d, "{");
     docker_write_listed(&d, &w->task, &x);
@@ -120,6 +121,37 @@ static void test_a_listed_container_says_where_it_is_reached(void **state) {
     expect(j, "Labels com.docker.compose.oneoff", "\"False\"");
     expect(j, "Labels com.docker.compose.config-hash", "\"7\"");
     json_decref(j);
+}
+
+static void expect_source(struct world *w, const char *source) {
+    const struct docker_around x = {.app = &w->app, .volumes = &w->volumes};
+    Orlop__TaskInspectAnswer a = ORLOP__TASK_INSPECT_ANSWER__INIT;
+    a.info = &w->task, a.spec = &w->service;
+    json_t *both[] = {docker_container(&a, &x), listed(w)};
+    for (size_t i = 0; i < array_len(both); i++) {
+        expect(both[i], "Mounts 0 Source", source);
+        json_decref(both[i]);
+    }
+}
+
+static void test_only_its_own_node_says_where_a_containers_volume_is(void **state) {
+    struct world w;
+    Orlop__TaskPlaces places = ORLOP__TASK_PLACES__INIT;
+    Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[] = {&mount};
+    Orlop__Volume volume = ORLOP__VOLUME__INIT, *named[] = {&volume};
+    Orlop__VolumeInfo own = ORLOP__VOLUME_INFO__INIT, other = own, *rows[] = {&own, &other};
+    (void) state, (void) build(&w);
+    mount.kind = ORLOP__MOUNT__KIND__VOLUME, mount.target = "/d";
+    mount.source = volume.key = volume.name = own.name = other.name = "data";
+    w.service.mounts = places.mounts = mounts, w.service.n_mounts = places.n_mounts = 1;
+    w.task.places = &places, w.app.volumes = named, w.app.n_volumes = 1;
+    own.path = "/own", other.path = "/other", w.task.node = "n1";
+    w.volumes.volumes = rows, w.volumes.n_volumes = 1;
+    expect_source(&w, "\"/own\""); /* there is one node */
+    own.node = "n1", other.node = "n2", w.volumes.n_volumes = 2;
+    expect_source(&w, "\"/own\"");
+    w.task.node = "";
+    expect_source(&w, "\"\"");
 }
 
 static void test_a_container_of_the_hosts_network_has_no_address(void **state) {
@@ -190,6 +222,7 @@ static void test_processes_are_texts_below_titles(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_listed_container_says_where_it_is_reached),
+        cmocka_unit_test(test_only_its_own_node_says_where_a_containers_volume_is),
         cmocka_unit_test(test_a_container_of_the_hosts_network_has_no_address),
         cmocka_unit_test(test_a_networks_addresses_have_their_length),
         cmocka_unit_test(test_an_event_is_told_as_the_api_has_it),
