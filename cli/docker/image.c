@@ -12,7 +12,7 @@
 #include "shape.h"
 
 int docker_image_admit(const Orlop__ImageInfo *m, struct err *err) {
-    size_t values = 0; /* about */
+    size_t values = m->n_layers; /* about; a plain node may say more layers than the config has */
     bool quoted = false;
     for (const char *p = m->config_json; *p; p++) {
         if (*p == '"') quoted = !quoted;

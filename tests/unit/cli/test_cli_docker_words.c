@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "cli/docker/event.h"
+#include "cli/docker/image.h"
 #include "cli/docker/inspect.h"
 #include "cli/docker/listed.h"
 #include "cli/docker/ps.h"
@@ -219,6 +220,14 @@ static void test_processes_are_texts_below_titles(void **state) {
     for (size_t i = 0; i < array_len(wrong); i++) assert_null(docker_ps(&u, wrong[i], NULL));
 }
 
+static void test_an_images_layers_count_as_values(void **state) {
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
+    (void) state;
+    assert_int_equal(docker_image_admit(&m, NULL), 0);
+    m.n_layers = DOCKER_IMAGE_VALUES_MAX + 1;
+    assert_int_not_equal(docker_image_admit(&m, NULL), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_listed_container_says_where_it_is_reached),
@@ -227,6 +236,7 @@ int main(void) {
         cmocka_unit_test(test_a_networks_addresses_have_their_length),
         cmocka_unit_test(test_an_event_is_told_as_the_api_has_it),
         cmocka_unit_test(test_processes_are_texts_below_titles),
+        cmocka_unit_test(test_an_images_layers_count_as_values),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
