@@ -23,6 +23,7 @@ struct look {
     const Orlop__VolumeListAnswer *volumes;
     const Orlop__TaskUsageAnswer *usage; /* NULL: sizes are not asked for */
     const Orlop__ImageListAnswer *images;
+    struct map roots, image_sizes; /* a task, a digest -> uint64_t, in these two */
     struct err no_image;
     /* Of one. */
     const Orlop__TaskInspectAnswer *one;
@@ -41,6 +42,8 @@ struct look {
 static void fini(struct call *c) {
     struct look *l = c->data;
     docker_index_fini(&l->index);
+    map_fini(&l->roots);
+    map_fini(&l->image_sizes);
     json_decref(l->sieve.filters);
     buf_fini(&l->text);
 }
@@ -78,14 +81,27 @@ struct sizes {
     uint64_t own, with_image;
 };
 
+/* A plain node may say a hundred thousand rows: they are not searched for each container. */
+static void index_sizes(struct look *l) {
+    if (!l->usage) return;
+    for (size_t i = 0; i < l->usage->n_tasks; i++) {
+        Orlop__TaskUsage *u = l->usage->tasks[i];
+        ensure(map_set(&l->roots, u->task, &u->root_bytes) == 0);
+    }
+    for (size_t i = 0; i < l->images->n_images; i++) {
+        Orlop__ImageInfo *m = l->images->images[i];
+        ensure(map_set(&l->image_sizes, m->digest, &m->size_bytes) == 0);
+    }
+}
+
+static uint64_t bytes_of(const struct map *sizes, const char *key) {
+    const uint64_t *bytes = map_get(sizes, key);
+    return bytes ? *bytes : 0;
+}
+
 static struct sizes sizes_of(const struct look *l, const Orlop__TaskInfo *t) {
-    uint64_t own = 0, image = 0;
-    for (size_t i = 0; i < l->usage->n_tasks; i++)
-        if (str_eq(l->usage->tasks[i]->task, t->task)) own = l->usage->tasks[i]->root_bytes;
-    for (size_t i = 0; i < l->images->n_images; i++)
-        if (str_eq(l->images->images[i]->digest, t->image_digest))
-            image = l->images->images[i]->size_bytes;
-    return (struct sizes){own, own + image};
+    uint64_t own = bytes_of(&l->roots, t->task);
+    return (struct sizes){own, own + bytes_of(&l->image_sizes, t->image_digest)};
 }
 
 /* --- a list ------------------------------------------------------------------------------------ */
@@ -172,6 +188,7 @@ static void hand_over(struct call *c) {
 
 static void write_all(struct call *c) {
     struct look *l = c->data;
+    index_sizes(l);
     write_some(l, l->tasks);
     if (l->then)
         hand_over(c);
@@ -287,13 +304,14 @@ static void keep_image(struct orlop *o, const char *digest, const Orlop__ImageIn
 }
 
 static void answer_one(struct call *c) {
-    const struct look *l = c->data;
+    struct look *l = c->data;
     const Orlop__TaskInfo *t = l->one->info;
     const struct docker_around x = {.app = l->spec ? l->spec->app : NULL,
                                     .volumes = l->volumes,
                                     .networks = l->networks->networks,
                                     .n_networks = l->networks->n_networks,
                                     .api = true};
+    index_sizes(l);
     if (l->image) keep_image(c->orlop, t->image_digest, l->image);
     json_t *j =
         docker_whole_container(l->one, &x, json_object_get(c->orlop->images, t->image_digest));

@@ -104,6 +104,8 @@ expect_match "one that has never run finds it there" "10.99.0.9" "$(docker start
 
 # What takes room, and what nobody uses.
 expect "docker system df" "Images 2 1 Containers 2 1 Local Volumes 1 1" "$(docker system df --format '{{.Type}} {{.TotalCount}} {{.Active}}' | head -3 | xargs)"
+expect_match "a container's own files, and with its image" "^[1-9][0-9]* [1-9][0-9][0-9][0-9][0-9][0-9][0-9]*$" "$(docker inspect -s -f '{{.SizeRw}} {{.SizeRootFs}}' web)"
+expect_match "in a list, too" "^[1-9].*virtual [1-9]" "$(docker ps -s --filter name=web --format '{{.Size}}')"
 quiet docker create --name kept --label keep=yes busybox true
 quiet docker network create --label keep=no idle
 quiet docker network create --label keep=yes wanted
