@@ -228,8 +228,8 @@ void actions_delete_files(struct agent *a, const char *task) {
     struct delete_job *j = core_must(mem_zalloc(sizeof *j));
     j->agent = a;
     snprintf(j->id, sizeof j->id, "%s", task);
-    core_queue(&a->core, CORE_REMOVALS, core_app_of(&a->core, task), &j->work, delete_run,
-               delete_done);
+    const struct astore_task *st = astore_task(a->core.store, task); /* its row has let go of it */
+    core_queue(&a->core, CORE_REMOVALS, st ? st->spec->app : "", &j->work, delete_run, delete_done);
 }
 
 void actions_release(struct task *t) {

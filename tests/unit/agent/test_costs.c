@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 
@@ -35,6 +36,23 @@ int __wrap_cleanup_attempt(const struct paths *p, const char *sandbox, const cha
 bool __wrap_net_link_exists(const char *name);
 int __wrap_net_link_delete(const char *name, struct err *err);
 void __wrap_core_event(struct core *c, const struct rec_event *ev);
+struct astore_task *__wrap_astore_task(const struct astore *s, const char *id);
+int __wrap_cleanup_task(const struct paths *p, const char *task, struct err *err);
+void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task);
+
+void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task) {
+    (void) c, (void) kind, (void) task;
+}
+
+struct astore_task *__wrap_astore_task(const struct astore *s, const char *id) {
+    (void) s;
+    return map_get(&w.tables.tasks, id);
+}
+
+int __wrap_cleanup_task(const struct paths *p, const char *task, struct err *err) {
+    (void) p, (void) task;
+    return err_set(err, -ENOTCONN, "there is no keeper to be told next");
+}
 
 int __wrap_strcmp(const char *a, const char *b) {
     compared++;
@@ -219,6 +237,22 @@ static void test_a_halt_saves_no_time_on_a_tenants_links(void **state) {
     assert_false(link_outlives_cleaning("1.2.0", "acme@shop", 8));
 }
 
+static bool is_idle(void) {
+    return agent.core.jobs == 0;
+}
+
+/* It chooses how many files its containers leave. */
+static void test_a_tenants_files_are_removed_by_its_own_threads(void **state) {
+    (void) state;
+    world_run(&w, &(struct world_task){.id = "1.1.0", .app = "acme@shop", .service = "web"});
+    agent.core.rec = w.rec;               /* borrowed */
+    rec_task(&w.rec, "1.1.0")->st = NULL; /* as from TASK_DELETING on */
+    actions_delete_files(&agent, "1.1.0");
+    size_t taken = share_count(&agent.core.threads[CORE_REMOVALS].taken, "acme@shop").tenant;
+    streams_run_until(is_idle);
+    assert_int_equal(taken, 1);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
@@ -227,6 +261,7 @@ int main(void) {
         T(test_volumes_that_wait_for_their_removal_cost_an_event_little),
         T(test_who_shares_a_namespace_costs_an_event_little),
         T(test_a_halt_saves_no_time_on_a_tenants_links),
+        T(test_a_tenants_files_are_removed_by_its_own_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
