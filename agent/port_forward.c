@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sched.h>
 
@@ -20,6 +21,7 @@ enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_LOOK_MAX_MS = 100 };
 
 struct port_forward {
     struct share share;
+    const struct core *core;
     struct bus_stream *stream; /* NULL: over, or the tunnel's */
     char name[SPEC_NAME_MAX];
     int netns, fd;
@@ -35,13 +37,32 @@ static void on_timer_closed(uv_handle_t *h) {
     mem_free(h->data);
 }
 
-static void end_forward(void *ctx, const struct err *err) {
-    struct port_forward *f = ctx;
-    (void) err;
+/* Would a close leave bytes with the kernel that are still to be delivered? */
+static bool is_delivering(int fd) {
+    struct linger linger;
+    struct tcp_info info;
+    if (getsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, &(socklen_t){sizeof linger}) < 0 ||
+        getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}) < 0)
+        return false;
+    return !linger.l_onoff && (info.tcpi_state == TCP_CLOSING || info.tcpi_state == TCP_LAST_ACK);
+}
+
+/* What a tenant's program does not read would count for nobody, megabytes of each connection: it keeps the place. */
+static void end_when_delivered(uv_timer_t *timer) {
+    struct port_forward *f = timer->data;
+    if (f->fd >= 0 && f->core->stop == CORE_RUNS && is_delivering(f->fd)) {
+        uv_timer_start(timer, end_when_delivered, FORWARD_LOOK_MAX_MS, 0);
+        return;
+    }
     share_give(&f->share);
     fd_close(&f->netns);
     fd_close(&f->fd);
-    uv_close((uv_handle_t *) &f->timer, on_timer_closed);
+    uv_close((uv_handle_t *) timer, on_timer_closed);
+}
+
+static void end_forward(void *ctx, const struct err *err) {
+    (void) err;
+    end_when_delivered(&((struct port_forward *) ctx)->timer);
 }
 
 static int socket_within(int netns, int family) {
@@ -87,13 +108,16 @@ static int tell_container(struct bus_stream *s, char *name) {
 static void connected(struct port_forward *f) {
     int r = tell_container(f->stream, f->name);
     fd_close(&f->netns);
+    bool keeps = tenant_len(f->share.app) > 0; /* for end_when_delivered */
+    auto_fd int kept = keeps ? fcntl(f->fd, F_DUPFD_CLOEXEC, 0) : -1;
+    if (keeps && kept < 0) r = -errno;
     if (r == 0 && !tunnel_new(f->timer.loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
     if (r < 0) {
         bus_fail(f->stream, r, "the node takes no more now");
         return;
     }
     f->stream = NULL;
-    f->fd = -1;
+    f->fd = steal_fd(&kept);
 }
 
 static void look_at_connect(uv_timer_t *timer) {
@@ -164,7 +188,7 @@ static int begin_forward(struct core *c, struct list *places, struct bus_stream 
     auto_free struct port_forward *f = mem_zalloc(sizeof *f);
     if (!f) return err_say(why, -ENOMEM, "no memory");
     *f = (struct port_forward){
-        .stream = s, .fd = -1, .port = port, .addresses = {INADDR_LOOPBACK, 0}, .n = 2};
+        .core = c, .stream = s, .fd = -1, .port = port, .addresses = {INADDR_LOOPBACK, 0}, .n = 2};
     spec_known_name(spec, f->name);
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     auto_fd int proc = process_open(t->run.pid, sandbox);

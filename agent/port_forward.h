@@ -2,7 +2,7 @@
 /* agent/port_forward.h - PORT_FORWARD: a connection to a port of a container, from within its own network namespace.
  *
  * Role     tries 127.0.0.1, ::1 and the container's own addresses: where its program listens, and nowhere else.
- * Thread   [loop]. Each ends with its stream.
+ * Thread   [loop]. Each ends with its stream; a tenant's when its program has taken all bytes, too.
  * Limits   FORWARDS_MAX at a time of those who are of no tenant; FORWARDS_TENANTS_MAX of all tenants, FORWARDS_TENANT_MAX of one.
  */
 #ifndef ORLOP_AGENT_PORT_FORWARD_H

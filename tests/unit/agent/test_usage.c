@@ -8,12 +8,15 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <unistd.h>
 
 #include "agent/requests.h"
 #include "agent/usage/process.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
+#include "metrics.pb-c.h"
+#include "runtime/base/fd.h"
 #include "runtime/base/str.h"
 #include "runtime/container/cgroup_ops.h"
 #include "streams.h"
@@ -240,6 +243,72 @@ static void test_processes_tell_a_tenant_nothing_of_the_node(void **state) {
     assert_int_equal(streams_close(), 0);
 }
 
+enum { FORWARDED = 8 << 10 }; /* more than the program's socket takes, less than ours */
+static int program;           /* its listener, then its connection */
+
+/* The program sends nothing and reads nothing; the client sends all, and both say that this was all. */
+static void on_forwarded(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    static uint8_t bytes[FORWARDED];
+    Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
+    (void) ctx;
+    streams_append(body, len);
+    if (streams.out_len == len) {
+        auto_fd int listener = program;
+        program = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+        (void) shutdown(program, SHUT_WR);
+        return;
+    }
+    m.data = (ProtobufCBinaryData){sizeof bytes, bytes};
+    m.eof = true;
+    (void) !bus_send_pb(s, &m.base);
+}
+
+static bool forwards_nothing(void) {
+    return list_empty(&node.agent.port_forwards);
+}
+
+static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void **state) {
+    static const struct bus_stream_ops ops = {
+        .data = on_forwarded, .end = streams_on_end, .closed = streams_on_closed};
+    static struct world w;
+    static char got[FORWARDED + 1];
+    Orlop__PortForwardRequest q = ORLOP__PORT_FORWARD_REQUEST__INIT;
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct bus_stream *s;
+    (void) state;
+    if (geteuid() != 0) skip();
+    program = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(program, SOL_SOCKET, SO_RCVBUF, &(int){2048}, sizeof(int)), 0);
+    assert_int_equal(bind(program, (struct sockaddr *) &at, sizeof at) + listen(program, 1), 0);
+    assert_int_equal(getsockname(program, (struct sockaddr *) &at, &(socklen_t){sizeof at}), 0);
+    memset(&node, 0, sizeof node);
+    world_init(&w, 1);
+    world_list(&w, NULL, 0);
+    world_run(&w, &(struct world_task){.id = "1.1.0", .service = "web", .app = "acme@shop"});
+    rec_task(&w.rec, "1.1.0")->run.pid = getpid();
+    assert_int_equal(streams_open(serve), 0);
+    node.method = ORLOP__METHOD__PORT_FORWARD;
+    node.agent.logs = (void *) &node;
+    node.agent.core.loop = &streams.loop;
+    node.agent.core.rec = w.rec; /* borrowed */
+    list_init(&node.agent.port_forwards);
+    q.task = (char[]){"1.1.0"};
+    q.port = ntohs(at.sin_port);
+    assert_int_equal(bus_request_pb(streams.conn, node.method, &q.base, &ops, NULL, &s), 0);
+    streams_run_until(streams_closed);
+    assert_int_equal(streams.err.code, 0);
+    q.task = (char[]){"9.9.9"}; /* its refusal comes behind the end of the first */
+    streams.closed = false;
+    assert_int_equal(bus_request_pb(streams.conn, node.method, &q.base, &ops, NULL, &s), 0);
+    streams_run_until(streams_closed);
+    assert_false(forwards_nothing());
+    assert_int_equal(fd_read_full(program, got, sizeof got), FORWARDED);
+    streams_run_until(forwards_nothing);
+    fd_close(&program);
+    world_fini(&w);
+    assert_int_equal(streams_close(), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stat),
@@ -249,6 +318,7 @@ int main(void) {
         cmocka_unit_test(test_io),
         cmocka_unit_test(test_a_tenants_requests_do_not_pile_up),
         cmocka_unit_test(test_processes_tell_a_tenant_nothing_of_the_node),
+        cmocka_unit_test(test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
