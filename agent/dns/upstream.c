@@ -26,6 +26,7 @@ enum {
     RESOLV_MAX = 64 * 1024,
     RESOLV_AGE_MS = 5000,
     TRIES_MIN = 2, /* a single server is asked twice: one packet may be lost */
+    HEARD_MAX = 8, /* datagrams of one try: the server may be a tenant's */
     TENANTS = 1024,
 };
 
@@ -76,6 +77,7 @@ struct try {
     uv_connect_t connect;
     uv_write_t write;
     uint16_t id;
+    unsigned heard;
     uint8_t question[2 + DNS_QUERY_MAX]; /* length in front for TCP */
     size_t question_len;
     uint8_t *answer; /* TCP: length in front */
@@ -260,7 +262,7 @@ static void on_datagram(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const str
                         unsigned flags) {
     struct try *t = udp->data;
     if (!t->ask || (n == 0 && !from)) return;
-    if (n < 0) { /* refused */
+    if (n < 0 || ++t->heard > HEARD_MAX) { /* refused, or it babbles */
         soon(t->ask, 0);
         try_drop(t->ask);
         return;

@@ -59,6 +59,7 @@ static struct {
     int upstream, upstream_tcp, upstream_2;
     int asked, asked_2; /* questions that came there */
     bool silent;
+    int babble;             /* more wrong answers of the first one */
     uint8_t rcode, rcode_2; /* what they say, with no records */
     bool upstream_truncates;
     struct wire_answer answer;
@@ -167,7 +168,8 @@ static void serve(int fd, int *asked) {
     memcpy(forged, buf, (size_t) n);
     forged[0] ^= 0x55;
     size_t size = wire_answer_a(forged, (size_t) n, IP(6, 6, 6, 6));
-    (void) sendto(fd, forged, size, 0, (struct sockaddr *) &from, len);
+    for (int i = fd == w.upstream ? w.babble : 0; i >= 0; i--)
+        (void) sendto(fd, forged, size, 0, (struct sockaddr *) &from, len);
     size = wire_answer_a(buf, (size_t) n, IP(1, 2, 3, 4));
     uint8_t rcode = fd == w.upstream ? w.rcode : w.rcode_2;
     if (rcode) {
@@ -310,6 +312,14 @@ static void test_own_nameservers_of_a_task(void **state) {
     w.upstream_2 = theirs;
     assert_int_equal(ask(WEB_1, GW_A, "example.org", DNS_A)->rcode, DNS_NOERROR);
     assert_int_equal(w.asked, 1);
+}
+
+/* A tenant's may, and nobody would pay for the reading. */
+static void test_a_server_that_babbles_is_not_heard_out(void **state) {
+    (void) state;
+    w.babble = 32;
+    assert_int_equal(ask(WEB_1, GW_A, "example.org", DNS_A)->rcode, DNS_NOERROR);
+    assert_int_equal(w.asked_2, 1);
 }
 
 static void of_one_tenant(void *arg, uint32_t address, struct agent_dns_task *ret) {
@@ -745,6 +755,7 @@ int main(void) {
 #define T(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_own_nameservers_of_a_task),
+        T(test_a_server_that_babbles_is_not_heard_out),
         T(test_questions_of_a_tenant_leave_places_to_others),
         T(test_names_by_who_asks),
         T(test_tasks_name_lists_all_serving),
