@@ -65,7 +65,7 @@ must_use int prepare__seccomp_newer(int fd, int newest);
 /* FILTER, one of these two, without the ways to take files out of a quota's project: they answer as
  * a file system that has no projects. */
 must_use int prepare_seccomp_in_project(int filter, struct err *err);
-/* FILTER without the ways to hold the lock of a pipe for ever: splice, and sendfile without an offset, answer EINVAL.
+/* FILTER without the ways to keep a pipe's lock or pages for ever: splice, tee, and sendfile without an offset, answer EINVAL.
  * Nor can a socket linger, or anybody write the audit log. Sockets are unix, IP or netlink. */
 must_use int prepare_seccomp_of_tenant(int filter, struct err *err);
 

@@ -47,12 +47,14 @@ static int write_project(int fd) {
 
 /* The kernel holds a pipe's lock while these two wait for a silent socket at their other end, and whoever looks at the pipe
  * waits with them, past any signal: the relay of a container's output. A sendfile with an offset, as web servers use it,
- * reads from no socket. EINVAL is what files answer that cannot do it, so programs go on with read and write. */
+ * reads from no socket. EINVAL is what files answer that cannot do it, so programs go on with read and write.
+ * By tee a process would keep the pages of its input, which count for who wrote them. */
 static int write_pipes(int fd) {
     const struct sock_filter prefix[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 8), /* killed below */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 9), /* killed below */
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_tee, 6, 0),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_splice, 5, 0),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_sendfile, 0, 5),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[2])),

@@ -122,7 +122,7 @@ static void end_with(struct exec *e, int wait_status) {
 
 static void kill_relay(struct exec *e) {
     e->killed = true;
-    if (e->relay.ready) (void) sys_pidfd_send_signal(e->relay.fd, SIGKILL);
+    if (e->relay.ready) (void) sys_pidfd_send_signal(e->relay.fd, RELAY_LEAVE);
 }
 
 static void on_relay_end(struct loop_source *s, uint32_t events) {

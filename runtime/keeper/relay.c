@@ -7,6 +7,7 @@
 #include <linux/sched.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -19,6 +20,7 @@
 #include "runtime/base/sys.h"
 
 enum { LANES = 3, LANE_BYTES = 32 << 10, TERMINAL_BYTES = 1 << 20 /* more than one holds */ };
+enum { FD_PATH_MAX = 32, UNREAD_LOOK_MS = 1000 };
 
 /* ---- the relay ---- */
 
@@ -76,6 +78,33 @@ static void wind_up(struct lane lanes[static LANES], struct relay *r) {
     end_lane(&lanes[0]);
 }
 
+/* The pages of the input count for us, and its pipe may have been handed to a process that stays. So what is unread at
+ * the end is taken back. This leads to that pipe without being a reader or writer of it; "": there is none. */
+static char input_path[FD_PATH_MAX];
+
+static int unread_input(bool take) {
+    static char nowhere[LANE_BYTES];
+    int n = 0, fd = open(input_path, O_RDONLY | O_NONBLOCK);
+    if (fd < 0) return 0;
+    (void) ioctl(fd, FIONREAD, &n);
+    for (ssize_t got; take && n > 0 && (got = read(fd, nowhere, sizeof nowhere)) > 0;)
+        n -= (int) got;
+    fd_close(&fd);
+    return n;
+}
+
+_Noreturn static void leave(int signal) {
+    (void) signal;
+    (void) unread_input(true);
+    _exit(0);
+}
+
+/* A process that has closed its output may still read. OVER never tells of one whose keeper has died. */
+static void await_reading(int over) {
+    while (over >= 0 && unread_input(false) > 0)
+        if (poll(&(struct pollfd){.fd = over, .events = POLLIN}, 1, UNREAD_LOOK_MS) > 0) return;
+}
+
 static void close_others(const int *keep, size_t n) {
     for (int from = 0, next; from < INT_MAX; from = next < INT_MAX ? next + 1 : next) {
         next = INT_MAX;
@@ -87,8 +116,8 @@ static void close_others(const int *keep, size_t n) {
 
 /* Until the keeper has closed what the process can reach. */
 static void pass_gate(struct relay *r, int gate, int over) {
-    enum { SINGLES = 5 };
-    int keep[SINGLES + 3 * LANES] = {gate, over, r->slave, r->readers[0], r->readers[1]};
+    enum { SINGLES = 6 };
+    int keep[SINGLES + 3 * LANES] = {gate, over, r->slave, r->readers[0], r->readers[1], r->input};
     char none;
     for (int i = 0; i < LANES; i++) {
         if (r->near[i] < 0) r->outer[i] = -1;
@@ -138,6 +167,7 @@ _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
     (void) prctl(PR_SET_NAME, "orlop-relay");
     (void) setsid();
     pass_gate(&r, gate, over);
+    (void) sigaction(RELAY_LEAVE, &(struct sigaction){.sa_handler = leave}, NULL);
     int signals = r.slave < 0 ? -1 : take_terminal(&r, sibling);
     for (int i = 0; i < LANES; i++) {
         lanes[i] = (struct lane){.from = i ? r.near[i] : r.outer[i],
@@ -162,7 +192,8 @@ _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
         fd_close(&alive);
         wind_up(lanes, &r);
     }
-    _exit(0);
+    await_reading(over);
+    leave(0);
 }
 
 /* ---- the keeper's side ---- */
@@ -193,8 +224,18 @@ void relay_swap_terminal(struct relay *r, int *master) {
     *master = steal_fd(&r->master);
 }
 
+static int name_input(struct relay *r) {
+    *input_path = 0;
+    if (r->slave >= 0 || r->near[0] < 0) return 0;
+    snprintf(input_path, sizeof input_path, "/proc/self/fd/%d", r->near[0]);
+    if ((r->input = open(input_path, O_PATH | O_CLOEXEC)) < 0) return -errno;
+    snprintf(input_path, sizeof input_path, "/proc/self/fd/%d", r->input);
+    return 0;
+}
+
 pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err) {
-    int gate[2];
+    int gate[2], named = name_input(r);
+    if (named < 0) return err_set(err, named, "open the pipe of its input");
     if (pipe2(gate, O_CLOEXEC) < 0) return err_set(err, -errno, "make a pipe");
     r->gate = gate[1];
     struct clone_args args = {.flags = sibling ? CLONE_PARENT : 0,
@@ -213,4 +254,5 @@ void relay_close(struct relay *r) {
     fd_close(&r->master);
     fd_close(&r->slave);
     fd_close(&r->gate);
+    fd_close(&r->input);
 }

@@ -12,6 +12,7 @@
 #ifndef ORLOP_KEEPER_RELAY_H
 #define ORLOP_KEEPER_RELAY_H
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -24,9 +25,14 @@ struct relay {
     int outer[3];        /* borrowed */
     int readers[2];      /* of OUTER, borrowed: a FIFO without one takes nothing */
     int master, slave;   /* of the second terminal */
-    int gate; /* until we close it the relay closes nothing: the last to close may have to wait */
+    int gate;  /* until we close it the relay closes nothing: the last to close may have to wait */
+    int input; /* O_PATH, of NEAR[0] */
 };
-#define RELAY_NONE ((struct relay){{-1, -1, -1}, {-1, -1, -1}, {-1, -1, -1}, {-1, -1}, -1, -1, -1})
+#define RELAY_NONE                                                                                 \
+    ((struct relay){{-1, -1, -1}, {-1, -1, -1}, {-1, -1, -1}, {-1, -1}, -1, -1, -1, -1})
+
+/* Ends it without passing anything on. After SIGKILL unread input would stay in the memory of the node. */
+#define RELAY_LEAVE SIGUSR2
 
 static inline bool relay_is_wanted(const struct relay *r) {
     return r->near[0] >= 0 || r->near[1] >= 0 || r->near[2] >= 0;

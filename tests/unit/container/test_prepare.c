@@ -304,6 +304,7 @@ static void test_seccomp_lets_nobody_hold_a_pipe(void **state) {
     auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
     read_program(fd);
     assert_int_equal(answer(arch, SYS_splice, 0), invalid);
+    assert_int_equal(answer(arch, SYS_tee, 0), invalid);
     assert_int_equal(sendfile_answer(0), invalid);
     assert_int_equal((int) sendfile_answer(4096), ALLOW);
     assert_int_equal((int) sendfile_answer(UINT64_C(1) << 32), ALLOW);

@@ -453,6 +453,50 @@ static void test_all_output_of_a_tenant_is_there_at_its_end(void **state) {
     node_stop(&n);
 }
 
+/* We stand for a process of its container that was handed the pipe. The exec has no output any more, and waits. */
+static int keep_unread_input(struct node *n, pid_t *ret_exec) {
+    char text[32] = "", path[48];
+    uint32_t pid;
+    int in, out;
+    start_exec(n, "echo $$; exec sleep 1000 >&- 2>&-", &in, &out);
+    assert_true(fd_read_full(out, text, sizeof text - 1) > 0);
+    text[strcspn(text, "\n")] = 0;
+    assert_int_equal(str_to_u32(text, INT32_MAX, &pid), 0);
+    snprintf(path, sizeof path, "/proc/%u/fd/0", pid);
+    struct pollfd kept = {.fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)};
+    assert_int_equal(write(in, "unread", 6), 6);
+    close(in);
+    close(out);
+    assert_int_equal(poll(&kept, 1, -1), 1); /* all of it has come */
+    assert_int_equal(read(kept.fd, text, 1), 1);
+    *ret_exec = (pid_t) pid;
+    return kept.fd;
+}
+
+static bool gets_empty(int pipe) {
+    int n = -1;
+    for (int i = 0; i < LOOKS && ioctl(pipe, FIONREAD, &n) == 0 && n; i++) (void) poll(NULL, 0, 2);
+    return n == 0;
+}
+
+static void test_input_that_a_tenant_leaves_unread_is_taken_back(void **state) {
+    struct node n;
+    pid_t exec;
+    (void) state;
+    need_node();
+    node_start(&n);
+    n.relayed = true;
+    start_t1(&n, "exec sleep 1000");
+    auto_fd int of_ended = keep_unread_input(&n, &exec);
+    assert_int_equal(kill(exec, SIGKILL), 0);
+    while (!n.n_exec_exits) assert_true(node_pump(&n, 100));
+    auto_fd int of_abandoned = keep_unread_input(&n, &exec);
+    node_connect(&n);
+    bool empty = gets_empty(of_ended) && gets_empty(of_abandoned);
+    node_stop(&n);
+    assert_true(empty);
+}
+
 static void ask_size(int terminal, void *buffer) {
     (void) ioctl(terminal, TIOCGWINSZ, buffer);
 }
@@ -624,6 +668,7 @@ int main(void) {
         cmocka_unit_test(test_execs_of_a_tenant_leave_places_to_others_and_to_health_checks),
         cmocka_unit_test(test_nobody_waits_for_the_lock_of_a_tenants_pipe),
         cmocka_unit_test(test_all_output_of_a_tenant_is_there_at_its_end),
+        cmocka_unit_test(test_input_that_a_tenant_leaves_unread_is_taken_back),
         cmocka_unit_test(test_nobody_waits_for_the_locks_of_a_tenants_terminal),
         cmocka_unit_test(test_all_output_on_a_tenants_terminal_is_there_at_its_end),
         cmocka_unit_test(test_a_tenants_container_ends_with_its_relay),
