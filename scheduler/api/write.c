@@ -58,17 +58,20 @@ static bool done(const struct write_call *w) {
 
 static void write_applied(void *ctx, int status, uint64_t idx) {
     struct write_call *w = ctx;
+    struct times_work work;
     (void) idx;
     w->proposed = false;
     times_arrived(w->sched, w->whose);
     /* Right behind its entry. One that changes nothing, or is refused, has taken its time as well. */
     if (status == 0) times_take(w->sched, w->whose, TIMES_REQUESTS, w->sched->applied_ns);
+    times_begin(&work, w->whose); /* its warnings take searches */
     if (w->stream && (status == 0 || done(w)))
         answer(w);
     else if (w->stream && status == -ENOSPC)
         bus_fail(w->stream, status, "the disk with the scheduler's log is full: nothing was done");
     else if (w->stream) /* it is done once, whoever is asked again */
         bus_fail(w->stream, -EAGAIN, UNSURE_TEXT);
+    times_end(w->sched, &work, TIMES_REQUESTS);
     write_free(w);
 }
 

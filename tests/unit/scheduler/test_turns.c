@@ -26,6 +26,7 @@
 #include "scheduler/api/methods.h"
 #include "scheduler/api/requests.h"
 #include "scheduler/api/route.h"
+#include "scheduler/api/write.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/turns.h"
 #include "scheduler/loop.h"
@@ -334,7 +335,9 @@ static struct {
     const struct bus_stream_ops *ops;
     void *ctx;
     unsigned answers, looks, compared;
-    int code; /* of the last failure */
+    int code;         /* of the last failure */
+    sched_cb applied; /* of the last proposal, with CTX */
+    time_t spent_s;   /* of the processor, beside what was */
 } seen;
 
 static struct bus_stream *const client = (void *) &seen;
@@ -347,6 +350,8 @@ bool __wrap_rule_current(const struct task *t);
 bool __real_rule_current(const struct task *t);
 __typeof__(bus_fail) __wrap_bus_fail;
 __typeof__(route_here) __wrap_route_here;
+__typeof__(sched_propose) __wrap_sched_propose;
+__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
 __typeof__(strcmp) __real_strcmp, __wrap_strcmp;
 
 void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
@@ -378,6 +383,21 @@ void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
 const char *__wrap_route_here(const struct sched *s, struct bus_stream *stream) {
     (void) s, (void) stream;
     return NULL;
+}
+
+int __wrap_sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb,
+                         void *ctx) {
+    (void) s, (void) n;
+    apply_one(entries[0]->what_case, entries[0]->app_apply);
+    seen.applied = cb;
+    seen.ctx = ctx;
+    return 0;
+}
+
+int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
+    int r = __real_clock_gettime(id, ret);
+    if (id == CLOCK_THREAD_CPUTIME_ID) ret->tv_sec += seen.spent_s;
+    return r;
 }
 
 int __wrap_strcmp(const char *a, const char *b) {
@@ -663,6 +683,26 @@ static void close_client(void) {
     if (seen.ops) seen.ops->closed(seen.ctx, client, &(struct err){0});
 }
 
+static bool warn_for_an_hour(const struct state *s, const char *app, const struct client *c,
+                             struct bus_stream *stream) {
+    (void) s, (void) app, (void) c, (void) stream;
+    seen.spent_s += HOUR_MS / 1000;
+    return false;
+}
+
+static void test_warnings_count_for_who_has_asked(void **state) {
+    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
+    struct shop s;
+    start(*state, 2);
+    tenancy_shop_init(&s, r.tenant = "acme");
+    r.app = &s.app;
+    r.request = tenancy_request(*state);
+    api__write_app(&sched, client, &r, warn_for_an_hour);
+    seen.applied(seen.ctx, 0, sched.state.applied_idx);
+    close_client();
+    assert_true(times_wait_ms(&sched, "acme@", TIMES_REQUESTS) > HOUR_MS);
+}
+
 static void test_no_place_is_given_beside_an_older_scheduler(void **state) {
     start(*state, 2);
     for (uint32_t rules = RULES_FIRST; rules <= RULES_SERVING_STAYS; rules++) {
@@ -740,6 +780,7 @@ int main(void) {
         T(test_an_overview_that_was_given_keeps_nothing),
         T(test_who_follows_logs_forgets_tasks_that_are_gone),
         T(test_an_event_does_not_measure_all_labels),
+        T(test_warnings_count_for_who_has_asked),
         T(test_no_place_is_given_beside_an_older_scheduler),
         T(test_no_pools_are_set_beside_an_older_scheduler),
         T(test_tenants_leave_places_for_copies),
