@@ -48,6 +48,7 @@
  *          of the containers that a tenant's replica has, the largest counts, for the disk also when it has ended
  *          a port of mode host that a service has given up keeps no stranger off the node; tenants leave networks by hand to administrators
  *          a tenant's volume stays while a swap or an older container has it, and no revision takes its removal back
+ *          a larger replica or volume of a tenant is more, whatever the same change gives up; no task is placed that is wanted no more
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -113,6 +114,8 @@ enum {
     RULES_GONE_MAKES_NOTHING = 7,
     RULES_POOL_IS_LEFT = 7,
     RULES_LARGEST_COUNTS = 7,
+    RULES_LARGER_IS_MORE = 7,
+    RULES_WANTED_IS_PLACED = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

@@ -179,6 +179,9 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
     if (!t || !n) return err_say(why, -ENOENT, "task %s or node %s is gone", e->task, e->node);
     if (!state__mod_is(n->mod, n->mod_before, e->mod, s->applied_idx))
         return err_say(why, -ESTALE, "node %s has changed meanwhile", n->name);
+    /* It would make volumes whose room a change on its way has given to others. */
+    if (s->rules >= RULES_WANTED_IS_PLACED && !(rule_current(t) && rule_wants(t->service, t->slot)))
+        return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
     int r = rule_has_networks(s, t->spec, t->def->def, e->addresses, e->n_addresses, why);
     return r < 0 ? r : assign(s, t, n, e->addresses, e->n_addresses, why);
 }

@@ -151,6 +151,9 @@ struct balance {
     uint32_t rules;
     uint64_t yielded_bytes; /* of the disk: they go, as far as that is needed */
     bool adds_nothing;      /* is enough, also above a quota */
+    /* A service or the volumes do. An equal sum is no excuse then: what is given up for it stays for a while, so each such change
+     * would begin with more than the last. */
+    bool grows;
 };
 
 /* One quota. */
@@ -226,11 +229,12 @@ static int compare(const struct balance *b, struct err *why) {
     const Orlop__Tenant *t = b->t;
     bool by_nodes = b->rules >= RULES_VOLUMES_ON_NODES;
     bool volumes_stay = by_nodes || (b->rules >= RULES_VOLUMES_LEFT && b->volumes.one);
+    bool disk_stays = by_nodes && b->volumes.bytes && !b->grows;
     const struct line lines[] = {
         {"cpus", u->cpu_millis, t->cpu_millis, has->cpu_millis, 1000, "", true},
         {"memory", u->memory_bytes, t->memory_bytes, has->memory_bytes, 1 << 20, " MiB", true},
-        {"disk", unless_fewer(by_nodes && b->volumes.bytes, u->disk_bytes, has->disk_bytes),
-         t->disk_bytes, has->disk_bytes, 1 << 20, " MiB", true},
+        {"disk", unless_fewer(disk_stays, u->disk_bytes, has->disk_bytes), t->disk_bytes,
+         has->disk_bytes, 1 << 20, " MiB", true},
         {"tasks", u->tasks, t->tasks, has->tasks, 1, "", true},
         {"volumes", unless_fewer(volumes_stay, u->volumes, has->volumes), t->volumes, has->volumes,
          1, "", false},
@@ -241,7 +245,7 @@ static int compare(const struct balance *b, struct err *why) {
          has->routed, 1, "", false},
     };
     for (const struct line *l = lines; l < lines + array_len(lines); l++)
-        if (l->may && unless_fewer(b->adds_nothing, l->wants, l->has) > l->may)
+        if (l->may && unless_fewer(b->adds_nothing && !b->grows, l->wants, l->has) > l->may)
             return too_much(b, l, why);
     return 0;
 }
@@ -253,7 +257,19 @@ static void add_left(struct quota_use *u, const struct quota_left *l) {
     add(&u->disk_bytes, l->disk_bytes, 1);
 }
 
-/* A service of APP is to have more than OLD (NULL: nothing) gives it. */
+static bool is_more(const struct quota_use *a, const struct quota_use *b) {
+    return a->tasks > b->tasks || a->cpu_millis > b->cpu_millis ||
+           a->memory_bytes > b->memory_bytes || a->disk_bytes > b->disk_bytes;
+}
+
+static struct quota_use of_one_replica(const struct quota_use *u) {
+    if (!u->tasks) return *u;
+    return (struct quota_use){.cpu_millis = u->cpu_millis / u->tasks,
+                              .memory_bytes = u->memory_bytes / u->tasks,
+                              .disk_bytes = u->disk_bytes / u->tasks};
+}
+
+/* A service of APP, or each of its replicas, is to have more than OLD (NULL: nothing) gives it. */
 static bool grows(const struct state *s, const struct app *old, const Orlop__App *app) {
     size_t nodes = map_len(&s->nodes);
     for (size_t i = 0; i < app->n_services; i++) {
@@ -262,9 +278,10 @@ static bool grows(const struct state *s, const struct app *old, const Orlop__App
         struct quota_use before = {0}, after = {0};
         if (was) add_service(s, &before, was->def, nodes);
         add_service(s, &after, app->services[i], nodes);
-        if (after.tasks > before.tasks || after.cpu_millis > before.cpu_millis ||
-            after.memory_bytes > before.memory_bytes || after.disk_bytes > before.disk_bytes)
-            return true;
+        if (is_more(&after, &before)) return true;
+        before = of_one_replica(&before);
+        after = of_one_replica(&after);
+        if (s->rules >= RULES_LARGER_IS_MORE && is_more(&after, &before)) return true;
     }
     return false;
 }
@@ -315,10 +332,12 @@ static int weigh(const struct state *s, struct balance *b, struct quota_change n
     int r = sum_all(s, b->t->name, b);
     b->rules = s->rules;
     if (!r && s->rules >= RULES_SHARES) {
-        quota_left(s, b->t->name, next.oneoff ? NULL : next.app, !more, &left);
+        r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
+        if (next.app && s->rules >= RULES_LARGER_IS_MORE)
+            b->grows |= b->next.bytes > b->volumes.bytes;
+        quota_left(s, b->t->name, next.oneoff ? NULL : next.app, !more && !b->grows, &left);
         left.disk_bytes -= b->yielded_bytes;
         add_left(&b->wants, &left);
-        r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
     }
     if (!r) r = compare(b, why);
     return r ? r : check_copies(b, why);
@@ -337,6 +356,7 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     add_app(s, &b.wants, app);
     const struct quota_change next = {.app = app};
     bool more = grows(s, old, app);
+    b.grows = more && s->rules >= RULES_LARGER_IS_MORE;
     uint64_t kept_ports = publishes_more(old, app) ? quota_left_ports(s, t->name, app) : 0;
     b.wants.ports += kept_ports;
     /* Whose quota was lowered gets below it step by step: with fewer replicas, and no more of anything. */

@@ -2,7 +2,7 @@
 /* scheduler/state/quota.h - does what a tenant wants fit what it may have?
  *
  * Role     what its apps want is what counts: limits times replicas, and one-offs until they end; and what is still on
- *          nodes beside that (quota_left.h). A change that gives no service more than it had need not wait for that: a
+ *          nodes beside that (quota_left.h). A change that gives no service, replica or volume more need not wait for that: a
  *          tenant that has all it may have can roll, and mend what is broken.
  *          Which keys a tenant may not use at all is said in proto/check_service.c.
  * Thread   [loop]. Pure.

@@ -347,6 +347,29 @@ static void test_the_largest_of_a_replicas_containers_counts(void **state) {
     assert_int_equal(u.cpu_millis, 101);
 }
 
+/* Else each step to fewer would leave one more behind, for a day. */
+static void test_fewer_but_larger_replicas_wait_for_those_that_end(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    Orlop__Tenant t = tenancy_tenant("acme");
+    t.cpu_millis = 1200;
+    assert_int_equal(tenancy_set(f, t, true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.replicas = 3;
+    s.resources.cpu_limit_millis = 400;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *third = tenancy_run_task(f, "acme@shop", 3);
+    s.web.replicas = 2;
+    s.resources.cpu_limit_millis = 600;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tell_to_end(third);
+    s.web.replicas = 1;
+    s.resources.cpu_limit_millis = 1200;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    end(f, third);
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
 /* `down` leaves volumes: they count until somebody removes them. */
 static void test_volumes_count_without_their_app(void **state) {
     struct fixture *f = *state;
@@ -663,6 +686,62 @@ static void test_a_volume_counts_with_the_largest_size_that_it_has_had(void **st
     assert_int_equal(tenancy_up(f, &s).code, 0);
 }
 
+static void test_a_volume_gets_no_room_that_a_one_off_has(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    limit_disk(f, &s);
+    s.web.replicas = 0;
+    s.resources.root_bytes = 5 * GIB;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(tenancy_run_once(f, &s, "once").code, 0);
+    run_to_its_end(f, "once");
+    s.volume.size_bytes = 9 * GIB;
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+    s.volume.size_bytes = 5 * GIB;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+}
+
+/* What a change replaces counts from the next one on, which must not do the same again. */
+static void test_above_the_disk_no_root_is_traded_for_another(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    limit_disk(f, &s);
+    s.web.replicas = 1;
+    s.resources.root_bytes = 5 * GIB;
+    s.remove_orphans = true;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tell_to_end(tenancy_run_task(f, "acme@shop", 1));
+    s.web.name = "second";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    tell_to_end(tenancy_run_task_of(f, state_service(&f->state, "acme@shop", "second"), 1));
+    expect_use(f, 1, 14);
+    s.web.name = "third";
+    assert_int_equal(tenancy_up(f, &s).code, -EDQUOT);
+}
+
+/* The plan was made while the second `up` was on its way, which has given the volume's room to another. */
+static void test_a_stale_plan_makes_no_volume(void **state) {
+    struct fixture *f = *state;
+    Orlop__EntryTaskAssign assign = ORLOP__ENTRY_TASK_ASSIGN__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    struct shop s;
+    limit_disk(f, &s);
+    s.web.n_networks = 0;
+    s.volume.size_bytes = 9 * GIB;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assign.node = tenancy_run_task(f, "acme@shop", 2)->node->name;
+    assert_int_equal(tenancy_create_task(f, "acme@shop"), 0);
+    assign.task = state_task_named(&f->state, "acme@shop-web-1")->id;
+    e.what_case = ORLOP__ENTRY__WHAT_TASK_ASSIGN;
+    e.task_assign = &assign;
+    s.volume.name = "other";
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(tenancy_apply_one(f, &e).code, -ECANCELED);
+    expect_use(f, 1, 9);
+    f->state.rules = RULES_WANTED_IS_PLACED - 1;
+    assert_int_equal(tenancy_apply_one(f, &e).code, 0);
+}
+
 static void test_each_copy_of_a_volume_counts(void **state) {
     struct fixture *f = *state;
     struct shop s;
@@ -820,6 +899,14 @@ int main(void) {
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_the_oldest_runs_of_a_job_make_room_for_the_next,
                                         tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_fewer_but_larger_replicas_wait_for_those_that_end,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_volume_gets_no_room_that_a_one_off_has,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_above_the_disk_no_root_is_traded_for_another,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_stale_plan_makes_no_volume, tenancy_setup,
+                                        tenancy_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
