@@ -49,6 +49,35 @@ int uv_timer_start(uv_timer_t *t, uv_timer_cb cb, uint64_t timeout, uint64_t rep
     return 0;
 }
 
+/* --- the next turn --------------------------------------------------------------------------- */
+
+int uv_idle_init(uv_loop_t *loop, uv_idle_t *h) {
+    h->loop = loop;
+    h->type = UV_IDLE;
+    h->u.reserved[EVENT] = NULL;
+    return 0;
+}
+
+/* Once: the product's callback stops it. */
+static void take_turn(void *arg) {
+    uv_idle_t *h = arg;
+    h->u.reserved[EVENT] = NULL;
+    h->idle_cb(h);
+}
+
+int uv_idle_stop(uv_idle_t *h) {
+    sim_cancel(h->u.reserved[EVENT]);
+    h->u.reserved[EVENT] = NULL;
+    return 0;
+}
+
+int uv_idle_start(uv_idle_t *h, uv_idle_cb cb) {
+    if (h->u.reserved[EVENT]) return 0;
+    h->idle_cb = cb;
+    h->u.reserved[EVENT] = sim_after_us(sim.who, sim.chaos ? sim_below(400) : 0, take_turn, h);
+    return 0;
+}
+
 /* --- the keeper's socket --------------------------------------------------------------------- */
 
 int uv_poll_init(uv_loop_t *loop, uv_poll_t *p, int fd) {
@@ -84,6 +113,7 @@ static void closed(void *arg) {
 void uv_close(uv_handle_t *h, uv_close_cb cb) {
     h->close_cb = cb;
     if (h->type == UV_TIMER) uv_timer_stop((uv_timer_t *) h);
+    if (h->type == UV_IDLE) uv_idle_stop((uv_idle_t *) h);
     if (h->type == UV_POLL) sim_poll_detach((uv_poll_t *) h);
     sim_after_us(sim.who, 0, closed, h);
 }
