@@ -16,7 +16,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/paths.h"
 
-enum { VERSION = 1, NONCE_LEN = 12, TAG_LEN = 16 };
+enum { VERSION = 1, NONCE_LEN = 12, TAG_LEN = 16, KEYS_FILE_MAX = 1 << 30 };
 
 struct head {
     uint8_t zero, version;
@@ -26,7 +26,7 @@ struct head {
 struct seal {
     char dir[PATHS_FULL_MAX];
     size_t n;
-    uint8_t keys[SEAL_KEYS_MAX][SEAL_KEY_LEN]; /* the first one seals */
+    uint8_t (*keys)[SEAL_KEY_LEN]; /* the first one seals */
     EVP_CIPHER_CTX *ctx;
 };
 
@@ -55,18 +55,31 @@ static bool knows(const struct seal *s, const uint8_t *key) {
     return false;
 }
 
+/* For MORE keys behind those that there are. No copy of them stays in what is freed. */
+static int make_room(struct seal *s, size_t more, struct err *err) {
+    void *keys = mem_array(s->n + more, SEAL_KEY_LEN);
+    if (!keys) return err_set(err, -ENOMEM, "keep the keys of the log");
+    if (s->n) memcpy(keys, s->keys, s->n * SEAL_KEY_LEN);
+    if (s->n) OPENSSL_cleanse(s->keys, s->n * SEAL_KEY_LEN);
+    mem_free(s->keys);
+    s->keys = keys;
+    return 0;
+}
+
 static int load_others(struct seal *s, struct err *err) {
     char path[PATHS_FULL_MAX + 8], *data;
     size_t n;
     snprintf(path, sizeof path, "%s/keys", s->dir);
-    int r = fd_read_file(AT_FDCWD, path, sizeof s->keys, &data, &n);
+    int r = fd_read_file(AT_FDCWD, path, KEYS_FILE_MAX, &data, &n);
     if (r == -ENOENT) return 0;
     if (r < 0) return err_set(err, r, "read %s", path);
-    for (size_t i = 0; i + SEAL_KEY_LEN <= n && s->n < SEAL_KEYS_MAX; i += SEAL_KEY_LEN)
-        if (!knows(s, (uint8_t *) data + i)) memcpy(s->keys[s->n++], data + i, SEAL_KEY_LEN);
+    r = make_room(s, n / SEAL_KEY_LEN, err);
+    for (size_t i = 0; !r && i + SEAL_KEY_LEN <= n; i += SEAL_KEY_LEN)
+        if (memcmp(s->keys[0], data + i, SEAL_KEY_LEN) != 0)
+            memcpy(s->keys[s->n++], data + i, SEAL_KEY_LEN);
     OPENSSL_cleanse(data, n);
     mem_free(data);
-    return 0;
+    return r;
 }
 
 static int load_key(struct seal *s, struct err *err) {
@@ -120,7 +133,8 @@ int seal_new(const char *dir, struct seal **ret, struct err *err) {
     if (!s) return err_set(err, -ENOMEM, "read the key of the log");
     snprintf(s->dir, sizeof s->dir, "%s", dir);
     s->ctx = EVP_CIPHER_CTX_new();
-    int r = s->ctx ? load_key(s, err) : err_set(err, -ENOMEM, "read the key of the log");
+    int r = s->ctx ? make_room(s, 1, err) : err_set(err, -ENOMEM, "read the key of the log");
+    if (!r) r = load_key(s, err);
     if (r < 0)
         seal_free(s);
     else
@@ -131,7 +145,8 @@ int seal_new(const char *dir, struct seal **ret, struct err *err) {
 void seal_free(struct seal *s) {
     if (!s) return;
     EVP_CIPHER_CTX_free(s->ctx);
-    OPENSSL_cleanse(s->keys, sizeof s->keys);
+    if (s->n) OPENSSL_cleanse(s->keys, s->n * SEAL_KEY_LEN);
+    mem_free(s->keys);
     mem_free(s);
 }
 
@@ -145,19 +160,18 @@ int seal_key(struct seal *s, uint8_t ret[static SEAL_KEY_LEN], struct err *err) 
 
 const uint8_t *seal_others(const struct seal *s, size_t *ret_len) {
     *ret_len = s->n > 1 ? (s->n - 1) * SEAL_KEY_LEN : 0;
-    return s->keys[1];
+    return (const uint8_t *) (s->keys + 1);
 }
 
 int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err) {
     size_t len;
     int r = need_key(s, err);
     if (r < 0 || knows(s, key)) return r;
-    if (s->n == SEAL_KEYS_MAX)
-        return err_say(err, -ENOSPC, "the log has had %d keys already", SEAL_KEYS_MAX);
+    if ((r = make_room(s, 1, err)) < 0) return r;
     memcpy(s->keys[s->n++], key, SEAL_KEY_LEN);
     const uint8_t *others = seal_others(s, &len);
     r = seal_save_others(s->dir, others, len, err);
-    if (r < 0) s->n--;
+    if (r < 0) OPENSSL_cleanse(s->keys[--s->n], SEAL_KEY_LEN);
     return r;
 }
 
@@ -168,10 +182,10 @@ int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct er
     if (i == s->n) return err_say(err, -ENOKEY, "this machine does not have the log's new key");
     if (i == 0) return 0;
     memcpy(key, s->keys[i], sizeof key);
-    int r = seal_save_others(s->dir, s->keys[0], s->n * SEAL_KEY_LEN, err);
+    int r = seal_save_others(s->dir, (const uint8_t *) s->keys, s->n * SEAL_KEY_LEN, err);
     if (!r) r = seal_save_key(s->dir, key, err);
     if (!r) {
-        memmove(s->keys[1], s->keys[0], i * SEAL_KEY_LEN);
+        memmove(s->keys + 1, s->keys, i * SEAL_KEY_LEN);
         memcpy(s->keys[0], key, sizeof key);
     }
     OPENSSL_cleanse(key, sizeof key);

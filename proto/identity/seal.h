@@ -17,7 +17,7 @@
 
 #include "runtime/base/err.h"
 
-enum { SEAL_KEY_LEN = 32, SEAL_NAME_LEN = 4, SEAL_KEYS_MAX = 256 };
+enum { SEAL_KEY_LEN = 32, SEAL_NAME_LEN = 4 };
 
 struct seal;
 
@@ -35,7 +35,7 @@ must_use int seal_save_key(const char *dir, const uint8_t key[static SEAL_KEY_LE
 const uint8_t *seal_others(const struct seal *s, size_t *ret_len);
 must_use int seal_save_others(const char *dir, const uint8_t *keys, size_t len, struct err *err);
 
-/* One more to read with. -ENOSPC. */
+/* One more to read with. However many there are: a scheduler that was taken over could fill any table, and its key would stay. */
 must_use int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err);
 void seal_name(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_NAME_LEN]);
 /* Seal with the one of this name from now on. -ENOKEY: it was never added. */

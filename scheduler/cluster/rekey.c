@@ -113,7 +113,7 @@ void rekey_turn(struct cluster *c) {
         tell_all(c);
 }
 
-/* Not of a scheduler that is not known here, as Raft is: a forged one would fill the few places that there are. */
+/* Not of a scheduler that is not known here, as Raft is: a forged one would fill the disk with keys. */
 void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__LogKey *m = (const void *) req;
     const Orlop__Empty yes = ORLOP__EMPTY__INIT;

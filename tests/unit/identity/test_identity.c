@@ -176,6 +176,27 @@ static void test_sealed_bytes_outlive_their_key(void **state) {
     mem_free(after);
 }
 
+/* A scheduler that was taken over gives the others keys: there is room for the one that shuts it out. */
+static void test_the_log_gets_a_new_key_however_many_it_has(void **state) {
+    auto_free char *a = mem_printf("%s/a", dir);
+    uint8_t many[256][SEAL_KEY_LEN] = {0}, next[SEAL_KEY_LEN] = {0, 7}, name[SEAL_NAME_LEN];
+    struct seal *s;
+    size_t len;
+    (void) state;
+    for (size_t i = 0; i < array_len(many); i++) many[i][0] = (uint8_t) i;
+    assert_int_equal(seal_save_key(a, many[0], NULL), 0);
+    assert_int_equal(seal_save_others(a, (uint8_t *) many, sizeof many, NULL), 0);
+    assert_int_equal(seal_new(a, &s, NULL), 0);
+    assert_int_equal(seal_add(s, next, NULL), 0);
+    seal_name(next, name);
+    assert_int_equal(seal_use(s, name, NULL), 0);
+    seal_free(s);
+    assert_int_equal(seal_new(a, &s, NULL), 0);
+    assert_memory_equal(seal_others(s, &len), many, sizeof many);
+    assert_int_equal(len, sizeof many);
+    seal_free(s);
+}
+
 static void test_sealed_bytes_open_with_the_same_key_only(void **state) {
     (void) state;
     auto_free char *a = mem_printf("%s/a", dir), *b = mem_printf("%s/b", dir);
@@ -244,6 +265,7 @@ int main(void) {
         T(test_token_reads_as_written),
         T(test_sealed_bytes_open_with_the_same_key_only),
         T(test_sealed_bytes_outlive_their_key),
+        T(test_the_log_gets_a_new_key_however_many_it_has),
         T(test_plain_bytes_are_passed_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
