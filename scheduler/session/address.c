@@ -39,14 +39,15 @@ static struct session *session_of(const struct agents *a, const struct node *n) 
 
 typedef bool (*same_address)(const Orlop__Inventory *a, const Orlop__Inventory *b);
 
-/* Another node that is there, and has it. */
-static const struct node *owner(const struct session *s, same_address same) {
+/* Another node than that of S which has INV's, and is up or comes back with it. */
+static const struct node *owner(const struct session *s, const Orlop__Inventory *inv,
+                                same_address same) {
     void *value;
     for (size_t i = 0; map_next(&s->agents->sched->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
-        if ((n->up || session_of(s->agents, n)) && !str_eq(n->name, s->hello->node) &&
-            same(n->inventory, s->hello->inventory))
-            return n;
+        if (!same(n->inventory, inv) || str_eq(n->name, s->hello->node)) continue;
+        const struct session *o = session_of(s->agents, n);
+        if (n->up || (o && same(o->hello->inventory, inv))) return n;
     }
     return NULL;
 }
@@ -62,8 +63,8 @@ static bool is_from_v6(const Orlop__Inventory *inv, const struct host_ip *from) 
 void address_check(struct session *s) {
     Orlop__Inventory *inv = s->hello->inventory;
     struct host_ip from = origin(s);
-    const struct node *v4 = is_from_v4(inv, &from) ? NULL : owner(s, same_v4);
-    const struct node *v6 = is_from_v6(inv, &from) ? NULL : owner(s, same_v6);
+    const struct node *v4 = is_from_v4(inv, &from) ? NULL : owner(s, inv, same_v4);
+    const struct node *v6 = is_from_v6(inv, &from) ? NULL : owner(s, inv, same_v6);
     if (v4) inv->address = 0;
     if (v6) inv->address6.len = 0;
     if (v4 || v6)
@@ -71,6 +72,21 @@ void address_check(struct session *s) {
                  "node=\"%s\" what=\"it says that it has the address of %s\" next=\"others do not "
                  "reach its containers\"",
                  s->hello->node, v4 ? v4->name : v6->name);
+}
+
+void address_check_again(struct agents *a, const char *node) {
+    const struct node *n = state_node(&a->sched->state, node);
+    struct session *s = n ? session_of(a, n) : NULL;
+    if (!s) return;
+    if (s->stage > SESSION_REGISTER) { /* it was welcomed with what the state had before */
+        session_fail(s, -EAGAIN, "an earlier Hello of this node has come in between");
+        return;
+    }
+    const Orlop__Inventory *inv = n->inventory;
+    struct host_ip from = origin(s);
+    if ((!is_from_v4(inv, &from) && owner(s, inv, same_v4)) ||
+        (!is_from_v6(inv, &from) && owner(s, inv, same_v6)))
+        session_fail(s, -EAGAIN, "another node has this address");
 }
 
 void address_claim(struct session *s) {

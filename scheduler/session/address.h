@@ -13,6 +13,8 @@
 
 /* S has said Hello: an address that is another node's is taken out of it. */
 void address_check(struct session *s);
+/* The log has taken a Hello of NODE. If its address has an owner by now, or a later Hello has overtaken it, NODE says Hello anew. */
+void address_check_again(struct agents *a, const char *node);
 /* S is in, and has its address for certain: who had it without proof says Hello anew. */
 void address_claim(struct session *s);
 

@@ -43,6 +43,7 @@ static bool registered(const struct session *s) {
 static void register_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
     (void) idx;
+    if (status == 0) address_check_again(s->agents, s->hello->node);
     if (session_over(s)) {
         session_unref(s);
         return;

@@ -49,7 +49,7 @@ orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/ap
 orlop_unit_test(test_session SOURCES test_session.c ${PROJECT_SOURCE_DIR}/scheduler/session/session.c ${PROJECT_SOURCE_DIR}/scheduler/session/beat.c ${PROJECT_SOURCE_DIR}/scheduler/session/up.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/hello.c ${PROJECT_SOURCE_DIR}/scheduler/session/claims.c ${PROJECT_SOURCE_DIR}/scheduler/session/rounds.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/agents.c ${PROJECT_SOURCE_DIR}/scheduler/session/heard.c ${PROJECT_SOURCE_DIR}/scheduler/session/dispatch.c ${PROJECT_SOURCE_DIR}/scheduler/session/status.c
-  ${PROJECT_SOURCE_DIR}/scheduler/session/volumes.c ${PROJECT_SOURCE_DIR}/scheduler/core/group.c ${PROJECT_SOURCE_DIR}/scheduler/core/roles.c
+  ${PROJECT_SOURCE_DIR}/scheduler/session/volumes.c ${PROJECT_SOURCE_DIR}/scheduler/session/address.c ${PROJECT_SOURCE_DIR}/scheduler/core/group.c ${PROJECT_SOURCE_DIR}/scheduler/core/roles.c
   LIBS orlop_scheduler_core orlop_identity PkgConfig::libuv)
 add_executable(orlop_scheduler_program scheduler_program.c)
 target_link_libraries(orlop_scheduler_program PRIVATE orlop_options orlop_scheduler)

@@ -15,7 +15,6 @@
 #include "runtime/base/mem.h"
 #include "scheduler/core/events.h"
 #include "scheduler/plan/place_node.h"
-#include "scheduler/session/address.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/dispatch.h"
 #include "scheduler/session/hello.h"
@@ -56,7 +55,9 @@ static struct {
     sched_cb synced;       /* the same */
     void *synced_ctx;
     sched_cb up; /* the same */
-    bool takes_up, confirms;
+    bool takes_up, takes_register, confirms;
+    sched_cb registered; /* the same, of the first such entry */
+    void *registered_ctx;
     void (*confirmed)(void *ctx, int status);
     void *confirmed_ctx;
     enum view_news news;     /* for each node */
@@ -135,6 +136,12 @@ int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, 
         f.up = cb;
         return 0;
     }
+    if (what == ORLOP__ENTRY__WHAT_NODE_REGISTER && f.takes_register) {
+        f.takes_register = false;
+        f.registered = cb;
+        f.registered_ctx = ctx;
+        return 0;
+    }
     if (what != ORLOP__ENTRY__WHAT_NODE_SYNC) return -EAGAIN;
     f.statuses = ((const Orlop__EntryNodeSync *) body)->n_tasks;
     f.synced = cb;
@@ -168,12 +175,6 @@ int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx)
 struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
     (void) c;
     return (struct host_ip){0};
-}
-void address_check(struct session *s) {
-    (void) s;
-}
-void address_claim(struct session *s) {
-    (void) s;
 }
 enum view_news view_news(const struct state *s, const struct node *n, uint64_t since) {
     (void) s, (void) since;
@@ -404,6 +405,67 @@ static void test_a_plain_node_is_what_it_was_when_it_joined(void **state) {
 }
 
 /* --- a node that was taken over --- */
+
+/* n2 says that it has the address of n1, which is down. Before the log has that, n1 comes back, or n2 is welcomed
+ * with another Hello. */
+static void check_race_for_an_address(bool takes_it_back) {
+    enum { ADDRESS = 0x0a000001 };
+    struct bus_stream first = plain_node(), second = first, third = first, owner = {0};
+    for (int i = 0; i < 2; i++) (void) come(first); /* from then on the same Hello needs no entry */
+    f.applies = false;
+    f.takes_register = true;
+    state_node(&f.sched.state, "n1")->inventory->address = f.says.address = ADDRESS;
+    hello(&first, "n2", NULL);
+    if (!takes_it_back) hello(&owner, "n1", NULL);
+    f.says.address = 0;
+    if (takes_it_back) hello(&second, "n2", NULL);
+    struct bus_stream *last = takes_it_back ? &second : &first;
+    assert_int_equal(last->failed, 0);
+    state_node(&f.sched.state, "n2")->inventory->address = ADDRESS;
+    f.registered(f.registered_ctx, 0, 1);
+    assert_int_equal(last->failed, -EAGAIN);
+    f.says.address = ADDRESS;
+    if (takes_it_back) hello(&owner, "n1", NULL);
+    assert_int_equal(owner.failed, 0);
+    f.applies = true;
+    (void) come(third);
+    assert_int_equal(state_node(&f.sched.state, "n2")->inventory->address, 0);
+    close_stream(&first);
+    if (takes_it_back) close_stream(&second);
+    close_stream(&owner);
+}
+
+/* n1 took it while n2 was down, and has been down since. It is not back with it, though the log has not heard that yet. */
+static void test_a_node_keeps_its_address_when_a_rival_returns(void **state) {
+    enum { ADDRESS = 0x0a000001 };
+    struct bus_stream rival = plain_node(), owner = {.conn.peer = rival.conn.peer};
+    (void) state;
+    f.says.address = ADDRESS;
+    (void) come(rival);
+    state_node(&f.sched.state, "n2")->up = true;
+    state_node(&f.sched.state, "n1")->inventory->address = ADDRESS;
+    rival = (struct bus_stream){0};
+    f.applies = false;
+    f.takes_register = true;
+    f.says.address = 0;
+    hello(&rival, "n1", NULL);
+    f.applies = true;
+    f.says.address = ADDRESS;
+    (void) come(owner);
+    assert_int_equal(state_node(&f.sched.state, "n2")->inventory->address, ADDRESS);
+    close_stream(&rival);
+    f.registered(f.registered_ctx, -EAGAIN, 0);
+}
+
+static void test_an_address_is_not_won_in_a_race(void **state) {
+    (void) state;
+    check_race_for_an_address(false);
+}
+
+static void test_an_address_is_not_won_by_an_earlier_session(void **state) {
+    (void) state;
+    check_race_for_an_address(true);
+}
 
 static void say(struct bus_stream *s, Orlop__AgentUp__WhatCase what, void *body) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
@@ -793,6 +855,9 @@ int main(void) {
         TEST(test_the_incarnation_is_raised_once_for_a_node),
         TEST(test_a_restore_is_over_when_all_have_been_here),
         TEST(test_a_plain_node_is_what_it_was_when_it_joined),
+        TEST(test_an_address_is_not_won_in_a_race),
+        TEST(test_an_address_is_not_won_by_an_earlier_session),
+        TEST(test_a_node_keeps_its_address_when_a_rival_returns),
         TEST(test_a_node_does_not_keep_all_waiting_by_new_sessions),
         TEST(test_a_node_fills_neither_log_nor_events),
         TEST(test_a_volume_is_found_once),
