@@ -24,6 +24,7 @@ struct http {
     const struct http_options *o;
     CURL *curl;
     char why[CURL_ERROR_SIZE];
+    char afar[FETCH_HOST_MAX]; /* the registry, once it has answered from another machine */
 
     /* Of the call under way: */
     const struct http_call *call;
@@ -119,8 +120,21 @@ static bool is_own_address(const struct sockaddr *a, socklen_t len) {
 
 static bool bars(const struct http *h, const struct sockaddr *a, socklen_t len) {
     if (h->o->foreign) return !fetch_may_connect(a, FETCH_INTERNET) || is_own_address(a, len);
-    return h->elsewhere &&
+    return (h->elsewhere || str_eq(h->afar, h->o->host)) &&
            !fetch_may_connect(a, fetch_is_loopback(h->o->host) ? FETCH_MACHINE : FETCH_NETWORK);
+}
+
+/* Its owner says what its name means, and may say loopback when it sends us on to another port. */
+static void note_afar(struct http *h) {
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *a = NULL;
+    char *ip = NULL;
+    if (h->elsewhere || !h->answer->status) return;
+    (void) curl_easy_getinfo(h->curl, CURLINFO_PRIMARY_IP, &ip);
+    bool is_known = !h->proxied && ip && getaddrinfo(ip, NULL, &hints, &a) == 0;
+    if (!is_known || fetch_may_connect(a->ai_addr, FETCH_NETWORK))
+        memcpy(h->afar, h->o->host, sizeof h->afar);
+    if (is_known) freeaddrinfo(a);
 }
 
 static curl_socket_t on_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *a) {
@@ -379,7 +393,7 @@ static int add_headers(struct http *h, bool login, struct curl_slist **ret) {
 static int say_refused(const struct http *h, const char *host, struct err *err) {
     long os = 0;
     (void) curl_easy_getinfo(h->curl, CURLINFO_OS_ERRNO, &os);
-    if (h->barred && !h->elsewhere)
+    if (h->barred && !h->elsewhere && h->o->foreign)
         return err_say(
             err, -EACCES,
             "tenants have registries on the internet, and those that the machine's settings "
@@ -481,6 +495,7 @@ static int perform(struct http *h, const char *url, const struct place *p, bool 
                     : h->barred ? CURLE_COULDNT_CONNECT
                                 : curl_easy_perform(h->curl);
     if (!h->looked && code == CURLE_OK) look(h);
+    note_afar(h);
     if (h->err.code < 0) {
         r = h->err.code;
         if (err) *err = h->err;

@@ -8,6 +8,7 @@
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/fetch/cause.h"
+#include "runtime/image/doc.h"
 #include "runtime/image/limits.h"
 #include "runtime/image/platform.h"
 
@@ -94,6 +95,9 @@ static int descend(struct registry_line *l, int fd, struct buf *text, struct fet
         struct image_descriptor d = {0};
         char what[96], hex[IMAGE_HEX_MAX];
         int r = keep(fd, text, ret, i, err);
+        if (r == 0 &&
+            l->registry->image->foreign) /* the agent would refuse it, once it is parsed */
+            r = image__doc_admit(buf_str(text), text->len, "index or manifest", err);
         if (r == 0) r = image__document_kind(buf_str(text), text->len, "manifest", &media, err);
         if (r < 0 || media == IMAGE_MEDIA_MANIFEST) return r;
         r = choose(l->registry->image, text, &d, err);

@@ -109,8 +109,13 @@ static void *run(void *ctx) {
 }
 
 void server_start(struct server *s, const struct reply *script) {
-    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    server_start_at(s, script, "127.0.0.1");
+}
+
+void server_start_at(struct server *s, const struct reply *script, const char *address) {
+    struct sockaddr_in a = {.sin_family = AF_INET};
     socklen_t len = sizeof a;
+    ensure(inet_pton(AF_INET, address, &a.sin_addr) == 1);
     *s = (struct server){.script = script};
     buf_init(&s->asked, ASKED_MAX);
     s->given = mem_array(SCRIPT_MAX, sizeof *s->given);
@@ -119,7 +124,7 @@ void server_start(struct server *s, const struct reply *script) {
     ensure(bind(s->listener, (struct sockaddr *) &a, sizeof a) == 0);
     ensure(listen(s->listener, 16) == 0);
     ensure(getsockname(s->listener, (struct sockaddr *) &a, &len) == 0);
-    (void) snprintf(s->host, sizeof s->host, "127.0.0.1:%u", ntohs(a.sin_port));
+    (void) snprintf(s->host, sizeof s->host, "%s:%u", address, ntohs(a.sin_port));
     ensure(pthread_create(&s->thread, NULL, run, s) == 0);
 }
 

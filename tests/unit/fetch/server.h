@@ -42,6 +42,7 @@ struct server {
 };
 
 void server_start(struct server *s, const struct reply *script);
+void server_start_at(struct server *s, const struct reply *script, const char *address);
 void server_stop(struct server *s); /* no more requests; `asked` stays */
 void server_free(struct server *s);
 size_t server_count(const struct server *s, const char *what); /* how often it is in `asked` */

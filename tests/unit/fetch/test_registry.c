@@ -16,14 +16,17 @@
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
 #include "runtime/fetch/blob.h"
 #include "runtime/fetch/manifest.h"
 #include "runtime/fetch/push.h"
 #include "runtime/image/digest.h"
+#include "runtime/image/limits.h"
 #include "runtime/image/manifest.h"
 #include "server.h"
 
@@ -391,6 +394,23 @@ static void test_a_tenant_has_nothing_asked_that_only_this_machine_reaches(void 
     }
 }
 
+/* It would take a hundred times its bytes. */
+static void test_a_tenants_large_manifest_is_not_parsed(void **state) {
+    static char text[IMAGE_TENANT_JSON_MAX + 2];
+    static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = text}, {0}};
+    struct rig *r = mem_alloc(sizeof *r);
+    struct fetch_answer found;
+    (void) state;
+    (void) snprintf(text, sizeof text, "%*s", (int) sizeof text - 1, MANIFEST);
+    rig_start(r, script);
+    r->registry.endpoints[0].named = true;
+    assert_int_equal(fetch_manifest(&r->line, r->fd, &found, &r->err), 0);
+    r->image.foreign = true;
+    assert_int_equal(fetch_manifest(&r->line, r->fd, &found, &r->err), -EFBIG);
+    rig_end(r);
+    mem_free(r);
+}
+
 /* What REGISTRY, an address, is to a tenant, with whatever ways there are to it. */
 static void expect_barred(const char *registry) {
     static const struct reply script[] = {{.to = "GET ", .head = JSON, .body = MANIFEST}, {0}};
@@ -416,23 +436,78 @@ static void test_a_proxy_opens_no_private_network_to_a_tenant(void **state) {
     expect_barred("[fd00::1]:5000");
 }
 
-/* A machine may have an address that all the world reaches; what listens there need not be for all the world. */
-static void test_a_tenant_has_nothing_asked_by_the_machines_own_address(void **state) {
+#define OWN_ADDRESS "93.184.216.34"
+
+/* With OWN_ADDRESS on loopback. For the last tests: they stay there. */
+static void enter_own_network(void) {
     struct ifreq lo = {.ifr_name = "lo", .ifr_flags = IFF_UP};
     struct ifreq one = {.ifr_name = "lo:1"};
     const struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr = {htonl(0x5db8d822)}};
-    (void) state;
-    if (geteuid() != 0 || unshare(CLONE_NEWNET) < 0) skip(); /* the last test: it stays there */
+    if (geteuid() != 0 || unshare(CLONE_NEWNET) < 0) skip();
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     memcpy(&one.ifr_addr, &own, sizeof own);
     assert_int_equal(ioctl(fd, SIOCSIFFLAGS, &lo), 0);
     assert_int_equal(ioctl(fd, SIOCSIFADDR, &one), 0);
     close(fd);
+}
+
+/* A machine may have an address that all the world reaches; what listens there need not be for all the world. */
+static void test_a_tenant_has_nothing_asked_by_the_machines_own_address(void **state) {
+    (void) state;
+    enter_own_network();
     assert_int_equal(setenv("no_proxy", "*", 1), 0);
-    expect_barred("93.184.216.34:5000");
+    expect_barred(OWN_ADDRESS ":5000");
     expect_barred("93.184.216.35:5000"); /* its own, too, but reached from the other one */
     expect_barred("[::ffff:93.184.216.35]:5000");
     assert_int_equal(unsetenv("no_proxy"), 0);
+}
+
+/* S, by the name reg.example. HOSTS is /etc/hosts. */
+static int ask_by_name(struct http *h, int hosts, const struct server *s) {
+    static struct http_answer answer;
+    const char *port = strchr(s->host, ':');
+    struct err err = {0};
+    char url[64];
+    assert_int_equal(lseek(hosts, 0, SEEK_SET), 0);
+    assert_true(dprintf(hosts, "%-16.*s reg.example\n", (int) (port - s->host), s->host) > 0);
+    (void) snprintf(url, sizeof url, "http://reg.example%s/", port);
+    return http_do(h, &(struct http_call){.url = url}, &answer, &err);
+}
+
+/* Its owner says what the name means, each time anew. A registry that is here may be known by a name, too. */
+static void test_the_name_of_a_registry_from_afar_leads_not_to_this_machine(void **state) {
+    static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = "{}"}, {0}};
+    char path[] = "/tmp/orlop-hosts-XXXXXX";
+    struct server far, near;
+    (void) state;
+    enter_own_network();
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) skip();
+    int hosts = mkstemp(path), mounted = mount(path, "/etc/hosts", NULL, MS_BIND, NULL);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(mounted, 0);
+    assert_int_equal(setenv("no_proxy", "*", 1), 0);
+    server_start_at(&far, script, OWN_ADDRESS);
+    server_start(&near, script);
+    while (str_eq(strchr(far.host, ':'), strchr(near.host, ':'))) { /* libcurl remembers by port */
+        server_stop(&near);
+        server_free(&near);
+        server_start(&near, script);
+    }
+    for (int afar = 0; afar < 2; afar++) {
+        struct http_options o = {.patience = fetch_patience_default, .host = "reg.example"};
+        struct http *h;
+        assert_int_equal(http_new(&o, &h), 0);
+        assert_int_equal(ask_by_name(h, hosts, afar ? &far : &near), 0);
+        assert_int_equal(ask_by_name(h, hosts, &near), afar ? -EACCES : 0);
+        http_free(h);
+    }
+    assert_int_equal(unsetenv("no_proxy"), 0);
+    server_stop(&far);
+    server_stop(&near);
+    assert_int_equal(server_count(&near, "GET /"), 2);
+    server_free(&far);
+    server_free(&near);
+    close(hosts);
 }
 
 /* --- blobs ----------------------------------------------------------------------------------- */
@@ -784,9 +859,11 @@ int main(void) {
         cmocka_unit_test(test_a_proxy_opens_no_way_to_this_machine),
         cmocka_unit_test(test_a_tenant_has_nothing_asked_that_only_this_machine_reaches),
         cmocka_unit_test(test_a_proxy_opens_no_private_network_to_a_tenant),
+        cmocka_unit_test(test_a_tenants_large_manifest_is_not_parsed),
         cmocka_unit_test(test_blob),
         cmocka_unit_test(test_push_waits_for_the_registry_to_work),
         cmocka_unit_test(test_push_that_is_stuck_says_where),
-        cmocka_unit_test(test_a_tenant_has_nothing_asked_by_the_machines_own_address)};
+        cmocka_unit_test(test_a_tenant_has_nothing_asked_by_the_machines_own_address),
+        cmocka_unit_test(test_the_name_of_a_registry_from_afar_leads_not_to_this_machine)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
