@@ -246,23 +246,41 @@ static int list_one(struct image_store *s, const char *hex, struct image_info *r
     return add_names(s, hex, &ret->names);
 }
 
-/* What tenants pull has no name, and they choose what is in it: the list has to fit into one message all the same. */
-static int shorten(struct image_info *i, size_t *room) {
-    enum { LABELS_BYTES = 16 << 10, LAYER_BYTES = IMAGE_DIGEST_MAX + sizeof(char *) };
+/* Others choose what is in an image: the list has to fit into one message all the same. */
+enum { LABELS_BYTES = 16 << 10, NAMED_LABELS_BYTES = 3 << 20 };
+
+/* Those that fit into *ROOM, which they take of. */
+static int keep_labels(struct image_info *i, size_t *room) {
     struct strv kept = {0};
-    size_t own = LABELS_BYTES;
     int r = 0;
-    if (i->layers.n * LAYER_BYTES > *room) strv_fini(&i->layers);
-    *room -= i->layers.n * LAYER_BYTES;
     for (size_t k = 0; r == 0 && k < i->labels.n; k++) {
         size_t bytes = strlen(i->labels.v[k]) + sizeof(char *);
-        if (bytes > own || bytes > *room) continue;
-        own -= bytes;
+        if (bytes > *room) continue;
         *room -= bytes;
         r = strv_add(&kept, i->labels.v[k]);
     }
     strv_fini(&i->labels);
     i->labels = kept;
+    return r;
+}
+
+/* What tenants pull has no name. */
+static int shorten_unnamed(struct image_info *i, size_t *room) {
+    enum { LAYER_BYTES = IMAGE_DIGEST_MAX + sizeof(char *) };
+    if (i->layers.n * LAYER_BYTES > *room) strv_fini(&i->layers);
+    *room -= i->layers.n * LAYER_BYTES;
+    size_t own = *room < LABELS_BYTES ? *room : LABELS_BYTES;
+    *room -= own;
+    int r = keep_labels(i, &own);
+    *room += own;
+    return r;
+}
+
+/* It has LABELS_BYTES whatever others take: people prune by labels. */
+static int shorten_named(struct image_info *i, size_t *room) {
+    size_t own = LABELS_BYTES + *room;
+    int r = keep_labels(i, &own);
+    if (own < *room) *room = own;
     return r;
 }
 
@@ -275,8 +293,9 @@ static bool seen(const struct image_index *x, size_t i) {
 int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, struct err *err) {
     struct image_index x = {0};
     size_t n = 0;
-    size_t rooms[] = {1 << 20,
-                      1 << 20}; /* for labels and layers of those without a name: tenants' apart */
+    /* For labels and layers of those without a name. Tenants' are apart, and less than a scheduler leaves a node out for. */
+    size_t rooms[] = {1 << 20, 512 << 10};
+    size_t named_room = NAMED_LABELS_BYTES;
     pthread_mutex_lock(&s->mutex);
     int r = image__index_copy(&s->index, &x);
     pthread_mutex_unlock(&s->mutex);
@@ -287,8 +306,9 @@ int image_list(struct image_store *s, struct image_info **ret, size_t *ret_n, st
         if (seen(&x, i)) continue;
         r = list_one(s, x.v[i].hex, &list[n]);
         if (r < 0) break;
-        if (!list[n].names.n)
-            r = shorten(&list[n], &rooms[image__is_private(s->blobs, x.v[i].hex)]);
+        r = list[n].names.n
+                ? shorten_named(&list[n], &named_room)
+                : shorten_unnamed(&list[n], &rooms[image__is_private(s->blobs, x.v[i].hex)]);
         n++;
     }
     image__index_fini(&x);

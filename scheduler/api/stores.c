@@ -2,6 +2,7 @@
 /* Images, volumes and what containers take are of nodes: one list of what all have, one answer of
  * those that did it. */
 #include <errno.h>
+#include <stdlib.h>
 
 #include "blank.h"
 #include "handlers.h"
@@ -111,6 +112,38 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
     return r;
 }
 
+struct listed_image {
+    Orlop__ImageInfo *image;
+    size_t bytes;
+};
+
+/* Those without a name first, which tenants' are; of these the largest. */
+static int by_cost(const void *left, const void *right) {
+    const struct listed_image *a = left, *b = right;
+    if (!a->image->n_names != !b->image->n_names) return a->image->n_names ? 1 : -1;
+    return (a->bytes < b->bytes) - (a->bytes > b->bytes);
+}
+
+/* What fits for each node need not for all: labels and layers go until the list is one message. */
+static int finish_images(const struct sched *s, struct arena *a, ProtobufCMessage *sum) {
+    enum { MOST_BYTES = BUS_FRAME_MAX - (64 << 10) };
+    const Orlop__ImageListAnswer *m = (const void *) sum;
+    int r = image_names_list(s, a, sum);
+    size_t bytes = protobuf_c_message_get_packed_size(sum);
+    if (r < 0 || bytes <= MOST_BYTES) return r;
+    auto_free struct listed_image *v = mem_array(m->n_images + 1, sizeof *v);
+    if (!v) return -ENOMEM;
+    for (size_t i = 0; i < m->n_images; i++)
+        v[i] =
+            (struct listed_image){m->images[i], orlop__image_info__get_packed_size(m->images[i])};
+    qsort(v, m->n_images, sizeof *v, by_cost);
+    for (size_t i = 0; i < m->n_images && bytes > MOST_BYTES; i++) {
+        v[i].image->n_labels = v[i].image->n_layers = 0;
+        bytes -= v[i].bytes - orlop__image_info__get_packed_size(v[i].image);
+    }
+    return 0;
+}
+
 /* TEXT at the end of LIST, which has room, unless it is there. SEEN: text -> bits of lists. */
 static int add_new(struct map *seen, uintptr_t bit, char **list, size_t *n, char *text) {
     uintptr_t in = (uintptr_t) map_get(seen, text);
@@ -144,7 +177,7 @@ void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     static const struct route_kind kind = {.answer = &orlop__image_list_answer__descriptor,
                                            .merge = merge_images,
                                            .sift = sift_images,
-                                           .finish = image_names_list};
+                                           .finish = finish_images};
     route_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, &kind);
 }
 

@@ -490,6 +490,27 @@ static void test_large_labels_are_listed_of_images_with_a_name_alone(void **stat
     mem_free(list);
 }
 
+static void test_labels_of_images_with_a_name_fit_into_a_message(void **state) {
+    struct test_store *t = store_of(state);
+    enum { IMAGES = 5, LARGE = 900000 };
+    char digest[IMAGE_DIGEST_MAX];
+    struct image_info *list = NULL;
+    size_t n = 0, large = 0;
+    auto_free char *text = mem_printf("\"large\":\"%*s\",\"small\":\"1\"", LARGE, "");
+    labels = text;
+    for (const char *name = "abcde"; *name; name++) put(t, name, name, digest);
+    labels = NULL;
+    assert_int_equal(image_list(t->store, &list, &n, NULL), 0);
+    assert_int_equal(n, IMAGES);
+    for (size_t i = 0; i < n; i++) {
+        assert_true(strv_has(&list[i].labels, "small=1"));
+        large += list[i].labels.n - 1;
+        image_info_fini(&list[i]);
+    }
+    mem_free(list);
+    assert_int_equal(large, (3 << 20) / LARGE);
+}
+
 /* The builder looks for the layers of `FROM name@digest` there. */
 static void test_tenants_images_crowd_no_others_out_of_the_list(void **state) {
     struct test_store *t = store_of(state);
@@ -528,6 +549,7 @@ int main(void) {
         T(test_resolve_by_name_digest_and_prefix),
         T(test_import_under_a_taken_name_moves_it),
         T(test_large_labels_are_listed_of_images_with_a_name_alone),
+        T(test_labels_of_images_with_a_name_fit_into_a_message),
         T(test_tenants_images_crowd_no_others_out_of_the_list),
         T(test_remove_takes_what_nothing_names),
         T(test_remove_never_takes_what_a_task_uses),

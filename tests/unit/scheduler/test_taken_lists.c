@@ -594,6 +594,40 @@ static void test_taken_nodes_keep_no_scheduler_busy_with_names(void **state) {
     assert_in_range(list_images_ns(*state, 1), 0, 30 * of_two_ns);
 }
 
+/* Without a name, as those of tenants are. */
+static bool labelled_image(struct bus_stream *s, char *digest, size_t bytes) {
+    Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
+    Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    auto_free char *label = mem_printf("a=%*s", (int) bytes, "");
+    one.digest = digest;
+    one.labels = &label;
+    one.n_labels = 1;
+    m.images = all;
+    m.n_images = 1;
+    bus_answer_pb(s, &m.base);
+    return true;
+}
+
+static bool says_labels_of_many_nodes(struct bus_stream *s, uint32_t method) {
+    return method == ORLOP__METHOD__IMAGE_LIST && labelled_image(s, evil, BUS_FRAME_MAX - 1000);
+}
+
+static bool says_some_labels(struct bus_stream *s, uint32_t method) {
+    return method == ORLOP__METHOD__IMAGE_LIST && labelled_image(s, good, 2000);
+}
+
+static void test_labels_of_images_burst_no_list(void **state) {
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__ImageListAnswer *m;
+    two.own.says = says_labels_of_many_nodes;
+    two.taken.says = says_some_labels;
+    members_must(*state, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                 &m);
+    assert_int_equal(m->n_images, 2);
+    for (size_t i = 0; i < m->n_images; i++)
+        assert_int_equal(m->images[i]->n_labels, strcmp(m->images[i]->digest, good) == 0);
+}
+
 static bool says_any_word(struct bus_stream *s, uint32_t method) {
     static char *words[] = {"--all", "a b", "", "*", "ada@-f", "_a.b-c", "ada@data"},
                 *names[] = {"--force", "web:1", "a b:1", "", "localhost:5000/a/b:c"};
@@ -659,6 +693,7 @@ int main(void) {
         TWO(test_a_tenant_sends_all_nodes_nothing_large),
         TWO(test_what_no_node_was_asked_is_not_answered),
         TWO(test_taken_nodes_keep_no_scheduler_busy_with_names),
+        TWO(test_labels_of_images_burst_no_list),
         TWO(test_taken_node_lists_only_names_and_digests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
