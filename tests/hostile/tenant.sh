@@ -16,8 +16,15 @@ on 1 orlop image import -q "$test_dir/base.tar" base >/dev/null || fail "import"
 layout_of "$test_dir/disks.tar" "$test_dir/base.tar" '"Volumes":{"/one":{},"/two":{}}'
 on 1 orlop image import -q "$test_dir/disks.tar" disks >/dev/null || fail "import"
 
+# Also after a failure: who reads this script's output would wait for them.
+end_listeners() {
+    local file
+    for file in "$test_dir"/listener.*; do [ ! -e "$file" ] || { kill "$(cat "$file")" && rm "$file"; }; done
+}
+test_cleanup() { end_listeners; }
+
 # A program of the first machine's own, on a port that Alice publishes; and that machine has another address.
-on 1 sh -c 'echo $$ >"$1" && exec "$2" hear 5433' - "$test_dir/pid1" "$attack" >"$test_dir/first" &
+on 1 sh -c 'echo $$ >"$1" && exec "$2" hear 5433' - "$test_dir/listener.1" "$attack" >"$test_dir/first" &
 wait_until 30 grep -q hears "$test_dir/first" || fail "nobody hears on the first machine"
 on 1 ip address add 192.0.2.101/24 dev eth0
 
@@ -115,11 +122,12 @@ row "box: the same frames, had it link sockets" "guard: a source is its own link
 
 # --- the machines
 # A program of the machine's own, on all its addresses.
-on 2 sh -c 'echo $$ >"$1" && exec "$2" hear 5432' - "$test_dir/pid" "$attack" >"$test_dir/database" &
+on 2 sh -c 'echo $$ >"$1" && exec "$2" hear 5432' - "$test_dir/listener.2" "$attack" >"$test_dir/database" &
 link_local=169.254.7.7 # the rule is for all of them; this one is the test's own
 ip address add $link_local/32 dev lan && on 2 ip route add $link_local dev eth0
 "$attack" hear 80 >"$test_dir/metadata" &
 metadata=$!
+echo $metadata >"$test_dir/listener.lan"
 both_hear() { grep -q hears "$test_dir/database" && grep -q hears "$test_dir/metadata"; }
 wait_until 30 both_hear || fail "nobody hears on the machine"
 row "(the machine reaches both)" "" "192.0.2.2:5432 $link_local:80" \
@@ -141,7 +149,7 @@ for registry in 192.0.2.254:80 $link_local:80 127.0.0.1:5433; do
     row "pull: $registry as his registry" "fetch/address.c: the internet alone" "$heard_before hears" \
         eval "mallory pull $registry/x >pulled 2>&1 && cat pulled; { wc -l <\"\$test_dir/metadata\"; cat \"\$test_dir/first\"; } | xargs"
 done
-kill "$(cat "$test_dir/pid")" "$(cat "$test_dir/pid1")" $metadata
+end_listeners
 wait $metadata 2>/dev/null
 ip address delete $link_local/32 dev lan
 
