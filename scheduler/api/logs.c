@@ -6,8 +6,7 @@
  * silent holds the others up for MERGE_MS when following, and until it speaks or ends otherwise.
  * Credit: a node's batch is acknowledged when its last line went to the client, so a slow client
  * stops the nodes and costs at most a window for each of them here. If all of them together hold
- * more than API_LOGS_BYTES of memory, the one that holds most is ended with a sentence, of tenants
- * first when these hold more than their share (shares.h). Follow:
+ * more than API_LOGS_BYTES of memory, the slowest are ended with a sentence. Follow:
  * tasks that appear later, or whose node came back, get a stream of their own. End: when all nodes
  * have ended (not following), or the app is gone. Freed when every stream and the timer are
  * closed. Who asks again, because another scheduler leads, says what it has read of each task. */
@@ -144,24 +143,26 @@ static size_t group_holds(const struct sched *s, const char *of, size_t *ret_n) 
     return bytes;
 }
 
-/* Who holds most of the tenant that does, when they hold more than their share; else who holds most of the others. */
+/* Who holds most: of the tenant that does, when tenants hold more than their share (shares.h); of viewers and containers,
+ * when these take them beyond it; else of all but tenants. So many small readers end no administrator's large one. */
 static struct logs *slowest(const struct sched *s) {
-    bool tenants = group_holds(s, NULL, NULL) > shares_all(API_LOGS_BYTES);
+    size_t shared = group_holds(s, NULL, NULL), most_of_all = 0;
+    bool tenants = shared > shares_all(API_LOGS_BYTES);
     struct logs *most = NULL;
-    size_t most_of_all = 0;
+    list_each (it, &s->log_readers) {
+        const struct logs *l = list_entry(it, struct logs, in_sched);
+        if (l->req->onlooker) shared += l->held;
+    }
     list_each (it, &s->log_readers) {
         struct logs *l = list_entry(it, struct logs, in_sched);
+        if (!tenants && shared > shares_all(API_LOGS_BYTES) && !l->req->onlooker) continue;
         size_t all = tenants ? group_holds(s, l->waiter.app, NULL) : 0;
         if (tenants != (tenant_len(l->waiter.app) > 0) || all < most_of_all) continue;
         if (!most || all > most_of_all || l->held > most->held) most = l;
         most_of_all = all;
     }
+    ensure(most); /* somebody holds what is too much */
     return most;
-}
-
-static void keep_bounded(struct sched *s) {
-    struct logs *most = s->log_bytes > API_LOGS_BYTES ? slowest(s) : NULL;
-    if (most) drop(most);
 }
 
 static int check_share(const struct sched *s, const char *app, struct err *why) {
@@ -451,7 +452,7 @@ static void source_data(void *ctx, struct bus_stream *stream, const uint8_t *bod
     count_bytes(l, (ssize_t) b->arena.used); /* short lines take three times their bytes */
     if (!b->m->n_lines) free_batch(src, b);
     merge(l, false);
-    keep_bounded(l->sched);
+    while (l->sched->log_bytes > API_LOGS_BYTES) drop(slowest(l->sched));
 }
 
 static void source_end(void *ctx, struct bus_stream *stream) {

@@ -243,6 +243,7 @@ static void agent_request(void *ctx, struct bus_conn *c, struct bus_stream *s, u
         out.exit = &x;
         bus_answer_pb(s, &out.base);
     } else if (method == ORLOP__METHOD__LOGS) {
+        static uint8_t long_line[1 << 20];
         Orlop__LogsRequest *q = arena_unpack(&a, &orlop__logs_request__descriptor, body, len);
         Orlop__LogLine line = ORLOP__LOG_LINE__INIT, *list[] = {&line, &line, &line};
         Orlop__LogBatch b = ORLOP__LOG_BATCH__INIT;
@@ -253,6 +254,7 @@ static void agent_request(void *ctx, struct bus_conn *c, struct bus_stream *s, u
         line.task = r->logs_of ? r->logs_of : q->tasks[0];
         line.time_unix_ns = 1;
         line.text = (ProtobufCBinaryData){3, (uint8_t *) "hi\n"};
+        if (r->line_bytes) line.text = (ProtobufCBinaryData){r->line_bytes, long_line};
         b.lines = list;
         b.n_lines = !q->follow || r->logs_break ? 1 : q->since_unix_ns > 1 ? 0 : 3;
         if (q->follow && r->logs_break) {

@@ -58,6 +58,7 @@ struct rig {
     size_t logs_bytes;      /* of the last request for logs */
     bool logs_for_onlooker; /* the same */
     unsigned logs_break;    /* so many streams of logs break off after one line */
+    size_t line_bytes;      /* not 0: its lines are so long, 1 MiB at most */
     char *logs_of;          /* not NULL: the task that its lines say they are of */
     char exec_task[64];
 };

@@ -208,16 +208,10 @@ static bool is_asked_for_logs(struct rig *r) {
     return r->asked_logs > 0;
 }
 
-static void test_a_container_leaves_places_to_read_logs(void **state) {
-    static const struct bus_stream_ops ops = {.closed = count_refusal};
-    struct rig *r = *state;
+/* The id of the shop's one task. */
+static char *up_with_socket(struct rig *r) {
     Orlop__Mount socket = ORLOP__MOUNT__INIT, *mounts[] = {&socket};
     Orlop__Service web = ORLOP__SERVICE__INIT;
-    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
-    Orlop__ForTask wrapped = ORLOP__FOR_TASK__INIT;
-    struct bus_stream *s;
-    struct arena a;
-    struct err err;
     void *task;
     socket.kind = ORLOP__MOUNT__KIND__BIND;
     socket.source = socket.target = "/var/run/docker.sock";
@@ -227,9 +221,20 @@ static void test_a_container_leaves_places_to_read_logs(void **state) {
     up(r, &web);
     assert_true(shop_wait(r, true, 1));
     assert_true(map_next(&r->tasks, &(size_t){0}, NULL, &task));
+    return ((struct fake_task *) task)->id;
+}
+
+static void test_a_container_leaves_places_to_read_logs(void **state) {
+    static const struct bus_stream_ops ops = {.closed = count_refusal};
+    struct rig *r = *state;
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    Orlop__ForTask wrapped = ORLOP__FOR_TASK__INIT;
+    struct bus_stream *s;
+    struct arena a;
+    struct err err;
     q.app = "shop";
     q.follow = true;
-    wrapped.task = ((struct fake_task *) task)->id;
+    wrapped.task = up_with_socket(r);
     wrapped.method = ORLOP__METHOD__LOGS;
     auto_free uint8_t *body = wrapped.body.data = pb_pack(&q.base, &wrapped.body.len);
     assert_non_null(body);
@@ -245,6 +250,53 @@ static void test_a_container_leaves_places_to_read_logs(void **state) {
     assert_int_equal(err.code, 0);
     arena_fini(&a);
     check_places_for_figures(r, wrapped.task);
+}
+
+static bool stalled;
+static const char *too_slow; /* who was ended first for that */
+
+static void stall(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) ctx, (void) body, (void) len;
+    bus_stream_hold(s);
+    stalled = true;
+}
+
+static void note_too_slow(void *ctx, struct bus_stream *s, const struct err *err) {
+    (void) s;
+    if (!too_slow && strstr(err->text, "too slowly")) too_slow = ctx;
+}
+
+static bool has_stalled_or_ended(struct rig *r) {
+    (void) r;
+    return stalled || too_slow;
+}
+
+static void read_one_line(struct rig *r, uint32_t method, const ProtobufCMessage *q, char *who) {
+    static const struct bus_stream_ops ops = {.data = stall, .closed = note_too_slow};
+    struct bus_stream *s;
+    stalled = false;
+    assert_int_equal(bus_request_pb(r->client, method, q, &ops, who, &s), 0);
+    assert_true(rig_until(r, has_stalled_or_ended));
+}
+
+/* Each of its readers holds less than the administrator's one. */
+static void test_a_container_leaves_room_for_unread_logs(void **state) {
+    struct rig *r = *state;
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    Orlop__ForTask wrapped = ORLOP__FOR_TASK__INIT;
+    q.app = "shop";
+    q.follow = true;
+    wrapped.task = up_with_socket(r);
+    wrapped.method = ORLOP__METHOD__LOGS;
+    auto_free uint8_t *body = wrapped.body.data = pb_pack(&q.base, &wrapped.body.len);
+    assert_non_null(body);
+    r->line_bytes = BUS_WINDOW;
+    read_one_line(r, ORLOP__METHOD__LOGS, &q.base, "administrator");
+    r->line_bytes = BUS_WINDOW / 4 * 3;
+    for (int i = 0; !too_slow && i < API_LOGS_MAX / 2; i++)
+        read_one_line(r, ORLOP__METHOD__FOR_TASK, &wrapped.base, "container");
+    assert_non_null(too_slow);
+    assert_string_equal(too_slow, "container");
 }
 
 /* APP, with the one service NAME. */
@@ -366,6 +418,7 @@ int main(void) {
         T(test_nobody_writes_as_the_planner_or_waits_with_a_long_name),
         T(test_few_changes_of_a_tenant_are_on_their_way),
         T(test_a_container_leaves_places_to_read_logs),
+        T(test_a_container_leaves_room_for_unread_logs),
         T(test_a_followed_service_never_becomes_another_apps_container),
         T(test_a_link_writes_nothing_that_leaves_it_valid),
     };
