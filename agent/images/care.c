@@ -38,9 +38,11 @@ static void care_free(struct images_call *call) {
 static int prune(struct care *c) {
     const Orlop__ImagePruneRequest *q = c->request;
     const struct agent_images *a = c->call.owner;
+    const struct strv only = {.v = q->only, .n = q->n_only};
     const struct image_prune p = {.in_use = &c->call.in_use,
                                   .keep = q->keep,
                                   .n_keep = q->n_keep,
+                                  .only = q->filtered ? &only : NULL,
                                   .all = q->all,
                                   .unused_ms = q->unused_ms,
                                   .excess_bytes = q->until_roomy ? image_disk_excess(a->store) : 0};

@@ -12,6 +12,7 @@
 #include "cli/docker/labels.h"
 #include "cli/docker/network.h"
 #include "cli/duration.h"
+#include "cli/images/image_filter.h"
 #include "cli/link/container.h"
 #include "docker.h"
 #include "runtime/base/clock.h"
@@ -278,10 +279,13 @@ static void remove_images(struct call *c) {
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     q.all = p->all;
     q.unused_ms = (uint64_t) (clock_mono_ms() - p->began_ms);
-    q.keep = need(arena_alloc(&c->arena, (all->n_images + 1) * sizeof *q.keep));
+    Orlop__ImageListAnswer meant = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    meant.images = need(arena_alloc(&c->arena, (all->n_images + 1) * sizeof *meant.images));
     for (size_t i = 0; i < all->n_images; i++)
-        if (!is_meant(p, docker_image_labels(all->images[i]), all->images[i]->created_unix_ms))
-            q.keep[q.n_keep++] = all->images[i]->digest;
+        if (is_meant(p, docker_image_labels(all->images[i]), all->images[i]->created_unix_ms))
+            meant.images[meant.n_images++] = all->images[i];
+    (void) json_object_del(p->filters, "dangling"); /* each node knows that by itself */
+    if (json_object_size(p->filters)) image_filter_prune(all, &meant, &c->arena, &q);
     call_ask(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &orlop__image_remove_answer__descriptor,
              &p->answer);
     call_then(c, images_removed);

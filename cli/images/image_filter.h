@@ -12,6 +12,7 @@
 
 #include "api.pb-c.h"
 #include "cli/args.h"
+#include "proto/arena.h"
 
 #define IMAGE_FILTER_WORDS "dangling, reference, label, before, since, until"
 
@@ -23,5 +24,9 @@ must_use int image_filter_check(const struct usage *u, const struct strv *texts,
  * EXIT_NOT_FOUND: LIST has not the image that `before` or `since` names. */
 must_use int image_filter_apply(const struct strv *texts, int64_t now_unix_ms,
                                 Orlop__ImageListAnswer *list);
+
+/* Q removes no others than MEANT, which is what filters have left of ALL, in its order. */
+void image_filter_prune(const Orlop__ImageListAnswer *all, const Orlop__ImageListAnswer *meant,
+                        struct arena *a, Orlop__ImagePruneRequest *q);
 
 #endif

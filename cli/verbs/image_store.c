@@ -225,13 +225,7 @@ static int keep_others(struct client *c, const struct strv *filters, struct aren
     meant.images = need(arena_alloc(a, (list->n_images + 1) * sizeof *meant.images));
     if (list->n_images) memcpy(meant.images, list->images, list->n_images * sizeof *meant.images);
     r = image_filter_apply(filters, clock_unix_ms(), &meant);
-    q->keep = need(arena_alloc(a, (list->n_images + 1) * sizeof *q->keep));
-    for (size_t i = 0, k = 0; i < list->n_images; i++) {
-        if (k < meant.n_images && meant.images[k] == list->images[i])
-            k++;
-        else
-            q->keep[q->n_keep++] = list->images[i]->digest;
-    }
+    image_filter_prune(list, &meant, a, q);
     uint64_t since_ms = (uint64_t) (clock_mono_ms() - began_ms);
     if (q->unused_ms < since_ms) q->unused_ms = since_ms;
     return r;

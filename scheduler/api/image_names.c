@@ -214,8 +214,12 @@ int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *s
     const Orlop__ImageListAnswer *m = (const void *) sum;
     struct map by_digest = {0};
     int r = 0;
-    for (size_t i = 0; i < m->n_images && !r; i++)
-        r = map_set(&by_digest, m->images[i]->digest, m->images[i]);
+    for (size_t i = 0; i < m->n_images && !r; i++) {
+        Orlop__ImageInfo *x = m->images[i];
+        if (x->n_nodes && route_trusts(s, x->nodes[0]))
+            x->disputed = false; /* the row is that one's */
+        r = map_set(&by_digest, x->digest, x);
+    }
     const Orlop__ImageName *name;
     for (size_t i = 0; !r && (name = images_next(&s->state, &i));) {
         Orlop__ImageInfo *to = map_get(&by_digest, name->digest);

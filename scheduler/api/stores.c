@@ -50,12 +50,21 @@ static int add_text(struct arena *a, char ***list, size_t *n, char *text) {
 
 /* --- images ---------------------------------------------------------------------------------- */
 
+/* In what filters go by. */
+static bool images_differ(const Orlop__ImageInfo *a, const Orlop__ImageInfo *b) {
+    if (a->created_unix_ms != b->created_unix_ms || a->n_labels != b->n_labels) return true;
+    for (size_t i = 0; i < a->n_labels; i++)
+        if (!str_eq(a->labels[i], b->labels[i])) return true;
+    return false;
+}
+
 /* The same image on another node is one image. */
 static int same_image(struct arena *a, Orlop__ImageInfo *into, const Orlop__ImageInfo *one) {
     struct map had = {0}; /* a plain node may say a million */
     size_t n = into->n_names;
     int r = 0;
     into->in_use |= one->in_use;
+    into->disputed |= images_differ(into, one);
     for (size_t i = 0; !r && i < n; i++) r = map_set(&had, into->names[i], into);
     for (size_t i = 0; !r && i < one->n_names; i++) {
         if (map_get(&had, one->names[i])) continue;

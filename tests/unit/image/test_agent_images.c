@@ -526,6 +526,28 @@ static void test_who_only_looks_holds_up_no_change(void **state) {
     buf_fini(&change.answer);
 }
 
+static void test_a_filtered_prune_spares_what_it_does_not_name(void **state) {
+    struct rig *r = rig_of(state);
+    Orlop__ImagePruneRequest prune = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
+    struct call q = {0}, spares = {0}, removes = {0};
+    struct image_info info;
+    struct buf tar;
+    char digest[IMAGE_DIGEST_MAX], *only[] = {digest};
+    rootfs(&tar, 1024);
+    if (import(r, &q, (char[]){"app"}, &tar) != 0) fail_msg("%s", q.err.text);
+    prune.all = prune.filtered = true;
+    assert_int_equal(call(r, &spares, ORLOP__METHOD__IMAGE_PRUNE, &prune.base, NULL), 0);
+    assert_int_equal(image_resolve(r->store.store, "app", digest, NULL), 0);
+    prune.only = only;
+    prune.n_only = 1;
+    assert_int_equal(call(r, &removes, ORLOP__METHOD__IMAGE_PRUNE, &prune.base, NULL), 0);
+    assert_int_equal(image_inspect(r->store.store, "app", &info, NULL), -ENOENT);
+    buf_fini(&tar);
+    buf_fini(&q.answer);
+    buf_fini(&spares.answer);
+    buf_fini(&removes.answer);
+}
+
 int main(void) {
     threads_make();
     const struct CMUnitTest tests[] = {
@@ -548,6 +570,7 @@ int main(void) {
         T(test_who_may_only_look_sees_no_values_in_a_config),
         T(test_who_only_looks_holds_up_no_change),
         T(test_remove_respects_use),
+        T(test_a_filtered_prune_spares_what_it_does_not_name),
         T(test_malformed_and_foreign_requests_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

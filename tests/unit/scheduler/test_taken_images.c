@@ -305,6 +305,62 @@ static void test_an_empty_message_is_not_the_end_of_a_pull(void **state) {
     assert_int_equal(names_kept(w)->n_images, 1);
 }
 
+static bool lists_good(struct bus_stream *s, uint32_t method, char *label, int64_t created_ms) {
+    Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
+    Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    one.digest = good;
+    one.labels = &label;
+    one.n_labels = 1;
+    one.created_unix_ms = created_ms;
+    m.images = all;
+    m.n_images = 1;
+    if (method == ORLOP__METHOD__IMAGE_LIST) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__IMAGE_LIST;
+}
+
+static bool says_as_it_is(struct bus_stream *s, uint32_t method) {
+    return lists_good(s, method, "keep=yes", 2000);
+}
+
+static bool says_another_label(struct bus_stream *s, uint32_t method) {
+    return lists_good(s, method, "keep=no", 2000);
+}
+
+static bool says_another_age(struct bus_stream *s, uint32_t method) {
+    return lists_good(s, method, "keep=yes", 1);
+}
+
+static bool is_disputed(struct members *w) {
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const Orlop__ImageListAnswer *m;
+    members_must(w, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor, &m);
+    assert_int_equal(m->n_images, 1);
+    return m->images[0]->disputed;
+}
+
+/* Filters of `prune` go by the list. */
+static void test_taken_node_has_no_image_of_another_pruned(void **state) {
+    struct members *w = *state;
+    struct who who = members_join(w, "node", "bbb");
+    static struct fake_node honest;
+    honest =
+        (struct fake_node){.name = who.name, .id = members_identity(&who), .says = says_as_it_is};
+    snprintf(honest.url, sizeof honest.url, "%s", members_url);
+    node_start(&honest);
+    wait_until_synced(w, &honest);
+    two.own.says = says_nothing_is_there;
+    two.taken.says = says_as_it_is;
+    assert_false(is_disputed(w));
+    two.taken.says = says_another_label;
+    assert_true(is_disputed(w));
+    two.taken.says = says_another_age;
+    assert_true(is_disputed(w));
+    two.own.says = says_as_it_is;
+    assert_false(is_disputed(w));
+    node_stop(&honest);
+    members_forget(&who, false);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_taken_node_decides_nothing_and_hears_no_password),
@@ -316,6 +372,7 @@ int main(void) {
         TWO(test_taken_node_has_one_place_for_an_image),
         TWO(test_taken_node_fills_no_log_by_an_import),
         TWO(test_an_empty_message_is_not_the_end_of_a_pull),
+        TWO(test_taken_node_has_no_image_of_another_pruned),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
