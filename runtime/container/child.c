@@ -36,9 +36,10 @@ static void keep(int *fds, size_t *n, int fd) {
     fds[i] = fd;
 }
 
-int child__close_others(const struct child *c) {
+int child__close_others(const struct child *c, const int *also, size_t n_also) {
     int fds[KEEP_MAX + 1];
     size_t n = 0;
+    for (size_t i = 0; i < n_also; i++) keep(fds, &n, also[i]);
     for (size_t i = 0; i < c->n_fds; i++) keep(fds, &n, c->fds[i]);
     for (int i = 0; i < 3; i++) keep(fds, &n, c->process.stdio[i]);
     for (size_t i = 0; i < c->process.n_keep; i++) keep(fds, &n, c->process.keep[i]);
@@ -91,7 +92,7 @@ int child__alone(struct child *c, struct err *err) {
     reset_signals(c->ignored_signals);
     (void) umask(0);
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) return err_set(err, -errno, "become undumpable");
-    int r = child__close_others(c);
+    int r = child__close_others(c, NULL, 0);
     if (r < 0) return err_set(err, r, "close what belongs to others");
     return process__take_strings(&c->process, err);
 }

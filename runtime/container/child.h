@@ -78,7 +78,8 @@ _Noreturn void child__run(struct child *c);
  * pipes of its siblings open. Reset signals. */
 int child__alone(struct child *c, struct err *err);
 int child__apparmor(struct child *c, struct err *err);
-int child__close_others(const struct child *c); /* the first half of it */
+/* The first half of it, but for ALSO. */
+int child__close_others(const struct child *c, const int *also, size_t n_also);
 int child__join_tasks(struct child *c, struct err *err);
 int child__make_namespaces(struct child *c, struct err *err);
 int child__set_sysctls(struct child *c, struct err *err);

@@ -98,6 +98,7 @@ struct container_exec {
     int stdio[3];       /* borrowed; ignored with tty */
     bool tty;
     int devpts_fd; /* tty: the container's devpts mount (container_open_devpts) */
+    bool hostile;  /* it may keep what is in its cgroup from running */
 };
 
 /* Start EXEC inside. The same report pipe as container_spawn; no go byte (go_fd is -1). *RET is the

@@ -142,7 +142,7 @@ static int enter_pids(struct child *c, struct err *err) {
     for (int i = 0; i < 3; i++) c->process.stdio[i] = i;
     int r = confine__lets_fork(&c->process) ? confine__filter(&c->process, err) : 0;
     if (r < 0) return r;
-    if ((r = child__close_others(c)) < 0) return err_set(err, r, "close descriptors");
+    if ((r = child__close_others(c, NULL, 0)) < 0) return err_set(err, r, "close descriptors");
     r = handover_leave(c->handover);
     if (r == -ENOMEM)
         return err_say(err, -ESRCH, "the container has ended"); /* its namespace has */

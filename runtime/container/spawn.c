@@ -147,6 +147,36 @@ static pid_t clone_within(struct child *c, struct clone_args *args, int *ret_pid
     return r;
 }
 
+_Noreturn static void leave_bare_child(struct child *c, struct clone_args *args, int answer) {
+    const int also[] = {c->clone_cgroup, answer};
+    args->flags = (args->flags | CLONE_PARENT) & ~(uint64_t) CLONE_PIDFD;
+    args->exit_signal = 0;
+    pid_t pid = child__close_others(c, also, array_len(also));
+    if (pid == 0) pid = sys_clone3(args, sizeof *args);
+    if (pid == 0) child__run(c);
+    (void) !write(answer, &pid, sizeof pid);
+    _exit(0);
+}
+
+/* In a cgroup that is frozen, or that has used up its time, a child does not get to close anything: with our descriptors
+ * it would keep the streams of others from ending. So a helper outside closes them, and clones it. */
+static pid_t clone_bare(struct child *c, struct clone_args *args, int *ret_pidfd) {
+    int p[2];
+    if (pipe2(p, O_CLOEXEC | O_NONBLOCK) < 0) return -errno;
+    auto_fd int in = p[0];
+    auto_fd int out = p[1];
+    pid_t pid = sys_clone(SIGCHLD, NULL);
+    if (pid == 0) leave_bare_child(c, args, out);
+    if (pid < 0) return pid;
+    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) {
+    }
+    if (read(in, &pid, sizeof pid) != sizeof pid) return -ECHILD;
+    if (pid < 0) return pid;
+    *ret_pidfd = sys_pidfd_open(pid, 0); /* our child, and not reaped */
+    if (*ret_pidfd < 0) (void) kill(pid, SIGKILL);
+    return *ret_pidfd < 0 ? *ret_pidfd : pid;
+}
+
 int spawn__clone(struct child *c, uint64_t flags, bool with_go, struct container_process *ret,
                  struct err *err) {
     struct pipes pipes;
@@ -169,7 +199,10 @@ int spawn__clone(struct child *c, uint64_t flags, bool with_go, struct container
         args.flags |= CLONE_INTO_CGROUP;
         args.cgroup = (unsigned) c->clone_cgroup;
     }
-    pid_t pid = c->within > 0 ? clone_within(c, &args, &pidfd) : clone_child(c, &args);
+    bool bare = c->clone_cgroup >= 0 && c->where && c->where->hostile;
+    pid_t pid = c->within > 0 ? clone_within(c, &args, &pidfd)
+                : bare        ? clone_bare(c, &args, &pidfd)
+                              : clone_child(c, &args);
     if (pid < 0) {
         close_pipes(&pipes);
         return err_set(err, pid, "clone");

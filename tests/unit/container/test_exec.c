@@ -56,6 +56,52 @@ static void test_spawn_and_exec_are_in_their_cgroup(void **state) {
     assert_int_equal(r, 0);
 }
 
+/* Who is attached to another container waits for the end of a pipe that the keeper has. */
+static void test_exec_that_is_born_frozen_holds_nothing_of_others(void **state) {
+    (void) state;
+    need_rig();
+    if (cgroup_mode() != CGROUP_MODE_V2 && cgroup_mode() != CGROUP_MODE_HYBRID) skip();
+    static char name[] = "frozen";
+    static struct rig_result got;
+    struct rig_spec s;
+    struct container_process p, child;
+    struct exec_case c;
+    int others[2], master, status;
+    assert_int_equal(cgroup_make(rig.cgroup_parent, name, &(struct cgroup_limits){0}, NULL), 0);
+    rig_spec_init(&rig, &s, SH("sleep 1000"));
+    s.spec.cgroup = name;
+    start_sleeper(&s, &p);
+    auto_fd int dir = cgroup_open_v2(rig.cgroup_parent, name);
+    auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    const struct container_exec where = {.target_pidfd = p.pidfd,
+                                         .target_pid = p.pid,
+                                         .cgroup_parent = rig.cgroup_parent,
+                                         .cgroup = name,
+                                         .stdio = {null, null, null},
+                                         .devpts_fd = -1,
+                                         .hostile = true};
+    exec_sh(&c, "exit 7");
+    assert_int_equal(pipe2(others, O_CLOEXEC | O_NONBLOCK), 0);
+    assert_int_equal(fd_write_file(dir, "cgroup.freeze", "1"), 0);
+    rig_hide_heap(true);
+    int r = container_exec(&c.exec, NULL, 0, &where, &child, &master, NULL);
+    rig_hide_heap(false);
+    fd_close(&others[1]);
+    bool ended = read(others[0], &(char){0}, 1) == 0;
+    fd_close(&others[0]);
+    assert_int_equal(fd_write_file(dir, "cgroup.freeze", "0"), 0);
+    assert_int_equal(r, 0);
+    rig_exec_next(&child);
+    assert_int_equal(rig_started(&child, &got), 0);
+    assert_int_equal(waitpid(child.pid, &status, 0), child.pid);
+    fd_close(&child.pidfd);
+    fd_close(&child.status_fd);
+    end_sleeper(&s, &p);
+    assert_int_equal(cgroup_remove(rig.cgroup_parent, name, NULL), 0);
+    assert_int_equal(status, 7 << 8);
+    assert_true(ended);
+}
+
 /* Root inside could give the node's away, or close it to everybody. */
 static void test_exec_never_has_the_nodes_null(void **state) {
     (void) state;
@@ -275,6 +321,7 @@ static void test_exec_looks_for_no_user_in_proc(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spawn_and_exec_are_in_their_cgroup),
+        cmocka_unit_test(test_exec_that_is_born_frozen_holds_nothing_of_others),
         cmocka_unit_test(test_exec_terminal_has_size_and_own_devpts_r4),
         cmocka_unit_test(test_exec_never_has_the_nodes_null),
         cmocka_unit_test(test_exec_looks_for_no_user_in_proc),
