@@ -105,24 +105,35 @@ static void deadline(struct anchor *a) {
     a->end = true;
 }
 
-/* Children of ours, and what a dead keeper has left. */
-static void reap(struct anchor *a) {
-    struct reaped dead;
-    a->reap_again = false;
-    while (reap_look(P_ALL, 0, &dead) == 1) {
-        struct role *r = anchor__role_of_child(a, dead.pid);
-        if (r) {
-            reap_plain(dead.pid);
-            anchor__role_ended(a, r, dead.wait_status);
-            continue;
-        }
-        int e = reap_record(&a->records, &dead, NULL);
-        if (e == 0) continue;
-        log_error("exit.record", "pid=%d err=\"%s\" next=\"again soon\"", (int) dead.pid,
-                  err_text(e));
-        a->reap_again = true;
-        return;
+static void find_start(void *ctx, const struct record_start *r) {
+    pid_t *unknown = ctx;
+    if (r->pid == *unknown) *unknown = 0;
+}
+
+/* Else it is a relay, an exec or a stray (strays.c), and its record would only fill RUN. */
+static bool may_be_sandbox(const struct anchor *a, pid_t pid) {
+    return records_read_starts(&a->records, find_start, &pid) < 0 || pid == 0;
+}
+
+/* A child of ours, or what a dead keeper has left. */
+static int reap_one(void *ctx, const struct reaped *dead) {
+    struct anchor *a = ctx;
+    struct role *r = anchor__role_of_child(a, dead->pid);
+    if (r || !may_be_sandbox(a, dead->pid)) {
+        reap_plain(dead->pid);
+        if (r) anchor__role_ended(a, r, dead->wait_status);
+        return 0;
     }
+    int e = reap_record(&a->records, dead, NULL);
+    if (e < 0)
+        log_error("exit.record", "pid=%d err=\"%s\" next=\"again soon\"", (int) dead->pid,
+                  err_text(e));
+    return e;
+}
+
+static void reap(struct anchor *a) {
+    int r = reap_all(reap_one, a);
+    a->reap_ms = r == 0 ? INT64_MAX : a->now_ms + (r == -EAGAIN ? 0 : REAP_AGAIN_MS);
 }
 
 static void on_signal(struct loop_source *s, uint32_t events) {
@@ -187,14 +198,14 @@ static int timeout_ms(const struct anchor *a) {
     if (a->phase != ANCHOR_RUNNING && a->deadline_ms < at) at = a->deadline_ms;
     if (!a->keeper.ready && a->roles[ROLE_KEEPER].pid && a->next_connect_ms < at)
         at = a->next_connect_ms;
-    if (a->reap_again && a->now_ms + REAP_AGAIN_MS < at) at = a->now_ms + REAP_AGAIN_MS;
+    if (a->reap_ms < at) at = a->reap_ms;
     if (anchor__lease_deadline_ms(a) < at) at = anchor__lease_deadline_ms(a);
     if (at == INT64_MAX) return -1;
     return at <= a->now_ms ? 0 : (int) (at - a->now_ms);
 }
 
 static void turn(struct anchor *a) {
-    if (a->reap_again) reap(a);
+    if (a->reap_ms <= a->now_ms) reap(a);
     anchor__roles_turn(a);
     anchor__held_turn(a);
     anchor__lease_turn(a);
@@ -218,6 +229,7 @@ int anchor_main(const struct anchor_config *cfg) {
         return EXIT_FAILURE;
     }
     a->now_ms = clock_mono_ms();
+    a->reap_ms = INT64_MAX;
     anchor__roles_init(a, cfg);
     anchor__roles_adopt(a);
     while (!a->end) {

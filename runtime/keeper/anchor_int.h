@@ -63,10 +63,10 @@ struct anchor {
     int64_t next_trim_ms;
     int64_t now_ms;
     int64_t deadline_ms; /* of DRAINING's reminder, or of STOPPING */
+    int64_t reap_ms;     /* when to reap what was left over */
     int phase;
     unsigned drain_failures;
     bool stop_keeper; /* all ends, the keeper too */
-    bool reap_again;  /* an exit record could not be written */
     bool ready;       /* systemd was told */
     bool compared;    /* the keeper's executable with ours */
     bool end;

@@ -168,14 +168,15 @@ static int target_of(struct keeper *k, const struct attempt *a, const Orlop__Kee
                                    .cgroup = a->start.cgroup,
                                    .stdio = {-1, -1, -1},
                                    .tty = x->tty,
-                                   .devpts_fd = -1};
+                                   .devpts_fd = -1,
+                                   .hostile = a->start.flags & RECORD_START_RELAYED};
     if (!x->tty) {
         ret->stdio[0] = fds[x->fd_stdin];
         ret->stdio[1] = fds[x->fd_stdout];
         ret->stdio[2] = fds[x->fd_stderr];
         return 0;
     }
-    int fd = container_open_devpts(a->pidfd.fd, a->start.flags & RECORD_START_RELAYED, err);
+    int fd = container_open_devpts(a->pidfd.fd, ret->hostile, err);
     if (fd < 0) return fd;
     ret->devpts_fd = fd;
     return 0;
@@ -201,10 +202,11 @@ static int start_relay(struct exec *e, struct relay *relay) {
     keeper__hide_memory(e->keeper, true);
     pid_t pid = relay_start(relay, e->relay_over, false, NULL);
     if (pid < 0) return pid;
+    e->relay_pid = pid;
     int pidfd = sys_pidfd_open(pid, 0); /* our child, and not reaped */
     int r = pidfd < 0 ? pidfd : loop_add(&e->keeper->loop, &e->relay, pidfd, EPOLLIN, on_relay_end);
     if (r == 0) return 0;
-    (void) kill(pid, SIGKILL); /* it stays a zombie: to wait for it may be to wait for its tenant */
+    (void) kill(pid, SIGKILL); /* a stray now: to wait for it may be to wait for its tenant */
     fd_close(&pidfd);
     return r;
 }

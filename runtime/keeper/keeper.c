@@ -82,6 +82,7 @@ static int set_up(struct keeper *k, struct err *err) {
     if (r == 0) r = keeper__pump_init(k);
     if (r < 0) return err_set(err, r, "set up");
     r = watch_signals(k, err);
+    if (r == 0 && (r = keeper__strays_init(k)) < 0) (void) err_set(err, r, "watch children");
     if (r == 0) r = keeper__fifo_mount(&k->paths, err);
     if (r == 0) r = keeper__hold_listen(k, err);
     if (r == 0) r = keeper__recover(k, err);
@@ -95,6 +96,7 @@ static int timeout_ms(const struct keeper *k) {
     bool wants_anchor = k->anchor_argv && !k->hold.anchor.ready && !k->hold.farewell;
     if (wants_anchor && at > k->hold.next_try_ms) at = k->hold.next_try_ms;
     if (at > keeper__lease_deadline_ms(k)) at = keeper__lease_deadline_ms(k);
+    if (at > k->strays_ms) at = k->strays_ms;
     if (at == INT64_MAX) return -1;
     return at <= k->now_ms ? 0 : (int) (at - k->now_ms);
 }
@@ -107,6 +109,7 @@ static int run(struct keeper *k) {
             return r;
         }
         keeper__await_turn(k);
+        keeper__strays_turn(k);
         keeper__pump_turn(k);
         keeper__hold_turn(k);
         keeper__lease_turn(k);

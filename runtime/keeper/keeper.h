@@ -2,7 +2,7 @@
 /* runtime/keeper/keeper.h - the keeper's inside: its tables, and who does what with them.
  *
  * Role     private to keeper.c, table.c, start.c, stop.c, answer.c, pump.c, terminal.c, peer.c,
- *          hold.c, exec.c, recover.c, tap.c, upgrade.c.
+ *          hold.c, exec.c, recover.c, strays.c, tap.c, upgrade.c.
  * Thread   [keeper]: one thread, one loop; nothing here waits but for the disk. The others are
  *          container/launcher.h's.
  * Owns     tasks own attempts, an attempt owns its streams, pidfd and pipes; a peer owns its socket
@@ -145,7 +145,8 @@ struct exec {
     bool started, detached, killed, ended;
     int wait_status;          /* when it has ended */
     struct loop_source relay; /* a pidfd, until it is reaped */
-    int relay_over;           /* an eventfd; -1: it has none, or was told */
+    pid_t relay_pid;
+    int relay_over; /* an eventfd; -1: it has none, or was told */
     struct loop_source pidfd, status;
     int master; /* with tty, for RESIZE */
     struct loop_garbage garbage;
@@ -186,6 +187,8 @@ struct keeper {
     int upgrade;        /* the executable to become when nothing is under way, or -1 */
     struct loop loop;
     struct loop_source signals, listener;
+    struct loop_source children; /* SIGCHLD */
+    int64_t strays_ms;           /* when to look for them; INT64_MAX: after that signal */
     struct records records;
     uint64_t exits_read; /* offset in RUN/exits */
     size_t stale;        /* records on disk of what is not in the tables any more */
@@ -231,6 +234,7 @@ struct attempt *keeper__attempt_living(const struct task *t); /* NULL = none */
 struct attempt *keeper__attempt_of_exit(struct keeper *k, const struct record_exit *r);
 void keeper__attempt_move(struct attempt *a, enum attempt_state to);
 void keeper__attempt_prune(struct keeper *k, struct task *t); /* keeps KEEPER_ENDED_KEPT */
+bool keeper__pid_lives(struct keeper *k, pid_t pid);          /* as that of an attempt */
 bool keeper__nothing_lives(const struct keeper *k);
 /* "TASK-BOOT.ATTEMPT", the name of cgroup, FIFOs, links. */
 enum { ATTEMPT_NAME_MAX = RECORD_TASK_MAX + 36, FIFO_NAME_MAX = ATTEMPT_NAME_MAX + 8 };
@@ -350,6 +354,10 @@ must_use int keeper__fuse(struct keeper *k, struct err *err);
 void keeper__lease_recover(struct keeper *k);
 void keeper__lease_turn(struct keeper *k);
 int64_t keeper__lease_deadline_ms(const struct keeper *k); /* INT64_MAX = none */
+
+/* strays.c */
+must_use int keeper__strays_init(struct keeper *k);
+void keeper__strays_turn(struct keeper *k);
 
 /* upgrade.c */
 void keeper__upgrade_turn(struct keeper *k);

@@ -16,8 +16,25 @@ int reap_look(idtype_t type, id_t id, struct reaped *ret) {
     while (waitid(type, id, &s, WEXITED | WNOHANG | WNOWAIT) < 0)
         if (errno != EINTR) return -errno;
     if (s.si_pid == 0) return 0;
+    if (s.si_code == CLD_TRAPPED) { /* told also to who has not asked, until it is taken */
+        (void) waitid(P_PID, (id_t) s.si_pid, &s, WSTOPPED | WNOHANG);
+        return -EAGAIN;
+    }
     *ret = (struct reaped){.pid = s.si_pid, .wait_status = wait_status_of(&s)};
     return 1;
+}
+
+int reap_all(int (*take)(void *ctx, const struct reaped *dead), void *ctx) {
+    enum { ROUND_MS = 5 };
+    const int64_t until = clock_mono_ms() + ROUND_MS;
+    do {
+        struct reaped dead = {0};
+        int r = reap_look(P_ALL, 0, &dead);
+        if (r == -EAGAIN) continue;
+        if (r != 1) return 0;
+        if ((r = take(ctx, &dead)) < 0) return r;
+    } while (clock_mono_ms() < until);
+    return -EAGAIN;
 }
 
 int reap_record(const struct records *r, const struct reaped *dead, struct record_exit *ret) {

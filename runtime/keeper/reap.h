@@ -22,8 +22,12 @@ struct reaped {
 };
 
 /* Look at a dead child without reaping it: 1 and *ret, 0 = none is dead; -ECHILD = not our child.
- */
+ * -EAGAIN: one that has made us its tracer has only stopped, and stays so. */
 must_use int reap_look(idtype_t type, id_t id, struct reaped *ret);
+
+/* TAKE reaps each dead child, or says why not now: that is returned. -EAGAIN: no more time, as a sandbox can make any
+ * number of them. */
+must_use int reap_all(int (*take)(void *ctx, const struct reaped *dead), void *ctx);
 
 /* Record what reap_look saw, then reap; *ret (may be NULL) is what was written. On failure (full
  * disk) the zombie stays: call again later. */

@@ -133,6 +133,14 @@ struct attempt *keeper__attempt_of_exit(struct keeper *k, const struct record_ex
     return NULL;
 }
 
+bool keeper__pid_lives(struct keeper *k, pid_t pid) {
+    list_each (it, bucket(k, pid)) {
+        const struct attempt *a = list_entry(it, struct attempt, in_pid);
+        if (a->start.pid == pid && a->state != ATTEMPT_ENDED) return true;
+    }
+    return false;
+}
+
 void keeper__attempt_prune(struct keeper *k, struct task *t) {
     size_t n = 0;
     list_each (it, &t->attempts) n++;

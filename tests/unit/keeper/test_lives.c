@@ -5,18 +5,23 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
+#include <sched.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
+#include <sys/ptrace.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/program.h"
 #include "runtime/base/sys.h"
 #include "runtime/keeper/reap.h"
 #include "tests/lib/children.h"
@@ -454,7 +459,55 @@ static void test_anchor_of_another_version_takes_the_keeper_along(void **state) 
     node_stop(&n);
 }
 
-int main(void) {
+static _Atomic pid_t stopped_thread;
+
+static void *be_traced(void *stops) {
+    if (ptrace(PTRACE_TRACEME, 0, 0, 0) < 0) _exit(1);
+    if (!stops) return NULL;
+    stopped_thread = gettid();
+    (void) raise(SIGURG);
+    return NULL;
+}
+
+/* The workload of the next test. Only its parent can reap what it leaves. */
+_Noreturn static void leave_strays(void) {
+    pthread_t ends, stops;
+    if (pthread_create(&ends, NULL, be_traced, NULL) != 0 || pthread_join(ends, NULL) != 0 ||
+        pthread_create(&stops, NULL, be_traced, &stopped_thread) != 0)
+        _exit(1);
+    while (!stopped_thread) (void) poll(NULL, 0, 1);
+    wait_state(stopped_thread, 't');
+    pid_t sibling = sys_clone(CLONE_PARENT, NULL);
+    if (sibling <= 0) _exit(1);
+    for (int i = 0; i < LOOKS; i++, (void) poll(NULL, 0, 2))
+        if (kill(sibling, 0) < 0) _exit(7);
+    _exit(1);
+}
+
+static void test_what_a_sandbox_leaves_to_its_parent_is_reaped_without_a_record(void **state) {
+    (void) state;
+    need_node();
+    char self[PROGRAM_PATH_MAX], exits[PATHS_FULL_MAX];
+    assert_int_equal(program_self(self, NULL), 0);
+    auto_free char *script = mem_printf("kill -STOP $$; exec '%s' leave-strays", self);
+    for (int adopted = 0; adopted < 2; adopted++) {
+        struct node n;
+        struct stat st;
+        node_start(&n);
+        pid_t pid = start_t1(&n, script);
+        wait_state(pid, 'T');
+        if (adopted) node_kill_keeper(&n);
+        assert_int_equal(kill(pid, SIGCONT), 0);
+        size_t e = node_exit(&n, T1, 1);
+        assert_int_equal(n.exits[e].wait_status, 7 << 8);
+        assert_int_equal(stat(paths_run(&n.paths, "exits", exits), &st), 0);
+        assert_int_equal(st.st_size, sizeof(struct record_exit));
+        node_stop(&n);
+    }
+}
+
+int main(int argc, char **argv) {
+    if (argc == 2 && strcmp(argv[1], "leave-strays") == 0) leave_strays();
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_keeper_death_while_running_is_adopted_with_exit_code),
         cmocka_unit_test(test_anchor_killed_is_replaced_and_keeps_the_keeper),
@@ -468,6 +521,7 @@ int main(void) {
         cmocka_unit_test(test_start_repeated_after_one_cut_off_has_run),
         cmocka_unit_test(test_anchor_terminated_leaves_keeper_and_sandboxes),
         cmocka_unit_test(test_anchor_of_another_version_takes_the_keeper_along),
+        cmocka_unit_test(test_what_a_sandbox_leaves_to_its_parent_is_reaped_without_a_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
