@@ -158,11 +158,12 @@ static void add_contents(struct build *b, Orlop__TaskSpec *out, const struct tas
     }
 }
 
-/* A node learns the logins that it may need to pull the task's images, and no others. */
+/* A node learns the logins that it may need to pull the task's images, and no others. A task that is to end pulls nothing, and
+ * may be there for long: it would bring each later login to a node that its service has left. */
 static void add_logins(struct build *b, Orlop__TaskSpec *out, const struct task *t) {
     const struct logins *newest = &t->service->app->logins;
     const Orlop__App *app = t->spec->app; /* has some itself when it is of an older release */
-    if (!newest->n && !app->n_logins) return;
+    if (!rule_lives(t) || (!newest->n && !app->n_logins)) return;
     out->logins = arena_alloc(&b->arena, (newest->n + app->n_logins) * sizeof(void *));
     if (!out->logins) b->error = -ENOMEM;
     uint64_t left = logins_needed(newest->v, newest->n, t->def->def);

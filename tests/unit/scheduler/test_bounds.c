@@ -641,6 +641,31 @@ static void test_a_tenants_later_logins_do_not_overwhelm_a_node(void **unused) {
     assert_int_equal(up_with(&a, &login, false), 0);
 }
 
+/* What has ended stays there for its logs; and a node that was taken over need not say that something has. */
+static void test_a_node_that_a_service_has_left_learns_no_later_login(void **unused) {
+    static struct large a;
+    static char token[CHECK_LOGIN_BYTES];
+    Orlop__RegistryLogin login = ORLOP__REGISTRY_LOGIN__INIT;
+    (void) unused;
+    const struct node *n = make_cluster(1);
+    login.registry = "reg.example";
+    login.user = "me";
+    login.password = memset(token, 'a', sizeof token - 1);
+    make_on_n0(&a, "", "a", 1, 0);
+    a.web.image = "reg.example/image:1";
+    assert_int_equal(up_with(&a, &login, true), 0);
+    struct task *t = web_of("a", 1);
+    assert_true(bytes_told(n) > sizeof token);
+    t->status.state = ORLOP__TASK_STATE__FAILED;
+    assert_in_range(bytes_told(n), 1, sizeof token - 1);
+
+    t->status.state = ORLOP__TASK_STATE__RUNNING;
+    a.web.replicas = 0;
+    assert_int_equal(up_with(&a, &login, false), 0);
+    assert_false(rule_final(t));
+    assert_in_range(bytes_told(n), 1, sizeof token - 1);
+}
+
 /* While its containers take their time to end, nodes still know a service in their networks. */
 static void test_links_that_count_for_nothing_are_few(void **unused) {
     static struct large a;
@@ -709,6 +734,8 @@ int main(void) {
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_tenants_small_containers_fit_into_a_report, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_a_node_that_a_service_has_left_learns_no_later_login,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenants_later_logins_do_not_overwhelm_a_node, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_links_that_count_for_nothing_are_few, setup, teardown),
