@@ -113,8 +113,8 @@ static int read_names(struct asker *k, json_t *to) {
     const Orlop__NodeListAnswer *nodes = m;
     for (size_t i = 0; i < apps->n_apps; i++)
         found_add(json_object_get(to, "Apps"), apps->apps[i]->name);
-    for (size_t i = 0; i < volumes->n_volumes; i++)
-        found_add(json_object_get(to, "Volumes"), volumes->volumes[i]->name);
+    for (size_t i = 0; i < volumes->n_volumes; i++) /* a node may say too many to compare each */
+        create_push(json_object_get(to, "Volumes"), json_string(volumes->volumes[i]->name));
     for (size_t i = 0; i < networks->n_networks; i++)
         found_add(json_object_get(to, "Networks"), networks->networks[i]->name);
     for (size_t i = 0; i < contents->n_contents; i++)

@@ -54,19 +54,21 @@ static size_t width(const char *s) {
 
 static void print_row(const struct table_out *t, const char *const *cells, const size_t *widths) {
     for (size_t i = 0; i < t->columns; i++) {
+        size_t w = width(cells[i]);
         fputs(cells[i], stdout);
-        if (i + 1 < t->columns) printf("%*s", (int) (widths[i] - width(cells[i]) + 3), "");
+        if (i + 1 < t->columns) printf("%*s", (int) (w < widths[i] ? widths[i] - w : 0) + 3, "");
     }
     putchar('\n');
 }
 
 void table_print(struct table_out *t) {
+    enum { WIDEST = 256 }; /* a node chooses its texts, and how many rows would be as wide */
     size_t widths[TABLE_COLUMNS_MAX] = {0};
     ensure(t->columns > 0);
     for (size_t i = 0; i < t->columns; i++) widths[i] = width(t->head[i]);
     for (size_t i = 0; i < t->cells.n; i++) {
         size_t w = width(t->cells.v[i]), *have = &widths[i % t->columns];
-        if (w > *have) *have = w;
+        if (w > *have && w <= WIDEST) *have = w;
     }
     print_row(t, t->head, widths);
     for (size_t i = 0; i + t->columns <= t->cells.n; i += t->columns)

@@ -18,8 +18,8 @@
 
 enum { TABLE_COLUMNS_MAX = 12 };
 
-/* A table is printed when all cells are known, so that columns are as wide as they must be. Control
- * characters in cells are shown as '?'. */
+/* A table is printed when all cells are known, so that columns are as wide as they must be. A cell
+ * that is wider than any screen juts out. Control characters in cells are shown as '?'. */
 struct table_out {
     const char *const *head;
     size_t columns;

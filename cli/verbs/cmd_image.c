@@ -53,6 +53,14 @@ static json_t *digest(json_t *value, const struct field_of *of) {
     return need(json_string(render_printable(text)));
 }
 
+/* A node's word, too, and each name of the image repeats it. */
+static json_t *architecture(json_t *value, const struct field_of *of) {
+    enum { SHOWN = 32 };
+    auto_free char *text = need(mem_printf("%.*s", SHOWN, json_string_value(value)));
+    (void) of;
+    return need(json_string(render_printable(text)));
+}
+
 /* "nginx:1.27" in its two parts; a port of a registry has a colon, too. */
 static json_t *repository(json_t *value, const struct field_of *of) {
     const char *name = json_string_value(value), *tag = strrchr(name, ':');
@@ -74,7 +82,7 @@ static const struct field fields[] = {
     {"ID", "digest", digest, COLUMN, "DIGEST"},
     {"Digest", "digest", NULL, COLUMN_NONE, NULL},
     {"Size", "size_bytes", rows_bytes, COLUMN, NULL},
-    {"Arch", "arch", NULL, COLUMN, NULL},
+    {"Arch", "arch", architecture, COLUMN, NULL},
     {"InUse", "in_use", rows_yes, COLUMN, NULL},
     {"CreatedAt", "created_unix_ms", rows_time, COLUMN_NONE, NULL},
     {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},

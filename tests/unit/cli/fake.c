@@ -193,7 +193,11 @@ static void volumes(struct bus_stream *s) {
 static void invented_images(struct bus_stream *s) {
     Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *list = &one;
     Orlop__ImageListAnswer a = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    char wide[FAKE_INVENTED_LEN + 1] = "", *names[] = {(char[]){"a"}, wide, (char[]){"b"}};
     one.digest = (char[]){"sha256:\033[2J\n123456\u20ac"};
+    one.arch = memset(wide, 'w', FAKE_INVENTED_LEN);
+    one.names = names;
+    one.n_names = array_len(names);
     a.images = &list;
     a.n_images = 1;
     bus_answer_pb(s, &a.base);
