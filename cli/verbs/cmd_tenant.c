@@ -91,6 +91,7 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
 static int find(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
     Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
     void *answer;
+    if (!*name) return cli_fail(EXIT_USAGE, "a name is empty"); /* that would ask for all */
     q.name = name;
     int r = client_call(c, ORLOP__METHOD__TENANT_LIST, &q.base,
                         &orlop__tenant_list_answer__descriptor, a, &answer);

@@ -171,6 +171,14 @@ static void test_an_invented_image_is_one_plain_line(void **state) {
     assert_non_null(strstr(r->err, "a?[2J/a?[2J alone was taken in, all that is here of a?[2J"));
 }
 
+/* Else a node that says one megabyte, and 100,000 rows, has a hundred gigabytes printed. */
+static void test_an_invented_text_is_not_repeated_for_each_row(void **state) {
+    struct rig *r = *state;
+    assert_int_equal(verb(r, "image ls"), EXIT_OK);
+    assert_in_range(strlen(r->out), FAKE_INVENTED_LEN, 2 * FAKE_INVENTED_LEN);
+    assert_non_null(strstr(r->out, "w   sha256:"));
+}
+
 static void test_refusals_have_their_code(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "task inspect no-such"), EXIT_NOT_FOUND);
@@ -283,6 +291,15 @@ static void test_no_token_is_for_a_tenant_without_a_name(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "token create --tenant="), EXIT_USAGE);
     assert_int_equal(verb(r, "dashboard --tenant="), EXIT_USAGE);
+}
+
+/* The same: the scheduler would list all, and the first of them be changed. */
+static void test_no_tenant_is_changed_without_its_name(void **state) {
+    char *argv[] = {(char[]){"tenant"}, (char[]){"update"}, (char[]){"--isolation=any"},
+                    (char[]){""}, NULL};
+    const struct rig *r = *state;
+    struct cli cli = {.run_dir = r->run, .state_dir = r->run};
+    assert_int_equal(cmd_tenant(&cli, 4, argv), EXIT_USAGE);
 }
 
 /* Any user of the machine can read a command line. */
@@ -826,12 +843,14 @@ int main(void) {
         T(test_busy_scheduler_is_asked_until_it_answers),
         T(test_lists_are_joined_and_printed),
         T(test_an_invented_image_is_one_plain_line),
+        T(test_an_invented_text_is_not_repeated_for_each_row),
         T(test_refusals_have_their_code),
         T(test_help_shows_pages_and_verbs),
         T(test_up_pins_images_and_waits_until_ready),
         T(test_an_image_of_a_lost_machine_is_given_by_its_registry),
         T(test_a_nodes_reasons_do_not_drive_the_terminal),
         T(test_no_token_is_for_a_tenant_without_a_name),
+        T(test_no_tenant_is_changed_without_its_name),
         T(test_a_token_leaves_the_command_line),
         T(test_up_asks_for_its_tenant_alone),
         T(test_tenant_create_chooses_micro_vms_where_there_are_some),
