@@ -88,15 +88,27 @@ static const struct field fields[] = {
     {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},
     {0}};
 
+/* How many names of each image are shown. A row takes kilobytes, and a node may say a million names. */
+static size_t names_shown(const json_t *list) {
+    enum { NAMES_MAX = 65536 };
+    const json_t *image;
+    size_t i, n = 0;
+    json_array_foreach(list, i, image) n += json_array_size(json_object_get(image, "names"));
+    if (n <= NAMES_MAX) return SIZE_MAX;
+    render_say("orlop: this is not all: the images have %zu names; --format json has each", n);
+    return NAMES_MAX / json_array_size(list) + 1;
+}
+
 /* To people each name of an image is a row. */
 static json_t *spread(json_t *list) {
     json_t *all = need(json_array()), *image, *name;
-    size_t i, k;
+    size_t i, k, most = names_shown(list);
     json_array_foreach(list, i, image) {
         json_t *names = json_object_get(image, "names");
         if (!json_array_size(names))
             ensure(json_array_append_new(names, json_string("<none>")) == 0);
         json_array_foreach(names, k, name) {
+            if (k == most) break;
             json_t *one = need(json_copy(image));
             ensure(json_object_set(one, "name", name) == 0);
             ensure(json_array_append_new(all, one) == 0);

@@ -190,14 +190,16 @@ static void volumes(struct bus_stream *s) {
 }
 
 /* What a plain node may invent. */
-static void invented_images(struct bus_stream *s) {
+static void invented_images(struct fake *f, struct bus_stream *s) {
+    static char *many[70000];
     Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *list = &one;
     Orlop__ImageListAnswer a = ORLOP__IMAGE_LIST_ANSWER__INIT;
     char wide[FAKE_INVENTED_LEN + 1] = "", *names[] = {(char[]){"a"}, wide, (char[]){"b"}};
     one.digest = (char[]){"sha256:\033[2J\n123456\u20ac"};
     one.arch = memset(wide, 'w', FAKE_INVENTED_LEN);
-    one.names = names;
-    one.n_names = array_len(names);
+    for (size_t i = 0; i < array_len(many); i++) many[i] = names[0];
+    one.names = f->loud ? many : names;
+    one.n_names = f->loud ? array_len(many) : array_len(names);
     a.images = &list;
     a.n_images = 1;
     bus_answer_pb(s, &a.base);
@@ -591,7 +593,7 @@ static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const 
         bus_answer_pb(s, &written.base);
         break;
     case ORLOP__METHOD__IMAGE_LIST:
-        invented_images(s);
+        invented_images(f, s);
         break;
     case ORLOP__METHOD__IMAGE_RESOLVE:
         resolve(s, body, len);

@@ -12,7 +12,8 @@ struct fake; /* one at a time; RUN is its directory */
 
 struct fake *fake_start(const char *run);
 void fake_stop(struct fake *f);
-void fake_be_loud(struct fake *f); /* the node's reasons have an ESC from now on */
+void fake_be_loud(
+    struct fake *f); /* the node's reasons have an ESC from now on, its image many names */
 enum { FAKE_LONGEST = 40 * 65536, FAKE_INVENTED_LEN = 2000 };
 /* What the fake saw. */
 unsigned fake_polls(struct fake *f);

@@ -177,6 +177,10 @@ static void test_an_invented_text_is_not_repeated_for_each_row(void **state) {
     assert_int_equal(verb(r, "image ls"), EXIT_OK);
     assert_in_range(strlen(r->out), FAKE_INVENTED_LEN, 2 * FAKE_INVENTED_LEN);
     assert_non_null(strstr(r->out, "w   sha256:"));
+    assert_string_equal(r->err, "");
+    fake_be_loud(r->fake);
+    assert_int_equal(verb(r, "image ls -q"), EXIT_OK);
+    assert_non_null(strstr(r->err, "this is not all: the images have 70000 names"));
 }
 
 static void test_refusals_have_their_code(void **state) {
