@@ -158,11 +158,17 @@ int place__has_share(const struct place *p, const struct node *n, struct err *wh
                    n->name, a->spec->app->tenant);
 }
 
+/* What its tenant, and those that share with it, ask of N. */
+static int suits(const struct place *p, const struct node *n, bool joined, struct err *why) {
+    int r = place__has_share(p, n, why);
+    if (!r) r = stay_check_copies(p->s, p->spec, p->def, p->slot, n, why);
+    return !r && joined ? mates_belong(p, n, why) : r;
+}
+
 int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
                    struct err *why) {
     int r = rule_belongs(n, p->svc, p->def, more, why);
-    if (!r) r = place__has_share(p, n, why);
-    return !r && joined ? mates_belong(p, n, why) : r;
+    return r ? r : suits(p, n, joined, why);
 }
 
 int place__takes(const struct place *p, const struct node *n, bool joined, struct err *why) {
@@ -171,8 +177,7 @@ int place__takes(const struct place *p, const struct node *n, bool joined, struc
     int r = rule_belongs(n, p->svc, p->def, loads_mates(p->loads, n, p->svc), why);
     if (!r) r = rule_fits(&shadow, p->def, why);
     if (!r) r = rule_hears(&shadow, p->def, why);
-    if (!r) r = place__has_share(p, n, why);
-    return !r && joined ? mates_belong(p, n, why) : r;
+    return r ? r : suits(p, n, joined, why);
 }
 
 bool place__lacks_limits(const struct node *n, const struct spec_service *def) {

@@ -13,7 +13,7 @@
 struct row {
     uint64_t size_bytes; /* the largest that is wanted */
     size_t copies;       /* that are on nodes */
-    size_t fills;        /* that a swap makes */
+    size_t fills;        /* that a swap makes where there is none */
     bool wanted, everywhere;
     bool lacks_home; /* a replica wants it, and may come to a node that has no copy */
 };
@@ -119,7 +119,8 @@ static int want_oneoffs(struct count *c, const struct app *a) {
     return r;
 }
 
-/* A service of A that has gone back mounts what it did then, with as many replicas as APP wants. */
+/* A service of A that has gone back mounts what it did then, with as many replicas as APP wants. A global one is still
+ * on each node with its own. */
 static int want_back(struct count *c, const struct app *a, const Orlop__App *app) {
     int r = 0;
     for (size_t i = 0; !r && i < app->n_services; i++) {
@@ -128,7 +129,7 @@ static int want_back(struct count *c, const struct app *a, const Orlop__App *app
         Orlop__Service d = *rule_gone_back(svc)->def, *one = &d;
         Orlop__App then = *svc->update.good->app;
         d.replicas = app->services[i]->replicas;
-        d.mode = app->services[i]->mode;
+        if (!is_global(&d)) d.mode = app->services[i]->mode;
         then.services = &one;
         then.n_services = 1;
         r = want_app(c, &then, &d);
@@ -149,7 +150,8 @@ static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w
         struct row *r = row_of(c, f->place->volume);
         if (!r) return -ENOMEM;
         r->wanted = true;
-        r->fills++;
+        /* One whose node is away takes the place of that copy. */
+        r->fills += !*f->awaited && !stay_is_on(c->s, f->place->volume, f->node);
         if (f->limit_bytes > r->size_bytes) r->size_bytes = f->limit_bytes;
     }
     return 0;
@@ -217,8 +219,8 @@ static void add_missing(struct count *c) {
         c->sum.n++;
         if (r->copies < nodes && r->everywhere)
             add(c, nodes - r->copies, r->size_bytes);
-        else if (r->copies < r->fills)
-            add(c, r->fills - r->copies, r->size_bytes);
+        else if (r->fills)
+            add(c, r->fills, r->size_bytes);
         else if (!r->copies || (r->copies < nodes && r->lacks_home))
             add(c, 1, r->size_bytes);
     }

@@ -197,7 +197,8 @@ static int is_where_it_must(const struct state *s, const struct task *t, const s
         return err_say(why, -ESTALE, "%s is on node %s, not on %s", what, home->name, n->name);
     if (spec_is_global(t->def) && n->number != t->slot)
         return err_say(why, -ESTALE, "replica %u is not that of node %s", t->slot, n->name);
-    return stay_check_volumes(t, why);
+    int r = stay_check_volumes(t, why);
+    return r ? r : stay_check_copies(s, t->spec, t->def, t->slot, n, why);
 }
 
 static int has_room_for(const struct node *n, const struct task *t, struct err *why) {

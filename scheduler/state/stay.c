@@ -12,6 +12,8 @@
 #include "snaps.h"
 #include "volname.h"
 
+enum { PART = STATE_HOMES_MAX / 8 }; /* of the homes: what one tenant may have */
+
 /* --- what is everywhere ---------------------------------------------------------------------- */
 
 static bool is_below(const char *path, const char *const *roots, size_t n) {
@@ -137,6 +139,12 @@ const char *stay_copy(const char *volume, const char *node, char buf[static STAY
     return buf;
 }
 
+bool stay_is_on(const struct state *s, const char *volume, const char *node) {
+    char key[STAY_COPY_MAX];
+    const char *home = stay_node(s, volume);
+    return (home && str_eq(home, node)) || stay_node(s, stay_copy(volume, node, key));
+}
+
 void stay_forget_everywhere(struct state *s, const char *volume) {
     char key[STAY_COPY_MAX];
     const char *node;
@@ -164,7 +172,6 @@ const char *stay_named_on(const struct state *s, const struct node *n) {
 /* What is forgotten for VOLUME, a new one; NULL: nothing. A tenant has a part of the places, and then loses its own
  * oldest: a database that began on another node would begin empty. */
 static const char *to_forget(const struct state *s, const char *volume) {
-    enum { PART = STATE_HOMES_MAX / 8 };
     const char *name, *oldest = NULL, *own = NULL;
     size_t all = map_len(&s->homes), n = 0;
     bool shares = tenant_len(volume) && s->rules >= RULES_VOLUMES_LEFT;
@@ -331,6 +338,23 @@ int stay_check_volumes(const struct task *t, struct err *why) {
         if (volume && !r) r = check_swapped(s, t, volume, why);
     }
     return r;
+}
+
+/* Older releases have made such copies: one without a size may come while nobody can be at the limit of their number. */
+int stay_check_copies(const struct state *s, const struct spec *spec,
+                      const struct spec_service *def, uint32_t slot, const struct node *n,
+                      struct err *why) {
+    if (!*spec->app->tenant || s->rules < RULES_VOLUMES_ON_NODES || spec_is_global(def)) return 0;
+    for (size_t i = 0; i < def->def->n_mounts; i++) {
+        char buf[TEMPLATE_VOLUME_MAX];
+        const char *volume = local_volume(spec, def->def, slot, i, buf);
+        const char *home = volume ? stay_node(s, volume) : NULL;
+        if (!home || stay_is_on(s, volume, n->name)) continue;
+        const Orlop__Volume *v = spec_volume(spec, def->def->mounts[i]->source);
+        if (!v->external && (v->size_bytes || map_len(&s->homes) >= PART))
+            return err_say(why, -ENOSPC, "volume %s is on node %s", tenant_bare(volume), home);
+    }
+    return 0;
 }
 
 static bool is_unheard(const struct state *s, const char *volume, uint64_t acked_idx) {

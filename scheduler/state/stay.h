@@ -25,6 +25,7 @@ struct home {            /* of a volume, in state.homes */
 };
 
 const char *stay_node(const struct state *s, const char *volume); /* NULL: it is not known */
+bool stay_is_on(const struct state *s, const char *volume, const char *node); /* or a copy */
 /* The largest size that it has had, at home or on NODE; 0: none is known. */
 uint64_t stay_size_on(const struct state *s, const char *volume, const char *node);
 
@@ -48,6 +49,10 @@ bool stay_is_lost(const struct state *s, const char *volume);
 /* -ENODATA, and what people can do: VOLUME is lost; or one that T mounts. */
 must_use int stay_check_volume(const struct state *s, const char *volume, struct err *why);
 must_use int stay_check_volumes(const struct task *t, struct err *why); /* or a swap has it */
+/* -ENOSPC: on N, a tenant's task in SLOT would make a volume anew that another node has. No quota has seen that coming. */
+must_use int stay_check_copies(const struct state *s, const struct spec *spec,
+                               const struct spec_service *def, uint32_t slot, const struct node *n,
+                               struct err *why);
 /* No revision takes the removal of VOLUME back, which is a tenant's: its files would stay, and count no more. */
 bool stay_removal_stands(const struct state *s, const char *volume);
 /* -ENODATA: T would make such a volume anew, and nodes have applied only up to ACKED_IDX. The planner's alone. */

@@ -11,6 +11,7 @@
 
 #include "proto/check.h"
 #include "runtime/base/mem.h"
+#include "scheduler/plan/plan.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/quota.h"
 #include "scheduler/state/rules_place.h"
@@ -767,6 +768,83 @@ static void test_each_copy_of_a_volume_counts(void **state) {
     expect_use(f, 0, 0);
 }
 
+/* The container goes where its first volume is. */
+static void test_no_volume_is_made_again_beside_another(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    struct err why = {0};
+    char key[STAY_COPY_MAX];
+    limit_disk(f, &s);
+    s.web.n_networks = 0;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    use_volume(f, 2, "other");
+    Orlop__Volume first = s.volume;
+    Orlop__Mount at = s.mount;
+    first.name = first.key = at.source = "first";
+    first.size_bytes = 16 << 20;
+    at.target = "/first";
+    s.app.volumes = (Orlop__Volume *[]){&first, &s.volume};
+    s.web.mounts = (Orlop__Mount *[]){&at, &s.mount};
+    s.app.n_volumes = s.web.n_mounts = 2;
+    assert_int_equal(stay_remember(&f->state, "acme@first", "node", first.size_bytes), 0);
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(tenancy_create_task(f, "acme@shop"), 0);
+    const struct task *t = state_task_named(&f->state, "acme@shop-web-1");
+    const struct node *n = state_node(&f->state, "node");
+    assert_int_equal(rule_may_assign(&f->state, t, n, NULL, 0, NULL), -ENOSPC);
+    assert_int_equal(plan_waiting(&f->state, t, UINT64_MAX, &why), -ENOSPC);
+    assert_string_equal(why.text,
+                        "volume shop_data is on node other; volume first is on node node: "
+                        "`orlop move` takes it to another");
+    stay_copy("acme@shop_data", "node", key); /* one that is there counts already */
+    assert_int_equal(stay_remember(&f->state, key, "node", 4 * GIB), 0);
+    assert_int_equal(rule_may_assign(&f->state, t, n, NULL, 0, NULL), 0);
+}
+
+static void test_a_global_service_goes_back_with_a_copy_on_each_node(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    struct node *n;
+    limit_disk(f, &s);
+    s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
+    s.web.replicas = 1;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(stay_settle(&f->state, tenancy_run_task(f, "acme@shop", 1)), 0);
+    assert_int_equal(state__add_node(&f->state, "second", &n), 0);
+    assert_int_equal(state__add_node(&f->state, "third", &n), 0);
+    s.web.mode = ORLOP__SERVICE__MODE__REPLICATED;
+    s.web.replicas = 3;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(quota_check_back(state_service(&f->state, "acme@shop", "web"), NULL), -EDQUOT);
+}
+
+static void test_a_rollback_counts_a_copy_where_there_is_none(void **state) {
+    struct fixture *f = *state;
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SwapFill fill = ORLOP__SWAP_FILL__INIT;
+    Orlop__Swap w = ORLOP__SWAP__INIT;
+    struct shop s;
+    limit_disk(f, &s);
+    assert_int_equal(stay_remember(&f->state, "acme@data", "a", 4 * GIB), 0);
+    assert_int_equal(stay_remember(&f->state, "acme@data/b", "b", 4 * GIB), 0);
+    place.volume = "acme@data";
+    fill.place = &place;
+    fill.tree = "1";
+    fill.limit_bytes = 4 * GIB;
+    w.kind = ORLOP__SWAP__KIND__ROLLBACK;
+    w.app = "acme@shop";
+    w.fills = (Orlop__SwapFill *[]){&fill};
+    w.n_fills = 1;
+    fill.node = "a";
+    assert_int_equal(quota_check_swap(&f->state, &w, NULL), 0);
+    fill.node = "b";
+    assert_int_equal(quota_check_swap(&f->state, &w, NULL), 0);
+    fill.node = "c";
+    assert_int_equal(quota_check_swap(&f->state, &w, NULL), -EDQUOT);
+    fill.awaited = "a"; /* which is down */
+    assert_int_equal(quota_check_swap(&f->state, &w, NULL), 0);
+}
+
 /* What is not remembered would not count. */
 static void test_a_tenant_has_no_more_volumes_than_are_remembered(void **state) {
     struct fixture *f = *state;
@@ -891,6 +969,12 @@ int main(void) {
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_each_copy_of_a_volume_counts, tenancy_setup,
                                         tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_no_volume_is_made_again_beside_another, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_global_service_goes_back_with_a_copy_on_each_node,
+                                        tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_rollback_counts_a_copy_where_there_is_none,
+                                        tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_has_no_more_volumes_than_are_remembered,
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_what_runs_is_not_changed_in_place, tenancy_setup,
