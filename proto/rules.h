@@ -49,6 +49,7 @@
  *          a port of mode host that a service has given up keeps no stranger off the node; tenants leave networks by hand to administrators
  *          a tenant's volume stays while a swap or an older container has it, and no revision takes its removal back
  *          a larger replica or volume of a tenant is more, whatever the same change gives up; no task is placed that is wanted no more
+ *          subnets where a node reaches somebody come last, also in a pool that nobody has chosen
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -116,6 +117,7 @@ enum {
     RULES_LARGEST_COUNTS = 7,
     RULES_LARGER_IS_MORE = 7,
     RULES_WANTED_IS_PLACED = 7,
+    RULES_SITES_COME_LAST = 7,
     RULES_NEWEST = RULES_RENAME,
 };
 

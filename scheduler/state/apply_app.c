@@ -157,6 +157,14 @@ static bool same_message(const ProtobufCMessage *a, const ProtobufCMessage *b) {
     return pa && pb && na == nb && memcmp(pa, pb, na) == 0;
 }
 
+/* In a pool that nobody has chosen, nodes make every network, also in the place of their own neighbours. */
+static bool takes_from_nodes(const struct state *s, const char *tenant, const Orlop__Network *def,
+                             uint32_t subnet, uint32_t len) {
+    const struct network *n = state_network_named(s, tenant, def->name);
+    bool is_there = def->external || (n && !n->retired && net_goes_on(s, n, def));
+    return !s->pools.chosen && !is_there && net_is_reached(s, subnet, len);
+}
+
 /* Who chooses addresses freely may choose those of somebody whom the node, or another's task, wants to
  * reach: a tenant has those of the pool. */
 static int check_tenants_subnets(const struct state *s, const Orlop__App *a, struct err *why) {
@@ -173,6 +181,9 @@ static int check_tenants_subnets(const struct state *s, const Orlop__App *a, str
             return err_say(
                 why, -EINVAL, "tenant %s must not have a subnet larger than /%d: all share %s",
                 a->tenant, NET_SUBNET_PREFIX, pools_cidr(p->networks, p->networks_len, pool));
+        if (takes_from_nodes(s, a->tenant, a->networks[i], subnet, len))
+            return err_say(why, -EADDRINUSE, "subnet %s is taken: choose another one, or none",
+                           a->networks[i]->subnet);
     }
     return 0;
 }

@@ -169,18 +169,24 @@ static bool subnet_free(const struct state *s, uint32_t number, uint32_t *ret) {
     return true;
 }
 
-/* Does a machine of the cluster reach somebody in the site around SUBNET? Where nobody has chosen the pools, an
- * earlier release may have chosen the subnets, and others of its kind still do: by numbers alone. */
-static bool is_reached(const struct state *s, uint32_t subnet) {
-    enum { SITE = 16 };
+enum { SITE = 16 };
+
+bool net_is_reached(const struct state *s, uint32_t subnet, uint32_t prefix_len) {
     void *value;
-    for (size_t i = 0; s->pools.chosen && map_next(&s->nodes, &i, NULL, &value);) {
+    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const Orlop__Inventory *m = ((const struct node *) value)->inventory;
         for (size_t k = 0; k < m->n_reaches; k++)
-            if (value_subnets_meet(m->reaches[k]->subnet, m->reaches[k]->prefix_len, subnet, SITE))
+            if (value_subnets_meet(m->reaches[k]->subnet, m->reaches[k]->prefix_len, subnet,
+                                   prefix_len))
                 return true;
     }
     return false;
+}
+
+/* Somebody in the site around SUBNET. Where nobody has chosen the pools, an earlier release may have chosen the subnets: by
+ * numbers alone. */
+static bool is_reached(const struct state *s, uint32_t subnet) {
+    return s->pools.chosen && net_is_reached(s, subnet, SITE);
 }
 
 /* Within a site the next subnet lies as far from those before as it can, so that each has room to grow. */
@@ -195,13 +201,13 @@ static uint32_t apart(const struct state *s, uint32_t number) {
 /* From next_network on, in a circle: never used ones first, then the longest unused. Those that a machine
  * reaches otherwise come last. */
 static int pick_subnet(const struct state *s, uint32_t *ret) {
-    bool found = false;
+    bool found = false, avoids = s->pools.chosen || s->rules >= RULES_SITES_COME_LAST;
     for (uint32_t i = 0; i < pool_count(s); i++) {
         uint32_t subnet;
         if (!subnet_free(s, apart(s, s->next_network + i), &subnet)) continue;
         if (!found) *ret = subnet;
         found = true;
-        if (is_reached(s, subnet)) continue;
+        if (avoids && net_is_reached(s, subnet, SITE)) continue;
         *ret = subnet;
         return 0;
     }

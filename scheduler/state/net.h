@@ -49,6 +49,8 @@ must_use int net_check_room(const struct state *s, size_t count, struct err *why
 must_use int net_check_room_beside(const struct state *s, const Orlop__App *app, size_t count,
                                    struct err *why);
 
+/* Does any node say that it has an address, a route or a name server there? */
+bool net_is_reached(const struct state *s, uint32_t subnet, uint32_t prefix_len);
 /* Does N reach somebody where the pools are, by the I-th of its `reaches`? Then a sentence, as pools_meet makes it. */
 bool net_node_meets(const struct state *s, const struct node *n, size_t i,
                     char ret[static POOLS_TEXT_MAX]);
