@@ -6,6 +6,8 @@
 #include <linux/fs.h>
 #include <linux/netlink.h>
 #include <linux/seccomp.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <seccomp.h>
 #include <stddef.h>
 #include <sys/mman.h>
@@ -66,6 +68,8 @@ static int write_pipes(int fd) {
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
+enum { PROTOCOL_SMC = 256 }; /* IPPROTO_SMC, since Linux 6.11 */
+
 /* A system call with two arguments of these values. Both are ints: the kernel looks at the lower halves only. */
 static const struct socket_rule {
     uint32_t call;
@@ -77,6 +81,10 @@ static const struct socket_rule {
     /* Whoever closes such a socket last waits, for as long as its maker likes. One that is left in a unix socket is closed
      * by others: by us, or by the kernel's collector in any process. No error, as servers give up on one. */
     {SYS_setsockopt, {{1, SOL_SOCKET}, {2, SO_LINGER}}, 0},
+    /* The kernel's TLS and SMC have waits of their own in a close. The answers are those of a kernel without them. */
+    {SYS_setsockopt, {{1, IPPROTO_TCP}, {2, TCP_ULP}}, ENOENT},
+    {SYS_socket, {{0, AF_INET}, {2, PROTOCOL_SMC}}, EPROTONOSUPPORT},
+    {SYS_socket, {{0, AF_INET6}, {2, PROTOCOL_SMC}}, EPROTONOSUPPORT},
     /* The node has one audit log. The answer is that of a kernel without it, which sshd and su go on with. */
     {SYS_socket, {{0, AF_NETLINK}, {2, NETLINK_AUDIT}}, EPROTONOSUPPORT},
 };

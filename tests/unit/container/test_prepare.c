@@ -25,6 +25,8 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <seccomp.h>
 
 #include "manifest.pb-c.h"
@@ -318,6 +320,12 @@ static uint32_t option_answer(uint64_t level, uint64_t name) {
     return filter_answer(program, n_program, &d);
 }
 
+static uint32_t socket_answer(uint64_t family, uint64_t protocol) {
+    const struct seccomp_data d = {
+        .nr = SYS_socket, .arch = seccomp_arch_native(), .args = {family, SOCK_RAW, protocol}};
+    return filter_answer(program, n_program, &d);
+}
+
 static void test_seccomp_lets_no_socket_of_a_tenant_linger(void **state) {
     const uint64_t upper = UINT64_C(1) << 32;
     (void) state;
@@ -328,12 +336,10 @@ static void test_seccomp_lets_no_socket_of_a_tenant_linger(void **state) {
     assert_int_equal(option_answer(upper | SOL_SOCKET, upper | SO_LINGER), SECCOMP_RET_ERRNO);
     assert_int_equal((int) option_answer(SOL_SOCKET, SO_KEEPALIVE), ALLOW);
     assert_int_equal((int) option_answer(SOL_PACKET, SO_LINGER), ALLOW);
-}
-
-static uint32_t socket_answer(uint64_t family, uint64_t protocol) {
-    const struct seccomp_data d = {
-        .nr = SYS_socket, .arch = seccomp_arch_native(), .args = {family, SOCK_RAW, protocol}};
-    return filter_answer(program, n_program, &d);
+    assert_int_equal(option_answer(IPPROTO_TCP, TCP_ULP), SECCOMP_RET_ERRNO | ENOENT);
+    assert_int_equal((int) option_answer(IPPROTO_TCP, TCP_NODELAY), ALLOW);
+    assert_int_equal(socket_answer(AF_INET, 256 /* SMC */), SECCOMP_RET_ERRNO | EPROTONOSUPPORT);
+    assert_int_equal(socket_answer(AF_INET6, 256), SECCOMP_RET_ERRNO | EPROTONOSUPPORT);
 }
 
 static void test_seccomp_keeps_a_tenant_from_the_audit_log(void **state) {
