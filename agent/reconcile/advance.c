@@ -55,9 +55,10 @@ static int64_t cost_of_look(const struct rec *r, const struct task *t) {
     const Orlop__TaskSpec *s = t->st->spec;
     size_t tasks = map_len(&r->tasks), dependencies = t->run.first ? 0 : s->spec->n_depends_on;
     size_t services = map_len(r->in.services);
-    size_t each = 1 + s->n_addresses * s->n_addresses + s->n_volumes + borrowed_volumes(s->spec);
+    size_t each = 1 + s->n_addresses * s->n_addresses + borrowed_volumes(s->spec);
+    size_t volumes = s->n_volumes ? rec__volumes_of_replicas(r, t) + r->in.volumes_gone->n : 0;
     return (int64_t) (tasks * each + dependencies * (tasks + services) + services +
-                      s->n_volumes * r->in.volumes_gone->n);
+                      s->n_volumes * volumes);
 }
 
 /* That is asked anew at each event, and a tenant chooses how many wait, and for how much. So beyond its share they

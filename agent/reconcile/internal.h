@@ -63,6 +63,8 @@ bool rec__never_again(const struct task *t); /* restart: no */
 /* While T lets its connections end, another replica takes the new ones. */
 bool rec__drain_helps(const struct rec *r, const struct task *t);
 const struct task *rec__blocker(const struct rec *r, const struct task *t);
+/* As many as rec__blocker may compare each volume of T with: any replica may leave before it is asked. */
+size_t rec__volumes_of_replicas(const struct rec *r, const struct task *t);
 const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const struct task *t);
 /* A service whose namespaces T shares, and that has ended since T runs, or does not run yet;
  * NULL. */

@@ -94,6 +94,16 @@ const struct task *rec__blocker(const struct rec *r, const struct task *t) {
     return NULL;
 }
 
+size_t rec__volumes_of_replicas(const struct rec *r, const struct task *t) {
+    size_t n = 0;
+    void *value;
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
+        const struct task *o = value;
+        if (o->st && o->state < TASK_GONE && same_service(t, o)) n += o->st->spec->n_volumes;
+    }
+    return n;
+}
+
 bool rec__drain_helps(const struct rec *r, const struct task *t) {
     void *value;
     if (!t->st || t->st->spec->n_addresses == 0) return false;

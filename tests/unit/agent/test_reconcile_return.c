@@ -223,6 +223,15 @@ static void test_reboot_tenants_tasks_take_turns_while_many_volumes_go(void **st
     assert_in_range(n, 1, AT_ONCE / GOING + 1);
 }
 
+/* Each of them is compared with each of every replica that leaves. */
+static void test_reboot_tenants_replicas_with_many_volumes_take_turns(void **state) {
+    (void) state;
+    enum { MANY = 8 };
+    const struct world_task t = {.volume = "acme@data", .volume_times = LIMIT_MOUNTS};
+    assert_in_range(prepared_at_once(t, MANY), 1,
+                    AT_ONCE / (MANY * LIMIT_MOUNTS * LIMIT_MOUNTS) + 1);
+}
+
 static const struct world_task init_task = {.id = "1.1.0", .service = "init"};
 static const struct world_task needs_init = {.id = "1.2.0",
                                              .service = "web",
@@ -638,6 +647,7 @@ int main(void) {
         T(test_reboot_tenants_tasks_with_much_to_look_at_take_turns),
         T(test_reboot_tenants_tasks_with_borrowed_volumes_take_turns),
         T(test_reboot_tenants_tasks_take_turns_while_many_volumes_go),
+        T(test_reboot_tenants_replicas_with_many_volumes_take_turns),
         T(test_reboot_knows_what_was_healthy_until_it_is_again),
         T(test_keeper_restart_sends_again_what_was_not_answered),
         T(test_stray_is_killed_and_deleted_in_silence),

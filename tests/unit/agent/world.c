@@ -140,7 +140,7 @@ void world_want(struct world *w, const struct world_task *t) {
     Orlop__RestartPolicy restart = ORLOP__RESTART_POLICY__INIT;
     Orlop__Dependency dep = ORLOP__DEPENDENCY__INIT, *deps[WORLD_DEPENDS_MAX];
     Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *addresses[] = {&address};
-    Orlop__Volume volume = ORLOP__VOLUME__INIT, *volumes[] = {&volume};
+    Orlop__Volume volume = ORLOP__VOLUME__INIT, *volumes[LIMIT_MOUNTS];
     Orlop__Port port = ORLOP__PORT__INIT, *ports[] = {&port};
     Orlop__Hook hook = ORLOP__HOOK__INIT, *hooks[] = {&hook};
     Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[LIMIT_MOUNTS];
@@ -185,7 +185,8 @@ void world_want(struct world *w, const struct world_task *t) {
     if (t->volume) {
         volume.name = text(t->volume);
         spec.volumes = volumes;
-        spec.n_volumes = 1;
+        spec.n_volumes = t->volume_times ? t->volume_times : 1;
+        for (size_t i = 0; i < spec.n_volumes; i++) volumes[i] = &volume;
     }
     Orlop__Wanted set = ORLOP__WANTED__INIT;
     set.tasks = specs;

@@ -36,8 +36,9 @@ struct world_task {
     size_t depends_times; /* unset: once */
     uint32_t address;
     const char *volume;
-    size_t borrows;     /* volumes of the service db */
-    const char *shares; /* the service whose network it has */
+    size_t volume_times; /* unset: once */
+    size_t borrows;      /* volumes of the service db */
+    const char *shares;  /* the service whose network it has */
     uint64_t assigned_idx;
     const char *root;
     uint32_t port; /* published */
