@@ -20,6 +20,17 @@
 #include "scope.h"
 #include "socket.h"
 
+/* Of the list F. Whatever texts a tenant sends count as names that are searched for, unless they are known not to be. */
+static size_t most_of(const ProtobufCFieldDescriptor *f, bool of_tenant) {
+    static const char *const others[] = {"argv", "env", "left_out", "tasks"};
+    if (f->type != PROTOBUF_C_TYPE_STRING)
+        return of_tenant && f->descriptor == &orlop__scale_to__descriptor ? API_TENANT_NAMES_MAX
+                                                                          : SIZE_MAX;
+    for (size_t i = 0; i < array_len(others); i++)
+        if (str_eq(f->name, others[i])) return API_NAMES_MAX;
+    return of_tenant ? API_TENANT_NAMES_MAX : API_NAMES_MAX;
+}
+
 /* Each name that a request has may be looked for among all that there is. */
 static int count_names(const ProtobufCMessage *m, bool of_tenant, struct err *why) {
     int r = 0;
@@ -27,9 +38,8 @@ static int count_names(const ProtobufCMessage *m, bool of_tenant, struct err *wh
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         const char *at = (const char *) m + f->offset, *n = (const char *) m + f->quantifier_offset;
         bool many = f->label == PROTOBUF_C_LABEL_REPEATED;
-        bool searched = of_tenant && (str_eq(f->name, "services") || str_eq(f->name, "names"));
-        size_t most = searched ? API_TENANT_NAMES_MAX : API_NAMES_MAX;
-        if (many && f->type == PROTOBUF_C_TYPE_STRING && *(const size_t *) (const void *) n > most)
+        size_t most = most_of(f, of_tenant);
+        if (many && *(const size_t *) (const void *) n > most)
             r = err_say(why, -E2BIG, "a request has at most %zu names", most);
         const ProtobufCMessage *part = NULL;
         if (!many && f->type == PROTOBUF_C_TYPE_MESSAGE &&

@@ -9,6 +9,7 @@
 #include "method.h"
 #include "proto/check_bounds.h"
 #include "proto/limits.h"
+#include "proto/value.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/tenants.h"
@@ -83,6 +84,8 @@ static bool is_nobodys(const ProtobufCMessage *m) {
 static int check_counts(const Orlop__App *app, struct err *why) {
     size_t all = 0, most = 0;
     for (size_t i = 0; i < app->n_services; i++) {
+        int r = value_service(app->services[i]->name, why);
+        if (r < 0) return r;
         all += app->services[i]->n_mounts;
         if (app->services[i]->n_mounts > most) most = app->services[i]->n_mounts;
     }

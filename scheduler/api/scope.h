@@ -29,7 +29,7 @@ struct scope {
  * tenant), -EAGAIN with a sentence. */
 must_use int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena *a,
                         struct scope *ret, struct err *why);
-/* Before the handler of a request has it. -EPERM: it names another tenant; -EINVAL: the lists of its app are too long. */
+/* Before the handler of a request has it. -EPERM: it names another tenant; -EINVAL: its app's lists or names are too long. */
 must_use int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena *a,
                         struct err *why);
 /* For a handler that answers from what is remembered under the name APP: before this, it was of a tenant that is gone, and had

@@ -170,7 +170,6 @@ static void test_a_tenant_has_its_share_of_requests(void **state) {
     arena_fini(&a);
 }
 
-/* By its name alone it would be whatever a node has, also what another's login has brought. */
 /* What is searched for, what is kept while it waits, and what has to be decoded. */
 static void test_a_tenants_requests_are_small(void **state) {
     static char *names[API_TENANT_NAMES_MAX + 1], text[API_TENANT_BYTES + 1];
@@ -195,6 +194,51 @@ static void test_a_tenants_requests_are_small(void **state) {
     arena_fini(&a);
 }
 
+static int by_tenant(struct rig *r, uint32_t method, const ProtobufCMessage *m, struct err *err) {
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    (void) ask_for_tenant(r, true, method, m, &orlop__empty__descriptor, &a, err);
+    arena_fini(&a);
+    return err->code;
+}
+
+/* Each of them is compared with the name of each service. */
+static void test_a_tenant_names_few_services(void **state) {
+    enum { MANY = API_TENANT_NAMES_MAX + 1 };
+    static char *names[MANY], too_long[CHECK_NAME_MAX + 2];
+    static Orlop__ScaleTo to = ORLOP__SCALE_TO__INIT, *tos[MANY];
+    struct rig *r = *state;
+    struct err err;
+    Orlop__AppApplyRequest up = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__AppScaleRequest scale = ORLOP__APP_SCALE_REQUEST__INIT;
+    Orlop__TaskUsageRequest usage = ORLOP__TASK_USAGE_REQUEST__INIT;
+    size_t *const counts[] = {&up.n_only, &up.n_keep, &up.n_force_recreate, &up.n_ranked};
+    make_tenant(r, UINT32_MAX);
+    for (size_t i = 0; i < MANY; i++) names[i] = "web", tos[i] = &to;
+    up.only = up.keep = up.force_recreate = up.ranked = usage.tasks = names;
+    for (size_t i = 0; i < array_len(counts); i++) {
+        *counts[i] = MANY;
+        assert_int_equal(by_tenant(r, ORLOP__METHOD__APP_APPLY, &up.base, &err), -E2BIG);
+        *counts[i] = MANY - 1;
+        assert_int_equal(by_tenant(r, ORLOP__METHOD__APP_APPLY, &up.base, &err), -EINVAL);
+    }
+    scale.services = tos;
+    scale.n_services = usage.n_tasks = MANY;
+    assert_int_equal(by_tenant(r, ORLOP__METHOD__APP_SCALE, &scale.base, &err), -E2BIG);
+    assert_int_equal(by_tenant(r, ORLOP__METHOD__TASK_USAGE, &usage.base, &err), -ENOENT);
+
+    Orlop__Service web = ORLOP__SERVICE__INIT, *services[] = {&web};
+    Orlop__App app = ORLOP__APP__INIT;
+    app.services = services;
+    app.n_services = 1;
+    web.name = memset(too_long, 'x', CHECK_NAME_MAX + 1);
+    up.app = &app;
+    up.n_only = 0;
+    assert_int_equal(by_tenant(r, ORLOP__METHOD__APP_APPLY, &up.base, &err), -EINVAL);
+    assert_true(str_starts(err.text, "service name")); /* before its image is looked at */
+}
+
+/* By its name alone it would be whatever a node has, also what another's login has brought. */
 static void test_a_tenants_image_has_a_digest(void **state) {
     struct rig *r = *state;
     struct err err;
@@ -659,6 +703,7 @@ int main(void) {
         T(test_a_tenant_runs_what_it_was_given),
         T(test_a_tenant_has_its_share_of_requests),
         T(test_a_tenants_requests_are_small),
+        T(test_a_tenant_names_few_services),
         T(test_a_task_comes_with_the_newest_login),
         T(test_refused_writes_are_not_in_the_log),
         T(test_volume_that_an_app_names_is_kept),
