@@ -143,8 +143,12 @@ static int find(const struct image_pull_request *q, const struct fetch_image *i,
 int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
               struct err *err) {
     bool read = kind == PULL_CONFIG || kind == PULL_DOCUMENT;
-    for (size_t i = 0; i < p->n; i++)
-        if (str_eq(p->blobs[i].hex, d->hex)) return 0;
+    for (size_t i = 0; i < p->n; i++) {
+        if (!str_eq(p->blobs[i].hex, d->hex)) continue;
+        /* Push and save would follow it, to blobs of the store that this pull has not asked for. */
+        if (kind != PULL_DOCUMENT || p->blobs[i].kind == PULL_DOCUMENT) return 0;
+        return err_say(err, -EBADMSG, "blob sha256:%.12s is said to be two things", d->hex);
+    }
     if (read && d->size > IMAGE_JSON_MAX)
         return err_say(err, -EFBIG, "the image's %s is larger than %d MiB",
                        kind == PULL_CONFIG ? "config" : "index or manifest", IMAGE_JSON_MAX >> 20);

@@ -801,8 +801,9 @@ static void test_room_is_needed_for_what_only_others_have(void **state) {
     assert_int_equal(pull__check_room(&p, &why), -ENOSPC);
 }
 
-/* It names the image's config as the manifest of another platform. */
-static void test_a_senseless_index_keeps_no_garbage(void **state) {
+/* It names the image's config as the manifest of another platform. The pull has not followed that, but a push would: to
+ * the layers of tenants. */
+static void test_a_senseless_index_is_refused_and_keeps_no_garbage(void **state) {
     struct rig *r = rig_of(state);
     struct image_store *s = r->store.store;
     struct registry *g[] = {registry_of(r, 'a', 10, false), registry_of(r, 'b', 10, false)};
@@ -817,11 +818,18 @@ static void test_a_senseless_index_keeps_no_garbage(void **state) {
                     "{\"schemaVersion\":2,\"manifests\":[{\"platform\":{},\"digest\":\"sha256:%s\","
                     "\"size\":%zu},{\"digest\":\"sha256:%s\",\"size\":%zu}]}",
                     im->config_hex, im->config.len, im->manifest_hex, im->manifest.len);
-    if (image_pull(s, &q, &info, &why) < 0) fail_msg("%s", why.text);
+    assert_int_equal(image_pull(s, &q, &info, &why), -EBADMSG);
+    assert_int_equal(pull_for(r, no_tenant, g[0]->name, 0, &why), 0);
+    struct image_stage stage;
+    assert_int_equal(image__stage_open(s, &stage, NULL), 0);
+    assert_int_equal(
+        image__stage_document(&stage, g[0]->index, strlen(g[0]->index), s->index.v[0].index, NULL),
+        0);
+    assert_int_equal(image__stage_commit(&stage, NULL), 0);
+    image__stage_discard(&stage);
     assert_int_equal(pull_for(r, acme, g[1]->name, 0, &why), 0);
     int code = image_remove(s, g[1]->digest, NULL, false, &removed, &why);
     registries_end(g, array_len(g));
-    image_info_fini(&info);
     image_removed_fini(&removed);
     assert_int_equal(code, 0);
     assert_int_equal(test_store_count(&r->store, "layers"), 1);
@@ -854,7 +862,7 @@ int main(void) {
         T(test_what_an_administrator_pulls_is_no_tenants),
         T(test_a_large_blob_that_is_here_stays),
         T(test_room_is_needed_for_what_only_others_have),
-        T(test_a_senseless_index_keeps_no_garbage),
+        T(test_a_senseless_index_is_refused_and_keeps_no_garbage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
