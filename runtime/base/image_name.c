@@ -32,6 +32,11 @@ int image_digest_parse(const char *text, char ret_hex[static IMAGE_HEX_MAX], str
     return 0;
 }
 
+bool image_name_is_digest(const char *name) {
+    char hex[IMAGE_HEX_MAX];
+    return image_digest_parse(image_name_short(name), hex, NULL) == 0;
+}
+
 static bool lower_or_digit(char c) {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
 }
@@ -143,9 +148,12 @@ int image_name_parse(const char *text, char **ret, char *ret_hex, struct err *er
         return bad(text, "64 hexadecimal digits would be taken for a digest", err);
     char *full = full_name(text, name_n, tag, tag_n);
     if (!full) return err_set(err, -ENOMEM, "image name");
-    if (strlen(full) - tag_n - 1 > NAME_MAX_BYTES) {
+    const char *why = strlen(full) - tag_n - 1 > NAME_MAX_BYTES ? "it is too long"
+                      : !ret_hex && image_name_is_digest(full)  ? "a digest is not allowed here"
+                                                                : NULL;
+    if (why) {
         mem_free(full);
-        return bad(text, "it is too long", err);
+        return bad(text, why, err);
     }
     *ret = full;
     if (ret_hex) memcpy(ret_hex, hex, sizeof hex);

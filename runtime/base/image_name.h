@@ -28,6 +28,9 @@ must_use int image_name_parse(const char *text, char **ret, char *ret_hex, struc
 /* Where the short form of a full name starts: "nginx:latest". Borrowed from FULL. */
 const char *image_name_short(const char *full);
 
+/* "sha256:HEX" reads as a repository with a tag, too. It means that digest, whoever has called an image so. */
+bool image_name_is_digest(const char *name); /* full or short */
+
 bool image_is_hex(const char *s, size_t n); /* N lower-case hexadecimal digits */
 
 /* "sha256:<64 hex>" -> hex. -EINVAL; the sentence names TEXT. */

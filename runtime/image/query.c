@@ -28,7 +28,7 @@ static const char *hex_of(const char *digest) {
     return str_starts(digest, "sha256:") ? digest + PREFIX_LEN : digest;
 }
 
-/* Under mutex. A name goes before a digest prefix, which could be one too. */
+/* Under mutex. A name goes before a digest prefix, which could be one too; never before a digest. */
 static int find_locked(struct image_store *s, const char *text, const char *full, const char *hex,
                        const struct image_entry **ret) {
     const char *prefix = hex_of(text);
@@ -38,7 +38,7 @@ static int find_locked(struct image_store *s, const char *text, const char *full
         if (!*ret) *ret = image__alias_find(&s->index, hex);
         return *ret ? 0 : -ENOENT;
     }
-    *ret = full ? image__index_by_name(&s->index, full) : NULL;
+    *ret = full && !image_name_is_digest(text) ? image__index_by_name(&s->index, full) : NULL;
     if (*ret) return 0;
     if (n < PREFIX_MIN || n > IMAGE_HEX_LEN || !image_is_hex(prefix, n)) return -ENOENT;
     return image__index_by_prefix(&s->index, prefix, ret);

@@ -32,11 +32,11 @@ enum {
     PLAIN_NAMES_MAX = 64
 }; /* of an image that came to a plain node: each is an entry of the log */
 
-/* NULL: no name, or one with a digest, which needs no help. */
+/* NULL: no name, or one that has or is a digest, which needs no help. */
 static char *full_name(const char *text) {
     char *full = NULL, hex[IMAGE_HEX_MAX];
     if (image_name_parse(text, &full, hex, NULL) < 0) return NULL;
-    if (*hex) mem_free(steal_ptr(&full));
+    if (*hex || image_name_is_digest(full)) mem_free(steal_ptr(&full));
     return full;
 }
 
@@ -241,7 +241,8 @@ static const char *meaning(const struct sched *s, const char *name) {
 
 static bool means(const struct sched *s, const char *name, const char *digest) {
     const char *at = strchr(name, '@');
-    return *digest && str_eq(digest, at ? at + 1 : meaning(s, name));
+    const char *own = at ? at + 1 : image_name_is_digest(name) ? name : NULL;
+    return *digest && str_eq(digest, own ? own : meaning(s, name));
 }
 
 static const char SHA256[] = "sha256:";

@@ -119,6 +119,22 @@ static void test_resolve_by_name_digest_and_prefix(void **state) {
     assert_string_equal(err.text, "no image \"nothing\" on this node");
 }
 
+/* An archive says what its image is called, and tasks ask for theirs by digest. */
+static void test_no_name_stands_in_for_a_digest(void **state) {
+    struct test_store *t = store_of(state);
+    char a[IMAGE_DIGEST_MAX], b[IMAGE_DIGEST_MAX], found[IMAGE_DIGEST_MAX];
+    put(t, "a", "1", a);
+    put(t, "b", "2", b);
+    auto_free char *full = mem_printf("docker.io/library/%s", a);
+    struct image_index *x = &t->store->index; /* as an older release has left it */
+    const struct image_entry e = *image__index_by_hex(x, b + 7);
+    assert_int_equal(image__index_add(x, e.hex, e.size, e.type, full), 0);
+    assert_int_equal(image_resolve(t->store, a, found, NULL), 0);
+    assert_string_equal(found, a);
+    assert_int_equal(image_tag(t->store, b, a, false, NULL), -EINVAL);
+    assert_int_equal(image_tag(t->store, b, full, false, NULL), -EINVAL);
+}
+
 static void test_import_under_a_taken_name_moves_it(void **state) {
     struct test_store *t = store_of(state);
     char a[IMAGE_DIGEST_MAX], b[IMAGE_DIGEST_MAX], found[IMAGE_DIGEST_MAX];
@@ -547,6 +563,7 @@ int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_resolve_by_name_digest_and_prefix),
+        T(test_no_name_stands_in_for_a_digest),
         T(test_import_under_a_taken_name_moves_it),
         T(test_large_labels_are_listed_of_images_with_a_name_alone),
         T(test_labels_of_images_with_a_name_fit_into_a_message),

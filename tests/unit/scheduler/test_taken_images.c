@@ -288,6 +288,25 @@ static void test_taken_node_fills_no_log_by_an_import(void **state) {
     assert_int_equal(names_kept(w)->n_images, 64);
 }
 
+static bool says_imported_as_a_digest(struct bus_stream *s, uint32_t method) {
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
+    m.digest = evil;
+    m.names = (char *[]){good};
+    m.n_names = 1;
+    if (method == ORLOP__METHOD__IMAGE_IMPORT) bus_answer_pb(s, &m.base);
+    return method == ORLOP__METHOD__IMAGE_IMPORT;
+}
+
+static void test_taken_node_gives_a_digest_no_other_meaning(void **state) {
+    struct members *w = *state;
+    Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
+    const void *answer;
+    two.taken.says = says_imported_as_a_digest;
+    q.node = two.taken.name;
+    members_must(w, ORLOP__METHOD__IMAGE_IMPORT, &q.base, &orlop__image_info__descriptor, &answer);
+    assert_int_equal(names_kept(w)->n_images, 0);
+}
+
 static bool says_nothing_first(struct bus_stream *s, uint32_t method) {
     if (method == ORLOP__METHOD__IMAGE_PULL) (void) !bus_send(s, "", 0);
     return says_pulled(s, method);
@@ -371,6 +390,7 @@ int main(void) {
         TWO(test_taken_node_gives_a_tenant_no_image),
         TWO(test_taken_node_has_one_place_for_an_image),
         TWO(test_taken_node_fills_no_log_by_an_import),
+        TWO(test_taken_node_gives_a_digest_no_other_meaning),
         TWO(test_an_empty_message_is_not_the_end_of_a_pull),
         TWO(test_taken_node_has_no_image_of_another_pruned),
     };
