@@ -104,7 +104,7 @@ static int put_layers(struct build_base *b, const Orlop__ImageInfo *image,
         memcpy(parent, id, sizeof parent);
     }
     memcpy(ret, parent, sizeof parent);
-    ensure(json_object_set_new(b->taken, image->digest, json_true()) == 0);
+    ensure(json_object_set_new(b->taken, image->digest, json_false()) == 0);
 out:
     buf_fini(&lower);
     return r;
@@ -257,6 +257,7 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
     }
     json_decref(config);
     json_decref(manifest);
+    if (r == 0) ensure(json_object_set_new(b->taken, image->digest, json_true()) == 0);
     if (r == 0)
         r = put_json(b, b->layers, "overlay-layers/layers.json", err); /* it was pulled just now */
     return r == 0 ? put_json(b, b->list, "overlay-images/images.json", err) : r;
@@ -277,6 +278,10 @@ bool build_base_is_private(const struct build_base *b, const char *digest) {
 
 bool build_base_has(const struct build_base *b, const Orlop__ImageInfo *image) {
     return json_object_get(b->taken, image->digest) != NULL;
+}
+
+bool build_base_is_added(const struct build_base *b, const Orlop__ImageInfo *image) {
+    return json_is_true(json_object_get(b->taken, image->digest));
 }
 
 static bool is_digest(const char *text) {

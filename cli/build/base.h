@@ -20,7 +20,7 @@ struct build_base {
     char dir[PATHS_FULL_MAX];    /* ours, new */
     char images[PATHS_FULL_MAX]; /* the node's store */
     json_t *layers, *list;
-    json_t *taken; /* keys: digests of the images that the result may be made of */
+    json_t *taken; /* digests of the images whose layers the result may have -> it was added */
     bool adds;     /* one of those that were added has ONBUILD ADD */
 };
 
@@ -39,6 +39,8 @@ void build_base_close(struct build_base *b);
 
 /* Is it one of these, or was it added? Nothing of others gets into a result. */
 bool build_base_has(const struct build_base *b, const Orlop__ImageInfo *image);
+/* Has the build named it? Any other may say what it likes of the same layers. */
+bool build_base_is_added(const struct build_base *b, const Orlop__ImageInfo *image);
 /* Have only tenants brought the blob? Then an archive has to have it. */
 bool build_base_is_private(const struct build_base *b, const char *digest);
 

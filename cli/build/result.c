@@ -33,16 +33,22 @@ int build_result_prepare(const struct build_base *b, const char *dir, struct err
 
 /* ---- layers that the store has ---- */
 
+/* A base, if one has it. Else a step has made it again, as for an earlier result. */
 static const Orlop__ImageInfo *image_with(const struct build_base *b,
                                           const Orlop__ImageListAnswer *all, const char *diff,
                                           size_t *ret_at) {
-    for (size_t i = 0; i < all->n_images; i++)
-        for (size_t k = 0; k < all->images[i]->n_layers; k++)
-            if (str_eq(all->images[i]->layers[k], diff) && build_base_has(b, all->images[i])) {
-                *ret_at = k;
-                return all->images[i];
-            }
-    return NULL;
+    const Orlop__ImageInfo *found = NULL;
+    for (size_t i = 0; i < all->n_images; i++) {
+        const Orlop__ImageInfo *m = all->images[i];
+        bool added = build_base_is_added(b, m);
+        for (size_t k = 0; k < m->n_layers && (added || !found); k++) {
+            if (!str_eq(m->layers[k], diff) || !build_base_has(b, m)) continue;
+            *ret_at = k;
+            if (added) return m;
+            found = m;
+        }
+    }
+    return found;
 }
 
 /* As the manifest of an image that has it names it: it is compressed there. */
@@ -126,7 +132,7 @@ static int give_volumes(const struct build_base *b, const Orlop__ImageListAnswer
     const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
     const Orlop__ImageInfo *base = NULL;
     for (size_t i = 0; i < all->n_images; i++)
-        if (build_base_has(b, all->images[i]) &&
+        if (build_base_is_added(b, all->images[i]) &&
             common(all->images[i], diffs) > (base ? base->n_layers : 0))
             base = all->images[i];
     if (!base) return 0;

@@ -706,6 +706,29 @@ static void test_a_tenants_image_is_no_base_unless_it_is_named(void **state) {
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
+/* Nor is one that an administrator has pulled, whatever it says of the same layers. */
+static void test_a_pulled_image_is_no_base_unless_it_is_named(void **state) {
+    char dir[] = "/tmp/orlop-result-XXXXXX";
+    Orlop__ImageInfo infos[2], *each[2];
+    (void) state;
+    assert_non_null(mkdtemp(dir));
+    auto_free char *diff = mem_printf("sha256:%064d", 1);
+    auto_free char *wrong = blob_in(dir, mem_strdup("[1]"), false);
+    auto_free char *right = blob_in(dir, mem_strdup("[2]"), false);
+    auto_free char *other = image_in(dir, diff, wrong, "\"/etc\":{}", false);
+    auto_free char *base = image_in(dir, diff, right, "\"/data\":{}", false);
+    assert_int_equal(files_put(dir, "", 0, NULL, "layers/%064d/file", 1), 0);
+    for (size_t i = 0; i < array_len(infos); i++) {
+        orlop__image_info__init(each[i] = &infos[i]);
+        infos[i].digest = i ? base : other;
+        infos[i].layers = &diff;
+        infos[i].n_layers = 1;
+    }
+    const Orlop__ImageListAnswer all = {.images = each, .n_images = array_len(each)};
+    assert_false(builds_on(dir, &all, 1, right, "/data"));
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+}
+
 /* A plain node says that an image of this machine has another name, and a layer that is a path. */
 static void test_a_list_says_neither_names_nor_layers(void **state) {
     char dir[] = "/tmp/orlop-build-XXXXXX", hex[FILES_HEX], config[FILES_HEX], digest[80];
@@ -793,6 +816,7 @@ int main(void) {
         cmocka_unit_test(test_call_keeps_secrets_out_of_the_arguments),
         cmocka_unit_test(test_call_knows_which_image_is_missing),
         cmocka_unit_test(test_a_tenants_image_is_no_base_unless_it_is_named),
+        cmocka_unit_test(test_a_pulled_image_is_no_base_unless_it_is_named),
         cmocka_unit_test(test_a_trigger_has_plain_options_alone),
         cmocka_unit_test(test_an_image_adds_nothing_to_a_mount),
         cmocka_unit_test(test_the_file_alone_chooses_a_repository),
