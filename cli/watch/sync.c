@@ -82,16 +82,15 @@ static bool has_gone_with_folder(const struct pack *p, const char *path) {
     return !str_eq(folder, p->t->what->path) && access(folder, F_OK) < 0;
 }
 
-/* That of PATH. A container may be able to write below the watched one, and to put a link to any folder of this
- * machine in the place of one that has changed. */
+/* That of PATH. A container may be able to write below the watched one, or above it, and to put a link to any folder of
+ * this machine in the place of one that has changed. */
 static int open_folder(const struct pack *p, const char *path) {
     const char *top = p->t->what->path;
     auto_free char *folder = need(mem_strndup(path, (size_t) (strrchr(path, '/') - path) + 1));
     bool is_below = str_starts(folder, top); /* else a file is watched */
-    auto_fd int fd = open(is_below ? top : folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return -errno;
-    auto_free char *rest = need(mem_printf("./%s", is_below ? folder + strlen(top) : ""));
-    int r = sys_openat2(fd, rest, O_PATH | O_DIRECTORY | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
+    auto_free char *real = need(is_below ? mem_printf("%s/%s", p->t->real, folder + strlen(top))
+                                         : mem_strdup(p->t->real_above));
+    int r = sys_openat2(AT_FDCWD, real, O_PATH | O_DIRECTORY | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
     return r == -ELOOP ? -ENOTDIR : r;
 }
 

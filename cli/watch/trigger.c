@@ -2,6 +2,7 @@
 #include "trigger.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/build/ignore.h"
@@ -12,9 +13,23 @@ static void parse(const char *const *words, struct strv *ret) {
     for (; *words; words++) ignore_parse(*words, ret);
 }
 
+/* The first N bytes of PATH, which is absolute. What is not there yet stays as it is written. */
+static char *without_links(const char *path, size_t n) {
+    for (size_t there = n;; there--) {
+        if (there && there < n && path[there] != '/') continue;
+        auto_free char *part = need(there ? mem_strndup(path, there) : mem_strdup("/")),
+                       *real = realpath(part, NULL);
+        if (real || !there)
+            return need(mem_printf("%s%.*s", real ? real : "", (int) (n - there), path + there));
+    }
+}
+
 int trigger_init(struct trigger *t, const char *service, const struct compose_watch *what,
                  const struct compose_build *build, struct err *err) {
     *t = (struct trigger){.service = need(mem_strdup(service)), .what = what};
+    const char *slash = strrchr(what->path, '/');
+    t->real = without_links(what->path, strlen(what->path));
+    t->real_above = without_links(what->path, slash ? (size_t) (slash - what->path) : 0);
     parse(what->ignore, &t->ignore);
     parse(what->include, &t->include);
     if (!build || !build->context || *build->context != '/') return 0;
@@ -27,6 +42,8 @@ int trigger_init(struct trigger *t, const char *service, const struct compose_wa
 
 void trigger_fini(struct trigger *t) {
     mem_free(t->service);
+    mem_free(t->real);
+    mem_free(t->real_above);
     strv_fini(&t->ignore);
     strv_fini(&t->include);
     strv_fini(&t->left_out);

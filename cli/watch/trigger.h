@@ -13,6 +13,8 @@
 struct trigger {
     char *service;
     const struct compose_watch *what;
+    char *real,
+        *real_above; /* what->path and its folder, without the links that they had at first */
     struct strv ignore, include; /* relative to what->path */
     struct strv left_out;        /* relative to CONTEXT */
     const char *context;         /* NULL: nothing is built */

@@ -193,18 +193,31 @@ static void test_who_writes_all_the_time_does_not_hold_it_up(void **state) {
     watch_tree_close(&t);
 }
 
-/* TOP and NAME are below DIR. */
-static bool is_packed(const char *dir, const char *top, const char *name, const char *text) {
+/* TOP and NAME are below DIR. SWAPPED, if any, becomes a link to "private" once TOP is watched. */
+static bool is_packed_after(const char *dir, const char *top, const char *swapped, const char *name,
+                            const char *text) {
     char watched[256], path[256], tar[8192];
+    struct trigger t;
     snprintf(watched, sizeof watched, "%s/%s", dir, top);
     snprintf(path, sizeof path, "%s/%s", dir, name);
-    const struct compose_watch what = {.path = watched, .target = "/app"};
+    const struct compose_watch what = {
+        .path = watched, .target = "/app", .ignore = none, .include = none};
     const struct strv changed = {.v = (char *[]){path}, .n = 1};
-    auto_fd int out = memfd_create("tar", MFD_CLOEXEC);
-    assert_int_equal(sync_pack(&(struct trigger){.what = &what}, &changed, out), 0);
+    auto_fd int out = memfd_create("tar", MFD_CLOEXEC), at = open(dir, O_PATH | O_CLOEXEC);
+    assert_int_equal(trigger_init(&t, "web", &what, NULL, NULL), 0);
+    if (swapped) {
+        assert_int_equal(fd_remove_tree(at, swapped), 0);
+        assert_int_equal(symlinkat("private", at, swapped), 0);
+    }
+    assert_int_equal(sync_pack(&t, &changed, out), 0);
+    trigger_fini(&t);
     ssize_t n = pread(out, tar, sizeof tar, 0);
     assert_true(n > 0);
     return memmem(tar, (size_t) n, text, strlen(text)) != NULL;
+}
+
+static bool is_packed(const char *dir, const char *top, const char *name, const char *text) {
+    return is_packed_after(dir, top, NULL, name, text);
 }
 
 static void test_a_folder_that_has_become_a_link_is_not_followed(void **state) {
@@ -223,6 +236,10 @@ static void test_a_folder_that_has_become_a_link_is_not_followed(void **state) {
     assert_true(is_packed(dir, "named", "named/sub/a", "of the project"));
     assert_true(is_packed(dir, "named/sub/a", "named/sub/a", "of the project"));
     assert_true(is_packed(dir, "src", "src/sub/gone", ".wh.gone"));
+    make_dir(dir, "conf");
+    assert_false(is_packed_after(dir, "src", "src", "src/a", "of the machine"));
+    assert_false(is_packed_after(dir, "conf/a", "conf", "conf/a", "of the machine"));
+    assert_false(is_packed_after(dir, "later", "later", "later/a", "of the machine"));
 }
 
 int main(void) {
