@@ -13,18 +13,13 @@
 #include "runtime/base/buf.h"
 
 /* Is there a file that nobody has named? In a folder like /tmp anybody could have put one, to be deployed by the next
- * who works there. Whose it is is asked first: one that has passed cannot be replaced there. */
+ * who works there. */
 static bool is_found(struct compose_project *c, const char *full) {
-    struct stat st, dir;
-    if (c->sent) return cf_file_exists(c, full) == 0;
-    if (lstat(full, &st) < 0) return false;
-    if (!owner_is_trusted(st.st_uid) && stat(cf_path_dir(c, full), &dir) == 0 &&
-        (dir.st_mode & S_ISVTX) && (dir.st_mode & S_IWOTH) && dir.st_uid != st.st_uid) {
+    int r = c->sent ? 0 : owner_check(full);
+    if (r == -EPERM)
         cf_warn(c, NULL, "owner", "%s is not read: another user has put it into a shared folder",
                 full);
-        return false;
-    }
-    return cf_file_exists(c, full) == 0;
+    return r == 0 && cf_file_exists(c, full) == 0;
 }
 
 /* ---- environment ---- */

@@ -8,5 +8,8 @@
 
 /* We, the machine, or who has become root to do this. */
 bool owner_is_trusted(uid_t owner);
+/* -EPERM: another user has put PATH into a folder like /tmp; -ENOENT: it is not there. One that has passed cannot be
+ * replaced there. */
+int owner_check(const char *path);
 
 #endif

@@ -5,10 +5,12 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/build/files.h"
 #include "cli/compose/compose.h"
+#include "cli/compose/owner.h"
 #include "cli/link/client.h"
 #include "describe.h"
 #include "runtime/base/fd.h"
@@ -189,19 +191,41 @@ int source_choose(const struct cli *cli, const json_t *found, const char *output
     return use_own(found, p, ret) ? 0 : use_made(found, output, p, ret);
 }
 
+static int say_planted(const char *path) {
+    return cli_fail(
+        EXIT_FAILED,
+        "another user has put %s into a shared folder: name another place with --output", path);
+}
+
+/* Those of PATH. Whose they are can replace the file before `up` reads it. Who works in one has chosen it. */
+static int make_folders(const char *path) {
+    auto_free char *here = get_current_dir_name();
+    for (const char *end = path; (end = strchr(end + 1, '/')) != NULL;) {
+        size_t n = (size_t) (end - path);
+        auto_free char *folder = need(mem_strndup(path, n));
+        if (here && str_starts(here, folder) && (!here[n] || here[n] == '/')) continue;
+        int r = fd_mkdirs(AT_FDCWD, folder, 0755);
+        if (r == 0 && (r = owner_check(folder)) == -EPERM) return say_planted(folder);
+        if (r < 0) return cli_fail(EXIT_FAILED, "make %s: %s", folder, err_text(r));
+    }
+    return 0;
+}
+
 int source_write(const struct source *s) {
     const char *path = json_string_value(json_array_get(json_object_get(s->place, "Files"), 0));
     auto_free char *before = NULL;
     if (!s->made) return 0;
-    int r = fd_read_file(AT_FDCWD, path, FILE_MAX, &before, NULL);
+    int r = make_folders(path);
+    if (r) return r;
+    r = owner_check(path);
+    if (r == -EPERM) return say_planted(path);
+    if (r == 0) r = fd_read_file(AT_FDCWD, path, FILE_MAX, &before, NULL);
     if (r == 0 && str_eq(before, s->made)) return 0;
     if (r != -ENOENT)
         return cli_fail(EXIT_FAILED,
                         "%s is there already: use it with -f, or name another with --output", path);
-    auto_free char *folder = need(mem_strndup(path, (size_t) (strrchr(path, '/') - path) + 1));
-    r = fd_mkdirs(AT_FDCWD, folder, 0755);
     /* It has the values of the containers' variables. */
-    if (r == 0) r = fd_replace_file(AT_FDCWD, path, s->made, strlen(s->made), 0600);
+    r = fd_replace_file(AT_FDCWD, path, s->made, strlen(s->made), 0600);
     return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", path, err_text(r)) : 0;
 }
 

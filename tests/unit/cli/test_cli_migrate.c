@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/migrate/describe.h"
@@ -374,8 +375,40 @@ static void test_secrets_are_those_that_docker_has_mounted(void **state) {
     assert_true(secret_differs("{'file':'/etc/passwd'}"));
 }
 
+static bool is_written(const char *dir, const char *name) {
+    auto_free char *path = mem_printf("%s/%s", dir, name);
+    const struct source s = {.place = json_pack("{s:[s]}", "Files", path), .made = (char[]){"{}"}};
+    int r = source_write(&s);
+    json_decref(s.place);
+    return r == 0;
+}
+
+/* Who can replace the file chooses what root deploys. */
+static void test_no_other_user_has_made_the_place_of_the_file(void **state) {
+    char dir[] = "/tmp/orlop-migrate-XXXXXX";
+    (void) state;
+    if (geteuid() != 0) skip();
+    assert_non_null(mkdtemp(dir));
+    auto_fd int at = open(dir, O_RDONLY | O_CLOEXEC), back = open(".", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(fchmod(at, 01777), 0);
+    assert_int_equal(mkdirat(at, "theirs", 0755), 0);
+    assert_int_equal(fchownat(at, "theirs", 65534, 65534, 0), 0);
+    assert_false(is_written(dir, "theirs/compose.yaml"));
+    assert_false(is_written(dir, "theirs/below/compose.yaml"));
+    assert_true(is_written(dir, "shop/compose.yaml"));
+    assert_true(is_written(dir, "shop.yaml"));
+    assert_true(is_written(dir, "shop.yaml"));
+    assert_int_equal(fchownat(at, "shop.yaml", 65534, 65534, 0), 0);
+    assert_false(is_written(dir, "shop.yaml"));
+    assert_true(fchdir(at) == 0 && chdir("theirs") == 0); /* who goes there has chosen it */
+    assert_true(is_written(dir, "theirs/compose.yaml"));
+    assert_int_equal(fchdir(back), 0);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_other_user_has_made_the_place_of_the_file),
         cmocka_unit_test(test_no_node_chooses_the_folder_that_is_emptied),
         cmocka_unit_test_setup_teardown(test_project_has_what_was_wished_alone, with_project, end),
         cmocka_unit_test_setup_teardown(test_differences_are_named, with_project, end),
