@@ -17,6 +17,7 @@ struct docker_socket {
     struct docker_sockets *all;
     char task[TASK_ID_MAX];
     bool of_tenant;
+    char tenant[TENANT_NAME_MAX];
     struct desk *desk; /* NULL: it is closed, and freed with the last of its streams */
     size_t streams;
 };
@@ -57,6 +58,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     d->all->streams[d->of_tenant]++;
     bus_stream_on_free(out, on_stream_freed, d);
     bus_stream_accept(s, &nobody, NULL);
+    bus_stream_count_for(s, d->tenant);
     bus_relay(s, out);
 }
 
@@ -68,6 +70,9 @@ int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *e
     auto_free struct docker_socket *d = core_must(mem_zalloc(sizeof *d));
     *d = (struct docker_socket){.all = all, .of_tenant = tenant_len(t->st->spec->app) > 0};
     snprintf(d->task, sizeof d->task, "%s", t->id);
+    if (d->of_tenant)
+        snprintf(d->tenant, sizeof d->tenant, "%.*s", (int) tenant_len(t->st->spec->app) - 1,
+                 t->st->spec->app);
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     const struct desk_config c = {
         .loop = all->core->loop,

@@ -178,6 +178,8 @@ void bus_consumed(struct bus_stream *s, size_t n);
  * END, ERROR passed on. Both lose their ops; nothing is called back. What one reader leaves unread
  * waits here: BUS_RELAY_BYTES. Where one was opened by us and the other to us, the end of the answer ends the request, too. */
 void bus_relay(struct bus_stream *a, struct bus_stream *b);
+/* S was opened to us for ASKER, whatever connection it has come by: what a relay keeps of it counts for that one. */
+void bus_stream_count_for(struct bus_stream *s, const char *asker);
 /* Just before bus_relay: a message that came on the other stream, and whose credit is still held, goes out on TO first.
  * As bus_send, but never -EAGAIN. */
 must_use int bus_relay_first(struct bus_stream *to, const void *body, size_t len);

@@ -154,8 +154,9 @@ struct bus_stream {
     size_t want;        /* size of the message that got -EAGAIN; SIZE_MAX: none */
     uint64_t read_by;   /* the PONG that says that its last message was read; 0: it has sent none */
     bool relayed;
-    struct bus_stream *relay; /* NULL though relayed: the other one is over */
-    struct relay_queue queue; /* came from relay, to be sent on this one */
+    struct bus_stream *relay;      /* NULL though relayed: the other one is over */
+    struct relay_queue queue;      /* came from relay, to be sent on this one */
+    char asker[CERT_NAME_MAX + 1]; /* bus_stream_count_for; "": its connection's peer */
     struct err err;
 };
 

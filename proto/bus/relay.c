@@ -61,9 +61,16 @@ static void fail_both(struct bus_stream *s, int code, const char *text) {
     if (other) stream__fail(other, code, text);
 }
 
-/* Who has asked for what S keeps: a member, with all its connections, or one connection without a name. */
+void bus_stream_count_for(struct bus_stream *s, const char *asker) {
+    snprintf(s->asker, sizeof s->asker, "%s", asker);
+}
+
+/* Who has asked for what S keeps: as we were told, since many may share a connection; else a member, with all its
+ * connections, or one connection without a name. */
 static const char *asker_of(const struct bus_stream *s, char buf[static ASKER_MAX]) {
-    const struct bus_conn *c = s->ours && s->relay ? s->relay->conn : s->conn;
+    const struct bus_stream *asked = s->ours && s->relay ? s->relay : s;
+    const struct bus_conn *c = asked->conn;
+    if (*asked->asker) return asked->asker;
     if (*c->peer.name) return c->peer.name;
     snprintf(buf, ASKER_MAX, " %p", (const void *) c);
     return buf;

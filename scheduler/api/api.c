@@ -2,6 +2,7 @@
 #include "api.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "asker.h"
@@ -250,6 +251,14 @@ static int afford(struct sched *s, const struct bus_peer *peer, const struct met
     return err_say(why, -EAGAIN, "node %s has asked more than its share: ask again", peer->name);
 }
 
+/* Followers, nodes and the API's worker ask for many by one connection. All people and containers of a tenant are one. */
+static void name_asker(struct bus_stream *stream, const struct bus_peer *asker,
+                       const struct scope *q) {
+    char tenant[TENANT_NAME_MAX + 1];
+    snprintf(tenant, sizeof tenant, "%s/", q->tenant); /* no member has such a name */
+    bus_stream_count_for(stream, q->own ? tenant : asker->name);
+}
+
 static void take(struct sched *s, struct bus_stream *stream, struct scope *q, struct arena *a) {
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     struct err why = {0};
@@ -272,6 +281,7 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
         return;
     }
     renew_meet(s, &peer);
+    name_asker(stream, &asker, q);
     if (!m)
         bus_fail(stream, -ENOSYS, "the scheduler does not know method %u", q->method);
     else if (is_answered_here(s, m))

@@ -419,6 +419,10 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     bus_fail(b, -ENOSYS, "nothing is relayed here");
 }
 
+void bus_stream_count_for(struct bus_stream *s, const char *asker) {
+    (void) s, (void) asker;
+}
+
 int bus_relay_first(struct bus_stream *to, const void *body, size_t len) {
     return bus_send(to, body, len);
 }

@@ -318,6 +318,59 @@ static void test_a_viewers_request_counts_before_it_is_decoded(void **state) {
     members_forget(&viewer, false);
 }
 
+static void hold(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+    (void) ctx, (void) body, (void) len;
+    bus_stream_hold(s);
+}
+
+static bool says_it_reads_nothing(struct bus_stream *s, uint32_t method) {
+    static const struct bus_stream_ops ops = {.data = hold};
+    if (method == ORLOP__METHOD__REGISTRY_LOGIN) bus_stream_accept(s, &ops, NULL);
+    return method == ORLOP__METHOD__REGISTRY_LOGIN;
+}
+
+/* A request that is relayed, of one of TENANT or else of root: the node has a window of what follows, the scheduler LEN more. */
+static void leave_unread(struct members *w, char *tenant, size_t len, int *code) {
+    static const struct bus_stream_ops ops = {.closed = on_followed_closed};
+    Orlop__RegistryLogin login = ORLOP__REGISTRY_LOGIN__INIT;
+    Orlop__ForTenant q = ORLOP__FOR_TENANT__INIT;
+    const size_t sizes[] = {BUS_WINDOW, len};
+    auto_free uint8_t *input = mem_zalloc(len);
+    struct bus_stream *s;
+    login.registry = "registry.example";
+    auto_free uint8_t *body = pb_pack(&login.base, &q.body.len);
+    q.body.data = body;
+    q.tenant = tenant;
+    q.own = true;
+    q.method = ORLOP__METHOD__REGISTRY_LOGIN;
+    assert_int_equal(bus_request_pb(client_conn(w->root),
+                                    tenant ? ORLOP__METHOD__FOR_TENANT : q.method,
+                                    tenant ? &q.base : &login.base, &ops, code, &s),
+                     0);
+    for (size_t i = 0; i < array_len(sizes); i++) {
+        while (!*code && !bus_may_send(s, sizes[i])) client_turn(w->root);
+        assert_int_equal(*code, 0);
+        assert_int_equal(bus_send(s, input, sizes[i]), 0);
+    }
+    (void) inspect(w, two.own.name); /* it has all come */
+}
+
+/* As by a follower, a node or the API's worker: both ask by one connection. */
+static void test_what_a_tenant_leaves_unread_ends_no_stream_of_another(void **state) {
+    enum { EACH = 4 << 20, N = BUS_RELAY_BYTES / EACH };
+    static int his[N], other;
+    struct members *w = *state;
+    struct who mallory = members_join(w, "tenant", "mallory");
+    bool ended = false;
+    two.own.says = says_it_reads_nothing;
+    for (size_t i = 0; i < N; i++) leave_unread(w, "acme", EACH - 8, &his[i]);
+    leave_unread(w, NULL, EACH, &other);
+    for (size_t i = 0; i < N; i++) ended |= his[i] == -EBUSY;
+    assert_int_equal(other, 0);
+    assert_true(ended);
+    members_forget(&mallory, false);
+}
+
 static void test_taken_node_piles_up_no_sessions(void **state) {
     static const struct bus_stream_ops ops = {.closed = on_followed_closed};
     static int code;
@@ -347,6 +400,7 @@ int main(void) {
         TWO(test_taken_node_enters_no_replica_that_leads_to_another_node),
         TWO(test_a_tenants_socket_takes_nothing_of_the_others),
         TWO(test_a_tenants_pull_is_held_to_its_disk),
+        TWO(test_what_a_tenant_leaves_unread_ends_no_stream_of_another),
         TEST(test_a_viewers_request_counts_before_it_is_decoded),
         TEST(test_taken_node_piles_up_no_sessions),
     };
