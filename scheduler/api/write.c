@@ -83,6 +83,9 @@ static int propose(struct write_call *w, Orlop__Entry__WhatCase what, const Prot
     e.what_case = what;
     e.app_apply = (void *) (uintptr_t) req; /* all members of the union are pointers to messages */
     const char *tenant = apply_tenant_of(&e, buf);
+    /* An entry names its tenant by name alone, and the backup may have another one of that name, or none. */
+    if (*tenant && s->restoring)
+        return err_say(why, -EAGAIN, "a backup is being restored: ask again");
     if (!times_depart(s, tenant_full(tenant, "", w->whose)))
         return err_say(why, -EAGAIN, "%d changes of tenant %s are on their way already: ask again",
                        TIMES_CHANGES_MAX, tenant);

@@ -112,6 +112,7 @@ static void restore_applied(void *ctx, int status, uint64_t idx) {
     Orlop__Version v = ORLOP__VERSION__INIT;
     Orlop__WriteAnswer m = ORLOP__WRITE_ANSWER__INIT;
     r->proposed = false;
+    r->sched->restoring--;
     v.inc = s->inc;
     v.idx = idx;
     m.version = &v;
@@ -150,6 +151,7 @@ static void restore_end(void *ctx, struct bus_stream *stream) {
     r->inc = r->sched->state.inc;
     c = sched_propose_one(r->sched, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_applied, r);
     r->proposed = c == 0;
+    r->sched->restoring += r->proposed;
     if (c < 0) bus_fail(stream, c, "the scheduler cannot take this now: nothing was done");
 }
 

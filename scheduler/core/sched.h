@@ -71,6 +71,7 @@ struct sched {
     size_t plan_from; /* the place in APPS of the one that filled the last plan; 0: none did */
     uint64_t acked_idx; /* as of the last look */
     unsigned restores;  /* 1 and those that this process has seen */
+    unsigned restoring; /* those that are in the log, and not applied yet */
     struct sched_plans plans;
 
     struct map deleted; /* app -> struct sched_deleted, the last ones */

@@ -85,6 +85,10 @@ static int prepare(const struct state *s, const Orlop__AppRunRequest *r, const O
     char key[TENANT_FULL_MAX];
     struct app *a = def ? state_app(s, tenants_app_key(s, r->app, key)) : NULL;
     if (!def) return err_say(why, -EINVAL, "the request has no container to run");
+    /* A tenant that has gone meanwhile has the key of an administrator's app. */
+    if (a && *r->app->tenant && !str_eq(a->spec->app->tenant, r->app->tenant) &&
+        s->rules >= RULES_GONE_MAKES_NOTHING)
+        a = NULL;
     if (!a) return err_say(why, -ENOENT, "there is no app %s", r->app->name);
     if (a->removing) return err_say(why, -EBUSY, "app %s is being removed", r->app->name);
     *ret_app = a;

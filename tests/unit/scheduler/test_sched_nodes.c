@@ -45,23 +45,78 @@ static bool raw_is_over(struct rig *r) {
     return raw.over;
 }
 
-static void backup_and_restore(struct rig *r) {
-    static const struct bus_stream_ops ops = {.data = raw_data, .closed = raw_closed};
+static const struct bus_stream_ops raw_ops = {.data = raw_data, .closed = raw_closed};
+
+static void back_up(struct rig *r) {
     Orlop__Empty e = ORLOP__EMPTY__INIT;
-    Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
     struct bus_stream *s;
     raw = (struct raw){0};
     buf_init(&raw.data, 1 << 20);
-    assert_int_equal(bus_request_pb(r->client, ORLOP__METHOD__BACKUP, &e.base, &ops, r, &s), 0);
+    assert_int_equal(bus_request_pb(r->client, ORLOP__METHOD__BACKUP, &e.base, &raw_ops, r, &s), 0);
     assert_true(rig_until(r, raw_is_over));
     assert_int_equal(raw.err.code, 0);
+}
+
+static void begin_restore(struct rig *r) {
+    Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
+    struct bus_stream *s;
     raw.over = false;
-    assert_int_equal(bus_request_pb(r->client, ORLOP__METHOD__RESTORE, &q.base, &ops, r, &s), 0);
+    assert_int_equal(bus_request_pb(r->client, ORLOP__METHOD__RESTORE, &q.base, &raw_ops, r, &s),
+                     0);
     assert_int_equal(bus_send(s, raw.data.data, raw.data.len), 0);
     bus_end(s);
+}
+
+static void end_restore(struct rig *r) {
     assert_true(rig_until(r, raw_is_over));
     assert_int_equal(raw.err.code, 0);
     buf_fini(&raw.data);
+}
+
+static void backup_and_restore(struct rig *r) {
+    back_up(r);
+    begin_restore(r);
+    end_restore(r);
+}
+
+static bool is_written(struct rig *r, uint32_t method, const ProtobufCMessage *req) {
+    struct err err = {0};
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    bool is = rig_call(r, method, req, &orlop__write_answer__descriptor, &a, &err) != NULL;
+    arena_fini(&a);
+    return is;
+}
+
+/* The backup may have another tenant of that name. */
+static void test_no_write_of_a_tenant_gets_into_the_log_behind_a_restore(void **state) {
+    struct rig *r = *state;
+    Orlop__TenantSetRequest set = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__ContentCreateRequest create = ORLOP__CONTENT_CREATE_REQUEST__INIT;
+    Orlop__StoredContent secret = ORLOP__STORED_CONTENT__INIT;
+    Orlop__Tenant acme = ORLOP__TENANT__INIT;
+    Orlop__RequestId id = rig_request_id(r);
+    Orlop__ForTenant as = ORLOP__FOR_TENANT__INIT;
+    uint8_t body[256];
+    set.request = create.request = &id;
+    set.wanted = &acme;
+    set.create = true;
+    create.content = &secret;
+    secret.name = as.tenant = acme.name = "acme";
+    assert_true(shop_wait(r, false, 0));
+    back_up(r);
+    assert_true(is_written(r, ORLOP__METHOD__TENANT_SET, &set.base));
+    id = rig_request_id(r);
+    as.method = ORLOP__METHOD__CONTENT_CREATE;
+    as.body = (ProtobufCBinaryData){protobuf_c_message_pack(&create.base, body), body};
+    begin_restore(r);
+    assert_false(is_written(r, ORLOP__METHOD__FOR_TENANT, &as.base));
+    end_restore(r);
+    /* The log has no answer to that number. */
+    assert_true(is_written(r, ORLOP__METHOD__TENANT_SET, &set.base));
+    id = rig_request_id(r);
+    as.body.len = protobuf_c_message_pack(&create.base, body);
+    assert_true(is_written(r, ORLOP__METHOD__FOR_TENANT, &as.base));
 }
 
 static bool is_answered(struct rig *r) {
@@ -249,6 +304,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_restored_state_is_newer_than_what_a_node_knows),
         T(test_restored_state_takes_nodes_on_a_full_disk),
+        T(test_no_write_of_a_tenant_gets_into_the_log_behind_a_restore),
         T(test_silent_node_is_down_and_comes_back_with_its_tasks),
         T(test_image_is_missing_only_when_no_node_is_awaited),
         T(test_thousands_of_replicas_leave_others_alone),
