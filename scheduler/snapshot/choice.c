@@ -45,6 +45,7 @@ static int add_place(struct choice *c, const struct node *n, Orlop__SnapPlace wh
         !(p->task = arena_strdup(&c->arena, task)))
         return -ENOMEM;
     LISTS_ADD(&c->arena, q, places, p);
+    c->n_places++;
     return 0;
 }
 
@@ -126,16 +127,26 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     return r < 0 || !c->memory ? r : add_place(c, t->node, place, t->id);
 }
 
-/* A job has no replicas, and the volumes of a first one. */
+static int check_size(const struct choice *c, struct err *why) {
+    if (c->n_places <= SNAPS_PARTS_MAX) return 0;
+    return err_say(why, -E2BIG,
+                   "a snapshot has at most %d parts, %s for each container and one for each "
+                   "volume: take services one by one",
+                   SNAPS_PARTS_MAX, c->memory ? "three" : "two");
+}
+
+/* A job has no replicas, and the volumes of a first one. A global service has a slot for each of thousands of nodes, and
+ * files only where it has a container. */
 static int add_service(struct choice *c, const struct service *svc, const struct spec_service *def,
                        struct err *why) {
     uint32_t replicas = rule_replicas(svc);
     int r = 0;
     for (uint32_t slot = 1; !r && (slot <= replicas || slot == 1); slot++) {
         const struct task *t = slot <= replicas ? swaps_placed(svc, slot) : NULL;
-        if (!is_chosen(c, svc->name, slot)) continue;
+        if ((!t && slot > 1 && spec_is_global(def)) || !is_chosen(c, svc->name, slot)) continue;
         r = add_mounts(c, svc, def, slot, why);
         if (!r && t) r = add_files(c, t, def, why);
+        if (!r) r = check_size(c, why);
     }
     return r;
 }
@@ -179,18 +190,6 @@ static int check_app_is_quiet(const struct state *s, const char *app, struct err
     return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none(s, app, why) : 0;
 }
 
-static int check_size(const struct choice *c, struct err *why) {
-    size_t places = 0;
-    void *q;
-    for (size_t i = 0; map_next(&c->nodes, &i, NULL, &q);)
-        places += ((const Orlop__CaptureRequest *) q)->n_places;
-    if (places <= SNAPS_PARTS_MAX) return 0;
-    return err_say(why, -E2BIG,
-                   "a snapshot has at most %d parts, %s for each container and one for each "
-                   "volume: take services one by one",
-                   SNAPS_PARTS_MAX, c->memory ? "three" : "two");
-}
-
 static int choose(struct choice *c, const struct app *a, char *const *services, size_t n,
                   uint32_t slot, struct err *why) {
     void *svc;
@@ -209,7 +208,7 @@ static int choose(struct choice *c, const struct app *a, char *const *services, 
                         &a->spec->services[i], why);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_stills(c, svc);
     if (r == -ENOMEM || c->arena.exhausted) return err_set(why, -ENOMEM, "snapshot");
-    return r < 0 ? r : check_size(c, why);
+    return r;
 }
 
 int choice_make(struct choice *c, const struct app *a, char *const *services, size_t n,

@@ -18,6 +18,7 @@ struct choice {
     Orlop__Snap snap;    /* without its name and its parts */
     struct map services; /* those of `snap` */
     struct map nodes;    /* name -> Orlop__CaptureRequest */
+    size_t n_places;     /* of all of these */
     struct map volumes;  /* full names */
     struct map tasks;    /* ids of those that stand still */
     bool unfrozen;       /* nobody has to */

@@ -159,24 +159,38 @@ static int clone_container(struct cloning *c, const struct spec_service *def, ui
     return r < 0 || !n ? r : check_clone_lands(c, def, n, was, is_asked ? slot - 1 : 0, why);
 }
 
-/* The last slot of DEF at the clone's start. */
-static uint32_t first_replicas(const struct cloning *c, const struct spec_service *def) {
+/* The last slot of DEF at the clone's start. RET: of a global one, those that the snapshot has files of. */
+static uint32_t first_replicas(const struct cloning *c, const struct spec_service *def,
+                               struct slots *ret) {
     uint32_t last = 0;
     if (!spec_is_global(def))
         return def->def->autoscale ? def->def->autoscale->min : def->def->replicas;
     for (size_t i = 0; i < c->snap->n_parts; i++) {
         const Orlop__SnapPlace *p = c->snap->parts[i]->place;
-        if (p->slot > last && str_eq(p->service, def->def->name)) last = p->slot;
+        if (str_eq(p->service, def->def->name) && slots_add(ret, p->slot) && p->slot > last)
+            last = p->slot;
     }
     return last;
 }
 
+/* Else, of the thousands of slots that a global service has, those without files are all as the first one. */
+static bool needs_each_slot(const struct cloning *c, const struct spec_service *def) {
+    for (size_t i = 0; i < def->def->n_mounts; i++) {
+        const Orlop__Volume *v = volname_mounted(c->spec, def->def->mounts[i]);
+        if (v && template_has(v->name, TEMPLATE_TASK_SLOT)) return true;
+    }
+    return !spec_is_global(def);
+}
+
 static int clone_service(struct cloning *c, const struct spec_service *def, struct err *why) {
-    uint32_t replicas = first_replicas(c, def);
+    struct slots taken = {0};
+    uint32_t replicas = first_replicas(c, def, &taken);
+    bool each = needs_each_slot(c, def);
     size_t had = c->swap->n_fills;
     int r = 0;
     LISTS_ADD_WORD(c->arena, c->swap, services, def->def->name);
-    for (uint32_t slot = 1; !r && slot <= replicas; slot++) r = clone_container(c, def, slot, why);
+    for (uint32_t slot = 1; !r && slot <= replicas; slot++)
+        if (each || slot == 1 || slots_has(&taken, slot)) r = clone_container(c, def, slot, why);
     for (size_t i = 0; !r && !replicas && i < def->def->n_mounts; i++)
         if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
             r = clone_volume(c, def, def->def->mounts[i]->source, 1, why);

@@ -51,11 +51,6 @@ static uint32_t slots_with(const struct service *svc, const Orlop__Volume *v) {
     return rule_replicas(svc) && template_has(v->name, TEMPLATE_TASK_SLOT) ? rule_replicas(svc) : 1;
 }
 
-static const Orlop__Volume *volume_at(const struct service *svc, const Orlop__Mount *at) {
-    return at->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(state_spec_of(svc), at->source)
-                                                  : NULL;
-}
-
 /* --- who goes along -------------------------------------------------------------------------- */
 
 static int tie(struct moving *m, struct map *ties, const char *to, const struct service *svc) {
@@ -82,7 +77,7 @@ static int note_ties_of(struct moving *m, const struct service *svc, const Orlop
     for (size_t n = join_services(def, joined); !r && n > 0; n--)
         r = tie_services(m, svc, joined[n - 1]);
     for (size_t i = 0; !r && i < def->n_mounts; i++) {
-        const Orlop__Volume *v = volume_at(svc, def->mounts[i]);
+        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->mounts[i]);
         r = tie_services(m, svc, def->mounts[i]->of_service);
         for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
             if (stay_node(m->s, volname_of(v, def, slot, name))) r = tie(m, &m->mounted, name, svc);
@@ -144,7 +139,7 @@ static int move_volumes(struct moving *m, const struct service *svc, const Orlop
     char name[TEMPLATE_VOLUME_MAX];
     int r = 0;
     for (size_t i = 0; !r && i < def->n_mounts; i++) {
-        const Orlop__Volume *v = volume_at(svc, def->mounts[i]);
+        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->mounts[i]);
         for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
             r = move_volume(m, v, volname_of(v, def, slot, name), why);
     }

@@ -191,15 +191,19 @@ static bool is_of_snapshot(const struct rollback *b, const char *service) {
 
 static bool shares_files(const struct rollback *b, const struct service *svc) {
     const struct spec_service *def = rule_wanted(svc);
-    for (size_t i = 0; def && i < def->def->n_mounts; i++)
-        if (*def->def->mounts[i]->of_service && is_of_snapshot(b, def->def->mounts[i]->of_service))
-            return true;
-    for (uint32_t slot = 1; def && slot <= rule_replicas(svc); slot++)
-        if (swaps_mounts(state_spec_of(svc), def->def, slot, &b->volumes)) return true;
+    char name[TEMPLATE_VOLUME_MAX];
+    for (size_t i = 0; def && i < def->def->n_mounts; i++) {
+        const Orlop__Mount *m = def->def->mounts[i];
+        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), m);
+        uint32_t last = v ? volname_slots(v, rule_replicas(svc)) : 0;
+        if (*m->of_service && is_of_snapshot(b, m->of_service)) return true;
+        for (uint32_t slot = 1; slot <= last; slot++)
+            if (map_get(&b->volumes, volname_of(v, def->def, slot, name))) return true;
+    }
     return false;
 }
 
-static int hold_service(struct rollback *b, const struct service *svc) {
+static int hold_service(struct rollback *b, const struct service *svc, struct err *why) {
     int r = 0;
     if (svc->oneoff) return 0;
     if (is_of_snapshot(b, svc->name) || shares_files(b, svc))
@@ -210,6 +214,10 @@ static int hold_service(struct rollback *b, const struct service *svc) {
         if (!t || !t->node->up || (b->snap->slot && b->snap->slot != slot)) continue;
         r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ROOT);
         if (!r) r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
+        if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* at once: each is held against all before */
+            r = err_say(why, -E2BIG,
+                        "a rollback replaces at most %d parts: scale the app down first",
+                        SNAPS_FILLS_MAX);
     }
     return r;
 }
@@ -240,7 +248,7 @@ static int plan_fills(struct rollback *b, struct err *why) {
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (snap_is_memory(m->parts[i]->place)) r = fill_memory(b, m->parts[i]);
     for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
-        r = hold_service(b, svc);
+        r = hold_service(b, svc, why);
     for (size_t i = 0; i < b->spec->app->n_services; i++)
         if (is_of_snapshot(b, b->spec->app->services[i]->name))
             LISTS_ADD_WORD(b->arena, b->swap, services, b->spec->app->services[i]->name);

@@ -187,7 +187,7 @@ int snaps_check(const Orlop__Snap *m, struct err *why) {
 }
 
 int snaps_check_swap(const Orlop__Swap *m, struct err *why) {
-    bool ok = m && m->id && is_app_name(m->app) && m->n_fills <= 3 * SNAPS_PARTS_MAX &&
+    bool ok = m && m->id && is_app_name(m->app) && m->n_fills <= SNAPS_FILLS_MAX &&
               (unsigned) m->phase <= ORLOP__SWAP__PHASE__FAILED;
     for (size_t i = 0; ok && i < m->n_fills; i++) {
         const Orlop__SwapFill *f = m->fills[i];

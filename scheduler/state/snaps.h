@@ -16,8 +16,9 @@
 enum {
     SNAPS_MAX = 4096,
     SNAPS_TENANT_MAX = 64,
-    SNAPS_BYTES = 64 << 20, /* rows and manifests, packed */
-    SNAPS_PARTS_MAX = 2048, /* of one */
+    SNAPS_BYTES = 64 << 20,                /* rows and manifests, packed */
+    SNAPS_PARTS_MAX = 2048,                /* of one */
+    SNAPS_FILLS_MAX = 3 * SNAPS_PARTS_MAX, /* of a swap */
     SNAPS_NAME_MAX = 160,
     SNAPS_DIGEST_MAX = 65,
     SWAPS_MAX = 256,

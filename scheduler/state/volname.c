@@ -18,6 +18,14 @@ const char *volname_of(const Orlop__Volume *v, const Orlop__Service *def, uint32
     return template_volume(v->name, service_of(def), slot, buf);
 }
 
+const Orlop__Volume *volname_mounted(const struct spec *p, const Orlop__Mount *m) {
+    return m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
+}
+
+uint32_t volname_slots(const Orlop__Volume *v, uint32_t replicas) {
+    return replicas > 1 && !template_has(v->name, TEMPLATE_TASK_SLOT) ? 1 : replicas;
+}
+
 static bool mounts(const Orlop__Service *def, const Orlop__Volume *v) {
     for (size_t i = 0; i < def->n_mounts; i++)
         if (def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME &&

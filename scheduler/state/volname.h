@@ -14,6 +14,10 @@
 /* V as the replica SLOT of DEF has it. A one-off has those of its service's first replica. */
 const char *volname_of(const Orlop__Volume *v, const Orlop__Service *def, uint32_t slot,
                        char buf[static TEMPLATE_VOLUME_MAX]);
+/* NULL: M is of no named volume. */
+const Orlop__Volume *volname_mounted(const struct spec *p, const Orlop__Mount *m);
+/* The slots up to this one give all names that V has for so many REPLICAS. */
+uint32_t volname_slots(const Orlop__Volume *v, uint32_t replicas);
 /* V of the revision P is, or has been for some replica, the volume of this NAME. */
 bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name);
 /* Add the volumes that V of A stands for: those of its replicas, and those that others have left, as far as it is

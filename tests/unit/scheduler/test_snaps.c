@@ -10,6 +10,7 @@
 
 #include "proto/check.h"
 #include "runtime/base/str.h"
+#include "scheduler/snapshot/choice.h"
 #include "scheduler/snapshot/file.h"
 #include "scheduler/snapshot/rollback.h"
 #include "scheduler/snapshot/sweeps.h"
@@ -398,6 +399,30 @@ static void test_what_rollbacks_put_aside_is_bounded_when_their_apps_are_gone(vo
     assert_int_equal(begin_swap(f, &r).code, 0);
 }
 
+/* What each further container costs grows with those before it. */
+static void test_a_plan_ends_as_soon_as_it_is_too_large(void **state) {
+    enum { REPLICAS = SNAPS_FILLS_MAX + 1 };
+    struct fixture *f = *state;
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    struct err why = {0};
+    struct choice c;
+    struct arena a;
+    struct shop s;
+    tenancy_shop_init(&s, "");
+    s.web.replicas = REPLICAS;
+    s.web.n_networks = 0;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    assert_int_equal(add(f, (struct order){"", .hour = 1}).code, 0);
+    for (uint32_t slot = 1; slot <= REPLICAS; slot++) tenancy_run_task(f, "shop", slot);
+
+    assert_int_equal(choice_make(&c, state_app(&f->state, "shop"), NULL, 0, 0, &why), -E2BIG);
+    assert_true(((Orlop__CaptureRequest *) map_get(&c.nodes, "node"))->n_places < REPLICAS);
+    choice_fini(&c);
+    arena_init(&a, 1 << 28);
+    assert_int_equal(rollback_plan(&a, &f->state, snaps_find(&f->state, "s1"), &r, &why), -E2BIG);
+    arena_fini(&a);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -411,6 +436,7 @@ int main(void) {
         TEST(test_an_external_volume_comes_back_with_its_limit),
         TEST(test_a_volume_counts_as_large_as_a_rollback_has_made_it),
         TEST(test_a_swap_fails_with_any_sentence),
+        TEST(test_a_plan_ends_as_soon_as_it_is_too_large),
         TEST(test_what_rollbacks_put_aside_is_bounded_when_their_apps_are_gone),
         TEST(test_rollbacks_that_begin_together_keep_no_more_than_a_share),
         TEST(test_a_manifest_is_kept_once_and_without_external_secrets)};
