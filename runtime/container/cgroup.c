@@ -154,6 +154,11 @@ void cgroup_thaw(const char *parent, const char *name) {
     if (check(&id, NULL) == 0 && has_v1(id.forest)) cgroup__v1_thaw(&id);
 }
 
+void cgroup_signal_kill(const char *parent, const char *name) {
+    auto_fd int dir = cgroup__member_ok(name) ? cgroup_open_v2(parent, name) : -EINVAL;
+    if (dir >= 0) cgroup__try_write(dir, "cgroup.kill", "1");
+}
+
 int cgroup_kill(const char *parent, const char *name, struct err *err) {
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     int r = check(&id, err);

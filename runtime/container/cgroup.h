@@ -105,6 +105,9 @@ must_use int cgroup_open_freezer(const char *parent, const char *name);
 /* After a SIGKILL: a process that a v1 freezer holds dies only when it is let go. */
 void cgroup_thaw(const char *parent, const char *name);
 
+/* SIGKILL to all in it, without waiting. Nothing is done where there is no v2 tree. */
+void cgroup_signal_kill(const char *parent, const char *name);
+
 /* Kill all in it (v2: cgroup.kill; v1: until none is left). */
 must_use int cgroup_kill(const char *parent, const char *name, struct err *err);
 

@@ -11,6 +11,7 @@
 #include <seccomp.h>
 #include <stddef.h>
 #include <sys/mman.h>
+#include <sys/ptrace.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -23,7 +24,8 @@
 #include "runtime/base/sys.h"
 
 enum {
-    FILE_SETATTR = 469, /* Linux 6.17, everywhere */
+    FILE_SETATTR = 469,  /* Linux 6.17, everywhere */
+    OLD_SETOPTIONS = 21, /* of ptrace: x86 still takes it */
     FILTER_BYTES_MAX = PROCESS_FILTER_MAX * (int) sizeof(struct sock_filter)
 };
 
@@ -128,8 +130,28 @@ static int write_families(int fd) {
     return fd_write_all(fd, prefix, sizeof prefix);
 }
 
+/* With this option a process stops before its exit, also after SIGKILL, until its tracer lets go or has ended. Two that
+ * trace each other stay, with their memory, until the node restarts. The answer is that for an unknown option. */
+static int write_traces(int fd) {
+    const struct sock_filter prefix[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, seccomp_arch_native(), 0, 9), /* killed below */
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_ptrace, 0, 7),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PTRACE_SEIZE, 2, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PTRACE_SETOPTIONS, 1, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, OLD_SETOPTIONS, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[3])),
+        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, PTRACE_O_TRACEEXIT, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EINVAL),
+    };
+    return fd_write_all(fd, prefix, sizeof prefix);
+}
+
 static int write_tenant(int fd) {
     int r = write_pipes(fd);
+    if (r == 0) r = write_traces(fd);
     if (r == 0) r = write_families(fd);
     for (size_t i = 0; r == 0 && i < array_len(socket_rules); i++)
         r = write_socket_rule(fd, &socket_rules[i]);

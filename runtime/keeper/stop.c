@@ -264,10 +264,13 @@ void keeper__close(struct keeper *k, struct peer *p, const Orlop__KeeperRequest 
     }
     add_closer(t, p, req->id);
     struct attempt *a = keeper__attempt_living(t);
-    if (a)
-        keeper__kill(a);
-    else
+    if (!a) {
         answer_closers(t);
+        return;
+    }
+    keeper__kill(a);
+    /* The others end with the first process, but one that traces it can hold it before its exit. */
+    cgroup_signal_kill(k->paths.cgroup, a->start.cgroup);
 }
 
 void keeper__signal(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *req) {

@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/ptrace.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -377,6 +378,28 @@ static void test_seccomp_gives_a_tenant_few_families(void **state) {
         }
 }
 
+static uint32_t ptrace_answer(uint64_t request, uint64_t data) {
+    const struct seccomp_data d = {
+        .nr = SYS_ptrace, .arch = seccomp_arch_native(), .args = {request, 1, 0, data}};
+    return filter_answer(program, n_program, &d);
+}
+
+static void test_seccomp_lets_no_tenant_hold_a_process_at_its_exit(void **state) {
+    static const uint64_t with_options[] = {PTRACE_SEIZE, PTRACE_SETOPTIONS,
+                                            21 /* its old number */};
+    (void) state;
+    auto_fd int usual = prepare_seccomp(docker14, NULL);
+    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
+    read_program(fd);
+    for (size_t i = 0; i < array_len(with_options); i++) {
+        assert_int_equal(ptrace_answer(with_options[i], PTRACE_O_TRACEEXIT | PTRACE_O_TRACEFORK),
+                         SECCOMP_RET_ERRNO | EINVAL);
+        assert_int_equal((int) ptrace_answer(with_options[i], PTRACE_O_TRACEFORK), ALLOW);
+    }
+    assert_int_equal((int) ptrace_answer(PTRACE_POKEDATA, PTRACE_O_TRACEEXIT), ALLOW);
+    assert_int_equal((int) answer(seccomp_arch_native(), SYS_mount, PTRACE_SEIZE), PERM);
+}
+
 /* An old profile under a new libc: what it cannot know is not there, what it leaves out is
  * denied. */
 static void test_seccomp_calls_newer_than_a_profile_are_not_there(void **state) {
@@ -608,6 +631,7 @@ int main(void) {
         cmocka_unit_test(test_seccomp_lets_no_socket_of_a_tenant_linger),
         cmocka_unit_test(test_seccomp_keeps_a_tenant_from_the_audit_log),
         cmocka_unit_test(test_seccomp_gives_a_tenant_few_families),
+        cmocka_unit_test(test_seccomp_lets_no_tenant_hold_a_process_at_its_exit),
         cmocka_unit_test(test_seccomp_calls_newer_than_a_profile_are_not_there),
         cmocka_unit_test(test_overlay_of_many_layers_shows_the_top_one),
         cmocka_unit_test(test_overlay_missing_layer_is_named),

@@ -14,7 +14,7 @@ add_dependencies(keeper_test_node keeper_under_test)
 
 foreach(name IN ITEMS keeper lives)
   orlop_unit_test(test_${name} SOURCES test_${name}.c steps.c LIBS keeper_test_node orlop_keeper_core
-    orlop_test_children)
+    orlop_cgroup orlop_test_children)
 endforeach()
 orlop_unit_test(test_proxy SOURCES test_proxy.c LIBS orlop_keeper_client)
 target_compile_definitions(test_proxy PRIVATE KEEPER_UNDER_TEST="$<TARGET_FILE:keeper_under_test>")

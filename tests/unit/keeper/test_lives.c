@@ -23,6 +23,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/program.h"
 #include "runtime/base/sys.h"
+#include "runtime/container/cgroup.h"
 #include "runtime/keeper/reap.h"
 #include "tests/lib/children.h"
 
@@ -506,6 +507,40 @@ static void test_what_a_sandbox_leaves_to_its_parent_is_reaped_without_a_record(
     }
 }
 
+/* Holds PID before its exit, also after SIGKILL, for as long as it lives itself. */
+_Noreturn static void hold_at_exit(pid_t pid, int cgroup, int ready) {
+    (void) alarm(20); /* if nobody kills it */
+    if (fd_write_file(cgroup, "cgroup.procs", "0") < 0 ||
+        ptrace(PTRACE_SEIZE, pid, 0, PTRACE_O_TRACEEXIT) < 0 || write(ready, "", 1) != 1)
+        _exit(1);
+    for (;;) (void) pause();
+}
+
+static void test_close_ends_a_sandbox_whose_first_process_is_traced(void **state) {
+    (void) state;
+    need_node();
+    if (cgroup_mode() != CGROUP_MODE_V2 && cgroup_mode() != CGROUP_MODE_HYBRID) skip();
+    struct node n;
+    int ready[2], status;
+    node_start(&n);
+    pid_t pid = start_t1(&n, "exec sleep 1000");
+    assert_int_equal(cgroup_make(n.paths.cgroup, "none", &(struct cgroup_limits){0}, NULL), 0);
+    auto_fd int cgroup = cgroup_open_v2(n.paths.cgroup, "none");
+    assert_int_equal(pipe2(ready, O_CLOEXEC), 0);
+    pid_t tracer = fork();
+    if (tracer == 0) hold_at_exit(pid, cgroup, ready[1]);
+    fd_close(&ready[1]);
+    assert_int_equal(read(ready[0], &(char){0}, 1), 1);
+    fd_close(&ready[0]);
+    assert_int_equal(what(node_task(&n, ORLOP__KEEPER_REQUEST__WHAT_CLOSE, T1)),
+                     ORLOP__KEEPER_MESSAGE__WHAT_CLOSED);
+    assert_int_equal(waitpid(tracer, &status, 0), tracer);
+    node_stop(&n);
+    assert_int_equal(cgroup_remove(n.paths.cgroup, "none", NULL), 0);
+    assert_int_equal(cgroup_remove_parent(n.paths.cgroup, NULL), 0);
+    assert_int_equal(status, SIGKILL);
+}
+
 int main(int argc, char **argv) {
     if (argc == 2 && strcmp(argv[1], "leave-strays") == 0) leave_strays();
     const struct CMUnitTest tests[] = {
@@ -522,6 +557,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(test_anchor_terminated_leaves_keeper_and_sandboxes),
         cmocka_unit_test(test_anchor_of_another_version_takes_the_keeper_along),
         cmocka_unit_test(test_what_a_sandbox_leaves_to_its_parent_is_reaped_without_a_record),
+        cmocka_unit_test(test_close_ends_a_sandbox_whose_first_process_is_traced),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
