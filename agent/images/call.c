@@ -61,6 +61,7 @@ void agent_images__look(struct images_call *c, const struct images_call_ops *ops
     a->refs++;
     bus_stream_accept(s, &stream_ops, c);
     if (a->in_use) a->in_use(a->ctx, &c->in_use);
+    c->takes = image_takes(a->store);
     c->working = true;
     threads_queue(t, &c->job, of, &c->work, run, on_done);
 }

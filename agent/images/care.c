@@ -40,6 +40,7 @@ static int prune(struct care *c) {
     const struct agent_images *a = c->call.owner;
     const struct strv only = {.v = q->only, .n = q->n_only};
     const struct image_prune p = {.in_use = &c->call.in_use,
+                                  .takes = c->call.takes,
                                   .keep = q->keep,
                                   .n_keep = q->n_keep,
                                   .only = q->filtered ? &only : NULL,

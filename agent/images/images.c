@@ -191,7 +191,8 @@ static int run(struct images_call *call) {
     if (j->method == ORLOP__METHOD__IMAGE_REMOVE && j->name_alone)
         return image_untag(s, j->name, &j->removed, &call->err);
     if (j->method == ORLOP__METHOD__IMAGE_REMOVE)
-        return image_remove(s, j->name, &call->in_use, j->force, &j->removed, &call->err);
+        return image_remove(s, j->name, &call->in_use, call->takes, j->force, &j->removed,
+                            &call->err);
     return inspect(j, j->method == ORLOP__METHOD__IMAGE_INSPECT);
 }
 

@@ -77,6 +77,7 @@ struct images_call {
     bool working;
     atomic_bool needless; /* it only reads, and its asker has gone */
     struct strv in_use;
+    uint64_t takes; /* of the same moment */
     int result;
     struct err err;
 };

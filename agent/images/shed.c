@@ -18,6 +18,7 @@ struct shed {
     struct threads_job job;
     struct agent_images *owner;
     struct images_share share;
+    uint64_t takes; /* at the second look */
     struct strv excess;
     struct image_removed removed;
     struct err err;
@@ -50,7 +51,8 @@ static void on_over(uv_work_t *w, int status) {
 
 static void remove_excess(uv_work_t *w) {
     struct shed *h = container_of(w, struct shed, work);
-    const struct image_prune p = {.in_use = &h->share.in_use, .only = &h->excess};
+    const struct image_prune p = {
+        .in_use = &h->share.in_use, .takes = h->takes, .only = &h->excess};
     (void) !image_prune(h->owner->store, &p, &h->removed, &h->err);
 }
 
@@ -63,6 +65,7 @@ static void on_measured(uv_work_t *w, int status) {
     }
     strv_fini(&h->share.in_use);
     a->in_use(a->ctx, &h->share.in_use);
+    h->takes = image_takes(a->store);
     threads_queue(&a->threads, &h->job, h->share.tenant, w, remove_excess, on_over);
 }
 

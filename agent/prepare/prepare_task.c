@@ -50,7 +50,7 @@ struct prepare {
 
 static int find_image(struct prepare *p, const char *image, const char *pinned, struct err *err) {
     char digest[IMAGE_DIGEST_MAX];
-    int r = image_resolve(p->in->images, str_empty(pinned) ? image : pinned, digest, err);
+    int r = image_take(p->in->images, str_empty(pinned) ? image : pinned, digest, err);
     if (r == -ENOENT && str_starts(pinned, "sha256:"))
         snprintf(p->in->ret_missing, IMAGE_DIGEST_MAX, "%s", pinned);
     if (r == -ENOENT)

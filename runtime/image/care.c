@@ -52,7 +52,7 @@ int image_tag(struct image_store *s, const char *name, const char *to, bool pull
 static bool is_kept(const struct image_store *s, const struct image_prune *p, const char *hex) {
     char digest[IMAGE_DIGEST_MAX];
     (void) snprintf(digest, sizeof digest, "sha256:%s", hex);
-    if ((p->in_use && strv_has(p->in_use, digest)) || strv_has(&s->held, digest)) return true;
+    if (image__is_used(s, p->in_use, p->takes, hex)) return true;
     if (p->only && !strv_has(p->only, digest)) return true;
     for (size_t i = 0; i < p->n_keep; i++)
         if (str_eq(p->keep[i], digest)) return true;

@@ -172,6 +172,11 @@ must_use int64_t image_age_ms(struct image_store *s, const char *digest);
 /* NAME, digest, or unambiguous digest prefix (>= 12 hex) -> manifest digest. -ENOENT. */
 must_use int image_resolve(struct image_store *s, const char *name,
                            char ret[static IMAGE_DIGEST_MAX], struct err *err);
+/* The same for a task that will run from it. A removal waits for threads and locks, so its IN_USE is old by its turn: it
+ * is given image_takes of the same moment as TAKES, and counts what was taken since as used. */
+must_use int image_take(struct image_store *s, const char *name, char ret[static IMAGE_DIGEST_MAX],
+                        struct err *err);
+uint64_t image_takes(const struct image_store *s); /* never waits */
 must_use int image_read_config(struct image_store *s, const char *digest, struct image_config *ret,
                                struct err *err);
 /* Directories of the unpacked layers, top first (as overlay wants them). Unpacks what is missing.
@@ -193,8 +198,8 @@ must_use int image_list(struct image_store *s, struct image_info **ret, size_t *
                         struct err *err);
 
 /* From here on DIGEST counts as used by a task, for image_remove of this store, until it is
- * released as often as held: for whoever prepares a task between asking for the layers and being in
- * IN_USE. In memory only. -ENOENT: there is no such image (any more). */
+ * released as often as held: for whoever reads it meanwhile.
+ * In memory only. -ENOENT: there is no such image (any more). */
 must_use int image_hold(struct image_store *s, const char *digest, struct err *err);
 void image_release(struct image_store *s, const char *digest);
 
@@ -206,7 +211,7 @@ struct image_removed {
     uint64_t freed_bytes;
 };
 must_use int image_remove(struct image_store *s, const char *name, const struct strv *in_use,
-                          bool force, struct image_removed *ret, struct err *err);
+                          uint64_t takes, bool force, struct image_removed *ret, struct err *err);
 /* The name alone: an image without any stays, until it is pruned. */
 must_use int image_untag(struct image_store *s, const char *name, struct image_removed *ret,
                          struct err *err);
@@ -222,6 +227,7 @@ must_use int image_tag(struct image_store *s, const char *name, const char *to, 
  * was not used since UNUSED_MS. */
 struct image_prune {
     const struct strv *in_use;
+    uint64_t takes;
     char *const *keep;
     size_t n_keep;
     const struct strv *only; /* digests: no others go. NULL: any */

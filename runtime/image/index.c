@@ -119,7 +119,8 @@ void image__index_drop(struct image_index *x, const char *hex) {
 
 int image__index_add(struct image_index *x, const char *hex, uint64_t size, const char *type,
                      const char *name) {
-    struct image_entry e = {.size = size};
+    const struct image_entry *known = image__index_by_hex(x, hex);
+    struct image_entry e = {.size = size, .taken = known ? known->taken : 0};
     (void) snprintf(e.hex, sizeof e.hex, "%s", hex);
     (void) snprintf(e.type, sizeof e.type, "%s", type);
     for (size_t i = x->n; name && i-- > 0;)

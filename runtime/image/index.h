@@ -29,6 +29,7 @@ struct image_entry {
     char index
         [IMAGE_HEX_MAX]; /* what the name means, when all platforms of it are here; "": this one alone */
     bool if_known;       /* while it is added: INDEX counts if the store has it already */
+    uint64_t taken; /* the number of its last image_take, the same for all names; in memory only */
 };
 
 struct image_index {

@@ -40,15 +40,41 @@ void image_release(struct image_store *s, const char *digest) {
     pthread_mutex_unlock(&s->mutex);
 }
 
-/* By a task that the caller knows, or by one that is being prepared. */
+int image_take(struct image_store *s, const char *name, char ret[static IMAGE_DIGEST_MAX],
+               struct err *err) {
+    int r = image_resolve(s, name, ret, err);
+    if (r < 0) return r;
+    const char *hex = ret + sizeof "sha256:" - 1;
+    pthread_mutex_lock(&s->mutex);
+    bool there = image__index_by_hex(&s->index, hex) != NULL;
+    uint64_t number = ++s->takes;
+    for (size_t i = 0; i < s->index.n; i++)
+        if (str_eq(s->index.v[i].hex, hex)) s->index.v[i].taken = number;
+    pthread_mutex_unlock(&s->mutex);
+    return there ? 0 : err_say(err, -ENOENT, "no image %s on this node", ret);
+}
+
+uint64_t image_takes(const struct image_store *s) {
+    return s->takes;
+}
+
+bool image__is_used(const struct image_store *s, const struct strv *in_use, uint64_t takes,
+                    const char *hex) {
+    const struct image_entry *e = image__index_by_hex(&s->index, hex);
+    char digest[IMAGE_DIGEST_MAX];
+    (void) snprintf(digest, sizeof digest, "sha256:%s", hex);
+    return (in_use && strv_has(in_use, digest)) || (e && e->taken > takes) ||
+           strv_has(&s->held, digest);
+}
+
 struct users {
-    const struct strv *in_use, *held;
+    const struct image_store *store;
+    const struct strv *in_use;
+    uint64_t takes;
 };
 
 static bool used(const struct users *u, const char *hex) {
-    char digest[IMAGE_DIGEST_MAX];
-    (void) snprintf(digest, sizeof digest, "sha256:%s", hex);
-    return (u->in_use && strv_has(u->in_use, digest)) || strv_has(u->held, digest);
+    return image__is_used(u->store, u->in_use, u->takes, hex);
 }
 
 /* Take FULL, or every name when it is NULL, from the image. */
@@ -89,9 +115,9 @@ static int drop_removed(struct image_index *x, const struct users *u, struct str
 }
 
 static int change_index(struct image_store *s, const char *hex, const char *full,
-                        const struct strv *in_use, bool force, struct image_removed *ret,
-                        struct err *err) {
-    const struct users u = {in_use, &s->held};
+                        const struct strv *in_use, uint64_t takes, bool force,
+                        struct image_removed *ret, struct err *err) {
+    const struct users u = {s, in_use, takes};
     struct image_index x = {0};
     int r = image__index_copy(&s->index, &x);
     if (r == 0) r = untag(&x, hex, full, &ret->untagged);
@@ -139,8 +165,8 @@ int image_untag(struct image_store *s, const char *name, struct image_removed *r
     return r;
 }
 
-int image_remove(struct image_store *s, const char *name, const struct strv *in_use, bool force,
-                 struct image_removed *ret, struct err *err) {
+int image_remove(struct image_store *s, const char *name, const struct strv *in_use, uint64_t takes,
+                 bool force, struct image_removed *ret, struct err *err) {
     auto_free char *full = NULL;
     struct image_entry e = {0};
     struct image_removed out = {0};
@@ -148,7 +174,7 @@ int image_remove(struct image_store *s, const char *name, const struct strv *in_
     int r = image__store_find(s, name, &e, &full, err);
     if (r == 0) {
         pthread_mutex_lock(&s->mutex);
-        r = change_index(s, e.hex, full, in_use, force, &out, err);
+        r = change_index(s, e.hex, full, in_use, takes, force, &out, err);
         pthread_mutex_unlock(&s->mutex);
     }
     if (r == 0) r = image__gc(s, &out.freed_bytes, err);

@@ -31,6 +31,7 @@ struct image_store {
     pthread_mutex_t ingest, mutex;
     struct image_index index; /* guarded by mutex */
     _Atomic uint64_t changes; /* of the index, and disks that were made */
+    _Atomic uint64_t takes;   /* rises under mutex */
     struct image_limits limits;
     uint64_t next_stage; /* guarded by mutex */
     struct strv held;    /* digests, one entry a hold; guarded by mutex */
@@ -59,6 +60,10 @@ must_use int image__store_config(struct image_store *s, const char *hex,
  * TEXT was a name, else NULL. -ENOENT, -EINVAL. */
 must_use int image__store_find(struct image_store *s, const char *text, struct image_entry *ret,
                                char **ret_full, struct err *err);
+
+/* By a task of IN_USE (may be NULL), by one that has come since TAKES, or by who holds it? Under mutex. */
+bool image__is_used(const struct image_store *s, const struct strv *in_use, uint64_t takes,
+                    const char *hex);
 
 /* Save X, then make it the store's (TAKES X on success). Under mutex. */
 must_use int image__store_swap(struct image_store *s, struct image_index *x, struct err *err);

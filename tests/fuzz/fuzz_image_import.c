@@ -40,7 +40,7 @@ static void check_and_remove(struct image_store *s, const struct image_info *i) 
     if (image_layers(s, i->digest, &layers, &err) == 0)
         for (size_t k = 0; k < layers.n; k++) ensure(access(layers.v[k], F_OK) == 0);
     strv_fini(&layers);
-    ensure(image_remove(s, i->digest, &(struct strv){0}, true, &gone, &err) == 0);
+    ensure(image_remove(s, i->digest, &(struct strv){0}, 0, true, &gone, &err) == 0);
     image_removed_fini(&gone);
 }
 

@@ -8,7 +8,7 @@ orlop_unit_test(test_log_forward SOURCES test_log_forward.c LIBS orlop_agent_for
 orlop_unit_test(test_agent_cdi SOURCES test_cdi.c LIBS orlop_agent_cdi)
 orlop_unit_test(test_agent_quota SOURCES test_quota.c LIBS orlop_agent)
 target_link_options(test_agent_quota PRIVATE -Wl,--wrap=ioctl,--wrap=fstat,--wrap=sys_quotactl_fd
-                    -Wl,--wrap=image_resolve,--wrap=image_read_config,--wrap=image_layers)
+                    -Wl,--wrap=image_take,--wrap=image_read_config,--wrap=image_layers)
 orlop_unit_test(test_agent_spec SOURCES test_spec.c LIBS orlop_agent)
 orlop_unit_test(test_agent_routes SOURCES test_routes.c LIBS orlop_agent)
 set_source_files_properties(test_routes.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)

@@ -184,8 +184,8 @@ int __wrap_sys_quotactl_fd(int fd, unsigned command, uint32_t id, void *data) {
 }
 
 /* An image without layers: its mount fails. */
-int __wrap_image_resolve(void *store, const char *name, char *ret, struct err *err);
-int __wrap_image_resolve(void *store, const char *name, char *ret, struct err *err) {
+int __wrap_image_take(void *store, const char *name, char *ret, struct err *err);
+int __wrap_image_take(void *store, const char *name, char *ret, struct err *err) {
     (void) store, (void) name, (void) err;
     return *ret = 0;
 }

@@ -342,7 +342,7 @@ static void test_import_packed_with_anything(void **state) {
         image_info_fini(&info);
         buf_fini(&tar);
         struct image_removed out = {0};
-        assert_int_equal(image_remove(t->store, "x", &(struct strv){0}, false, &out, NULL), 0);
+        assert_int_equal(image_remove(t->store, "x", &(struct strv){0}, 0, false, &out, NULL), 0);
         image_removed_fini(&out);
     }
 }

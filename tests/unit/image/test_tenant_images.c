@@ -404,7 +404,7 @@ static void test_disks_are_made_and_layers_deleted_beside_others(void **state) {
     lock_seen.store = r->store.store;
     auto_fd int disk = image_disk(r->store.store, g->digest, r->store.store->layers, NULL, &why);
     int made = lock_seen.free;
-    int gone = image_remove(r->store.store, g->digest, NULL, false, &removed, &why);
+    int gone = image_remove(r->store.store, g->digest, NULL, 0, false, &removed, &why);
     lock_seen.store = NULL;
     registries_end(&g, 1);
     image_removed_fini(&removed);
@@ -653,6 +653,46 @@ static void test_pulls_do_not_put_off_what_is_shed(void **state) {
     registries_end(&g, 1);
 }
 
+static void note_look(void *ctx, struct strv *ret) {
+    (void) ret;
+    ++*(int *) ctx;
+}
+
+/* Its layers would be deleted under a container that runs. */
+static void test_what_is_taken_while_a_removal_waits_stays(void **state) {
+    struct rig *r = rig_of(state);
+    struct image_store *s = r->store.store;
+    struct registry *g = registry_of(r, 'a', 10, false);
+    const struct image_share tiny = {"acme@", 1, NULL};
+    char digest[IMAGE_DIGEST_MAX];
+    struct image_removed removed = {0};
+    struct err why;
+    int looks = 0;
+    assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
+    r->images->in_use = note_look;
+    r->images->ctx = &looks;
+    pthread_mutex_lock(&s->ingest);
+    agent_images__shed(r->images, &tiny);
+    while (looks < 2) uv_run(&r->loop, UV_RUN_ONCE);
+    uint64_t before = image_takes(s);
+    int taken = image_take(s, g->digest, digest, NULL);
+    pthread_mutex_unlock(&s->ingest);
+    while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+    r->images->in_use = in_use;
+    r->images->ctx = r;
+    bool has_stayed = is_here(r, g);
+    int refused = image_remove(s, g->digest, NULL, before, false, &removed, NULL);
+
+    agent_images__shed(r->images, &tiny); /* that task is gone */
+    while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
+    bool stays_for_ever = is_here(r, g);
+    registries_end(&g, 1);
+    assert_int_equal(taken, 0);
+    assert_true(has_stayed);
+    assert_int_equal(refused, -EBUSY);
+    assert_false(stays_for_ever);
+}
+
 /* As from a node that was taken over. */
 static int fetch_for_acme(const struct rig *r, const struct archive_image *im) {
     const struct strv none = {0};
@@ -828,7 +868,7 @@ static void test_a_senseless_index_is_refused_and_keeps_no_garbage(void **state)
     assert_int_equal(image__stage_commit(&stage, NULL), 0);
     image__stage_discard(&stage);
     assert_int_equal(pull_for(r, acme, g[1]->name, 0, &why), 0);
-    int code = image_remove(s, g[1]->digest, NULL, false, &removed, &why);
+    int code = image_remove(s, g[1]->digest, NULL, 0, false, &removed, &why);
     registries_end(g, array_len(g));
     image_removed_fini(&removed);
     assert_int_equal(code, 0);
@@ -857,6 +897,7 @@ int main(void) {
         T(test_what_is_imported_counts_no_more),
         T(test_a_tenants_documents_are_small),
         T(test_pulls_do_not_put_off_what_is_shed),
+        T(test_what_is_taken_while_a_removal_waits_stays),
         T(test_no_node_gives_a_tenant_a_layer_by_its_id),
         T(test_an_administrator_gets_no_private_layer_by_its_id),
         T(test_what_an_administrator_pulls_is_no_tenants),
