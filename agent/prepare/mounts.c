@@ -25,8 +25,8 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
+#include "runtime/base/user.h"
 #include "runtime/container/prepare.h"
-#include "runtime/container/user.h"
 
 enum { FILE_TEXT_MAX = 1 << 20, FILE_MODE = 0444, TMPFS_MODE = 01777 };
 

@@ -19,6 +19,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/program.h"
 #include "runtime/base/sys.h"
+#include "runtime/base/user.h"
 
 enum { SECRET_MAX = 1 << 20, MOUNTINFO_MAX = 64 << 20, DEPTH_MAX = 256 };
 
@@ -189,6 +190,15 @@ static int confine_mounts(const char *bundle, const json_t *config, struct err *
     return 0;
 }
 
+/* Buildah leaves it empty. With Docker it is the user's, by the step's own /etc/passwd, or "/". */
+static int set_home(json_t *env, const json_t *process, int root) {
+    struct user_identity user;
+    const json_t *uid = json_object_get(json_object_get(process, "user"), "uid");
+    auto_free char *who = need(mem_printf("%lld:0", (long long) json_integer_value(uid)));
+    bool is_known = user_lookup_outside(root, who, &user, NULL) == 0;
+    return set_variable(env, "HOME", is_known ? user.home : "/");
+}
+
 static int prepare(const char *bundle, struct err *err) {
     auto_free char *path = need(mem_printf("%s/config.json", bundle));
     json_t *config = json_load_file(path, 0, NULL);
@@ -202,7 +212,7 @@ static int prepare(const char *bundle, struct err *err) {
     int r = fd < 0 || !env ? err_say(err, -EBADMSG, "Buildah's %s is damaged", path) : 0;
     if (r == 0) r = confine_mounts(bundle, config, err);
     if (r == 0) r = place_mounts(config, fd, &left, err);
-    if (r == 0 && str_empty(home)) r = set_variable(env, "HOME", "/");
+    if (r == 0 && str_empty(home)) r = set_home(env, json_object_get(config, "process"), fd);
     if (r == 0) r = files_put(bundle, buf_str(&left), left.len, err, "%s", left_file);
     char *out = r == 0 ? need(json_dumps(config, JSON_COMPACT)) : NULL;
     if (r == 0) r = files_put(bundle, out, strlen(out), err, "config.json");

@@ -7,17 +7,13 @@ add_library(orlop_attach STATIC ${PROJECT_SOURCE_DIR}/runtime/net/attach.c
   ${PROJECT_SOURCE_DIR}/runtime/net/attach_netlink.c)
 target_link_libraries(orlop_attach PUBLIC orlop_base orlop_pb_keeper)
 
-# Who a workload runs as: the child becomes it, the agent gives it files.
-add_library(orlop_user STATIC user.c)
-target_link_libraries(orlop_user PUBLIC orlop_base)
-
 # Clone and exec: what the keeper links. libc and the structs of keeper.proto.
 add_library(orlop_container STATIC child.c confine.c container.c devices.c exec.c filter.c handover.c hooks.c identity.c
   init.c join.c launcher.c limits.c masks.c mounts.c process.c program.c resume.c rootfs.c spawn.c stdio.c terminal.c)
-target_link_libraries(orlop_container PUBLIC orlop_base orlop_pb_keeper orlop_user PRIVATE orlop_cgroup
+target_link_libraries(orlop_container PUBLIC orlop_base orlop_pb_keeper PRIVATE orlop_cgroup
   orlop_attach)
 
 # What the agent makes before a start.
 add_library(orlop_prepare STATIC prepare.c prepare_caps.c prepare_profile.c prepare_project.c
   prepare_seccomp.c seccomp_table.c)
-target_link_libraries(orlop_prepare PUBLIC orlop_base orlop_user PRIVATE orlop_pb PkgConfig::libseccomp)
+target_link_libraries(orlop_prepare PUBLIC orlop_base PRIVATE orlop_pb PkgConfig::libseccomp)

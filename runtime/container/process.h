@@ -16,7 +16,7 @@
 
 #include "proto/limits.h"
 #include "runtime/base/err.h"
-#include "user.h"
+#include "runtime/base/user.h"
 
 enum {
     PROCESS_STRINGS_MAX = 65536, /* argv and env each: the kernel's own limit is on bytes */

@@ -12,9 +12,9 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/user.h"
 #include "runtime/container/cgroup_tree.h"
 #include "runtime/container/limits.h"
-#include "runtime/container/user.h"
 #include "runtime/criu/texts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -111,6 +111,9 @@ WORKDIR /src/data
 WORKDIR /src
 COPY setuid plain /copied/
 COPY plain /copied/renamed
+RUN test "$HOME" = /root
+USER nobody
+RUN test "$HOME" = /nonexistent
 USER 1234
 WORKDIR /src/own
 RUN echo "HOME is $HOME" >home && stat -c '%n %y' /copied/* >times

@@ -15,7 +15,7 @@
 
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
-#include "runtime/container/user.h"
+#include "runtime/base/user.h"
 
 static int root = -1;
 static char dir[] = "/tmp/orlop-user-XXXXXX";

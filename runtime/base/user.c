@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "user.h"
+#include "runtime/base/user.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* runtime/container/user.h - who the workload runs as: "uid", "name", "uid:gid", "name:group",
+/* runtime/base/user.h - who the workload runs as: "uid", "name", "uid:gid", "name:group",
  * looked up in the container's own /etc/passwd and /etc/group.
  *
  * Role     a strict parser of files that the image brings: nothing is taken on trust, a malformed
@@ -9,8 +9,8 @@
  * Limits   lines of USER_LINE_MAX, files of USER_FILE_MAX bytes, USER_GROUPS_MAX groups; what is
  *          beyond is an error where it matters (groups), else not seen (lines).
  */
-#ifndef ORLOP_CONTAINER_USER_H
-#define ORLOP_CONTAINER_USER_H
+#ifndef ORLOP_BASE_USER_H
+#define ORLOP_BASE_USER_H
 
 #include <stddef.h>
 #include <stdint.h>
