@@ -134,7 +134,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     if (!r && !create) r = find(c, name, &a, &old);
     if (old) q.wanted = old->wanted;
     if (!r && !create) r = fill(u, w, q.wanted);
-    if (!r && (create || w->disk)) tenant_offers_look(c, &offers);
+    if (!r && (create || w->disk || w->cpuset)) tenant_offers_look(c, q.wanted, &offers);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
     if (!r) {
         client_request_id(c, &id);
@@ -144,7 +144,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     }
     if (!r) puts(name);
     if (!r && create) tenant_offers_say(&offers, &fresh, w->isolation != NULL);
-    if (!r && !create && w->disk) tenant_offers_say_disk(&offers, q.wanted);
+    if (!r && !create) tenant_offers_say_refusals(&offers, q.wanted);
     if (!r && !create && w->isolation) r = say_shared_kernel(c, name, &a);
     arena_fini(&a);
     client_close(c);

@@ -5,19 +5,31 @@
 #include <string.h>
 
 #include "cli/screen/render.h"
+#include "proto/value.h"
 #include "runtime/base/str.h"
 
-static void add_node(struct tenant_offers *o, const Orlop__NodeInfo *n) {
-    static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
-    const Orlop__Inventory *has = n->inventory ? n->inventory : &none;
-    size_t len = strlen(o->no_disk);
-    o->microvms |= str_eq(has->microvms, "kvm"); /* emulated ones are no wall */
-    if (!*o->no_microvms) snprintf(o->no_microvms, sizeof o->no_microvms, "%s", has->no_microvms);
-    if (!has->limits_disk)
-        snprintf(o->no_disk + len, sizeof o->no_disk - len, "%s%s", len ? ", " : "", n->name);
+static void add_name(char *list, size_t size, const char *name) {
+    size_t len = strlen(list);
+    snprintf(list + len, size - len, "%s%s", len ? ", " : "", name);
 }
 
-void tenant_offers_look(struct client *c, struct tenant_offers *ret) {
+/* A node says only how many it has: they are taken to be the first ones. */
+static bool lacks_cpus(const Orlop__Inventory *has, const char *cpuset) {
+    char all[32];
+    snprintf(all, sizeof all, "0-%llu", (unsigned long long) (has->cpu_millis / 1000 - 1));
+    return *cpuset && value_cpuset_is_within(all, all) && !value_cpuset_is_within(cpuset, all);
+}
+
+static void add_node(struct tenant_offers *o, const Orlop__Tenant *t, const Orlop__NodeInfo *n) {
+    static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
+    const Orlop__Inventory *has = n->inventory ? n->inventory : &none;
+    o->microvms |= str_eq(has->microvms, "kvm"); /* emulated ones are no wall */
+    if (!*o->no_microvms) snprintf(o->no_microvms, sizeof o->no_microvms, "%s", has->no_microvms);
+    if (!has->limits_disk) add_name(o->no_disk, sizeof o->no_disk, n->name);
+    if (lacks_cpus(has, t->cpuset)) add_name(o->no_cpus, sizeof o->no_cpus, n->name);
+}
+
+void tenant_offers_look(struct client *c, const Orlop__Tenant *t, struct tenant_offers *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
     struct arena a;
@@ -27,7 +39,7 @@ void tenant_offers_look(struct client *c, struct tenant_offers *ret) {
     if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
                    &answer, &err) == 0) {
         const Orlop__NodeListAnswer *list = answer;
-        for (size_t i = 0; i < list->n_nodes; i++) add_node(ret, list->nodes[i]);
+        for (size_t i = 0; i < list->n_nodes; i++) add_node(ret, t, list->nodes[i]);
     }
     arena_fini(&a);
 }
@@ -46,14 +58,19 @@ void tenant_offers_say(const struct tenant_offers *o, const Orlop__Tenant *t, bo
     if (!t->disk_bytes)
         fprintf(stderr, "orlop: nothing limits what containers of %s write to disks: --disk does\n",
                 t->name);
-    tenant_offers_say_disk(o, t);
+    tenant_offers_say_refusals(o, t);
 }
 
-void tenant_offers_say_disk(const struct tenant_offers *o, const Orlop__Tenant *t) {
+void tenant_offers_say_refusals(const struct tenant_offers *o, const Orlop__Tenant *t) {
     if (t->disk_bytes && *o->no_disk)
         fprintf(stderr,
                 "orlop: %s cannot limit what containers write, and will refuse those of %s: the "
                 "state must be on xfs, or on ext4 made with -O quota,project, mounted with "
                 "prjquota\n",
                 o->no_disk, t->name);
+    if (*o->no_cpus)
+        fprintf(stderr,
+                "orlop: some of the processors %s are missing on %s: no container of %s starts "
+                "there, not even again; `orlop tenant update --cpuset all %s` lifts that\n",
+                t->cpuset, o->no_cpus, t->name, t->name);
 }

@@ -14,12 +14,13 @@ struct tenant_offers {
     bool microvms;         /* on some node, by KVM */
     char no_microvms[256]; /* why not, as one of them says; "": it is not known */
     char no_disk[256];     /* nodes that cannot limit what is written, or "" */
+    char no_cpus[256];     /* nodes that lack processors of the cpuset, or "" */
 };
 
-void tenant_offers_look(struct client *c, struct tenant_offers *ret);
+void tenant_offers_look(struct client *c, const Orlop__Tenant *t, struct tenant_offers *ret);
 /* CHOSEN: its isolation was said, and nothing is explained. */
 void tenant_offers_say(const struct tenant_offers *o, const Orlop__Tenant *t, bool chosen);
-/* Who cannot keep its quota of disk. */
-void tenant_offers_say_disk(const struct tenant_offers *o, const Orlop__Tenant *t);
+/* Who will refuse its containers. */
+void tenant_offers_say_refusals(const struct tenant_offers *o, const Orlop__Tenant *t);
 
 #endif

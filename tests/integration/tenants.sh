@@ -213,6 +213,7 @@ rates=(--bandwidth 64m)
 disk=$(stat -c %Hd:%Ld "$test_dir")
 [ ! -d "/sys/dev/block/$disk" ] || rates+=(--disk-rate 32m)
 says "is no set of processors" 1 on 1 orlop tenant update acme --cpuset 1-0
+says "processors 1023 are missing on m1" 0 on 1 orlop tenant update acme --cpuset 1023
 cpu=$(sed -n 's/^Cpus_allowed_list:.*[^0-9]//p' /proc/self/status)
 on 1 orlop tenant update acme "${rates[@]}" --cpuset "$cpu" >/dev/null && as_tenant acme up -d --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
 limited() { [ -n "$(as 1 node_cgroups \( -name io.max -o -name 'blkio.throttle.*_bps_device' \) -exec grep -l 33554432 {} +)" ]; }
