@@ -191,7 +191,9 @@ static void guard(struct buf *out, const struct net_own *own, const struct judge
                         "    iifgroup { " OVERLAY ", " SEALED " } accept\n",
                j->last, j->priority, j->first, NET__GROUP_BASE);
     if (others) frames_in(out, own);
-    buf_puts(out, "    ip daddr 127.0.0.0/8 iifname != \"lo\" drop\n"
+    /* The name server knows its asker by the source, which a neighbour of the host can forge. */
+    buf_puts(out, "    udp dport 53 iifname != \"lo\" ip saddr . ip daddr @samenet drop\n"
+                  "    ip daddr 127.0.0.0/8 iifname != \"lo\" drop\n"
                   "  }\n");
 }
 

@@ -222,6 +222,26 @@ static void test_a_stranger_has_no_part_in_datagrams_of_tasks(void **state) {
     assert_string_equal(got, "true");
 }
 
+/* The name server would take it for that task, which has only so many questions. The host's own come behind it. */
+static void test_a_stranger_asks_for_no_name_as_a_task(void **state) {
+    (void) state;
+    uint32_t from = 0;
+    auto_fd int names = world_listen(w.host, SOCK_DGRAM, 53);
+    world_enter(w.host);
+    world_sysctl("/proc/sys/net/ipv4/conf/all/rp_filter", "0");
+    world_sysctl("/proc/sys/net/ipv4/conf/up1/rp_filter", "0");
+    world_enter(w.outside2);
+    world_local_address(addresses[A2]);
+    auto_fd int forged = world_connect_from(w.outside2, SOCK_DGRAM, addresses[A2], GW_A, 53);
+    auto_fd int honest = world_connect_from(w.outside2, SOCK_DGRAM, OUTSIDE2, HOST2, 53);
+    assert_true(forged >= 0 && honest >= 0);
+    assert_true(world_await(names) && world_take(names, SOCK_DGRAM, &from, NULL));
+    assert_int_equal(from, OUTSIDE2);
+    auto_fd int own = world_connect_from(w.host, SOCK_DGRAM, GW_A, GW_A, 53);
+    assert_true(own >= 0 && world_await(names) && world_take(names, SOCK_DGRAM, &from, NULL));
+    assert_int_equal(from, GW_A);
+}
+
 /* --- connections --- */
 
 static int open_connections(uint32_t address) {
@@ -653,6 +673,7 @@ int main(void) {
         T(test_host_ip_is_honoured_never_widened),
         T(test_task_address_from_outside_is_refused),
         T(test_a_stranger_has_no_part_in_datagrams_of_tasks),
+        T(test_a_stranger_asks_for_no_name_as_a_task),
         T(test_open_ones_are_counted_and_forgotten),
         T(test_a_dead_asker_is_forgotten),
         T(test_udp_leaves_a_gone_task_when_forgotten),
