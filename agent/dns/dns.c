@@ -168,13 +168,18 @@ static void on_upstream(void *arg, uint8_t *message, size_t n) {
     reply_to(l, c, &from, message, n);
 }
 
+/* The host's programs ask by the address of whichever gateway: they count as one, and are no task. */
+static uint32_t asker_at(const struct listener *l, uint32_t address) {
+    return address == l->gateway ? INADDR_ANY : address;
+}
+
 static int forward(struct listener *l, struct client *c, const struct sockaddr_in *from,
                    const struct dns_query *q) {
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) return -ENOMEM;
     *j = (struct job){.listener = l, .client = c, .from = *from, .query = *q};
     struct agent_dns *d = l->dns;
-    uint32_t address = ntohl(from->sin_addr.s_addr);
+    uint32_t address = asker_at(l, ntohl(from->sin_addr.s_addr));
     struct agent_dns_task t = {.app = ""};
     if (d->task_at) d->task_at(d->tasks_arg, address, &t);
     const struct dns_asker asker = {.address = address,
@@ -459,7 +464,7 @@ static void on_again(uv_timer_t *timer) {
     }
     if (l->paid_ns) (void) uv_send_buffer_size((uv_handle_t *) &c->tcp, &(int){DNS_MESSAGE_MAX});
     c->asked = ++l->dns->asked;
-    c->party = party_of(l->dns, c->address);
+    c->party = party_of(l->dns, asker_at(l, c->address));
     make_room(l->dns, l, DNS_CLIENTS_PER_NETWORK_MAX);
     make_room(l->dns, NULL, DNS_CLIENTS_MAX);
     work_ends(l, began_ns);

@@ -347,6 +347,22 @@ static void test_questions_of_a_tenant_leave_places_to_others(void **state) {
     for (size_t i = 0; i < array_len(fds); i++) close(fds[i]);
 }
 
+/* Any user of the host may ask by each gateway's address, and would have all places. */
+static void test_the_host_is_one_asker_at_all_gateways(void **state) {
+    (void) state;
+    uint8_t buf[512];
+    size_t n = wire_query(buf, 0x4711, "example.org", DNS_A, 0);
+    w.view->networks.v[1]->internal = false;
+    assert_int_equal(apply(NULL), 0);
+    auto_fd int fd = socket_of(SOCK_DGRAM, GW_A, GW_A);
+    for (int i = 0; i < 64; i++) {
+        assert_int_equal(send(fd, buf, n, 0), n);
+        while (recv(w.upstream, (char[512]){0}, 512, 0) < 0) uv_run(&w.loop, UV_RUN_NOWAIT);
+    }
+    assert_int_equal(ask(GW_B, GW_B, "example.org", DNS_A)->rcode, DNS_SERVFAIL);
+    assert_int_equal(ask(WEB_1, GW_A, "example.org", DNS_A)->rcode, DNS_NOERROR);
+}
+
 #define OK DNS_NOERROR
 #define NX DNS_NXDOMAIN
 
@@ -757,6 +773,7 @@ int main(void) {
         T(test_own_nameservers_of_a_task),
         T(test_a_server_that_babbles_is_not_heard_out),
         T(test_questions_of_a_tenant_leave_places_to_others),
+        T(test_the_host_is_one_asker_at_all_gateways),
         T(test_names_by_who_asks),
         T(test_tasks_name_lists_all_serving),
         T(test_backwards),
