@@ -239,8 +239,35 @@ static struct session *fullest(const struct execs *e) {
     return most;
 }
 
+static bool is_roomy(const struct buf *b) {
+    return b->len < b->cap / 2;
+}
+
+static void shrink(struct buf *b) {
+    struct buf less;
+    buf_init(&less, b->max);
+    if (b->len && buf_add(&less, b->data, b->len) < 0) return; /* the next time */
+    buf_fini(b);
+    *b = less;
+}
+
+/* A buffer keeps the room of its largest message. Not given back at once: a steady stream would pay for new pages. */
+static void give_room_back(struct execs *e) {
+    size_t room = 0;
+    list_each (it, &e->sessions) {
+        const struct buf *b = &list_entry(it, struct session, place.node)->input;
+        if (is_roomy(b)) room += b->cap;
+    }
+    if (room <= INPUTS_MAX) return;
+    list_each (it, &e->sessions) {
+        struct buf *b = &list_entry(it, struct session, place.node)->input;
+        if (is_roomy(b)) shrink(b);
+    }
+}
+
 /* Each session's input is bounded by its credit; a few hundred windows would be too much. */
 static void keep_bounded(struct execs *e) {
+    give_room_back(e);
     while (kept_by(e, NULL) > INPUTS_MAX)
         session__fail(
             fullest(e), -EBUSY,

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <pty.h>
 #include <signal.h>
 #include <stdio.h>
@@ -488,6 +489,40 @@ static void test_input_that_a_tenant_leaves_unread_ends_nobody_else(void **state
     assert_false(streams.closed);
 }
 
+static bool is_served(void) {
+    return t.served;
+}
+
+static size_t heap_bytes(void) {
+    struct mallinfo2 m = mallinfo2();
+    return m.uordblks + m.hblkhd;
+}
+
+static void test_input_that_is_gone_keeps_no_memory(void **state) {
+    (void) state;
+    static const struct bus_stream_ops waiter = {.data = on_waiter, .closed = on_waiter_closed};
+    static uint8_t zeros[BUS_FRAME_MAX / 2];
+    Orlop__AttachRequest r = ORLOP__ATTACH_REQUEST__INIT;
+    Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
+    struct bus_stream *s;
+    size_t before = heap_bytes();
+    r.task = (char[]){"1.1.2"};
+    m.what_case = ORLOP__EXEC_INPUT__WHAT_DATA;
+    m.data = (ProtobufCBinaryData){sizeof zeros, zeros};
+    t.attaches = true;
+    for (int i = 0, e; i < 16; i++) {
+        t.served = NULL;
+        assert_int_equal(
+            bus_request_pb(streams.conn, ORLOP__METHOD__ATTACH, &r.base, &waiter, NULL, &s), 0);
+        streams_run_until(is_served);
+        attach_started(t.execs, r.task, false);
+        while ((e = bus_send_pb(s, &m.base)) == -EAGAIN) uv_run(&streams.loop, UV_RUN_ONCE);
+        assert_int_equal(e, 0);
+    }
+    assert_true(heap_bytes() < before + (80 << 20));
+    assert_int_equal(t.refused, 0);
+}
+
 static void test_copy_without_a_thread_fails_alone(void **state) {
     (void) state;
     struct rlimit stack, huge;
@@ -543,6 +578,7 @@ int main(void) {
         T(test_exec_in_a_task_that_does_not_run_is_refused),
         T(test_clients_of_a_tenant_leave_places_to_others),
         T(test_input_that_a_tenant_leaves_unread_ends_nobody_else),
+        T(test_input_that_is_gone_keeps_no_memory),
         T(test_copy_without_a_thread_fails_alone),
         T(test_a_client_gets_pipes_once),
     };
