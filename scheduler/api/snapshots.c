@@ -154,8 +154,7 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
         e = plan_clone(&a, &s->state, (const void *) r, &begin, &why);
     else
         e = move_plan(&a, &s->state, (const void *) r, &begin, &why);
-    if (!e && begin.swap && begin.swap->kind == ORLOP__SWAP__KIND__CLONE)
-        e = admit_swap(s, begin.swap, &why);
+    if (!e && begin.swap) e = admit_swap(s, begin.swap, &why);
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
     } else if (begin.swap) {

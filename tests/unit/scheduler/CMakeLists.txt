@@ -17,7 +17,7 @@ foreach(name test_snaps test_tenants test_quota test_shares test_crafted test_al
 endforeach()
 target_link_options(test_work PRIVATE -Wl,--wrap=strcmp,--wrap=image_name_parse,--wrap=template_gives_volume,--wrap=preemption_may_take,--wrap=str_to_ipv4)
 orlop_unit_test(test_snap_leader SOURCES test_snap_leader.c LIBS orlop_scheduler_testlib)
-target_link_options(test_snap_leader PRIVATE -Wl,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_send_pb,--wrap=bus_cancel,--wrap=bus_stream_urgent,--wrap=events_note)
+target_link_options(test_snap_leader PRIVATE -Wl,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_send_pb,--wrap=bus_cancel,--wrap=bus_stream_urgent,--wrap=events_note,--wrap=bus_fail,--wrap=api__write)
 set_source_files_properties(test_snap_leader.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_routing SOURCES test_routing.c LIBS orlop_scheduler_testlib)
 set_source_files_properties(test_routing.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)

@@ -11,6 +11,8 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/api/handlers.h"
+#include "scheduler/api/write.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/times.h"
 #include "scheduler/session/agents.h"
@@ -34,7 +36,8 @@ static struct snapshots x;
 /* The last request, and the last event. */
 static struct {
     struct arena arena;
-    unsigned n;
+    unsigned n, writes;
+    int failure; /* what a client was told */
     char node[64], event[ERR_TEXT_MAX];
     void *request, *ctx;
     const struct bus_stream_ops *ops;
@@ -45,6 +48,8 @@ __typeof__(bus_request_pb) __wrap_bus_request_pb;
 __typeof__(bus_send_pb) __wrap_bus_send_pb;
 __typeof__(bus_cancel) __wrap_bus_cancel, __wrap_bus_stream_urgent;
 __typeof__(events_note) __wrap_events_note;
+__typeof__(bus_fail) __wrap_bus_fail;
+__typeof__(api__write) __wrap_api__write;
 
 struct bus_conn *__wrap_agents_conn(const struct agents *a, const char *node) {
     (void) a;
@@ -79,6 +84,17 @@ void __wrap_bus_stream_urgent(struct bus_stream *s) {
 void __wrap_events_note(struct events *e, const struct change *c) {
     (void) e;
     snprintf(seen.event, sizeof seen.event, "%s", c->text);
+}
+
+void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
+    (void) s, (void) fmt;
+    seen.failure = code;
+}
+
+void __wrap_api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
+                       const ProtobufCMessage *req, const Orlop__RequestId *id) {
+    (void) s, (void) stream, (void) what, (void) req, (void) id;
+    seen.writes++;
 }
 
 static void node_says(const ProtobufCMessage *m) {
@@ -268,6 +284,32 @@ static void test_an_import_goes_where_all_its_services_may(void **state) {
     assert_string_equal(node, "lead");
 }
 
+static void test_a_tenant_that_keeps_a_sweep_away_moves_few_times(void **state) {
+    struct fixture *f = *state;
+    Orlop__Tenant acme = tenancy_tenant("acme");
+    Orlop__ServiceMoveRequest q = ORLOP__SERVICE_MOVE_REQUEST__INIT;
+    struct shop s;
+    acme.disk_bytes = UINT64_C(8) << 30;
+    assert_int_equal(tenancy_set(f, acme, true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.web.replicas = 1;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    (void) tenancy_run_task(f, "acme@shop", 1);
+    add_node(f, "to", false);
+    lead(f);
+    sched.snapshots = &x;
+    q.app = "acme@shop";
+    q.service = "web";
+    q.node = "to";
+    sweeps_hold(&x, "to", "acme@slow-import");
+    sweeps_hold(&x, "to", q.app);
+    sweeps_release(&x, "to", q.app, true);
+    for (int i = 0; i <= SWEEPS_BEGUN_MAX; i++) api__service_move(&sched, NULL, &q.base);
+    assert_int_equal(seen.writes, SWEEPS_BEGUN_MAX);
+    assert_int_equal(seen.failure, -EBUSY);
+    sweeps_fini(&x);
+}
+
 enum { SNAPS = 32, TREES = SNAPS * SNAPS_PARTS_MAX };
 
 /* "n" has TREES of them, within the shares of APP's tenant. */
@@ -326,6 +368,7 @@ int main(void) {
         TEST(test_a_tenants_swaps_keep_to_its_share_of_time),
         TEST(test_no_node_draws_the_parts_of_others),
         TEST(test_an_import_goes_where_all_its_services_may),
+        TEST(test_a_tenant_that_keeps_a_sweep_away_moves_few_times),
         TEST(test_tenants_with_many_trees_keep_no_node_from_being_swept),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
