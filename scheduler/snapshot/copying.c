@@ -271,7 +271,8 @@ static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t roo
     size_t begun = 0;
     for (size_t i = 0; !m->imported && i < app->n_services; i++) {
         const Orlop__SnapshotPolicy *p = app->services[i]->snapshot;
-        if (!p || (m->n_services && !lists_has(m->services, m->n_services, app->services[i]->name)))
+        if (!p || !p->n_copies) continue;
+        if (m->n_services && !lists_has(m->services, m->n_services, app->services[i]->name))
             continue;
         for (size_t k = 0; k < p->n_copies && begun < room; k++) {
             if (has_copy(m, p->copies[k])) continue;

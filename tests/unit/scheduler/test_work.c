@@ -21,12 +21,14 @@
 #include "scheduler/plan/preempt.h"
 #include "scheduler/snapshot/choice.h"
 #include "scheduler/snapshot/clone.h"
+#include "scheduler/snapshot/copying.h"
 #include "scheduler/snapshot/file.h"
 #include "scheduler/snapshot/move.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/job_app.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/snaps.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/swaps.h"
 #include "scheduler/state/tables.h"
@@ -459,6 +461,29 @@ static void test_a_snapshot_does_not_go_through_its_services_for_each_mount(void
     choice_fini(&c);
 }
 
+static void test_services_without_copies_are_not_looked_for_each_second(void **state) {
+    static struct sched s;
+    struct fixture *f = *state;
+    Orlop__Service *services = make_many(f);
+    Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
+    Orlop__Snap m = ORLOP__SNAP__INIT;
+    char *names[CHAIN - 1], digest[SNAPS_DIGEST_MAX];
+    for (size_t i = 0; i < array_len(names); i++) {
+        names[i] = services[i].name;
+        services[i].snapshot = &policy;
+    }
+    m.app = "acme@shop";
+    m.manifest = digest;
+    m.services = names;
+    m.n_services = array_len(names);
+    assert_int_equal(snaps__keep_manifest(&f->state, &big.shop.app, digest), 0);
+    assert_int_equal(snaps__set(&f->state, &m), 0);
+    s.state.snaps = f->state.snaps;
+    compared = 0;
+    copying_tick(&(struct snapshots){.sched = &s});
+    assert_in_range(compared, 0, CHAIN);
+}
+
 static void test_an_import_asks_each_node_once(void **state) {
     struct fixture *f = *state;
     Orlop__Service *services = make_many(f);
@@ -612,6 +637,7 @@ int main(void) {
         TEST(test_a_restart_is_not_looked_for_with_each_dependency),
         TEST(test_an_update_counts_dependencies_once_for_all_that_are_unhealthy),
         TEST(test_a_snapshot_does_not_go_through_its_services_for_each_mount),
+        TEST(test_services_without_copies_are_not_looked_for_each_second),
         TEST(test_an_import_asks_each_node_once),
         TEST(test_a_move_does_not_hold_each_service_against_each),
         TEST(test_nodes_are_not_asked_for_each_dependency_on_a_global_service),
