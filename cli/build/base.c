@@ -146,6 +146,21 @@ static void amend_config(json_t *config, size_t n_layers) {
     (void) json_object_del(json_object_get(config, "config"), "Volumes"); /* -1: it has none */
 }
 
+/* Buildah's cache knows a base by its layers and its history. Anybody can make an image that has those of another,
+ * and variables, a shell or triggers of its own: so the history ends with a digest of the whole config. It becomes
+ * the last key, which counts for Buildah among those that differ in case alone. */
+static void mark_history(json_t *config) {
+    char sum[HEX_LEN + 1];
+    auto_free char *text = need(json_dumps(config, JSON_COMPACT));
+    files_sha256(text, strlen(text), sum);
+    json_t *history = json_incref(json_object_get(config, "history"));
+    json_t *mark = json_pack("{s:s, s:s+, s:b}", "created", LONG_AGO, "created_by", BUILD_BASE_MARK,
+                             sum, "empty_layer", true);
+    ensure(json_array_append_new(history, mark) == 0);
+    ensure(json_object_del(config, "history") == 0);
+    ensure(json_object_set_new(config, "history", history) == 0);
+}
+
 static int check_list(struct build_base *b, const json_t *triggers, const char *name,
                       struct err *err) {
     const json_t *one;
@@ -249,6 +264,7 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
     json_t *config = digest ? build_base_document(b, digest, err) : NULL;
     if (config) {
         amend_config(config, image->n_layers);
+        mark_history(config);
         trim_manifest(manifest);
         r = check_triggers(b, config, name, err);
         if (r == 0) r = put_image(b, manifest, config, name, layer, err);

@@ -16,6 +16,9 @@
 #include "runtime/base/err.h"
 #include "runtime/base/paths.h"
 
+/* What the last step in the history of a base begins with, until result.h takes it out. */
+#define BUILD_BASE_MARK "orlop-base "
+
 struct build_base {
     char dir[PATHS_FULL_MAX];    /* ours, new */
     char images[PATHS_FULL_MAX]; /* the node's store */

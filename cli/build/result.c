@@ -167,13 +167,16 @@ static void give_start_interval(json_t *config) {
 
 /* People read it by `image history`. */
 static void tell_plainly(json_t *config) {
-    size_t i;
-    json_t *step;
-    json_array_foreach(json_object_get(config, "history"), i, step) {
+    json_t *history = json_object_get(config, "history");
+    for (size_t i = json_array_size(history); i-- > 0;) {
+        json_t *step = json_array_get(history, i);
         const char *by = json_string_value(json_object_get(step, "created_by"));
         auto_free char *plain = need(mem_strdup(by ? by : ""));
         dockerfile_plain(plain);
         if (by) ensure(json_object_set_new(step, "created_by", need(json_string(plain))) == 0);
+        if (str_starts(plain, BUILD_BASE_MARK) &&
+            json_is_true(json_object_get(step, "empty_layer")))
+            ensure(json_array_remove(history, i) == 0);
     }
 }
 

@@ -103,6 +103,30 @@ PATH=$test_dir/spy:$PATH expect_code 1 folder child "FROM parent"
 expect_match "an image chooses no repository" "git may use: none" "$out"
 expect_code 0 orlop image rm parent
 
+# Anybody can make an image with the layers and the history of another: what is built on it is not the other's cache.
+mkdir twin && orlop image save busybox | tar -C twin -x && rm -f twin/manifest.json || fail "save"
+python3 - <<'P' || fail "the twin"
+import hashlib, json
+def get(d): return json.load(open('twin/blobs/sha256/' + d['digest'][7:]))
+def put(d, document):
+    text = json.dumps(document).encode()
+    d.update(digest='sha256:' + hashlib.sha256(text).hexdigest(), size=len(text))
+    open('twin/blobs/sha256/' + d['digest'][7:], 'wb').write(text)
+index = json.load(open('twin/index.json'))
+manifest = get(index['manifests'][0])
+config = get(manifest['config'])
+config['config']['Env'].append('WHOSE=twin')
+config['history'] = config['History'] = config.get('history', [{'created': '2020-01-01T00:00:00Z'}])
+put(manifest['config'], config)
+put(index['manifests'][0], manifest)
+json.dump(index, open('twin/index.json', 'w'))
+P
+expect_code 0 orlop image import twin twin
+expect_code 0 folder of-twin $'FROM twin\nLABEL step=same'
+expect_code 0 folder of-busybox $'FROM busybox\nLABEL step=same'
+expect "whose config" "" "$(orlop image inspect -f '{{.Config.Env}}' of-busybox | grep WHOSE)"
+expect "the history has steps alone" "" "$(orlop image history of-busybox | grep orlop)"
+
 # A cache that builds on an image which is gone would fail every build: it goes, too.
 mkdir -p root/bin && cp "$(command -v busybox)" root/bin/sh && orlop image import -q root gone >/dev/null || fail "import"
 printf 'services: {a: {build: {context: other, network: none, dockerfile_inline: "FROM gone\\nRUN echo x >/x\\n"}}}\n' >gone.yaml
