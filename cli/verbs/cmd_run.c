@@ -345,7 +345,8 @@ int cmd_run(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &x.detach, "print its id and return once it runs"},
-        {0, "rm", NULL, OPT_FLAG, &w->remove, "remove the container when it ends"},
+        {0, "rm", NULL, OPT_FLAG, &w->remove,
+         "remove the container when it ends; 10 minutes later if this command is gone by then"},
         {0, "name", "NAME", OPT_TEXT, &w->name, "what the container is called"},
         {'e', "env", "NAME[=VALUE]", OPT_LIST, &w->env, "set a variable; may be given again"},
         {0, "env-from-file", "FILE", OPT_LIST, &w->env_files, "set the variables of this file"},
