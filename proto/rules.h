@@ -44,6 +44,7 @@
  *          what needs a volume of a node's former disk waits; a node with an app's volume is removed by force alone
  *          a task that was told to stop is no failed attempt, and ends a row of them
  *          a tenant's one-offs count for its disk until they are removed; a tenant that is gone makes no secret, network or one-off
+ *          a copy into a tenant's container that has never run needs room for its root
  *          an app whose own subnets leave nothing of the pool for its other networks is refused
  *          of the containers that a tenant's replica has, the largest counts, for the disk also when it has ended
  *          a port of mode host that a service has given up keeps no stranger off the node; tenants leave networks by hand to administrators

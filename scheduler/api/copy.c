@@ -18,6 +18,7 @@
 #include "scheduler/plan/place.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/quota.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
 #include "told.h"
@@ -94,8 +95,10 @@ static void turn(struct sched_waiter *w) {
     struct held *h = container_of(w, struct held, waiter);
     const struct task *t = state_task(&h->sched->state, h->request->task);
     if (h->proposed || h->told) return;
-    if (!t || !t->node)
+    if (!t)
         tell(h, -ENOENT, "the container is gone");
+    else if (!t->node)
+        tell(h, -EBUSY, "the container has lost its place meanwhile: try again");
     else if (!agents_conn(h->sched->agents, t->node->name) ||
              agents_info_of(h->sched->agents, t->node->name).acked_idx >= t->ver)
         pass_on(h, t->node->name);
@@ -155,6 +158,7 @@ static int place(struct held *h, const struct task *t, const struct node *own, s
                        "not every scheduler knows files of a container that has never run: "
                        "start it, or upgrade them all first");
     int r = choose(&h->sched->state, t, own, &n, why);
+    if (!r) r = quota_check_place(t, n, why);
     if (r < 0) return r;
     Orlop__EntryTaskPlace e = ORLOP__ENTRY_TASK_PLACE__INIT;
     e.task = t->id;

@@ -426,6 +426,21 @@ int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err 
     return weigh(s, &b, (struct quota_change){.swap = next}, true, why);
 }
 
+int quota_check_place(const struct task *t, const struct node *n, struct err *why) {
+    const struct state *s = n->state;
+    struct task *placed = (struct task *) (uintptr_t) t;
+    struct balance b = {
+        .t = tenants_find(s, t->spec->app->tenant), .rules = s->rules, .adds_nothing = true};
+    if (!b.t || !b.t->disk_bytes || s->rules < RULES_ENDED_COUNT) return 0;
+    if (!n->up)
+        return err_say(why, -EHOSTDOWN, "node %s is down", n->name); /* it would not count */
+    placed->node = (struct node *) (uintptr_t) n;
+    int r = quota_all(s, b.t->name, &b.wants);
+    placed->node = NULL;
+    if (!r) r = sum_all(s, b.t->name, &b);
+    return r ? r : compare(&b, why);
+}
+
 int quota_check_back(struct service *svc, struct err *why) {
     const struct state *s = svc->app->state;
     const Orlop__Tenant *t = tenants_find(s, svc->app->spec->app->tenant);

@@ -40,6 +40,10 @@ must_use int quota_check_run(const struct state *s, const struct app *a, const s
 /* May NEXT begin, beside the tenant's other swaps? One that makes nothing new may, also above a quota. */
 must_use int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err *why);
 
+/* May T, which has ended without a node, get its root on N for a copy? Until then its own size has not counted. T is as before
+ * afterwards. */
+must_use int quota_check_place(const struct task *t, const struct node *n, struct err *why);
+
 /* May the update of SVC, which is rolling and can return, go back? Its replicas would be as they were, and as many as they are.
  * SVC is as before afterwards. */
 must_use int quota_check_back(struct service *svc, struct err *why);

@@ -549,6 +549,59 @@ static void test_a_smaller_root_gives_no_room_while_the_larger_is_there(void **s
     assert_int_equal(tenancy_up(f, &s).code, 0);
 }
 
+/* It was stopped while it waited for a node. */
+static struct task *end_before_its_start(struct fixture *f, const char *service) {
+    struct service *svc = state_service(&f->state, "acme@shop", service);
+    struct task *t;
+    char id[32];
+    snprintf(id, sizeof id, "1.%u.1", ++f->tasks);
+    assert_int_equal(state__add_task(&f->state, svc, id, 1, state_newest_spec(svc), &t), 0);
+    tell_to_end(t);
+    end(f, t);
+    return t;
+}
+
+static int copy_into(struct fixture *f, const struct task *t) {
+    Orlop__EntryTaskPlace place = ORLOP__ENTRY_TASK_PLACE__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    place.task = t->id;
+    place.node = "node";
+    e.what_case = ORLOP__ENTRY__WHAT_TASK_PLACE;
+    e.task_place = &place;
+    return tenancy_apply_one(f, &e).code;
+}
+
+static void test_a_copy_gives_no_root_beyond_the_quota(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    open_small_disk(f, &s);
+    s.web.replicas = 1;
+    s.resources.root_bytes = UINT64_C(2000) << 20;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *large = end_before_its_start(f, "web"), *once[2];
+    s.resources.root_bytes = 0;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(tenancy_run_once(f, &s, i ? "second" : "first").code, 0);
+        once[i] = end_before_its_start(f, i ? "second" : "first");
+    }
+    struct node *n = tenancy_run_task(f, "acme@shop", 1)->node;
+    assert_int_equal(copy_into(f, once[0]), 0);
+    assert_int_equal(copy_into(f, once[1]), -EDQUOT);
+    assert_int_equal(copy_into(f, large), -EDQUOT);
+    assert_null(large->node);
+    n->up = false; /* nothing counts there */
+    assert_int_equal(copy_into(f, large), -EHOSTDOWN);
+    n->up = true;
+
+    Orlop__Tenant lowered = tenancy_tenant("acme");
+    lowered.disk_bytes = 1 << 20;
+    assert_int_equal(tenancy_set(f, lowered, false).code, 0);
+    assert_int_equal(copy_into(f, end_before_its_start(f, "web")), 0); /* its replica counts */
+    f->state.rules = RULES_ENDED_COUNT - 1;
+    assert_int_equal(copy_into(f, large), 0);
+}
+
 static void test_the_oldest_runs_of_a_job_make_room_for_the_next(void **state) {
     struct fixture *f = *state;
     Orlop__Schedule daily = ORLOP__SCHEDULE__INIT;
@@ -989,6 +1042,8 @@ int main(void) {
                                         tenancy_setup, tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_above_the_disk_no_root_is_traded_for_another,
                                         tenancy_setup, tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_a_copy_gives_no_root_beyond_the_quota, tenancy_setup,
+                                        tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_a_stale_plan_makes_no_volume, tenancy_setup,
                                         tenancy_teardown),
     };
