@@ -14,6 +14,7 @@ const struct image_limits image__limits_default = {
     .ratio_free = UINT64_C(256) << 20,
     .reserve_bytes = UINT64_C(256) << 20,
     .reserve_inodes = 10000,
+    .tenant_images = 512,
 };
 
 void image__limits_narrow(struct image_limits *l, uint64_t room) {

@@ -38,7 +38,8 @@ struct image_limits {
     uint64_t ratio_free;    /* ... above this much output */
     uint64_t reserve_bytes; /* left free on the disk */
     uint64_t reserve_inodes;
-    bool of_share; /* bytes and entries are what a tenant has left: beyond them -EDQUOT */
+    size_t tenant_images; /* that one tenant has here, used or not: all share the index */
+    bool of_share;        /* bytes and entries are what a tenant has left: beyond them -EDQUOT */
 };
 
 /* What a store uses unless told otherwise. */

@@ -240,14 +240,30 @@ int image__share_exceeded(const struct image_share *share, uint64_t room, struct
                    (unsigned long long) ((share->bytes - room) >> 20));
 }
 
+static int say_not_yet(struct err *err) {
+    return err_say(err, -EAGAIN, "the tenant's unused images have to make room first: try again");
+}
+
+/* V: those in use first. */
+static int check_number(const struct image_store *s, const struct image_share *share,
+                        const struct own *v, size_t n, struct err *err) {
+    const size_t most = s->limits.tenant_images;
+    if (n < most) return 0;
+    if (!v[most - 1].in_use) return say_not_yet(err);
+    return err_say(err, -EDQUOT, "tenant %.*s uses %zu images on this node, and may have no more",
+                   (int) strcspn(share->tenant, "@"), share->tenant, most);
+}
+
 int image__share_room(struct image_store *s, const struct image_share *share, uint64_t *ret,
                       struct err *err) {
     auto_free struct own *v = NULL;
     struct scale w = {0};
     size_t n = 0;
     *ret = 0;
-    if (!is_limited(share)) return 0;
-    int r = list_own(s, share, &v, &n);
+    if (!share->tenant) return 0;
+    if (list_own(s, share, &v, &n) < 0) return err_set(err, -ENOMEM, "list the tenant's images");
+    int r = check_number(s, share, v, n, err);
+    if (r < 0 || !is_limited(share)) return r;
     uint64_t used = 0;
     for (size_t i = 0; r == 0 && i < n; i++) {
         r = weigh(s, &w, &v[i]);
@@ -257,9 +273,7 @@ int image__share_room(struct image_store *s, const struct image_share *share, ui
     if (r < 0) return err_set(err, r, "measure the tenant's images");
     if (used >= share->bytes) return image__share_exceeded(share, 0, err);
     /* Those that are unused now may be in use again when they are to be shed. Twice: the last pull's may be on their way out. */
-    if (w.bytes / 2 > share->bytes)
-        return err_say(err, -EAGAIN,
-                       "the tenant's unused images have to make room first: try again");
+    if (w.bytes / 2 > share->bytes) return say_not_yet(err);
     *ret = share->bytes - used;
     return 0;
 }

@@ -10,7 +10,7 @@
 
 #include "runtime/image/stage.h"
 
-/* *RET: what may come beside the tenant's images that are in use; 0: there is no limit. -EDQUOT: nothing may.
+/* *RET: what may come beside the tenant's images that are in use; 0: there is no limit. -EDQUOT: nothing may, by bytes or number.
  * -EAGAIN: not until its excess is removed. */
 must_use int image__share_room(struct image_store *s, const struct image_share *share,
                                uint64_t *ret, struct err *err);
