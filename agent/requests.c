@@ -30,6 +30,7 @@
 #include "proto/check.h"
 #include "proto/microvm.h"
 #include "runtime/base/fd.h"
+#include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 
 enum { REQUEST_BUDGET = 1 << 20 };
@@ -446,14 +447,17 @@ static const struct execs_ops execs_ops = {.app = app_of,
                                            .files = files,
                                            .open_root = open_root};
 
-static int add_image(struct strv *ret, const char *digest) {
-    return !*digest || strv_has(ret, digest) ? 0 : strv_add(ret, digest);
+/* SEEN has what RET has: a tenant's mounts may name many thousand. */
+static int add_image(struct strv *ret, struct map *seen, const char *digest) {
+    if (!*digest || map_get(seen, digest)) return 0;
+    int r = map_set(seen, digest, ret);
+    return r < 0 ? r : strv_add(ret, digest);
 }
 
-static int add_pinned(struct strv *ret, const Orlop__Service *s) {
-    int r = add_image(ret, s->image_digest);
+static int add_pinned(struct strv *ret, struct map *seen, const Orlop__Service *s) {
+    int r = add_image(ret, seen, s->image_digest);
     for (size_t i = 0; r == 0 && i < s->n_mounts; i++)
-        r = add_image(ret, s->mounts[i]->image_digest);
+        r = add_image(ret, seen, s->mounts[i]->image_digest);
     return r;
 }
 
@@ -461,6 +465,7 @@ static int add_pinned(struct strv *ret, const Orlop__Service *s) {
  * ends rather than have it removed. */
 static void images_in_use(void *ctx, struct strv *ret) {
     struct agent *a = ctx;
+    struct map seen = {0};
     const char *key;
     void *value;
     int r = 0;
@@ -468,9 +473,10 @@ static void images_in_use(void *ctx, struct strv *ret) {
         const struct task *t = value;
         if (t->state == TASK_GONE || t->state == TASK_DELETING) continue;
         const struct strv none = {0}, *v = t->parts.prepared ? &t->parts.prepared->images : &none;
-        for (size_t k = 0; r == 0 && k < v->n; k++) r = add_image(ret, v->v[k]);
-        if (r == 0 && t->st) r = add_pinned(ret, t->st->spec->spec);
+        for (size_t k = 0; r == 0 && k < v->n; k++) r = add_image(ret, &seen, v->v[k]);
+        if (r == 0 && t->st) r = add_pinned(ret, &seen, t->st->spec->spec);
     }
+    map_fini(&seen);
     if (r < 0) core_fatal("no memory for the list of images in use", r);
 }
 

@@ -50,6 +50,11 @@ static void on_done(uv_work_t *w, int status) {
     agent_images__called(c);
 }
 
+void agent_images__note_use(struct images_call *c, const struct agent_images *a) {
+    if (a->in_use) a->in_use(a->ctx, &c->in_use);
+    c->takes = image_takes(a->store);
+}
+
 void agent_images__look(struct images_call *c, const struct images_call_ops *ops,
                         struct agent_images *a, struct bus_stream *s, struct threads *t,
                         const char *of) {
@@ -60,8 +65,6 @@ void agent_images__look(struct images_call *c, const struct images_call_ops *ops
     c->stream = s;
     a->refs++;
     bus_stream_accept(s, &stream_ops, c);
-    if (a->in_use) a->in_use(a->ctx, &c->in_use);
-    c->takes = image_takes(a->store);
     c->working = true;
     threads_queue(t, &c->job, of, &c->work, run, on_done);
 }

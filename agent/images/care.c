@@ -83,6 +83,7 @@ static void answer_usage(struct care *c) {
         bus_fail(c->call.stream, ENOMEM, "no memory for the list of images");
         return;
     }
+    agent_images__note_use(&c->call, c->call.owner);
     for (size_t i = 0; i < c->n; i++) {
         struct image_usage *u = &c->usage[i];
         orlop__image_usage__init(&infos[i]);
@@ -148,6 +149,7 @@ bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t m
         return true;
     }
     if (c->request && method != ORLOP__METHOD__IMAGE_SAVE) {
+        if (method == ORLOP__METHOD__IMAGE_PRUNE) agent_images__note_use(&c->call, a);
         agent_images__call(&c->call, &ops, a, s);
         return true;
     }

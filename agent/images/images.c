@@ -148,6 +148,8 @@ static void answer_one(struct job *j) {
 
 static void answer(struct images_call *call) {
     struct job *j = container_of(call, struct job, call);
+    if (j->method != ORLOP__METHOD__IMAGE_REMOVE && !j->foreign)
+        agent_images__note_use(call, call->owner);
     if (j->method == ORLOP__METHOD__IMAGE_LIST)
         answer_list(j);
     else if (j->method == ORLOP__METHOD__IMAGE_REMOVE)
@@ -212,6 +214,7 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     j->without_values = ref && ref->without_values;
     j->with_manifest = ref && ref->with_manifest;
     j->foreign = ref && *ref->tenant;
+    if (method == ORLOP__METHOD__IMAGE_REMOVE) agent_images__note_use(&j->call, a);
     char of[TENANT_FULL_MAX];
     if (method == ORLOP__METHOD__IMAGE_REMOVE ||
         (method == ORLOP__METHOD__IMAGE_RESOLVE && !j->foreign))

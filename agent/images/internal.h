@@ -81,6 +81,9 @@ struct images_call {
     int result;
     struct err err;
 };
+/* Sets IN_USE and TAKES, once. Tenants make that list long: so only a removal has it while it waits. Who tells of it does
+ * this when it answers, which few do in one turn of the loop. */
+void agent_images__note_use(struct images_call *c, const struct agent_images *a);
 /* TAKES C. */
 void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
                         struct agent_images *a, struct bus_stream *s);

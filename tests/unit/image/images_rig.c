@@ -3,6 +3,7 @@
 
 void in_use(void *ctx, struct strv *ret) {
     struct rig *r = ctx;
+    r->use_asked++;
     if (*r->used) ensure(strv_add(ret, r->used) == 0);
 }
 

@@ -57,6 +57,7 @@ struct rig {
     bool up, late;
     unsigned closed_buses;
     char used[IMAGE_DIGEST_MAX]; /* what in_use says */
+    unsigned use_asked;          /* how often */
     struct test_store lacking;   /* another node's */
     struct agent_images *fetching;
     unsigned cuts; /* as many fetches break off */

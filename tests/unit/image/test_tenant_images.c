@@ -233,6 +233,41 @@ static void test_images_that_are_used_by_turns_do_not_pile_up(void **state) {
     assert_int_equal(second, 0);
 }
 
+/* Also without a quota: a container mounts 200, and the index is everybody's. */
+static void test_images_in_use_do_not_fill_the_index(void **state) {
+    struct rig *r = rig_of(state);
+    struct registry *g[] = {registry_of(r, 'a', 10, true), registry_of(r, 'b', 10, true)};
+    struct err why;
+    r->store.store->limits.tenant_images = 1;
+    assert_int_equal(pull_for(r, acme, g[0]->name, 0, &why), 0);
+    int beside_unused = pull_for(r, acme, g[1]->name, 0, &why);
+    memcpy(r->used, g[0]->digest, sizeof r->used);
+    int beside_used = pull_for(r, acme, g[1]->name, 0, &why);
+    int of_another = pull_for(r, globex, g[1]->name, 0, &why);
+    registries_end(g, array_len(g));
+    assert_int_equal(beside_unused, -EAGAIN);
+    assert_int_equal(beside_used, -EDQUOT);
+    assert_int_equal(of_another, 0);
+}
+
+/* That list is as long as tenants like, and is made on the loop. */
+static void test_a_tenants_question_lists_no_images_in_use(void **state) {
+    struct rig *r = rig_of(state);
+    struct buf tar;
+    struct call imported = {0}, found = {0};
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    ref.name = (char[]){"app"};
+    ref.tenant = acme;
+    rootfs(&tar, 10);
+    assert_int_equal(import(r, &imported, ref.name, &tar), 0);
+    r->use_asked = 0;
+    assert_int_equal(call(r, &found, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, NULL), 0);
+    buf_fini(&tar);
+    buf_fini(&imported.answer);
+    buf_fini(&found.answer);
+    assert_int_equal(r->use_asked, 0);
+}
+
 /* One whose image has a file of BYTES, and N more entries of TYPE: empty files, or hard links to it. */
 static struct registry *registry_of_many(const struct rig *r, size_t bytes, char type, size_t n) {
     struct registry *g = mem_zalloc(sizeof *g);
@@ -882,6 +917,8 @@ int main(void) {
         T(test_a_tenants_images_stay_within_its_share),
         T(test_no_part_stays_that_is_larger_than_said),
         T(test_images_that_are_used_by_turns_do_not_pile_up),
+        T(test_images_in_use_do_not_fill_the_index),
+        T(test_a_tenants_question_lists_no_images_in_use),
         T(test_a_file_with_many_names_counts_once),
         T(test_empty_files_count),
         T(test_what_comes_from_another_machine_counts_for_the_tenant),
