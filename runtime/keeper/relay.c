@@ -59,8 +59,10 @@ static bool pour(struct lane *l) {
     return n >= 0 || errno == EAGAIN;
 }
 
-static void step(struct lane *l) {
+/* A terminal that nobody has open gives no error when it is full, and poll does not wait for it: the rest is dropped. */
+static void step(struct lane *l, const struct pollfd *seen) {
     if ((is_empty(l) && !fill(l)) || !pour(l)) end_lane(l);
+    if (seen->events == POLLOUT && seen->revents & POLLHUP) l->at = l->end;
 }
 
 static struct pollfd awaited(const struct lane *l) {
@@ -186,7 +188,7 @@ _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
         if (poll(p, array_len(p), -1) < 0) continue;
         if (p[LANES + 1].revents) hear_terminal(signals, &lanes[0]);
         for (int i = 0; i < LANES; i++)
-            if (p[i].revents) step(&lanes[i]);
+            if (p[i].revents) step(&lanes[i], &p[i]);
         if (!p[LANES].revents) continue;
         fd_close(&over);
         fd_close(&alive);

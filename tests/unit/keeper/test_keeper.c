@@ -574,6 +574,29 @@ static void test_nobody_waits_for_the_locks_of_a_tenants_terminal(void **state) 
     node_stop(&n);
 }
 
+/* Poll does not wait for such a terminal: a relay that waited for room in it would use a whole processor. */
+static void test_input_for_a_terminal_that_a_tenant_has_closed_is_dropped(void **state) {
+    static const char input[64 << 10];
+    struct node n;
+    char script[] = "stty raw -echo; echo ' '; exec sleep 1000 <&- >&- 2>&-", line[32];
+    (void) state;
+    need_node();
+    node_start(&n);
+    n.relayed = true;
+    start_t1(&n, "exec sleep 1000");
+    auto_fd int master = exec_on_terminal(&n, script);
+    read_line(master, line);
+    assert_int_equal(fcntl(master, F_SETFL, O_NONBLOCK), 0);
+    ssize_t taken = 0;
+    struct pollfd room = {.fd = master, .events = POLLOUT};
+    while (taken < 1 << 20 && poll(&room, 1, 60000) == 1 && room.revents == POLLOUT) {
+        ssize_t some = write(master, input, sizeof input);
+        if (some > 0) taken += some;
+    }
+    node_stop(&n);
+    assert_true(taken >= 1 << 20);
+}
+
 /* It closes its terminal for a while, and writes more than a terminal says that it holds. */
 static void test_all_output_on_a_tenants_terminal_is_there_at_its_end(void **state) {
     struct node n;
@@ -670,6 +693,7 @@ int main(void) {
         cmocka_unit_test(test_all_output_of_a_tenant_is_there_at_its_end),
         cmocka_unit_test(test_input_that_a_tenant_leaves_unread_is_taken_back),
         cmocka_unit_test(test_nobody_waits_for_the_locks_of_a_tenants_terminal),
+        cmocka_unit_test(test_input_for_a_terminal_that_a_tenant_has_closed_is_dropped),
         cmocka_unit_test(test_all_output_on_a_tenants_terminal_is_there_at_its_end),
         cmocka_unit_test(test_a_tenants_container_ends_with_its_relay),
         cmocka_unit_test(test_a_tenants_container_may_close_its_streams),
