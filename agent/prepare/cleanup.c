@@ -9,6 +9,7 @@
 #include <sys/mount.h>
 
 #include "agent/prepare/dirs.h"
+#include "agent/prepare/room.h"
 #include "agent/reconcile/task.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
@@ -31,7 +32,8 @@ static int remove_cgroup(const struct paths *p, const char *sandbox, struct err 
 int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
                     struct err *err) {
     char dir[PREPARE_PATH_MAX];
-    int r = fd_remove_tree(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
+    room_give_back(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
+    int r = fd_remove_tree(AT_FDCWD, dir);
     if (r < 0) return err_set(err, r, "remove %s", dir);
     r = remove_cgroup(p, cgroup, err);
     return r < 0 ? err_wrap(err, r, "remove cgroup %s/%s", p->cgroup, cgroup) : 0;
@@ -70,6 +72,7 @@ static int sweep_dir(const char *dir, const struct strv *known, struct err *err)
     while ((e = readdir(d)) != NULL) {
         if (*e->d_name == '.' || is_known(known, e->d_name)) continue;
         struct err mine = {0};
+        room_give_back(dirfd(d), e->d_name);
         int r = fd_remove_tree(dirfd(d), e->d_name);
         if (r < 0) err_set(&mine, r, "remove %s/%s", dir, e->d_name);
         note(r, &first, err, &mine);

@@ -61,8 +61,9 @@ int prepare_mount_private(const struct paths *p, struct err *err) {
     if (statfs(dir, &fs) < 0 || stat(dir, &here) < 0 || stat(p->run, &above) < 0)
         return err_set(err, -errno, "look at %s", dir);
     if (fs.f_type == TMPFS_MAGIC && here.st_dev != above.st_dev) return 0; /* an earlier agent's */
+    /* No limit on inodes: those of removed files that a container keeps open would take it from all. */
     r = sys_mount("orlop-private", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC,
-                  "mode=0700,size=256m");
+                  "mode=0700,size=256m,nr_inodes=0");
     return r < 0 ? err_set(err, r, "mount a tmpfs on %s", dir) : 0;
 }
 

@@ -12,6 +12,7 @@
 
 #include "agent/prepare/dirs.h"
 #include "proto/tenant.h"
+#include "runtime/base/fd.h"
 
 /* A link in a container's folder whose text is "<tenant>@". */
 #define OWNER "tenant"
@@ -86,4 +87,18 @@ int room_take(struct room *room, size_t bytes, struct err *err) {
     room->used += blocks;
     room->spare -= blocks;
     return 0;
+}
+
+void room_give_back(int at, const char *dir) {
+    auto_fd int folder = openat(at, dir, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat st;
+    if (folder < 0 || fstatat(folder, OWNER, &st, AT_SYMLINK_NOFOLLOW) < 0) return;
+    DIR *d = fd_entries(folder);
+    if (!d) return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        if (e->d_type != DT_REG) continue;
+        int fd = openat(folder, e->d_name, O_WRONLY | O_TRUNC | O_NONBLOCK | O_CLOEXEC);
+        fd_close(&fd);
+    }
+    closedir(d);
 }

@@ -25,5 +25,8 @@ struct room {
 must_use int room_open(struct room *room, const char *dir, const char *app, struct err *err);
 /* For one more file of BYTES; -ENOSPC. */
 must_use int room_take(struct room *room, size_t bytes, struct err *err);
+/* Before the private folder DIR, below AT, is removed. If it is a tenant's, its files become empty: another container may
+ * have one open, which would keep its room without being counted. */
+void room_give_back(int at, const char *dir);
 
 #endif

@@ -73,13 +73,13 @@ static int write_pipes(int fd) {
 enum { PROTOCOL_SMC = 256 }; /* IPPROTO_SMC, since Linux 6.11 */
 
 /* A system call with two arguments of these values. Both are ints: the kernel looks at the lower halves only. */
-static const struct socket_rule {
+static const struct call_rule {
     uint32_t call;
     struct {
         uint32_t place, value;
     } args[2];
     uint32_t error;
-} socket_rules[] = {
+} call_rules[] = {
     /* Whoever closes such a socket last waits, for as long as its maker likes. One that is left in a unix socket is closed
      * by others: by us, or by the kernel's collector in any process. No error, as servers give up on one. */
     {SYS_setsockopt, {{1, SOL_SOCKET}, {2, SO_LINGER}}, 0},
@@ -89,9 +89,11 @@ static const struct socket_rule {
     {SYS_socket, {{0, AF_INET6}, {2, PROTOCOL_SMC}}, EPROTONOSUPPORT},
     /* The node has one audit log. The answer is that of a kernel without it, which sshd and su go on with. */
     {SYS_socket, {{0, AF_NETLINK}, {2, NETLINK_AUDIT}}, EPROTONOSUPPORT},
+    /* A lease keeps us from opening a file, as to empty it. The answer is that of a kernel that gives none. */
+    {SYS_fcntl, {{1, F_SETLEASE}, {1, F_SETLEASE}}, EINVAL},
 };
 
-static int write_socket_rule(int fd, const struct socket_rule *r) {
+static int write_call_rule(int fd, const struct call_rule *r) {
     const uint32_t args = offsetof(struct seccomp_data, args);
     const struct sock_filter prefix[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
@@ -153,8 +155,8 @@ static int write_tenant(int fd) {
     int r = write_pipes(fd);
     if (r == 0) r = write_traces(fd);
     if (r == 0) r = write_families(fd);
-    for (size_t i = 0; r == 0 && i < array_len(socket_rules); i++)
-        r = write_socket_rule(fd, &socket_rules[i]);
+    for (size_t i = 0; r == 0 && i < array_len(call_rules); i++)
+        r = write_call_rule(fd, &call_rules[i]);
     return r;
 }
 

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "agent/prepare/cleanup.h"
@@ -96,6 +97,33 @@ static void test_a_tenant_has_an_eighth_of_the_room_for_files(void **state) {
     assert_non_null(strstr(err.text, "tenants' containers"));
     assert_int_equal(fill("of-none", 4 * page, &err), 8); /* the last quarter */
     assert_int_equal(umount("/tmp"), 0);
+}
+
+/* Another container of its tenant may have been given a descriptor. */
+static void test_files_of_an_ended_container_take_no_room_while_they_are_open(void **state) {
+    struct paths p;
+    struct room room;
+    struct statfs before, after;
+    (void) state;
+    if (unshare(CLONE_NEWNS) < 0) skip();
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    assert_int_equal(mount("test", "/tmp", "tmpfs", 0, NULL), 0);
+    assert_int_equal(paths_init(&p, "/tmp/state", "/tmp/run", NULL), 0);
+    assert_int_equal(prepare_mount_private(&p, NULL), 0);
+    assert_int_equal(statfs("/tmp/run/private", &before), 0);
+    for (int stray = 0; stray < 2; stray++) {
+        assert_int_equal(mkdir("/tmp/run/private/1.1.1-1.1", 0700), 0);
+        assert_int_equal(room_open(&room, "/tmp/run/private/1.1.1-1.1", "a@one", NULL), 0);
+        auto_fd int kept = open("/tmp/run/private/1.1.1-1.1/0", O_RDWR | O_CREAT | O_CLOEXEC, 0400);
+        assert_int_equal(posix_fallocate(kept, 0, 1 << 16), 0);
+        assert_int_equal(stray ? cleanup_strays(&p, &(struct strv){0}, NULL)
+                               : cleanup_attempt(&p, "1.1.1-1.1", "1.1.1-1.1", NULL),
+                         0);
+        assert_int_equal(statfs("/tmp/run/private", &after), 0);
+        assert_int_equal(after.f_bavail, before.f_bavail);
+        assert_int_equal(after.f_ffree, before.f_ffree);
+    }
+    assert_int_equal(umount2("/tmp", MNT_DETACH), 0);
 }
 
 /* One disk of a root's size for each target that a revision has had. */
@@ -415,6 +443,7 @@ int main(void) {
         cmocka_unit_test(test_files_of_a_tenant_are_as_many_as_its_part_of_the_disk_has),
         cmocka_unit_test(test_directories_of_a_large_xfs_have_projects_of_their_own),
         cmocka_unit_test(test_a_tenant_has_an_eighth_of_the_room_for_files),
+        cmocka_unit_test(test_files_of_an_ended_container_take_no_room_while_they_are_open),
         cmocka_unit_test(test_anonymous_disks_of_a_tenant_do_not_pile_up),
         T(test_a_file_may_be_removed_while_its_volume_gets_another_root),
         T(test_links_in_anonymous_volumes_do_not_pile_up),

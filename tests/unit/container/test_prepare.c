@@ -343,6 +343,22 @@ static void test_seccomp_lets_no_socket_of_a_tenant_linger(void **state) {
     assert_int_equal(socket_answer(AF_INET6, 256), SECCOMP_RET_ERRNO | EPROTONOSUPPORT);
 }
 
+static uint32_t fcntl_answer(uint64_t command) {
+    const struct seccomp_data d = {
+        .nr = SYS_fcntl, .arch = seccomp_arch_native(), .args = {3, command}};
+    return filter_answer(program, n_program, &d);
+}
+
+static void test_seccomp_gives_a_tenant_no_lease(void **state) {
+    (void) state;
+    auto_fd int usual = prepare_seccomp(docker14, NULL);
+    auto_fd int fd = prepare_seccomp_of_tenant(usual, NULL);
+    read_program(fd);
+    assert_int_equal(fcntl_answer(F_SETLEASE), SECCOMP_RET_ERRNO | EINVAL);
+    assert_int_equal(fcntl_answer(UINT64_C(1) << 32 | F_SETLEASE), SECCOMP_RET_ERRNO | EINVAL);
+    assert_int_equal((int) fcntl_answer(F_SETLK), ALLOW);
+}
+
 static void test_seccomp_keeps_a_tenant_from_the_audit_log(void **state) {
     const uint32_t none = SECCOMP_RET_ERRNO | EPROTONOSUPPORT;
     (void) state;
@@ -629,6 +645,7 @@ int main(void) {
         cmocka_unit_test(test_seccomp_keeps_files_in_their_project),
         cmocka_unit_test(test_seccomp_lets_nobody_hold_a_pipe),
         cmocka_unit_test(test_seccomp_lets_no_socket_of_a_tenant_linger),
+        cmocka_unit_test(test_seccomp_gives_a_tenant_no_lease),
         cmocka_unit_test(test_seccomp_keeps_a_tenant_from_the_audit_log),
         cmocka_unit_test(test_seccomp_gives_a_tenant_few_families),
         cmocka_unit_test(test_seccomp_lets_no_tenant_hold_a_process_at_its_exit),
