@@ -2,6 +2,7 @@
 #include "call.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,13 +43,16 @@ void build_call_store(const struct build_places *p, struct strv *args) {
 
 /* Buildah and what it calls read these for themselves: such an argument cannot be given by the environment. */
 static bool means_something(const char *name, size_t n) {
-    static const char *const prefixes[] = {
-        "BUILDAH", "CONTAINER", "STORAGE", "REGISTRY", "DOCKER", "XDG_", "LD_",
-        "GO",      "SSL_",      "NOTIFY_", "TMPDIR",   "PATH",   "HOME", "USER",
-        "_",       "LC_",       "LANG",    "MALLOC_",  "GCONV",  "SSH_", "GIT_ALLOW_PROTOCOL"};
-    for (size_t i = 0; i < array_len(prefixes); i++)
-        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) return true;
-    return n == 0;
+    /* No wider than need be: any user reads a command line, and GOOGLE_API_KEY or SSH_PRIVATE_KEY are usual. */
+    static const char names[] =
+        "@(BUILDAH*|_BUILDAH*|CONTAINERS_*|_CONTAINERS_*|_LIBCONTAINER_*|STORAGE_@(DRIVER|OPTS)|"
+        "REGISTRY_AUTH_FILE|DOCKER_@(CONFIG|HOST|CERT_PATH|TLS_VERIFY)|XDG_*|"
+        "LD_@(PRELOAD|AUDIT|LIBRARY_PATH|DEBUG*|BIND_*|PROFILE*|SHOW_AUXV|TRACE_*)|"
+        "GO@(DEBUG|GC|MAXPROCS|MEMLIMIT|RACE|ROOT|TRACEBACK)|SSL_CERT_@(FILE|DIR)|NOTIFY_SOCKET|"
+        "TMPDIR|PATH|HOME|USER|_|LC_*|LANG|LANGUAGE|MALLOC_*|GCONV_PATH|SSH_AUTH_SOCK|"
+        "GIT_ALLOW_PROTOCOL)";
+    auto_free char *alone = need(mem_strndup(name, n));
+    return n == 0 || fnmatch(names, alone, FNM_EXTMATCH) == 0;
 }
 
 static void add_arguments(const struct compose_build *b, struct strv *args, struct strv *env) {

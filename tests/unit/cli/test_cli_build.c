@@ -443,7 +443,13 @@ static bool has(const struct strv *l, const char *option, const char *value) {
 }
 
 static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
-    char *args_in[] = {(char[]){"TOKEN=hidden"}, (char[]){"PATH=/x"}, NULL};
+    char *args_in[] = {(char[]){"TOKEN=hidden"},
+                       (char[]){"PATH=/x"},
+                       (char[]){"GODEBUG=x"},
+                       (char[]){"GOOGLE_API_KEY=hidden"},
+                       (char[]){"SSH_PRIVATE_KEY=hidden"},
+                       (char[]){"REGISTRY_PASSWORD=hidden"},
+                       NULL};
     struct compose_build_secret secrets[] = {{"a", "/file", NULL}, {"b", NULL, "hidden"}};
     const struct compose_build b = {.image = "x",
                                     .context = "/c",
@@ -469,6 +475,7 @@ static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
     build_call_build(&b, &p, &args, &env);
     assert_true(has(&args, "--build-arg", "TOKEN"));
     assert_true(has(&args, "--build-arg", "PATH=/x")); /* it would change Buildah's own */
+    assert_true(has(&args, "--build-arg", "GODEBUG=x"));
     assert_true(has(&args, "--secret", "id=a,src=/file"));
     assert_true(has(&args, "--secret", "id=b,env=ORLOP_BUILD_SECRET_1"));
     assert_true(has(&args, "--target", "final"));
