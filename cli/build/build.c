@@ -17,6 +17,7 @@
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
 #include "files.h"
+#include "gate.h"
 #include "result.h"
 #include "room.h"
 #include "runtime/base/fd.h"
@@ -131,6 +132,7 @@ static int open_place(struct build *b, struct err *err) {
     if (r == 0) r = files_put(b->dir, ROOM_RESOLVER, sizeof ROOM_RESOLVER - 1, err, "resolv.conf");
     if (r == 0) r = files_put(b->dir, "", 0, err, "ignore");
     if (r == 0) r = put_runtime(b, err);
+    if (r == 0) r = gate_note(&b->cli->paths, b->dir, err);
     auto_free char *empty = need(mem_printf("%s/empty", b->dir)),
                    *nothing = need(mem_printf("%s/nothing", b->dir));
     if (r == 0 && ((r = fd_mkdirs(AT_FDCWD, empty, 0700)) < 0 ||

@@ -17,6 +17,7 @@
 #include "cli/cli.h"
 #include "cli/ip_batch.h"
 #include "dockerfile.h"
+#include "gate.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -60,38 +61,9 @@ static int enter(char **argv, int other) {
 
 /* ---- between --------------------------------------------------------------------------------- */
 
-/* A network without a trace on this machine: a process that speaks for the room. Without it there is none. */
-static int connect_room(pid_t pid) {
-    char path[PROGRAM_PATH_MAX], number[16], byte;
-    int ends[2];
-    pid_t slirp; /* ends with the room */
-    if (program_in_path("slirp4netns", path) < 0) {
-        fputs("orlop: the steps of the build have no network: install the package slirp4netns\n",
-              stderr);
-        return ip_batch(pid, "link set lo up\n");
-    }
-    if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
-    auto_fd int from = ends[0], to = ends[1];
-    auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    snprintf(number, sizeof number, "%d", (int) pid);
-    char *argv[] = {(char[]){"slirp4netns"},  (char[]){"--configure"},
-                    (char[]){"--mtu=65520"},  (char[]){"--disable-host-loopback"},
-                    (char[]){"--ready-fd=3"}, number,
-                    (char[]){"tap0"},         NULL};
-    const struct program_fd fds[] = {
-        {null, STDIN_FILENO}, {null, STDOUT_FILENO}, {null, STDERR_FILENO}, {to, 3}};
-    int r = program_spawn(path, argv, fds, array_len(fds), false, &slirp);
-    if (r < 0) return cli_fail(EXIT_FAILED, "start %s: %s", path, err_text(r));
-    fd_close(&to);
-    return fd_read_full(from, &byte, 1) == 1
-               ? 0
-               : cli_fail(EXIT_FAILED,
-                          "slirp4netns gives the build no network: is there a /dev/net/tun?");
-}
-
-static int prepare(const char *network, pid_t pid) {
+static int prepare(const char *network, const char *dir, pid_t pid) {
     if (str_eq(network, "host")) return 0;
-    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : connect_room(pid);
+    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : gate_open(dir, pid);
 }
 
 /* PID's status. Its end waits for what else was in its namespace, so that has to be taken in as it comes. */
@@ -117,7 +89,7 @@ int room_main(int argc, char **argv) {
         _exit(enter(argv, ends[1]));
     }
     (void) close(ends[1]);
-    int r = fd_read_full(ends[0], &byte, 1) == 1 ? prepare(argv[0], pid) : EXIT_FAILED;
+    int r = fd_read_full(ends[0], &byte, 1) == 1 ? prepare(argv[0], argv[1], pid) : EXIT_FAILED;
     if (r == 0) r = fd_write_all(ends[0], "+", 1);
     (void) close(ends[0]);
     int status = wait_for_all(pid);

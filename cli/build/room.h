@@ -19,8 +19,7 @@
 #define ROOM_VERB "--as-room"
 
 struct room {
-    const char
-        *network; /* "default": what this machine reaches, but not its loopback; "host"; "none" */
+    const char *network; /* "default": gate.h; "host"; "none" */
     const char *
         dir; /* of this build; it works in DIR/empty: it takes files of the current folder at times */
     const char *own; /* TMPDIR: cache mounts lie there */

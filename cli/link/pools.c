@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "pools.h"
 
+#include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "open.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
 
 static const char *text(const char *s) {
     return s ? s : "";
@@ -40,6 +44,18 @@ int pools_set_here(struct cli *cli, const struct pools_wish *w) {
     if (!r) r = pools_set(c, w);
     client_close(c);
     return r;
+}
+
+bool pools_read_noted(const struct paths *p, struct pools *ret) {
+    char path[PATHS_FULL_MAX];
+    auto_free char *text = NULL;
+    if (fd_read_file(AT_FDCWD, paths_run(p, "pools", path), 256, &text, NULL) < 0) return false;
+    char *vips = strchr(text, ' ');
+    if (!vips) return false;
+    *vips++ = 0;
+    vips[strcspn(vips, "\n")] = 0;
+    *ret = POOLS_FIXED;
+    return pools_parse(text, vips, ret, NULL) == 0;
 }
 
 void pools_warn(const struct pools *p) {

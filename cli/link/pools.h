@@ -33,6 +33,9 @@ must_use int pools_check_wish(const struct pools_wish *w, const struct usage *u)
 must_use int pools_set(struct client *c, const struct pools_wish *w);
 must_use int pools_set_here(struct cli *cli, const struct pools_wish *w);
 
+/* As this machine's agent has noted them; false: it has not. */
+bool pools_read_noted(const struct paths *p, struct pools *ret);
+
 /* Sentences to stderr: what this machine reaches where P are. */
 void pools_warn(const struct pools *p);
 

@@ -9,6 +9,7 @@
 
 #include "cli/args.h"
 #include "cli/link/anchor.h"
+#include "cli/link/pools.h"
 #include "cli/screen/render.h"
 #include "doctor.h"
 #include "runtime/base/fd.h"
@@ -54,19 +55,6 @@ static void look_at_state(const char *path, struct doctor_machine *m) {
     m->state_on_overlay = fs.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 
-/* As the agent has noted them. */
-static bool read_pools(const struct paths *p, struct pools *ret) {
-    char path[PATHS_FULL_MAX];
-    auto_free char *text = NULL;
-    if (fd_read_file(AT_FDCWD, paths_run(p, "pools", path), 256, &text, NULL) < 0) return false;
-    char *vips = strchr(text, ' ');
-    if (!vips) return false;
-    *vips++ = 0;
-    vips[strcspn(vips, "\n")] = 0;
-    *ret = POOLS_FIXED;
-    return pools_parse(text, vips, ret, NULL) == 0;
-}
-
 static int look(struct cli *cli, struct report *r) {
     struct utsname u;
     struct timex clock = {.modes = 0};
@@ -80,7 +68,7 @@ static int look(struct cli *cli, struct report *r) {
     struct reaches reaches;
     struct pools pools;
     if (reach_look(&reaches, NULL) == 0) m.reaches = &reaches;
-    if (m.orlop_runs && read_pools(&cli->paths, &pools)) m.pools = &pools;
+    if (m.orlop_runs && pools_read_noted(&cli->paths, &pools)) m.pools = &pools;
     doctor_look(&m, say, r);
     return 0;
 }

@@ -43,7 +43,7 @@ RUN --mount=type=secret,id=s echo "v=$V $(cat /run/secrets/s) $(grep elsewhere /
     mkdir -p /data && echo volume >/data/file
 RUN <<EOF
 echo "heredoc" >>/facts
-test ! -e /sys/class/net/tap0
+test ! -e /sys/class/net/eth0
 EOF
 COPY --link <<'EOF' /run.sh
 cat /facts /data/file /base /file /files
@@ -69,7 +69,7 @@ other
 /context/sub/a.ts" "$said"
 
 # Killed in the middle it leaves no process; the next build cleans up after it, and finds its steps in the cache.
-printf 'FROM busybox\nRUN ip addr show tap0\nRUN echo "now" && sleep 1000\n' >other/Dockerfile
+printf 'FROM busybox\nRUN ip addr show eth0\nRUN echo "now" && sleep 1000\n' >other/Dockerfile
 printf 'services: {a: {build: {context: other}}}\n' >killed.yaml
 "$ORLOP_BUILD/cli/orlop" -f killed.yaml build >log 2>&1 &
 killed=$!
@@ -135,3 +135,21 @@ expect_code 0 orlop image rm -f gone gone-a
 expect_code 0 orlop -f killed.yaml build
 expect_code 0 orlop image prune --builds --force
 expect_match "the cache" "^freed [0-9.]+ [KM]iB" "$out"
+
+# A step reaches what this machine publishes, and no container by its address: in the pool, or in a subnet of its own.
+if command -v slirp4netns >/dev/null && [ -c /dev/net/tun ]; then
+    cat >near.yaml <<'Y'
+services:
+  web: {image: busybox, command: [httpd, -f, -h, /etc], ports: ["80"], networks: [default, own], stop_grace_period: 0s}
+networks: {own: {internal: true, ipam: {config: [{subnet: 172.29.7.0/24}]}}}
+Y
+    ip address add 198.51.100.7/32 dev lo || fail "an address"
+    expect_code 0 orlop -p near -f near.yaml up
+    port=$(orlop -p near port web 80 | sed 's/.*://')
+    addresses=$(orlop inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}' near-web-1)
+    expect_code 0 orlop build -t near -f - linked <<<"FROM busybox
+RUN for to in 198.51.100.7:$port $addresses; do wget -q -O /dev/null http://\$to/hosts && echo reached=\$to; done; true"
+    expect "what a step reaches" "reached=198.51.100.7:$port" "$(grep '^reached=' <<<"$out")"
+    expect_code 0 orlop -p near down
+    ip address del 198.51.100.7/32 dev lo
+fi
