@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/tenant.h"
 #include "proto/value.h"
 #include "runtime/base/log.h"
+#include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "state_int.h"
@@ -174,23 +176,55 @@ static const char *what_is_wrong(const struct net__state *s, const struct net_co
 
 /* --- how much there may be --- */
 
-struct load { /* of a service */
-    uint64_t targets;
+struct load {                 /* of a service */
+    uint64_t targets, weight; /* the latter: with all others of its tenant, if it has one */
     size_t service;
     const char *wrong;
 };
 
-static uint64_t targets_of(const Orlop__ViewService *v) {
-    uint64_t serving = 0, n = 0;
+static uint32_t ip_protocol(const Orlop__Port *p) {
+    return p->protocol == ORLOP__PORT__PROTOCOL__UDP ? IPPROTO_UDP : IPPROTO_TCP;
+}
+
+/* Every replica, also one that does not serve yet, or not any more: another machine that has chosen it may
+ * know better, or does not know yet. Into RET unless it is NULL: how many. */
+static size_t opens_of(const Orlop__ViewService *v, struct net__open *ret) {
+    size_t n = 0;
+    for (size_t k = 0; k < v->n_route_ports; k++)
+        for (size_t i = 0; i < v->n_endpoints; i++, n++)
+            if (ret)
+                ret[n] = (struct net__open){{(uint32_t) v->id, (uint32_t) (v->id >> 32)},
+                                            v->endpoints[i]->address,
+                                            IPPROTO_TCP,
+                                            (uint16_t) v->route_ports[k]};
+    for (size_t k = 0; k < v->n_ports; k++) {
+        const Orlop__Port *p = v->ports[k];
+        if (!p->published || p->host) continue; /* mode: host: it is its own machine's alone */
+        struct net__open o = {.service = {(uint32_t) v->id, (uint32_t) (v->id >> 32)},
+                              .protocol = ip_protocol(p),
+                              .port = p->target};
+        for (size_t i = 0; i < v->n_endpoints; i++) {
+            if (p->slot && v->endpoints[i]->slot != p->slot) continue;
+            o.address = v->endpoints[i]->address;
+            if (ret) ret[n] = o;
+            n++;
+        }
+    }
+    return n;
+}
+
+static uint64_t targets_of(const struct net__state *s, const Orlop__ViewService *v) {
+    uint64_t serving = 0, n = 0, opens = s->own.number ? opens_of(v, NULL) : 0;
     for (size_t i = 0; i < v->n_endpoints; i++) serving += v->endpoints[i]->serving ? 1 : 0;
     if (v->vip) n += serving;
     for (size_t i = 0; i < v->n_ports; i++)
         if (v->ports[i]->published) n += v->ports[i]->slot ? 1 : serving;
-    return n;
+    return n > opens ? n : opens;
 }
 
-static int by_targets(const void *a, const void *b) {
+static int by_weight(const void *a, const void *b) {
     const struct load *x = a, *y = b;
+    if (x->weight != y->weight) return x->weight < y->weight ? -1 : 1;
     if (x->targets != y->targets) return x->targets < y->targets ? -1 : 1;
     return (x->service > y->service) - (x->service < y->service);
 }
@@ -200,33 +234,54 @@ static int by_place(const void *a, const void *b) {
     return (x->service > y->service) - (x->service < y->service);
 }
 
+/* A tenant chooses into how many services it cuts what it has. */
+static int add_weights(struct load *loads, Orlop__ViewService *const *services, size_t n) {
+    char tenant[TENANT_FULL_MAX];
+    struct map firsts = {0}; /* of each tenant: the load that has the sum */
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        struct load *first = map_get(&firsts, tenant_beside(services[i]->app, "", tenant));
+        (first ? first : &loads[i])->weight += loads[i].targets;
+        if (!first && *tenant) r = map_set(&firsts, tenant, &loads[i]);
+    }
+    for (size_t i = 0; i < n; i++) {
+        const struct load *first = map_get(&firsts, tenant_beside(services[i]->app, "", tenant));
+        if (first) loads[i].weight = first->weight;
+    }
+    map_fini(&firsts);
+    return r;
+}
+
 /* Who has the most gives way first. */
-static void leave_out_largest(struct load *loads, size_t n) {
+static int leave_out_largest(struct load *loads, Orlop__ViewService *const *services, size_t n) {
     uint64_t all = 0;
     for (size_t i = 0; i < n; i++) all += loads[i].targets;
-    if (all <= NET__TARGETS_MAX) return;
-    qsort(loads, n, sizeof *loads, by_targets);
+    if (all <= NET__TARGETS_MAX) return 0;
+    if (add_weights(loads, services, n) < 0) return -ENOMEM;
+    qsort(loads, n, sizeof *loads, by_weight);
     all = 0;
     for (size_t i = 0; i < n; i++) {
-        all += loads[i].targets;
-        if (all > NET__TARGETS_MAX)
+        if (all + loads[i].targets <= NET__TARGETS_MAX)
+            all += loads[i].targets;
+        else
             loads[i].wrong = "its replicas, times the ports that it publishes, are more than the "
                              "nodes can keep beside all others";
     }
     qsort(loads, n, sizeof *loads, by_place);
+    return 0;
 }
 
 static int weigh(const struct net__state *s, const struct net_config *cfg,
                  Orlop__ViewService *const *services, size_t n, struct load **ret) {
-    struct load *loads = mem_array(n + 1, sizeof *loads);
+    auto_free struct load *loads = mem_array(n + 1, sizeof *loads);
     if (!loads) return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
         loads[i] = (struct load){.service = i, .wrong = what_is_wrong(s, cfg, services[i])};
-        if (!loads[i].wrong) loads[i].targets = targets_of(services[i]);
+        if (!loads[i].wrong) loads[i].targets = targets_of(s, services[i]);
     }
-    leave_out_largest(loads, n);
-    *ret = loads;
-    return 0;
+    int r = leave_out_largest(loads, services, n);
+    if (r == 0) *ret = steal_ptr(&loads);
+    return r;
 }
 
 /* --- forwards --- */
@@ -266,10 +321,6 @@ static int add_forward(struct net__state *s, const struct net__key *key,
     return 0;
 }
 
-static uint32_t ip_protocol(const Orlop__Port *p) {
-    return p->protocol == ORLOP__PORT__PROTOCOL__UDP ? IPPROTO_UDP : IPPROTO_TCP;
-}
-
 static int add_port(struct net__state *s, const struct net_config *cfg, const Orlop__ViewService *v,
                     const Orlop__Port *p) {
     struct net__key key = {.kind = NET__PUB_ANY, .port = p->published};
@@ -290,33 +341,6 @@ static int add_service(struct net__state *s, const struct net_config *cfg,
         r = add_forward(s, &(struct net__key){.kind = NET__VIP, .address = v->vip}, v, NULL);
     for (size_t i = 0; r == 0 && i < v->n_ports; i++) r = add_port(s, cfg, v, v->ports[i]);
     return r;
-}
-
-/* Every replica, also one that does not serve yet, or not any more: another machine that has chosen it may
- * know better, or does not know yet. Into RET unless it is NULL: how many. */
-static size_t opens_of(const Orlop__ViewService *v, struct net__open *ret) {
-    size_t n = 0;
-    for (size_t k = 0; k < v->n_route_ports; k++)
-        for (size_t i = 0; i < v->n_endpoints; i++, n++)
-            if (ret)
-                ret[n] = (struct net__open){{(uint32_t) v->id, (uint32_t) (v->id >> 32)},
-                                            v->endpoints[i]->address,
-                                            IPPROTO_TCP,
-                                            (uint16_t) v->route_ports[k]};
-    for (size_t k = 0; k < v->n_ports; k++) {
-        const Orlop__Port *p = v->ports[k];
-        if (!p->published || p->host) continue; /* mode: host: it is its own machine's alone */
-        struct net__open o = {.service = {(uint32_t) v->id, (uint32_t) (v->id >> 32)},
-                              .protocol = ip_protocol(p),
-                              .port = p->target};
-        for (size_t i = 0; i < v->n_endpoints; i++) {
-            if (p->slot && v->endpoints[i]->slot != p->slot) continue;
-            o.address = v->endpoints[i]->address;
-            if (ret) ret[n] = o;
-            n++;
-        }
-    }
-    return n;
 }
 
 /* Where other machines may lead clients to. */

@@ -426,6 +426,61 @@ static void test_what_has_most_is_left_out_first(void **state) {
     }
 }
 
+/* Of APP in NET_A + 1, with the ports from FIRST on. */
+static Orlop__ViewService *add_large(struct view *v, const char *app, uint32_t first,
+                                     uint32_t ports) {
+    Orlop__ViewService *s = view_service(v, "large", NET_A + 1, 0);
+    mem_free(s->app);
+    s->app = mem_strdup(app);
+    view_replicas(s, IP(172, 20, 0, 2), LIMIT_REPLICAS);
+    for (uint32_t i = 0; i < ports; i++)
+        view_port(s, ORLOP__PORT__PROTOCOL__TCP, first + i, first + i, "");
+    return s;
+}
+
+static struct view *view_for_large(void) {
+    struct view *v = view_with("12");
+    view_network(v, NET_A + 1, IP(172, 20, 0, 0), IP(172, 20, 0, 1), false)->prefix_len = 16;
+    return v;
+}
+
+static void test_a_tenant_gives_way_by_all_that_it_has(void **state) {
+    (void) state;
+    struct view *v = view_for_large();
+    const Orlop__ViewService *largest = add_large(v, "globex@shop", 7000, 5);
+    add_large(v, "acme@a", 8000, 3);
+    add_large(v, "acme@b", 8100, 3);
+    const Orlop__ViewService *last = add_large(v, "acme@c", 8200, 4);
+    struct net__state *s = state_of(v);
+    assert_null(net__state_left(s, largest->id));
+    assert_non_null(net__state_left(s, last->id));
+    assert_int_equal(s->n_left, 1);
+    net__state_free(s);
+    view_free(v);
+}
+
+/* Other machines may lead clients to these, too. */
+static void test_replicas_that_do_not_serve_count_in_a_cluster(void **state) {
+    (void) state;
+    struct view *v = view_for_large();
+    struct net__part part;
+    v->own = (struct net_own){1, {.v4 = IP(10, 99, 0, 1)}};
+    for (uint32_t i = 0; i < 2; i++) {
+        struct net__state *loaded = state_of(v);
+        Orlop__ViewService *new = add_large(v, "acme@a", 8000 + 100 * i, 7);
+        for (size_t k = 0; k < new->n_endpoints; k++) new->endpoints[k]->serving = false;
+        const struct net_change change = {.services = &new, .n_services = 1};
+        assert_int_equal(net__state_part(&cfg, loaded, &change, 0, &part, NULL), i ? -EAGAIN : 0);
+        if (!i) net__part_fini(&part);
+        net__state_free(loaded);
+    }
+    struct net__state *s = state_of(v);
+    assert_int_equal(s->n_opens, 7 * LIMIT_REPLICAS);
+    assert_int_equal(s->n_left, 1);
+    net__state_free(s);
+    view_free(v);
+}
+
 static void test_published_twice_goes_to_one(void **state) {
     (void) state;
     struct view *v = view_with("12");
@@ -493,6 +548,8 @@ int main(void) {
         cmocka_unit_test(test_what_is_wrong_is_left_out_by_itself),
         cmocka_unit_test(test_overlapping_networks_leave_the_older_one),
         cmocka_unit_test(test_what_has_most_is_left_out_first),
+        cmocka_unit_test(test_a_tenant_gives_way_by_all_that_it_has),
+        cmocka_unit_test(test_replicas_that_do_not_serve_count_in_a_cluster),
         cmocka_unit_test(test_published_twice_goes_to_one),
         cmocka_unit_test(test_out_of_memory_leaves_nothing_behind),
         cmocka_unit_test(test_link_names_are_short_and_differ),
