@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "net.h"
+#include "rules.h"
 #include "runtime/base/str.h"
 #include "shares.h"
 
@@ -26,6 +27,24 @@ static size_t new_vips(const struct state *s, const struct service *svc, const s
     return lacks;
 }
 
+static bool makes_anew(const struct state *s, const struct spec *p, const char *name) {
+    for (size_t i = 0; i < p->app->n_networks; i++) {
+        const Orlop__Network *def = p->app->networks[i];
+        if (str_eq(def->name, name)) return !def->external && !staying(s, p, def);
+    }
+    return false;
+}
+
+/* A service that has gone back is in the networks that it had then, by their names, whatever P says of it. */
+static size_t renewed_vips(const struct state *s, const struct service *svc, const struct spec *p) {
+    const struct spec_service *back = rule_gone_back(svc);
+    size_t n = 0;
+    for (size_t i = 0; back && i < back->def->n_networks; i++)
+        n +=
+            makes_anew(s, p, spec_network(svc->update.good, back->def->networks[i]->network)->name);
+    return n;
+}
+
 /* What P takes out of the pools. What it gives up for that is held by containers for a while, and rests then. */
 static struct net_use taken_by(const struct state *s, const struct app *a, const struct spec *p,
                                const char *oneoff) {
@@ -34,8 +53,10 @@ static struct net_use taken_by(const struct state *s, const struct app *a, const
         u.subnets += !p->app->networks[i]->external && !staying(s, p, p->app->networks[i]);
     for (size_t i = 0; i < p->app->n_services; i++) {
         const Orlop__Service *d = p->app->services[i];
-        if (!oneoff || str_eq(d->name, oneoff))
-            u.vips += new_vips(s, a ? map_get(&a->services, d->name) : NULL, p, d);
+        if (oneoff && !str_eq(d->name, oneoff)) continue;
+        const struct service *svc = a ? map_get(&a->services, d->name) : NULL;
+        size_t lacks = new_vips(s, svc, p, d), renewed = renewed_vips(s, svc, p);
+        u.vips += lacks > renewed ? lacks : renewed;
     }
     return u;
 }

@@ -448,6 +448,35 @@ static void test_a_tenant_does_not_use_up_all_virtual_addresses(void **unused) {
     assert_int_equal(admit(&a, &why), 0);
 }
 
+/* The newest revision has it in no network, but it gets an address in each that is made anew. */
+static void test_addresses_of_a_service_that_has_gone_back_count(void **unused) {
+    static struct large a;
+    struct err why;
+    (void) unused;
+    state.rules = RULES_NEWEST;
+    state.pools.vips_len = 24; /* a tenant has 31 */
+    make_tenant("acme");
+    make_large(&a, "a", 0, 0);
+    add_links(&a, 10, "short");
+    a.app.tenant = "acme";
+    take_in(&a);
+    a.web.n_networks = a.web.n_external_links = 0;
+    take_in(&a);
+    struct service *web = state_service(&state, "acme@a", "web");
+    web->update.phase = ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
+    web->update.good = spec_ref(web->app->history[0]);
+    assert_int_equal(net_settle_vips(&state, web), 0);
+
+    for (size_t i = 0; i < 10; i++) a.networks[i].internal = true;
+    take_in(&a);
+    assert_int_equal(web->n_vips, 10);
+    assert_int_equal(net_resting(&state, "acme").vips, 20);
+    assert_int_equal(admit(&a, &why), 0);
+    for (size_t i = 0; i < 10; i++) a.networks[i].internal = false;
+    assert_int_equal(admit(&a, &why), -EDQUOT);
+    assert_non_null(strstr(why.text, "would have 40 virtual addresses"));
+}
+
 static void test_a_tenant_has_no_millions_of_short_names(void **unused) {
     static struct large a;
     static char *aliases[LIMIT_LIST];
@@ -727,6 +756,8 @@ int main(void) {
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_subnets, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_tenant_does_not_use_up_all_virtual_addresses, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_addresses_of_a_service_that_has_gone_back_count, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_snapshot_pushes_out_no_volumes, setup, teardown),
         cmocka_unit_test_setup_teardown(test_tenants_leave_room_on_each_node, setup, teardown),
