@@ -146,6 +146,7 @@ Y
     ip address add 198.51.100.7/32 dev lo || fail "an address"
     expect_code 0 orlop -p near -f near.yaml up
     port=$(orlop -p near port web 80 | sed 's/.*://')
+    wait_until 30 curl -fs -o /dev/null "http://198.51.100.7:$port/hosts" || fail "the published port does not answer"
     addresses=$(orlop inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}' near-web-1)
     expect_code 0 orlop build -t near -f - linked <<<"FROM busybox
 RUN for to in 198.51.100.7:$port $addresses; do wget -q -O /dev/null http://\$to/hosts && echo reached=\$to; done; true"
