@@ -477,14 +477,13 @@ static int ask_by_name(struct http *h, int hosts, const struct server *s) {
 /* Its owner says what the name means, each time anew. A registry that is here may be known by a name, too. */
 static void test_the_name_of_a_registry_from_afar_leads_not_to_this_machine(void **state) {
     static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = "{}"}, {0}};
-    char path[] = "/tmp/orlop-hosts-XXXXXX";
     struct server far, near;
     (void) state;
     enter_own_network();
     if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) skip();
-    int hosts = mkstemp(path), mounted = mount(path, "/etc/hosts", NULL, MS_BIND, NULL);
-    assert_int_equal(unlink(path), 0);
-    assert_int_equal(mounted, 0);
+    assert_int_equal(mount("none", "/etc", "tmpfs", 0, NULL), 0); /* not every root has that file */
+    int hosts = open("/etc/hosts", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    assert_true(hosts >= 0);
     assert_int_equal(setenv("no_proxy", "*", 1), 0);
     server_start_at(&far, script, OWN_ADDRESS);
     server_start(&near, script);
