@@ -1,8 +1,7 @@
 # The product's own objects on simulated libuv, bus, clock, heap, disk, keeper and network: symbols
 # defined here are found first, so that the archives' members of the same names are never pulled.
-add_executable(sim agent.c bus.c chaos.c check_agent.c check_jobs.c check_node.c check_state.c check_talk.c client.c cluster.c disk.c
-  engine.c heap.c keeper.c keeper_client.c lease.c log.c machines.c main.c raft.c reads.c sched.c script.c shell.c
-  uv.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c)
+add_executable(sim ${sources})
 target_link_libraries(sim PRIVATE orlop_options orlop_test_options orlop_test_state orlop_test_fit orlop_agent
   orlop_scheduler)
 # A part of runtime/base/fd.c, the rest of which is as it is.
