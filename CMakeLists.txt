@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(orlop VERSION 0.3.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
+project(orlop VERSION 0.4.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/deploy/cmake)

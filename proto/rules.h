@@ -56,6 +56,7 @@
  *          a tenant keeps few large answers, and its share of a node holds at each assignment; no start counts as later than it was heard of
  *          a network in which a container has an address is not removed; `scale` makes none
  *          the tasks of a node that is removed end in the order of their ids, and it is no volume's home afterwards
+ *   8      operations on a degraded cluster; see the constants
  */
 #ifndef ORLOP_PROTO_RULES_H
 #define ORLOP_PROTO_RULES_H
@@ -128,7 +129,13 @@ enum {
     RULES_ISOLATION_HOLDS = 7,
     RULES_NETWORKS_IN_USE = 7,
     RULES_REMOVED_IN_ORDER = 7,
-    RULES_NEWEST = RULES_RENAME,
+    RULES_LAST_GOOD = 8,   /* replacements use the last revision that passed its gates */
+    RULES_INDEPENDENT = 8, /* a stuck replica, job run or volume blocks nothing else */
+    RULES_ONLY_COPY = 8,   /* giving up the only copy of data needs --force */
+    RULES_DEAD_NODES = 8,  /* stateless replicas are removed without their dead node */
+    RULES_CLOCK_HEALS = 8, /* the cluster's time follows a corrected clock */
+    RULES_PROBLEMS = 8,    /* problems and events survive a change of leader */
+    RULES_NEWEST = 8,
 };
 
 #endif
