@@ -251,6 +251,7 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .acked_idx = acked_of(a, node),
         .memory_used_bytes = g->memory_used_bytes,
         .cpu_permille = g->cpu_permille,
+        .disk = g->disk,
     };
 }
 

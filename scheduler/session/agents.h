@@ -19,6 +19,7 @@ struct agents_info {
     bool connected;
     uint64_t acked_idx, memory_used_bytes;
     uint32_t cpu_permille;
+    struct disk_space disk; /* from its last heartbeat; zeros: unknown */
 };
 
 must_use int agents_new(struct sched *s, struct agents **ret);

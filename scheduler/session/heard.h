@@ -6,6 +6,7 @@
 #ifndef ORLOP_SCHEDULER_SESSION_HEARD_H
 #define ORLOP_SCHEDULER_SESSION_HEARD_H
 
+#include "runtime/base/disk.h"
 #include "scheduler/core/sched.h"
 #include "scheduler/state/shares.h"
 #include "view_shared.h"
@@ -71,6 +72,8 @@ struct agent { /* a node as far as we hear of it */
     uint64_t acked_idx; /* it never goes back, whatever a later session says */
     uint32_t cpu_permille;
     uint64_t memory_used_bytes;
+    struct disk_space disk;
+    int64_t collect_due_ms; /* monotonic; see pressure.h */
     struct agents_firewall firewall;
     struct agents_taken taken;
     struct agents_proxy proxy;
