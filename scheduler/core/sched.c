@@ -15,10 +15,11 @@ _Noreturn void sched_die(const char *why) {
     exit(1);
 }
 
-/* Runs with CLOCK_MONOTONIC; follows the wall clock when that is ahead (it was set), never back. */
+/* On the leader it runs with CLOCK_MONOTONIC and follows the wall clock forward; only an EntryClockSet takes it back.
+ * A follower keeps no offset of its own, which would undo that entry when it becomes the leader. */
 int64_t sched_now_ms(struct sched *s) {
     int64_t mono = clock_mono_ms(), unix_ms = clock_unix_ms();
-    if (mono + s->clock_offset_ms < unix_ms) s->clock_offset_ms = unix_ms - mono;
+    if (!s->ready || mono + s->clock_offset_ms < unix_ms) s->clock_offset_ms = unix_ms - mono;
     if (mono + s->clock_offset_ms < s->state.now_ms) s->clock_offset_ms = s->state.now_ms - mono;
     return mono + s->clock_offset_ms;
 }
@@ -45,7 +46,8 @@ int sched__seal(struct sched *s, uint8_t **data, size_t *len) {
 
 int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb, void *ctx) {
     Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
-    b.time_unix_ms = sched_now_ms(s);
+    /* A batch that follows an EntryClockSet must not bring the old time back. */
+    b.time_unix_ms = s->setting_clock ? clock_unix_ms() : sched_now_ms(s);
     b.entries = (Orlop__Entry **) (uintptr_t) entries;
     b.n_entries = n;
     size_t len;

@@ -62,6 +62,7 @@ struct sched {
     bool ready;           /* our own LeaderStart is applied: plans, answers, reads */
     bool closing;
     int64_t clock_offset_ms; /* cluster time = CLOCK_MONOTONIC + this */
+    bool setting_clock;      /* an EntryClockSet is in the log and not applied yet */
 
     uv_timer_t plan_timer; /* the earliest wake of the plans */
     uv_idle_t soon;   /* no timer of 0: libuv 1.44 runs one that a timer has set without polling */

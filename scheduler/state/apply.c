@@ -444,6 +444,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
         return apply__app_delete(s, e->app_delete, why);
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
         return apply__update_step(s, e->update_step, why);
+    case ORLOP__ENTRY__WHAT_CLOCK_SET:
     case ORLOP__ENTRY__WHAT__NOT_SET:
     case _ORLOP__ENTRY__WHAT__CASE_IS_INT_SIZE:
         break;

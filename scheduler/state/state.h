@@ -275,6 +275,7 @@ enum change_kind {
     CHANGE_SNAP_REMOVED,
     CHANGE_SNAP_FAILED,  /* not of the log: one of a schedule; TEXT says why */
     CHANGE_SWAP,         /* another phase; TEXT says which */
+    CHANGE_CLOCK_SET,    /* the cluster's time went back to TIME_MS; TEXT says how far */
     CHANGE_TENANT_LIMIT, /* not of the log: it has reached a share; TEXT says which */
 };
 
