@@ -17,6 +17,10 @@
 #include "proto/arena.h"
 #include "runtime/base/str.h"
 
+/* The key of the network that takes the place of Docker's default bridge, for an app's services with
+ * `network_mode: bridge` or `default`. As in Docker, it is separate from the app's default network. */
+#define COMPOSE_BRIDGE "default-bridge"
+
 #define COMPOSE_MORE "command line" /* the file of issues about options.more */
 
 /* A file that has come by the network. */

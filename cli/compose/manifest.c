@@ -126,6 +126,18 @@ static void add_network(struct cf_manifest *m, const char *key, const struct cf_
     CF_M_ADD(m, m->app->networks, m->app->n_networks, net);
 }
 
+/* Only the manifest has this network: `config` prints the model as Docker Compose does. */
+static void add_bridge(struct cf_manifest *m) {
+    const struct cf_node *services = cf_get(m->model, "services"), *user = NULL;
+    for (uint32_t i = 0; i < services->n && !user; i++)
+        if (cf_m_uses_bridge(services->entries[i].value)) user = services->entries[i].value;
+    if (!user || cf_is_used(m->model, "networks", COMPOSE_BRIDGE)) return;
+    struct cf_node *n = cf_new(m->c, CF_MAP, user);
+    const char *name = cf_printf(m->c, "%s_" COMPOSE_BRIDGE, m->c->name);
+    cf_put(m->c, n, "name", cf_new_str(m->c, name, user));
+    add_network(m, COMPOSE_BRIDGE, n);
+}
+
 static void volume_size(struct cf_manifest *m, Orlop__Volume *v, const struct cf_node *n) {
     int64_t size = 0;
     const char *wrong = cf_parse_size(n->s, &size);
@@ -204,6 +216,7 @@ static void convert(struct compose_project *c, void *arg) {
     cf_refuse_keys(c, m->model, &cf_root);
     refuse_extensions(c, m->model);
     each_used(m, "networks", add_network);
+    add_bridge(m);
     each_used(m, "volumes", add_volume);
     cf_m_contents(m);
     const struct cf_node *services = cf_get(m->model, "services");

@@ -72,6 +72,8 @@ Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *pa
 uint32_t cf_m_usual_port(const Orlop__Service *s);
 /* Last: it looks at what the service has. */
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+/* Whether SERVICE asks for Docker's default bridge, and so joins COMPOSE_BRIDGE. */
+bool cf_m_uses_bridge(const struct cf_node *service);
 void cf_m_joins(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_devices(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_runtime(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);

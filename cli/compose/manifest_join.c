@@ -78,6 +78,12 @@ static void no_effect(struct cf_manifest *m, const struct cf_node *n, const char
                 cf_get_str(n, beside));
 }
 
+bool cf_m_uses_bridge(const struct cf_node *service) {
+    static const char *const modes[] = {"bridge", "default", NULL};
+    const char *mode = cf_get_str(service, "network_mode");
+    return mode && cf_is_word(mode, modes);
+}
+
 void cf_m_joins(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     static const char *const networks[] = {"host", "none", NULL}, *const host[] = {"host", NULL};
     namespace(m, s, n, "network_mode", networks, &s->network_mode, &s->network_of);

@@ -36,7 +36,8 @@ static void link_aliases(struct cf_manifest *m, const Orlop__Service *s, Orlop__
                          const struct cf_node *other) {
     const struct cf_node *links = cf_get(other, "links"), *services = cf_get(m->model, "services");
     size_t len = strlen(s->name);
-    if (!cf_get(cf_get(other, "networks"), net->network)) return;
+    bool on_bridge = str_eq(net->network, COMPOSE_BRIDGE) && cf_m_uses_bridge(other);
+    if (!on_bridge && !cf_get(cf_get(other, "networks"), net->network)) return;
     for (uint32_t i = 0; links && i < links->n; i++) {
         const char *text = links->items[i]->s, *alias = text + len + 1;
         if (strncmp(text, s->name, len) != 0 || text[len] != ':' || str_eq(alias, s->name))
@@ -254,6 +255,7 @@ void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node 
     capabilities(m, cf_get(n, "cap_add"), &s->cap_add, &s->n_cap_add);
     capabilities(m, cf_get(n, "cap_drop"), &s->cap_drop, &s->n_cap_drop);
     networks(m, s, cf_get(n, "networks"));
+    if (cf_m_uses_bridge(n)) add_network(m, s, COMPOSE_BRIDGE, NULL);
     if (s->n_networks && !*s->networks[0]->mac_address)
         s->networks[0]->mac_address = cf_m_text(m, cf_get_str(n, "mac_address"));
     dependencies(m, s, cf_get(n, "depends_on"));

@@ -3,6 +3,7 @@
  * none. */
 #include <strings.h>
 
+#include "cli/compose/compose.h"
 #include "cli/docker/inspect.h"
 #include "describe.h"
 #include "proto/check_service.h"
@@ -158,7 +159,9 @@ static void compare_networks(const struct compared *x) {
     for (size_t i = 0; i < x->s->n_networks; i++)
         for (size_t k = 0; k < x->app->n_networks; k++)
             if (str_eq(x->app->networks[k]->key, x->s->networks[i]->network))
-                found_add(said, x->app->networks[k]->name);
+                found_add(said, str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
+                                    ? "bridge"
+                                    : x->app->networks[k]->name);
     compare_lists(x, "the network", runs, said);
 }
 
