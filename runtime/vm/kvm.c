@@ -8,12 +8,14 @@
 #include <fcntl.h>
 #include <linux/kvm.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
 
 #if defined __x86_64__
 
@@ -33,12 +35,24 @@ struct probe {
     uint8_t *memory;
     struct kvm_run *run;
     size_t run_size;
+    struct err *err;
 };
+
+/* An ioctl whose failure is reported with the request's name. */
+#define KVM_CALL(p, fd, request, arg) kvm_call(p, fd, request, #request, arg)
+
+static int kvm_call(const struct probe *p, int fd, unsigned long request, const char *name,
+                    void *arg) {
+    int r;
+    do r = ioctl(fd, request, arg);
+    while (r < 0 && errno == EINTR);
+    return r < 0 ? err_set(p->err, -errno, "/dev/kvm is not usable: %s", name) : r;
+}
 
 static int make_memory(struct probe *p) {
     static const uint8_t code[] = {0xf0, 0x48, 0x0f, 0xc7, 0x0f, 0xe6, 0x10, 0xf4};
     void *m = mmap(NULL, MEMORY, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (m == MAP_FAILED) return -errno;
+    if (m == MAP_FAILED) return err_set(p->err, -errno, "cannot map memory for the KVM probe");
     p->memory = m;
     const uint64_t tables[] = {(TABLES + PAGE) | PRESENT, (TABLES + 2 * PAGE) | PRESENT, LARGE};
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
@@ -46,18 +60,30 @@ static int make_memory(struct probe *p) {
     memcpy(p->memory + CODE, code, sizeof code);
     struct kvm_userspace_memory_region r = {.memory_size = MEMORY,
                                             .userspace_addr = (uint64_t) (uintptr_t) m};
-    return ioctl(p->vm, KVM_SET_USER_MEMORY_REGION, &r) < 0 ? -errno : 0;
+    return KVM_CALL(p, p->vm, KVM_SET_USER_MEMORY_REGION, &r);
 }
 
 static int make_cpu(struct probe *p) {
-    p->cpu = ioctl(p->vm, KVM_CREATE_VCPU, 0);
-    int size = ioctl(p->kvm, KVM_GET_VCPU_MMAP_SIZE, 0);
-    if (p->cpu < 0 || size < (int) sizeof *p->run) return -ENOTSUP;
+    p->cpu = KVM_CALL(p, p->vm, KVM_CREATE_VCPU, NULL);
+    if (p->cpu < 0) return p->cpu;
+    int size = KVM_CALL(p, p->kvm, KVM_GET_VCPU_MMAP_SIZE, NULL);
+    if (size < 0) return size;
     p->run_size = (size_t) size;
     void *m = mmap(NULL, p->run_size, PROT_READ | PROT_WRITE, MAP_SHARED, p->cpu, 0);
-    if (m == MAP_FAILED) return -errno;
+    if (m == MAP_FAILED) return err_set(p->err, -errno, "/dev/kvm is not usable: mmap");
     p->run = m;
     return 0;
+}
+
+/* Current kernels refuse long mode on a vCPU whose CPUID does not offer it. */
+static int set_cpuid(const struct probe *p) {
+    enum { ENTRIES = 256 }; /* the kernel's KVM_MAX_CPUID_ENTRIES */
+    auto_free struct kvm_cpuid2 *cpuid =
+        mem_zalloc(sizeof *cpuid + ENTRIES * sizeof *cpuid->entries);
+    if (!cpuid) return err_set(p->err, -ENOMEM, "cannot probe KVM");
+    cpuid->nent = ENTRIES;
+    int r = KVM_CALL(p, p->kvm, KVM_GET_SUPPORTED_CPUID, cpuid);
+    return r < 0 ? r : KVM_CALL(p, p->cpu, KVM_SET_CPUID2, cpuid);
 }
 
 static int set_registers(const struct probe *p) {
@@ -67,30 +93,34 @@ static int set_registers(const struct probe *p) {
     const struct kvm_segment data = {
         .limit = ~0u, .selector = 16, .type = 3, .present = 1, .s = 1, .db = 1, .g = 1};
     struct kvm_sregs s;
-    const struct kvm_regs r = {.rip = CODE, .rsp = STACK, .rdi = OPERAND, .rflags = FLAGS};
-    if (ioctl(p->cpu, KVM_GET_SREGS, &s) < 0) return -errno;
+    struct kvm_regs regs = {.rip = CODE, .rsp = STACK, .rdi = OPERAND, .rflags = FLAGS};
+    int r = KVM_CALL(p, p->cpu, KVM_GET_SREGS, &s);
+    if (r < 0) return r;
     s.cs = code;
     s.ds = s.es = s.fs = s.gs = s.ss = data;
     s.cr0 = CR0;
     s.cr3 = TABLES;
     s.cr4 = CR4_PAE;
     s.efer = EFER_LONG;
-    return ioctl(p->cpu, KVM_SET_SREGS, &s) < 0 || ioctl(p->cpu, KVM_SET_REGS, &r) < 0 ? -errno : 0;
+    r = KVM_CALL(p, p->cpu, KVM_SET_SREGS, &s);
+    return r < 0 ? r : KVM_CALL(p, p->cpu, KVM_SET_REGS, &regs);
 }
 
 static int run(struct probe *p) {
-    p->vm = ioctl(p->kvm, KVM_CREATE_VM, 0);
-    int r = p->vm < 0 ? -errno : make_memory(p);
+    p->vm = KVM_CALL(p, p->kvm, KVM_CREATE_VM, NULL);
+    int r = p->vm < 0 ? p->vm : make_memory(p);
     if (r == 0) r = make_cpu(p);
+    if (r == 0) r = set_cpuid(p);
     if (r == 0) r = set_registers(p);
-    if (r < 0) return r;
-    do r = ioctl(p->cpu, KVM_RUN, 0);
-    while (r < 0 && errno == EINTR);
-    return r == 0 && p->run->exit_reason == KVM_EXIT_IO ? 0 : -ENOTSUP;
+    if (r == 0) r = KVM_CALL(p, p->cpu, KVM_RUN, NULL);
+    if (r != 0 || p->run->exit_reason == KVM_EXIT_IO) return r;
+    return err_say(p->err, -ENOTSUP,
+                   "/dev/kvm is not usable: a 64-bit test guest stopped with KVM exit reason %u",
+                   p->run->exit_reason);
 }
 
 int vm_kvm_runs(struct err *err) {
-    struct probe p = {.vm = -1, .cpu = -1};
+    struct probe p = {.vm = -1, .cpu = -1, .err = err};
     p.kvm = open("/dev/kvm", O_RDWR | O_CLOEXEC);
     if (p.kvm < 0)
         return errno == ENOENT ? err_say(err, -ENOENT, "this machine has no /dev/kvm")
@@ -101,8 +131,7 @@ int vm_kvm_runs(struct err *err) {
     fd_close(&p.cpu);
     fd_close(&p.vm);
     fd_close(&p.kvm);
-    return r < 0 ? err_say(err, -ENOTSUP, "this machine's /dev/kvm does not run a kernel's code")
-                 : 0;
+    return r < 0 ? -ENOTSUP : 0;
 }
 
 #else
