@@ -31,4 +31,10 @@ must_use int snapshot_decode_as_of(struct state *s, uint64_t idx, const uint8_t 
 /* One task of a snapshot into S, whose app has its revision. */
 must_use int snapshot_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err);
 
+/* Raft's snapshots also carry the journal (scheduler/problems/README.md). The caller frees *RET_JOURNAL. */
+must_use int snapshot_encode_with_journal(const struct state *s, ProtobufCBinaryData journal,
+                                          uint8_t **ret, size_t *ret_len);
+must_use int snapshot_decode_with_journal(struct state *s, const uint8_t *data, size_t len,
+                                          ProtobufCBinaryData *ret_journal, struct err *err);
+
 #endif
