@@ -28,6 +28,10 @@ const Orlop__UpdateConfig *update_config(const struct service *svc) {
     return def->update ? def->update : &one_by_one;
 }
 
+const struct spec_service *update_target(const struct service *svc) {
+    return update_is_blocked(svc) ? state_def_in(state_newest_spec(svc), svc) : rule_wanted(svc);
+}
+
 static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
     const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
     if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)

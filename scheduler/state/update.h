@@ -26,10 +26,30 @@ enum {
     UPDATE_REASON_MAX = 400,
 };
 
+/* The new revision waits for its depends_on. Meanwhile the service runs the last good one. */
+static inline bool update_is_blocked(const struct service *svc) {
+    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
+           state_spec_of(svc) != state_newest_spec(svc);
+}
+
+/* svc->update.reason says why. */
+static inline bool update_has_failed(const struct service *svc) {
+    return svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+}
+
+/* Replicas are being replaced with the newest revision. */
+static inline bool update_is_advancing(const struct service *svc) {
+    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING && !update_is_blocked(svc);
+}
+
 static inline bool update_is_under_way(const struct service *svc) {
-    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
+    return update_is_advancing(svc) ||
            svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
 }
+
+/* The definition that SVC is heading for: rule_wanted(), but the newest one while the update is
+ * blocked. gate_check() on it tells what the update waits for. */
+const struct spec_service *update_target(const struct service *svc);
 
 /* How it is done now: update_config, or rollback_config on the way back. Never NULL. */
 const Orlop__UpdateConfig *update_config(const struct service *svc);
