@@ -25,6 +25,7 @@ struct events;
 struct figures;
 struct http_port;
 struct methods;
+struct problems;
 struct seal;
 
 /* The processor time of the plans that this process has made. */
@@ -51,6 +52,7 @@ struct sched {
     struct agents *agents;
     struct cluster *cluster;
     struct events *events;
+    struct problems *problems;     /* problems/problems.h */
     struct couriers *couriers;     /* of webhooks; NULL: nothing is sent */
     struct http_port *http;        /* api/http_port.h; NULL: none */
     const struct figures *figures; /* periodic.c has them; NULL: nothing is measured */

@@ -442,6 +442,11 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
         return apply__task_status(s, e->task_status, why);
     case ORLOP__ENTRY__WHAT_APP_DELETE:
         return apply__app_delete(s, e->app_delete, why);
+    case ORLOP__ENTRY__WHAT_JOURNAL:
+        if (s->observer)
+            s->observer(s->observer_ctx,
+                        &(struct change){.kind = CHANGE_JOURNAL, .journal = e->journal->data});
+        return 0;
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
         return apply__update_step(s, e->update_step, why);
     case ORLOP__ENTRY__WHAT_CLOCK_SET:

@@ -354,10 +354,16 @@ static int put_contents(struct arena *a, const struct state *s, Orlop__Snapshot 
 }
 
 int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len) {
+    return snapshot_encode_with_journal(s, (ProtobufCBinaryData){0}, ret, ret_len);
+}
+
+int snapshot_encode_with_journal(const struct state *s, ProtobufCBinaryData journal, uint8_t **ret,
+                                 size_t *ret_len) {
     struct arena a;
     arena_init(&a, SIZE_MAX / 2); /* lists only: as large as the state */
     Orlop__Snapshot m = ORLOP__SNAPSHOT__INIT;
     m.format = SNAPSHOT_FORMAT;
+    m.journal = journal;
     m.inc = s->inc;
     m.restored = s->restored;
     m.rules = s->rules;

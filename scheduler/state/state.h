@@ -273,6 +273,7 @@ enum change_kind {
     CHANGE_CERTIFICATE,   /* TEXT: for which host it was given or refused */
     CHANGE_SNAP_TAKEN,    /* TEXT: its name */
     CHANGE_SNAP_REMOVED,
+    CHANGE_JOURNAL,      /* not an event: see scheduler/problems/README.md */
     CHANGE_SNAP_FAILED,  /* not of the log: one of a schedule; TEXT says why */
     CHANGE_SWAP,         /* another phase; TEXT says which */
     CHANGE_CLOCK_SET,    /* the cluster's time went back to TIME_MS; TEXT says how far */
@@ -291,6 +292,7 @@ struct change {
     const struct network *network;
     const char *tenant; /* whose it is, when there is no app; NULL: nobody's */
     const char *text;   /* NULL or a sentence */
+    ProtobufCBinaryData journal;
 };
 
 typedef void (*state_observer)(void *ctx, const struct change *change);
