@@ -67,6 +67,7 @@ static Orlop__SnapshotUpdate *update(struct arena *a, const struct update *u) {
     Orlop__SnapshotUpdate *m = fresh(a, &orlop__snapshot_update__descriptor);
     if (!m) return NULL;
     m->phase = u->phase;
+    m->fallback = u->fallback;
     m->good_revision = u->good ? u->good->revision : 0;
     m->good_from = u->good_from;
     if (u->reason) m->reason = u->reason;

@@ -89,6 +89,7 @@ struct vip {
 /* Where its update stands: update.h. */
 struct update {
     Orlop__UpdatePhase phase;
+    Orlop__UpdateFallback fallback;
     struct spec *good;  /* a reference: what it goes back to; NULL: nothing */
     uint64_t good_from; /* the service's current_from, then */
     char *reason;       /* what failed; NULL: nothing */
@@ -387,9 +388,10 @@ static inline struct spec *state_newest_spec(const struct service *svc) {
 }
 
 /* The revision that says how tasks of SVC are: the newest, or the one before after an update that
- * failed. How many there are is always the newest one's word. */
+ * failed or is blocked. How many there are is always the newest one's word. */
 static inline struct spec *state_spec_of(const struct service *svc) {
-    bool back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    bool back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK ||
+                svc->update.fallback == ORLOP__UPDATE_FALLBACK__FALLBACK_ACTIVE;
     return back && svc->update.good ? svc->update.good : state_newest_spec(svc);
 }
 
