@@ -51,6 +51,8 @@ struct sched {
     const struct methods *methods; /* of the API: api/method.h */
     struct agents *agents;
     struct cluster *cluster;
+    /* Whether a scheduler has joined under NAME in an entry that is not applied yet. May be NULL. */
+    bool (*joined_later)(const struct sched *s, const char *name);
     struct events *events;
     struct problems *problems;     /* problems/problems.h */
     struct couriers *couriers;     /* of webhooks; NULL: nothing is sent */
