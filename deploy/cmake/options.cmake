@@ -33,6 +33,7 @@ set(CMAKE_C_ARCHIVE_FINISH "") # ar has made the index; ranlib would read and wr
 # A build has 200 programs, nearly all of them tests. GNU's gold links one in less than half the time, where it is installed.
 include(CheckLinkerFlag)
 check_linker_flag(C -fuse-ld=gold ORLOP_GOLD)
+check_linker_flag(C -Wl,--fatal-warnings,-z,pack-relative-relocs ORLOP_RELR) # Debian 12's ld lacks it for arm64
 define_property(TARGET PROPERTY ORLOP_TEST BRIEF_DOCS "A test's program, which nobody installs")
 set(quick_link $<AND:$<BOOL:${ORLOP_GOLD}>,$<BOOL:$<TARGET_PROPERTY:ORLOP_TEST>>>)
 
@@ -42,14 +43,16 @@ target_compile_definitions(orlop_generated_options INTERFACE _GNU_SOURCE)
 target_compile_options(orlop_generated_options INTERFACE -fno-common -fstack-protector-strong
   -fstack-clash-protection)
 if(ORLOP_SANITIZE STREQUAL "")
-  target_compile_options(orlop_generated_options INTERFACE -fcf-protection=full
+  target_compile_options(orlop_generated_options INTERFACE
+    $<$<STREQUAL:${CMAKE_SYSTEM_PROCESSOR},x86_64>:-fcf-protection=full>
+    $<$<STREQUAL:${CMAKE_SYSTEM_PROCESSOR},aarch64>:-mbranch-protection=standard>
     -ffunction-sections -fdata-sections
     $<$<CONFIG:Release>:-U_FORTIFY_SOURCE> $<$<CONFIG:Release>:-D_FORTIFY_SOURCE=3>
     $<$<AND:$<CONFIG:Release>,$<C_COMPILER_ID:GNU>>:-ftrivial-auto-var-init=zero>)
   # Relocations as bitmaps: every process reads them at its start, and they are 3 KiB instead of 200.
   target_link_options(orlop_generated_options INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack
     -Wl,--gc-sections -Wl,--as-needed
-    $<${quick_link}:-fuse-ld=gold> $<${quick_link}:-Wl,--build-id=none> $<$<NOT:${quick_link}>:-Wl,-z,pack-relative-relocs>)
+    $<${quick_link}:-fuse-ld=gold> $<${quick_link}:-Wl,--build-id=none> $<$<AND:$<BOOL:${ORLOP_RELR}>,$<NOT:${quick_link}>>:-Wl,-z,pack-relative-relocs>)
 elseif(ORLOP_SANITIZE STREQUAL "thread")
   target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer -fsanitize=thread)
   target_link_options(orlop_generated_options INTERFACE -fsanitize=thread)

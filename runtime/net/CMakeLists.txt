@@ -2,7 +2,7 @@
 set(fastpath ${CMAKE_CURRENT_BINARY_DIR}/fastpath.bpf.o)
 add_custom_command(OUTPUT ${fastpath}
   COMMAND clang -target bpf -mcpu=v3 -O2 -g -Wall -Wextra -Werror
-          -fdebug-compilation-dir=. -fdebug-prefix-map=${PROJECT_SOURCE_DIR}=. -I/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}
+          -fdebug-compilation-dir=. -fdebug-prefix-map=${PROJECT_SOURCE_DIR}=. --sysroot=${CMAKE_SYSROOT}/ -I${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}
           -c ${CMAKE_CURRENT_SOURCE_DIR}/fastpath.bpf.c -o ${fastpath}
   DEPENDS fastpath.bpf.c fastpath_shared.h VERBATIM)
 set_property(SOURCE fastpath_load.c APPEND PROPERTY OBJECT_DEPENDS ${fastpath})
