@@ -1,8 +1,12 @@
 #!/bin/bash
-# ORLOP_OLDER=BUILD cluster_rolling.sh: three schedulers of an older release are upgraded one after the other while people
+# Three schedulers of the previous release (or of the build ORLOP_OLDER) are upgraded one after the other while people
 # write. With one and with two of them upgraded, each version leads once, and sends its snapshot to one that was away. No write
-# that was acknowledged is lost or done twice, and the containers run on. Not part of tests/run: it needs that other build.
-[ -x "${ORLOP_OLDER-}/cli/orlop" ] || { echo "SKIP: ORLOP_OLDER is no build directory"; exit 77; }
+# that was acknowledged is lost or done twice, and the containers run on.
+previous=97d0d64f
+if [ -z "${ORLOP_OLDER-}" ]; then
+    git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
+    ORLOP_OLDER=$("$(dirname "$0")/../lib/release_build" $previous) || exit 1
+fi
 export ORLOP_TEST_SNAPSHOT_ENTRIES=64
 . "$(dirname "$0")/../lib/cluster.sh"
 for m in 1 2 3; do orlop_build[$m]=$ORLOP_OLDER; done
