@@ -45,7 +45,7 @@ foreach(part IN ITEMS store tree snapshot container guest keeper net image fetch
     add_subdirectory(unit/${part})
   endif()
 endforeach()
-foreach(part IN ITEMS fuzz bench integration hostile check vm)
+foreach(part IN ITEMS fuzz bench integration matrix hostile check vm full)
   add_subdirectory(${part})
 endforeach()
 if(ORLOP_SANITIZE STREQUAL "")

@@ -258,4 +258,6 @@ RUN for to in near.test:$port $addresses; do wget -q -O /dev/null http://\$to/ho
     expect "who connects for it" 65535 "$(cat slirp/uid)"
     expect_code 0 orlop -p near down
     ip address del 198.51.100.7/32 dev lo
+else
+    skip_case "the network of build steps: needs slirp4netns and /dev/net/tun"
 fi

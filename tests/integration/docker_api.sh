@@ -226,6 +226,8 @@ if command -v docker >/dev/null; then
     expect "it runs on under its new name" "$id other" "$(docker ps --filter name=other --format '{{.ID}} {{.Names}}')"
     expect_code 1 docker inspect alone
     docker rename other alone && docker rm beside >/dev/null || fail "docker rename back"
+else
+    skip_case "needs the program docker"
 fi
 expect "gone with a word" 204 "$(ask -X DELETE -o /dev/null -w '%{http_code}' 'http://d/containers/alone?force=1')"
 expect "and its app" "" "$(orlop app ls | grep alone)"
@@ -256,6 +258,8 @@ if command -v docker >/dev/null; then
     expect "docker logs" out "$(docker logs --tail 2 shop-web-1 2>/dev/null)"
     expect_code 1 docker inspect nobody
     expect_match "docker inspect" "No such object: nobody" "$out"
+else
+    skip_case "needs the program docker"
 fi
 
 # Docker Compose itself, where there is one: installed, or unpacked by tests/clients/install.

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../lib/node.sh"
 export ORLOP_CONFIG_DIR=$test_dir/config DOCKER_CONFIG=$test_dir/docker ORLOP_DOCKER_TLS=2376,orlop.example
 unset DOCKER_HOST DOCKER_CONTEXT DOCKER_TLS_VERIFY
-has_docker() { command -v docker >/dev/null; }
+has_docker() { command -v docker >/dev/null || ! skip_case "needs the program docker"; }
 cd "$test_dir" || exit 1
 
 # --- /var/run/docker.sock, in a /run of its own

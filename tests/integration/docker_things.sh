@@ -76,6 +76,8 @@ if command -v buildah >/dev/null; then
     [ ! -e "$ORLOP_STATE_DIR/build/cache" ] || fail "docker builder prune"
     quiet docker rmi built built:2
     cd / || fail cd
+else
+    skip_case "builds: needs buildah"
 fi
 
 # In place: it keeps its id and its files.

@@ -159,6 +159,8 @@ if [ -S /run/dbus/system_bus_socket ] && command -v firewalld >/dev/null && ! fi
     check "firewalld with the port" open
     firewall-cmd --quiet --reload
     check "firewalld, reloaded" closed "firewall-cmd --add-port=8080/tcp"
+else
+    skip_case "firewalld: needs D-Bus and a firewalld that is not running"
 fi
 
 node_stop

@@ -55,7 +55,7 @@ with_microvms() {
 run() {
     local file=$test_root/deploy/manual/$1.md
     if [ ! -d "$unpacked" ] && grep -qs '^\$ docker ' "$file"; then
-        echo "left out: tests/clients/install has not fetched Docker's clients"
+        skip_case "$1: tests/clients/install has not fetched Docker's clients"
         return
     fi
     case $1 in

@@ -94,6 +94,8 @@ expect_match "lines without an end" 'not a tar archive' "$out"
 if command -v setpriv >/dev/null; then
     expect_code 7 env ORLOP_RUN_DIR=/tmp/orlop-noroot ORLOP_STATE_DIR=/tmp/orlop-noroot setpriv --reuid 65534 --regid 65534 --clear-groups "$ORLOP_BUILD/cli/orlop" dev --detach
     expect_match "no root" 'root' "$out"
+else
+    skip_case "an unprivileged user: needs setpriv"
 fi
 
 # A state where no container's root can be, as within a container: said before anything is started

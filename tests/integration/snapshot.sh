@@ -181,7 +181,7 @@ if [ -n "$quotas" ]; then
     expect_code 1 acme snapshot create --name three
     expect_match "its share" 'snapshots .*may hold' "$out"
 else
-    echo "left out, as this kernel has no quotas for $fs: a tenant's bytes"
+    skip_case "a tenant's bytes: this kernel has no quotas for $fs"
 fi
 expect_code 0 acme down -v
 expect_code 1 orlop tenant rm acme

@@ -138,6 +138,8 @@ if [ -e "$redis" ]; then
     import redis
     sed -i "/^services:/a\  redis: {image: redis, entrypoint: [redis-server, --save, '', --protected-mode, 'no'], user: '$user', ports: ['6379:6379']}" compose.yaml
     expect_code 0 orlop up
+else
+    skip_case "Redis: needs its image"
 fi
 redis_says() { printf '%s\r\nQUIT\r\n' "$1" | nc 127.0.0.1 6379 | head -n -1 | grep -qx "$2."; }
 ask_redis() { [ ! -e "$redis" ] || wait_until 30 redis_says "$@" || fail "redis does not say $2 to $1"; }

@@ -17,7 +17,7 @@ umount "$dir/fs"
 for fs in ${ORLOP_SNAPSTORE_FS:-ext4 xfs}; do
     rm -f "$dir/disk"
     truncate -s 400M "$dir/disk" && "mkfs.$fs" -q "$dir/disk" || fail "mkfs.$fs"
-    mount -o loop "$dir/disk" "$dir/fs" || { echo "SKIPPED: no loop devices, or no $fs in this kernel" && exit 77; }
+    mount -o loop "$dir/disk" "$dir/fs" || { echo "SKIP: no loop devices, or no $fs in this kernel" && exit 77; }
     export ORLOP_TEST_REMOUNT="umount $dir/fs && mount -o loop $dir/disk $dir/fs"
     [ "$fs" != btrfs ] || unset ORLOP_TEST_REMOUNT # it cannot be told to stop
     "$tests" || fail "on $fs"

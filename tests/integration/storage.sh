@@ -150,5 +150,7 @@ on() { # MKFS...: of an empty disk
 
 on mke2fs -q -t ext4 -O quota,project || { echo "SKIP: no ext4 with project quotas here (CONFIG_QFMT_V2): $out"; exit 77; }
 if command -v mkfs.xfs >/dev/null; then
-    on mkfs.xfs -q || echo "no xfs with project quotas here (CONFIG_XFS_QUOTA): $out"
+    on mkfs.xfs -q || skip_case "no xfs with project quotas here (CONFIG_XFS_QUOTA): $out"
+else
+    skip_case "XFS: needs mkfs.xfs"
 fi

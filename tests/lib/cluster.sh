@@ -8,6 +8,7 @@
 # that have no namespace, cgroups and /proc are common; cgroups are told apart by the name that comes from RUN.
 # However the test ends, all machines are stopped and must have left nothing behind.
 # shellcheck shell=bash
+# shellcheck source=tests/lib/node.sh
 . "$(dirname "${BASH_SOURCE[0]}")/node.sh"
 
 machines=() # the numbers of those that have power

@@ -4,6 +4,8 @@ fail() {
     echo "FAILED: $*"
     exit 1
 }
+# skip_case TEXT: a section of the test does not run here. tests/skips must list it.
+skip_case() { echo "SKIP: $*"; }
 # nap SECONDS: on a pipe whose both ends are ours, without a process. Never `<(:)`: bash 5.2 may miss the end of so short a process
 # substitution, and then waits for ever for the next child that gets its pid.
 nap() { { read -r _ && read -rt "$1" _ <>/proc/self/fd/0; } <<<"" || true; }

@@ -9,6 +9,7 @@
 set -u
 export LC_ALL=C
 test_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=tests/lib/expect.sh
 . "$test_root/tests/lib/expect.sh"
 ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/release}
 images=${ORLOP_TEST_IMAGES:-$test_root/deploy/images/out}

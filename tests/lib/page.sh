@@ -82,7 +82,7 @@ page_run() {
         *:'```') block='' ;;
         :'<!-- test: '*)
             line=${line#*: }
-            ${line% -->} || { [ $? = 77 ] && return; } || fail "$1:$n: ${line% -->}"
+            ${line% -->} || { [ $? = 77 ] && skip_case "the rest of ${1##*/}: ${line% -->}" && return; } || fail "$1:$n: ${line% -->}"
             ;;
         console:'$ '*) typed=("$1:$n" '' "${line#* }") ;;
         console:m[0-9]'$ '*) typed=("$1:$n" "${line:1:1}" "${line#* }") ;;
