@@ -9,6 +9,7 @@
 #include "apply.h"
 #include "apply_internal.h"
 #include "contents.h"
+#include "leftovers.h"
 #include "net.h"
 #include "net_standing.h"
 #include "proto/check.h"
@@ -649,10 +650,23 @@ static int delete_parts(struct state *s, struct app *a, struct buf *kept) {
     return a->remove_volumes ? delete_volumes(s, a, kept) : 0;
 }
 
+/* Only leftovers keep A in the state. */
+static int delete_volumes_early(struct state *s, struct app *a) {
+    struct buf kept;
+    buf_init(&kept, KEPT_TEXT_MAX);
+    int r = delete_volumes(s, a, &kept);
+    a->remove_volumes = false;
+    a->mod = s->applied_idx;
+    if (!r) state__emit(s, CHANGE_APP_REMOVING, a, NULL, NULL, kept.len ? buf_str(&kept) : NULL);
+    buf_fini(&kept);
+    return r;
+}
+
 int apply__app_delete(struct state *s, const Orlop__EntryAppDelete *e, struct err *why) {
     struct app *a = state_app(s, e->app);
     if (!a || !a->removing) return err_say(why, -ECANCELED, "app %s is not being removed", e->app);
-    if (a->n_tasks) return err_say(why, -EBUSY, "app %s still has tasks", e->app);
+    if (!leftovers_allow_delete(a)) return err_say(why, -EBUSY, "app %s still has tasks", e->app);
+    if (a->n_tasks) return delete_volumes_early(s, a);
     struct buf kept;
     buf_init(&kept, KEPT_TEXT_MAX);
     int r = delete_parts(s, a, &kept);

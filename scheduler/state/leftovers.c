@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leftovers.h"
+
+#include "rules.h"
+#include "stay.h"
+
+/* If the only node is down, its agent is restarting and the containers still serve. */
+bool leftovers_include(const struct task *t) {
+    return rules_are(t->service, RULES_DEAD_NODES) && t->holds && rule_slot_free(t) &&
+           map_len(&t->service->app->state->nodes) > 1 && !stay_ties(t, NULL);
+}
+
+const struct node *leftovers_node(const struct app *a) {
+    const struct node *n = NULL;
+    void *value;
+    for (size_t i = 0; a->removing && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (!leftovers_include(t)) return NULL;
+            if (!n || t->node->number < n->number) n = t->node; /* the same on every scheduler */
+        }
+    }
+    return n;
+}
+
+bool leftovers_allow_delete(const struct app *a) {
+    return a->removing && (!a->n_tasks || (a->remove_volumes && leftovers_node(a)));
+}
+
+void leftovers_reset(struct app *a) {
+    void *svc;
+    if (!leftovers_only(a)) return;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
+        ((struct service *) svc)->n_facts = 0;
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/state/leftovers.h - removing an app while some of its nodes are down.
+ *
+ * Role     a leftover is a stateless task that was told to stop on a node that is down. Removal does not wait for it.
+ *          The node may only be partitioned, so the task and its app stay in the state and keep their addresses until
+ *          the node returns or is removed. Clients see such an app as removed, and can deploy it again.
+ * Thread   [loop].
+ */
+#ifndef ORLOP_SCHEDULER_STATE_LEFTOVERS_H
+#define ORLOP_SCHEDULER_STATE_LEFTOVERS_H
+
+#include "state.h"
+
+bool leftovers_include(const struct task *t);
+/* A is being removed and has only leftovers: the node of one of them. Otherwise NULL. */
+const struct node *leftovers_node(const struct app *a);
+/* An AppDelete entry has work to do: A has no tasks, or it has only leftovers and its volumes are still to be deleted. */
+bool leftovers_allow_delete(const struct app *a);
+/* The removal of A is complete, apart from leftovers. */
+static inline bool leftovers_only(const struct app *a) {
+    return !a->remove_volumes && leftovers_node(a);
+}
+/* For apply, before A gets a revision: if clients saw it as removed, its one-shot services must complete again. */
+void leftovers_reset(struct app *a);
+
+#endif
