@@ -13,6 +13,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/logins.h"
 #include "scheduler/state/logins_apart.h"
 #include "scheduler/state/names.h"
@@ -150,6 +151,17 @@ static void no_memory(struct bus_stream *stream) {
 
 /* --- list ------------------------------------------------------------------------------------ */
 
+/* A one-shot replica that has completed, such as a migration, is not missing. */
+static uint32_t replicas_to_run(const struct service *svc) {
+    uint32_t replicas = rule_replicas(svc), completed = 0;
+    if (!rule_is_oneshot(svc)) return replicas;
+    for (uint32_t slot = 1; slot <= replicas; slot++) {
+        const struct task *t = rule_newest(svc->app->state, svc, slot);
+        completed += t && t->status.state == ORLOP__TASK_STATE__COMPLETE;
+    }
+    return replicas - completed;
+}
+
 Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
     Orlop__AppSummary *m = arena_alloc(&d->arena, sizeof *m);
     if (!m) return NULL;
@@ -164,7 +176,7 @@ Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->oneoff) continue;
-        m->tasks_wanted += rule_replicas(svc);
+        m->tasks_wanted += replicas_to_run(svc);
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (t->status.state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up &&
@@ -186,7 +198,7 @@ void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     void *value;
     for (size_t i = 0; ok && map_next(&s->state.apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if (!everybody && !names_app(r->app, a->name)) continue;
+        if ((!everybody && !names_app(r->app, a->name)) || leftovers_only(a)) continue;
         Orlop__AppSummary *one = api__app_summary(&d, a);
         ok = one != NULL;
         if (ok && everybody) one->name = a->name;

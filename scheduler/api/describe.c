@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "blank.h"
+#include "blocker.h"
 #include "job_words.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
@@ -43,6 +44,10 @@ void describe_init(struct describe *d, struct sched *s) {
                            .acked_idx = agents_acked_idx(s->agents),
                            .now_ms = sched_now_ms(s)};
     arena_init(&d->arena, DESCRIBE_BUDGET_BYTES);
+}
+
+bool describe_is_gated(const struct describe *d, const struct service *svc) {
+    return !d->last_good && update_is_blocked(svc);
 }
 
 static void *fresh(struct describe *d, const ProtobufCMessageDescriptor *desc) {
@@ -158,7 +163,6 @@ static void numbers(Orlop__TaskInfo *out, const struct task *t) {
     out->revision = t->spec->revision;
     out->want = t->want;
     out->created_unix_ms = t->created_ms;
-    out->current = rule_current(t);
     out->ports = t->def->def->ports;
     out->n_ports = t->def->def->n_ports;
     out->labels = t->def->def->labels;
@@ -219,6 +223,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->role = (char *) (uintptr_t) told_role(t);
     if (!out->unknown) return NULL;
     numbers(out, t);
+    out->current = rule_current(t) && !describe_is_gated(d, t->service);
     if (t->status.state != ORLOP__TASK_STATE__PENDING) return out;
     struct err why;
     describe_trouble(d, t, &why);
@@ -262,7 +267,8 @@ static void count(struct census *c, const struct describe *d, const struct task 
     bool newest = is_newest(d->s, t), loops = told_loops(t, d->now_ms);
     bool known = !told_of_backup(t), ready = known && !loops && rule_ready(t);
     if (st->state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up && known) c->running++;
-    bool wanted = rule_current(t) || rule_is_left(t), ended = told_ended(t);
+    bool wanted = (rule_current(t) && !describe_is_gated(d, t->service)) || rule_is_left(t);
+    bool ended = told_ended(t);
     bool counts = wanted && (newest || !rule_final(t)) && !is_surplus(t);
     if (counts && ended && t->want == ORLOP__WANT__WANT_RUN && slots_add(&c->served, t->slot))
         c->ended++;
@@ -324,13 +330,14 @@ static void say_pace(const struct service *svc, unsigned outdated, struct err *w
 static const char *detail_of(struct describe *d, const struct service *svc, struct census *c) {
     struct err why = {0};
     char deaf[TOLD_TEXT_MAX];
-    const struct spec_service *wanted = rule_wanted(svc);
-    if (wanted && c->ready < rule_active(svc)) {
-        bool asked = c->unplaced || c->outdated; /* what has started waits for nobody */
+    bool gated = describe_is_gated(d, svc);
+    const struct spec_service *wanted = gated ? update_target(svc) : rule_wanted(svc);
+    if (wanted && (gated || c->ready < rule_active(svc))) {
+        bool asked = gated || c->unplaced || c->outdated; /* what has started waits for nobody */
         enum gate g = asked ? gate_check_with(&d->gates, d->s, svc, wanted, &why) : GATE_OPEN;
         if (g == GATE_NEVER) c->hopeless = c->blocked = true;
         if (g == GATE_OPEN && c->troubled) describe_trouble(d, c->troubled, &why);
-        if (why.code == -ENOSPC && !update_is_under_way(svc))
+        if (why.code == -ENOSPC && !gated && !update_is_under_way(svc))
             c->hopeless = true; /* until somebody makes room */
     }
     if (!why.code && svc->update.phase > ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
@@ -417,7 +424,8 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     struct census c = {0};
     list_each (it, &svc->tasks) count(&c, d, list_entry(it, struct task, service_link));
     const struct spec_service *wanted = rule_wanted(svc);
-    if (update_is_under_way(svc)) c.hopeless = false; /* the update decides what follows */
+    bool updating = update_is_under_way(svc) || describe_is_gated(d, svc);
+    if (updating) c.hopeless = false; /* the update decides what follows */
     out->service = svc->name;
     out->replicas = wanted && spec_is_global(wanted) ? rule_active(svc) : rule_replicas(svc);
     out->running = c.running;
@@ -432,7 +440,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     out->blocked = c.blocked;
     out->awaited = wanted && wanted->awaited;
     out->settled = c.ready + c.ended == rule_active(svc) && !c.outdated && !c.under_way &&
-                   !update_is_under_way(svc) && !(out->awaited && c.running);
+                   !updating && !(out->awaited && c.running);
     out->update = svc->update.phase;
     out->update_text = describe_update(d, svc);
     if (svc->update.good && out->update_text && *out->update_text)
@@ -450,21 +458,32 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
 
 /* --- an app ---------------------------------------------------------------------------------- */
 
-const char *describe_app_state(struct describe *d, const struct app *a) {
-    if (a->removing) return "removing";
+static bool is_degraded(struct blockers *b, const struct service *svc,
+                        const Orlop__ServiceStatus *st) {
+    return st->failed || update_has_failed(svc) || *blocker_of_service(b, svc, st);
+}
+
+static const char *state_of_services(struct blockers *b, const struct app *a) {
     bool settled = true, rests = false, works = false, empty = true;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         empty &= svc->oneoff ? svc->removed || rule_oneoff_over(svc) : !rule_replicas(svc);
         if (svc->oneoff) continue;
-        const Orlop__ServiceStatus *st = describe_service(d, svc, false);
+        const Orlop__ServiceStatus *st = describe_service(b->d, svc, false);
         if (!st) return "unknown";
-        if (st->failed) return "degraded";
+        if (is_degraded(b, svc, st)) return "degraded";
         settled &= st->settled;
         rests |= svc->n_resting || svc->job.stopped;
         works |= st->running || (!str_empty(st->schedule) && !svc->job.stopped);
     }
     if (!settled) return "deploying";
     return (rests || empty) && !works ? "stopped" : "running";
+}
+
+const char *describe_app_state(struct describe *d, const struct app *a) {
+    struct blockers b = {.d = d};
+    const char *state = a->removing ? "removing" : state_of_services(&b, a);
+    blockers_fini(&b);
+    return state;
 }

@@ -24,6 +24,7 @@ struct describe {
     uint64_t acked_idx;
     int64_t now_ms;      /* as entries have it */
     bool without_values; /* blank.h */
+    bool last_good;      /* AppStatusRequest.last_good */
     struct arena arena;
     const struct spec_service
         *waiting_def; /* what the last PENDING task was told is for all of its spec */
@@ -68,6 +69,9 @@ static inline void describe_fail(struct describe *d, struct bus_stream *stream) 
             BUS_FRAME_MAX);
 }
 
+/* SVC is judged by a revision that still waits for its depends_on. */
+bool describe_is_gated(const struct describe *d, const struct service *svc);
+
 /* NULL: describe_fail. */
 Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t);
 /* TASKS: with those it has (ended ones too). */
@@ -83,7 +87,8 @@ bool describe_closed_ports(struct describe *d, const struct service *svc, char *
 /* The same for each that is a program's on some machine. */
 bool describe_taken_ports(struct describe *d, const struct service *svc, char **notes,
                           size_t *n_notes);
-/* "running", "stopped" (by people, and nothing else of it runs), "degraded", "deploying", "removing" */
+/* "running", "stopped" (by people, and nothing else of it runs), "degraded" (a service or its update has failed,
+ * or is blocked), "deploying", "removing" */
 const char *describe_app_state(struct describe *d, const struct app *a);
 
 /* Why a task is not running well, as one sentence; "" = it is. In ERR's text. */

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "blocker.h"
 #include "handlers.h"
 #include "scheduler/snapshot/choice.h"
 #include "scheduler/snapshot/clone.h"
@@ -181,8 +182,8 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
     const Orlop__Swap *w = snaps_swap(&s->state, r->app);
     Orlop__SwapStatusAnswer answer = ORLOP__SWAP_STATUS_ANSWER__INIT;
     Orlop__Swap shown;
-    struct arena a;
-    arena_init(&a, LISTS_BUDGET_BYTES);
+    struct describe d;
+    describe_init(&d, s);
     if (w) {
         shown = *w;
         shown.n_fills = 0;
@@ -191,8 +192,9 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
             (char *) (uintptr_t) protobuf_c_empty_string; /* digests of secrets, too */
         answer.swap = &shown;
         answer.waiting = (char *) (uintptr_t) swapper_waiting(s->snapshots, r->app);
-        rollback_tell_memories(&a, &s->state, w, &answer);
+        answer.blocker = blocker_of_swap(&d, r->app);
+        rollback_tell_memories(&d.arena, &s->state, w, &answer);
     }
     bus_answer_pb(stream, &answer.base);
-    arena_fini(&a);
+    arena_fini(&d.arena);
 }

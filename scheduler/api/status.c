@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* APP_STATUS: how an app is, at once, or held until there is something new to say. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "blocker.h"
 #include "describe.h"
 #include "handlers.h"
 #include "held.h"
@@ -12,15 +14,17 @@
 #include "runtime/base/str.h"
 #include "scheduler/core/turns.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/leftovers.h"
 
 struct asker {
-    bool without_values;
+    bool without_values, last_good;
     uint64_t written; /* the revision that is its own; 0: none */
 };
 
 /* One look at an app, for the answer or for its mark alone. */
 struct look {
     struct describe d;
+    struct blockers blockers;
     Orlop__Version version;
     Orlop__AppStatusAnswer m;
     struct asker asker;
@@ -50,10 +54,19 @@ static uint64_t replaced_by(const struct service *svc, uint64_t written) {
     return first->revision;
 }
 
+static void add_blockers(struct look *l, const struct service *svc, Orlop__ServiceStatus *s) {
+    size_t i = 0;
+    s->blocker = blocker_of_service(&l->blockers, svc, s);
+    list_each (it, &svc->tasks)
+        s->tasks[i++]->blocker =
+            blocker_of_node(&l->blockers, list_entry(it, struct task, service_link));
+}
+
 static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *s = describe_service(&l->d, svc, tasks);
     if (s && tasks && !describe_route_notes(&l->d, svc, s)) return false;
     if (s && describe_routes_lag(&l->d, svc)) s->settled = false;
+    if (s && tasks) add_blockers(l, svc, s);
     if (s) s->replaced_by = replaced_by(svc, l->asker.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;
     l->m.services[l->m.n_services++] = s;
@@ -96,12 +109,24 @@ static uint64_t mark_of(const Orlop__AppStatusAnswer *m) {
     return mark << 1 | 1; /* never 0 */
 }
 
+/* A new deployment would cancel the deletion of volumes on a node that has not applied it yet. */
+static bool report_as_removed(struct look *l, const struct app *a) {
+    l->m.exists = l->m.removing = l->m.removing_volumes = l->d.acked_idx < a->mod;
+    l->m.revision = 0;
+    l->m.volumes_kept =
+        describe_printf(&l->d, "node %s is down: it removes its containers of %s when it returns",
+                        leftovers_node(a)->name, l->m.app);
+    return l->m.volumes_kept != NULL;
+}
+
 /* End it with look_fini, whatever it returns. False: no memory. */
 static bool look(struct look *l, struct sched *s, char *app, bool tasks, struct asker asker) {
     *l = (struct look){
         .version = ORLOP__VERSION__INIT, .m = ORLOP__APP_STATUS_ANSWER__INIT, .asker = asker};
     describe_init(&l->d, s);
+    l->blockers.d = &l->d;
     l->d.without_values = asker.without_values;
+    l->d.last_good = asker.last_good;
     l->version.inc = s->state.inc;
     l->version.idx = s->state.applied_idx;
     l->m.version = &l->version;
@@ -117,12 +142,14 @@ static bool look(struct look *l, struct sched *s, char *app, bool tasks, struct 
         l->m.removing_volumes = l->m.removing && deleted->volumes;
         l->m.volumes_kept = (char *) (uintptr_t) deleted->volumes_kept;
     }
-    if (a && !add_services(l, a, tasks)) return false;
+    if (a && !(leftovers_only(a) ? report_as_removed(l, a) : add_services(l, a, tasks)))
+        return false;
     l->m.mark = mark_of(&l->m);
     return true;
 }
 
 static void look_fini(struct look *l) {
+    blockers_fini(&l->blockers);
     arena_fini(&l->d.arena);
 }
 
@@ -151,19 +178,22 @@ struct held {
 };
 
 /* Many may wait for one app: a turn looks at it once. 0: no memory. */
-static uint64_t mark_now(struct sched *s, const char *app) {
+static uint64_t mark_now(struct sched *s, const char *app, bool last_good) {
     struct look l;
-    uint64_t mark = s->turning ? (uintptr_t) map_get(&s->marks, app) : 0;
+    char key[TENANT_FULL_MAX + 2];
+    snprintf(key, sizeof key, "%d%s", last_good, app);
+    uint64_t mark = s->turning ? (uintptr_t) map_get(&s->marks, key) : 0;
     if (mark) return mark;
-    if (look(&l, s, (char *) (uintptr_t) app, false, (struct asker){0})) mark = l.m.mark;
+    if (look(&l, s, (char *) (uintptr_t) app, false, (struct asker){.last_good = last_good}))
+        mark = l.m.mark;
     look_fini(&l);
-    if (s->turning && mark) (void) !map_set(&s->marks, app, (void *) (uintptr_t) mark);
+    if (s->turning && mark) (void) !map_set(&s->marks, key, (void *) (uintptr_t) mark);
     return mark;
 }
 
 static bool has_news(const struct held *h) {
     if (h->any && h->sched->state.applied_idx != h->seen_idx) return true;
-    return mark_now(h->sched, h->app) != h->seen_mark;
+    return mark_now(h->sched, h->app, h->asker.last_good) != h->seen_mark;
 }
 
 static void tell(struct held *h) {
@@ -204,7 +234,8 @@ static void held_closed(void *ctx, struct bus_stream *stream, const struct err *
 }
 
 static struct asker asker_of(const Orlop__AppStatusRequest *r) {
-    return (struct asker){.without_values = r->without_values, .written = r->revision};
+    return (struct asker){
+        .without_values = r->without_values, .last_good = r->last_good, .written = r->revision};
 }
 
 static void hold(struct sched *s, struct bus_stream *stream, const Orlop__AppStatusRequest *r) {

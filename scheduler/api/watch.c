@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "blank.h"
+#include "blocker.h"
 #include "describe.h"
 #include "handlers.h"
 #include "held.h"
@@ -46,11 +47,15 @@ static void answer(struct sched *s, struct bus_stream *stream, const char *app, 
     struct describe d;
     describe_init(&d, s);
     d.without_values = without_values;
+    d.last_good = true; /* clients follow a start or a restart with this */
     Orlop__TaskInspectAnswer m = ORLOP__TASK_INSPECT_ANSWER__INIT;
     m.info = describe_task(&d, t);
     m.spec = without_values ? blank_service(&d.arena, t->def->def)
                             : (Orlop__Service *) (uintptr_t) t->def->def;
     m.mark = mark_of(t);
+    struct blockers blockers = {.d = &d};
+    if (m.info) m.info->blocker = blocker_of_task(&blockers, t);
+    blockers_fini(&blockers);
     if (m.info && m.spec)
         bus_answer_pb(stream, &m.base);
     else

@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "blocker.h"
+
+#include <string.h>
+
+#include "runtime/base/disk.h"
+#include "runtime/base/str.h"
+#include "scheduler/plan/plan.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/members.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
+#include "scheduler/state/snaps.h"
+#include "scheduler/state/stay.h"
+#include "scheduler/state/update.h"
+#include "told.h"
+
+enum { DEPENDENCY_DEPTH_MAX = 32 };
+
+static char no_blocker[] = "";
+
+static char *or_no_blocker(char *text) {
+    return text ? text : no_blocker;
+}
+
+void blockers_fini(struct blockers *b) {
+    map_fini(&b->dependencies);
+}
+
+/* --- nodes ----------------------------------------------------------------------------------- */
+
+static bool is_unreachable(const struct node *n) {
+    return n && !n->up && !n->returning_idx;
+}
+
+/* RESOURCE exists only on N; "": there is none. */
+static char *node_is_down(struct describe *d, const struct node *n, const char *resource) {
+    if (map_len(&d->s->nodes) == 1)
+        return or_no_blocker(describe_printf(
+            d, "node %s is down. Run `orlop doctor` on it to check its agent", n->name));
+    const char *demote =
+        state_member_on(d->s, n->name)
+            ? or_no_blocker(describe_printf(d, "`orlop node demote %s` and ", n->name))
+            : "";
+    if (!*resource)
+        return or_no_blocker(describe_printf(
+            d, "node %s is down. Start the node; if it is lost, run %s`orlop node rm %s`", n->name,
+            demote, n->name));
+    return or_no_blocker(
+        describe_printf(d,
+                        "node %s is down, and %s is there. Start the node; if it is lost, "
+                        "run %s`orlop node rm --force %s`, which gives up its data",
+                        n->name, resource, demote, n->name));
+}
+
+/* Work that needs no space is blocked only while N cannot store its assignments. */
+static char *disk_blocker(struct describe *d, const struct node *n, bool needs_space) {
+    char space[DISK_TEXT_MAX];
+    if (!d->agents) return no_blocker;
+    const struct agents_info info = agents_info_of(d->agents, n->name);
+    if (disk_level(&info.disk) != DISK_FULL ||
+        (!needs_space && info.acked_idx >= d->s->applied_idx))
+        return no_blocker;
+    return or_no_blocker(describe_printf(
+        d, "the disk of node %s is full (%s). Free space: `orlop system df` shows what uses it",
+        n->name, disk_describe(&info.disk, space)));
+}
+
+char *blocker_of_node(struct blockers *b, const struct task *t) {
+    char resource[STAY_TEXT_MAX];
+    if (!t->holds) return no_blocker;
+    if (!is_unreachable(t->node))
+        return disk_blocker(b->d, t->node,
+                            rule_lives(t) && t->status.state < ORLOP__TASK_STATE__RUNNING);
+    return node_is_down(b->d, t->node, stay_ties(t, resource) ? resource : "");
+}
+
+char *blocker_of_swap(struct describe *d, const char *app) {
+    const Orlop__Swap *w = snaps_swap(d->s, app);
+    for (size_t i = 0; w && w->phase < ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
+        const struct node *n = state_node(d->s, w->fills[i]->node);
+        if (is_unreachable(n)) return node_is_down(d, n, "data of the app");
+        char *text =
+            n ? disk_blocker(d, n, w->back) : no_blocker; /* an undo is retried without limit */
+        if (*text) return text;
+    }
+    return no_blocker;
+}
+
+/* --- dependencies ---------------------------------------------------------------------------- */
+
+/* service_started stays met when the dependency fails later. */
+static bool may_be_unmet(const struct service *dep, const Orlop__Dependency *on) {
+    if (on->condition == ORLOP__DEPENDENCY__CONDITION__HEALTHY ||
+        on->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED)
+        return true;
+    if (list_empty(&dep->tasks)) return true;
+    const struct task *newest = list_entry(dep->tasks.prev, struct task, service_link);
+    return !rule_current(newest) || !rule_started(newest);
+}
+
+static char *examine_dependency(struct blockers *b, const struct service *dep) {
+    const Orlop__ServiceStatus *st = describe_service(b->d, dep, false);
+    if (!st || (st->ready && !st->awaited)) return no_blocker; /* one ready replica is enough */
+    char *cause = blocker_of_service(b, dep, st);
+    if (*cause)
+        return or_no_blocker(describe_printf(b->d, "it depends on %s: %s", dep->name, cause));
+    if (!st->failed) return no_blocker;
+    return or_no_blocker(describe_printf(
+        b->d, "it depends on %s: %s. Correct that, then run `orlop up`", dep->name, st->detail));
+}
+
+static char *dependency_blocker(struct blockers *b, const struct service *svc,
+                                const struct spec_service *def) {
+    for (size_t i = 0; b->depth < DEPENDENCY_DEPTH_MAX && i < def->def->n_depends_on; i++) {
+        const Orlop__Dependency *on = def->def->depends_on[i];
+        const struct service *dep = map_get(&svc->app->services, on->service);
+        if (!dep || !may_be_unmet(dep, on)) continue;
+        char *text = map_get(&b->dependencies, dep->name);
+        if (!text) {
+            /* Stored first: the definitions of two revisions can form a cycle. */
+            if (map_set(&b->dependencies, dep->name, no_blocker) < 0) break;
+            b->depth++;
+            text = examine_dependency(b, dep);
+            b->depth--;
+            if (map_set(&b->dependencies, dep->name, text) < 0) break;
+        }
+        if (*text) return text;
+    }
+    return no_blocker;
+}
+
+/* NULL: the gate is open. */
+static char *gate_blocker(struct blockers *b, const struct service *svc,
+                          const struct spec_service *def) {
+    struct err why = {0};
+    enum gate g = gate_check_with(&b->d->gates, b->d->s, svc, def, &why);
+    if (g == GATE_OPEN) return NULL;
+    if (g == GATE_NEVER)
+        return or_no_blocker(
+            describe_printf(b->d, "it %s. Correct that, then run `orlop up`", why.text));
+    char *text = dependency_blocker(b, svc, def);
+    return *text || !svc->oneoff ? text : blocker_of_swap(b->d, svc->app->name);
+}
+
+/* --- placement ------------------------------------------------------------------------------- */
+
+/* The planner's reason names a command if it knows a specific one. */
+static bool names_command(const struct err *why) {
+    return strstr(why->text, "`orlop ") != NULL;
+}
+
+static char *cannot_place(struct describe *d, const struct err *why) {
+    return or_no_blocker(describe_printf(
+        d, "%s%s", why->text,
+        names_command(why) ? ""
+                           : ". Free capacity with `orlop scale`, add a node with `orlop join`, or "
+                             "change the service's requirements"));
+}
+
+static bool is_releasing_capacity(const struct service *svc) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->holds && t->node->up && t->want != ORLOP__WANT__WANT_RUN) return true;
+    }
+    return false;
+}
+
+/* An older task of T's slot holds the slot or its fixed address. */
+static char *predecessor_blocker(struct blockers *b, const struct task *t) {
+    char *text = no_blocker;
+    for (const struct task *old = t->older; old && !*text; old = old->older)
+        if (!leftovers_include(old)) text = blocker_of_node(b, old);
+    return text;
+}
+
+static char *pending_blocker(struct blockers *b, const struct task *t) {
+    char resource[STAY_TEXT_MAX];
+    struct err why;
+    const struct node *home = stay_home(b->d->s, t->service, t->spec, t->def, t->slot, resource);
+    if (spec_is_global(t->def)) home = state_node_numbered(b->d->s, t->slot);
+    if (is_unreachable(home)) return node_is_down(b->d, home, resource);
+    char *text = gate_blocker(b, t->service, t->def);
+    if (text) return text;
+    describe_trouble(b->d, t, &why);
+    switch (why.code) {
+    case -ENOSPC:
+        return is_releasing_capacity(t->service) ? no_blocker : cannot_place(b->d, &why);
+    case -EHOSTDOWN:
+        return or_no_blocker(
+            describe_printf(b->d, "%s. `orlop node ls` shows which nodes to start", why.text));
+    case -ENOENT:
+        return or_no_blocker(
+            describe_printf(b->d, "%s. Correct that, then run `orlop up`", why.text));
+    case -ENODATA: /* a volume is lost, or a swap has it */
+        return names_command(&why) ? cannot_place(b->d, &why)
+                                   : blocker_of_swap(b->d, t->service->app->name);
+    case -EBUSY:
+    case -EADDRINUSE:
+        return predecessor_blocker(b, t);
+    default:
+        return no_blocker;
+    }
+}
+
+/* T is outdated, and its replacement has not been created. */
+static char *replacement_blocker(struct blockers *b, const struct task *t) {
+    struct err why = {0};
+    char *text = gate_blocker(b, t->service, rule_wanted(t->service));
+    if (text) return text;
+    if (is_releasing_capacity(t->service) || !describe_may_search(t, &b->d->search_steps))
+        return no_blocker;
+    return plan_successor(b->d->s, t, &why) == -ENOSPC ? cannot_place(b->d, &why) : no_blocker;
+}
+
+/* --- tasks and services ---------------------------------------------------------------------- */
+
+char *blocker_of_task(struct blockers *b, const struct task *t) {
+    char name[STATE_NAME_MAX];
+    struct err why = {0};
+    if (rule_abandoned(t) && map_len(&b->d->s->nodes) > 1 &&
+        describe_may_search(t, &b->d->search_steps) && plan_moves_to(b->d->s, t, &why) == -ENOSPC)
+        return or_no_blocker(describe_printf(b->d,
+                                             "node %s is down, and no other node can take over: %s",
+                                             t->node->name, cannot_place(b->d, &why)));
+    char *text = blocker_of_node(b, t);
+    if (*text || !rule_lives(t)) return text;
+    if (!t->node) return pending_blocker(b, t);
+    if (!rule_paused(t) || !rule_current(t)) return no_blocker;
+    state_task_name(t, name);
+    return or_no_blocker(describe_printf(b->d, "%s is paused on node %s. Run `orlop unpause %s`",
+                                         name, t->node->name, name));
+}
+
+static char *removal_blocker(struct blockers *b, const struct service *svc) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        char *text = leftovers_include(t) ? no_blocker : blocker_of_node(b, t);
+        if (*text) return text;
+    }
+    return no_blocker;
+}
+
+static bool is_needed_to_settle(const struct task *t) {
+    if (rule_out(t) || (t->newer && rule_lives(t->newer))) return false;
+    if (!spec_is_global(t->def) || !rule_current(t)) return true;
+    const struct node *n = state_node_numbered(t->service->app->state, t->slot);
+    return n && n->up; /* a global service wants no replica on a node that is down */
+}
+
+char *blocker_of_service(struct blockers *b, const struct service *svc,
+                         const Orlop__ServiceStatus *st) {
+    enum { PENDING_EXAMINED_MAX = 16 }; /* each may cost a search of all nodes */
+    const struct task *outdated = NULL;
+    unsigned pending = 0;
+    bool starting = false;
+    if (svc->app->removing) return removal_blocker(b, svc);
+    if (st->settled || !rule_wanted(svc)) return no_blocker;
+    if (svc->held) return blocker_of_swap(b->d, svc->app->name);
+    if (describe_is_gated(b->d, svc))
+        return or_no_blocker(gate_blocker(b, svc, update_target(svc)));
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        starting |= rule_lives(t) && t->newer && rule_lives(t->newer);
+        if (!is_needed_to_settle(t) || (!t->node && ++pending > PENDING_EXAMINED_MAX)) continue;
+        char *text = blocker_of_task(b, t);
+        if (*text) return text;
+        if (!outdated && t->node && rule_lives(t) && !rule_current(t) && !rule_is_left(t))
+            outdated = t;
+    }
+    return outdated && !starting ? replacement_blocker(b, outdated) : no_blocker;
+}
+
+static bool is_failing(const struct task *t, int64_t now_ms) {
+    return t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY || told_loops(t, now_ms);
+}
+
+/* Replicas move a few at a time, so a stuck replacement also holds up the others of its service. */
+int blocker_of_drain(const struct service *svc, struct err *why) {
+    char name[STATE_NAME_MAX];
+    const struct state *s = svc->app->state;
+    struct describe d = {.s = s, .acked_idx = UINT64_MAX, .now_ms = s->now_ms};
+    struct blockers b = {.d = &d};
+    int r = 0;
+    arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!rule_lives(t) || !t->older || !rule_displaced(t->older)) continue;
+        const char *text = blocker_of_task(&b, t);
+        if (*text)
+            r = err_say(why, -EBUSY, "a replacement is blocked: %s", text);
+        else if (is_failing(t, d.now_ms))
+            r = err_say(why, -EBUSY, "a replacement is failing: see `orlop why %s`",
+                        state_task_name(t, name));
+        if (r) break;
+    }
+    blockers_fini(&b);
+    arena_fini(&d.arena);
+    return r;
+}
