@@ -80,7 +80,7 @@ static bool has_turn(struct rec *r, struct task *t) {
 static bool held_back(struct rec *r, struct task *t) {
     if (t->st->want != ORLOP__WANT__WANT_RUN) return true;
     if (t->st->spec->assigned_idx > r->view_idx) {
-        say_waiting(r, t, "waits for the network of its assignment");
+        say_waiting(r, t, "setting up the network");
         return true;
     }
     if (rec__is_fenced(r, t)) {

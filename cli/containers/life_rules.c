@@ -125,3 +125,15 @@ bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
     }
     return stuck;
 }
+
+const char *life_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                         const Orlop__TaskInfo *t, const char *before) {
+    if (!t) return "";
+    if (!str_empty(t->blocker)) return t->blocker;
+    if (!str_empty(t->unknown)) return t->unknown; /* schedulers before 0.4.0 report no blockers */
+    if (!s || (verb != ORLOP__LIFE_VERB__LIFE_START && verb != ORLOP__LIFE_VERB__LIFE_RESTART))
+        return "";
+    /* Once it is stopping or starting, other replicas no longer matter. */
+    bool queued = str_eq(t->task, before) && (has_ended(t) || t->want == ORLOP__WANT__WANT_RUN);
+    return queued || state_of(t) == ORLOP__TASK_STATE__PENDING ? s->blocker : "";
+}

@@ -37,5 +37,8 @@ enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Or
 bool life_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t);
 /* T still runs as BEFORE a restart of it, which takes no more away from a service that has one which is stuck. */
 bool life_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t, const char *before);
+/* What blocks VERB for T, which is not done (cli/link/wait.h); "": nothing. S and T may be NULL. */
+const char *life_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                         const Orlop__TaskInfo *t, const char *before);
 
 #endif

@@ -16,9 +16,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/words.h"
 
-enum { HOLD_MS = 30000, REMOVAL_MS = 5000, PAUSE_HOLD_MS = 50 /* which is no step */ };
-/* Orlop would wait until an address or room is free. A start by Docker fails. */
-enum { PENDING_MS = 10000, PENDING_HOLD_MS = 1000 };
+enum { REMOVAL_MS = 5000, PAUSE_HOLD_MS = 50 /* which is no step */ };
 
 struct order {
     const Orlop__TaskInspectAnswer *found, *joined;
@@ -28,7 +26,7 @@ struct order {
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *left;
     int64_t deadline_ms; /* for those of them that go with it */
-    int64_t pending_ms;  /* since when it has no node, as it waits for something; 0: not so */
+    struct wait wait;
     uint32_t timeout_s;
     bool has_timeout;
     bool force;     /* DELETE: also one that runs */
@@ -64,8 +62,7 @@ static void look_again(struct call *c, void (*next)(struct call *c)) {
     q.task = o->name;
     q.hold_ms = o->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || o->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE
                     ? PAUSE_HOLD_MS
-                : o->pending_ms ? PENDING_HOLD_MS
-                                : HOLD_MS;
+                    : wait_hold_ms(&o->wait, clock_mono_ms());
     q.seen_mark = o->seen;
     call_ask_if(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor,
                 &o->found);
@@ -99,6 +96,20 @@ static void answer(struct call *c) {
         call_answer_text(c, 204, "text/plain", "");
 }
 
+static bool must_give_up(struct order *o, bool blocked) {
+    return wait_check(&o->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE;
+}
+
+/* The order is not done for T. Polls again, or responds with what blocks it. */
+static void keep_waiting(struct call *c, const Orlop__TaskInfo *t, void (*next)(struct call *c)) {
+    struct order *o = c->data;
+    const char *blocker = life_blocker(o->verb, NULL, t, o->before);
+    if (must_give_up(o, *blocker != '\0'))
+        call_refuse(c, 503, "container %s is blocked: %s", o->name, blocker);
+    else
+        look_again(c, next);
+}
+
 static void look_whether_gone(struct call *c) {
     struct order *o = c->data;
     if (!o->found || !str_eq(o->found->info->task, o->before)) {
@@ -106,7 +117,7 @@ static void look_whether_gone(struct call *c) {
         return;
     }
     o->seen = o->found->mark;
-    look_again(c, look_whether_gone);
+    keep_waiting(c, o->found->info, look_whether_gone);
 }
 
 static void wait_for_removal(struct call *c) {
@@ -224,15 +235,16 @@ static bool is_start(const struct order *o) {
     return o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
 }
 
-static bool waits_in_vain(struct order *o, const Orlop__TaskInfo *t) {
-    bool waits = t && o->by_itself && is_start(o) && *t->waiting;
-    o->pending_ms = !waits ? 0 : o->pending_ms ? o->pending_ms : clock_mono_ms();
-    return waits && clock_mono_ms() - o->pending_ms >= PENDING_MS;
+/* Orlop would wait until an address or room is free. A start by Docker fails. */
+static bool is_unplaced(const struct order *o, const Orlop__TaskInfo *t) {
+    return t && o->by_itself && is_start(o) && *t->waiting;
 }
 
 static void give_up(struct call *c, const Orlop__TaskInfo *t) {
     struct order *o = c->data;
-    o->failure = need(mem_printf("container %s cannot start: %s", o->name, t->waiting));
+    o->failure = need(mem_printf("container %s cannot start: %s", o->name,
+                                 *t->blocker ? t->blocker : t->waiting));
+    o->wait = (struct wait){0};
     o->leaves = docker_made(t->service_labels, t->n_service_labels, "remove");
     mem_free(o->before);
     o->before = need(mem_strdup(t->task));
@@ -268,7 +280,9 @@ static void look(struct call *c) {
         break;
     case PROGRESS_BUSY:
         o->seen = o->found ? o->found->mark : 0;
-        if (waits_in_vain(o, t))
+        if (!is_unplaced(o, t))
+            keep_waiting(c, t, look);
+        else if (must_give_up(o, true))
             give_up(c, t);
         else
             look_again(c, look);

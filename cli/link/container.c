@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
 enum {
@@ -13,11 +14,11 @@ enum {
     EXIT_NOT_STARTED = 125,
 };
 
-static int ask(struct client *c, const char *name, uint64_t seen, struct arena *a,
+static int ask(struct client *c, const char *name, uint64_t seen, uint32_t hold_ms, struct arena *a,
                const Orlop__TaskInspectAnswer **ret, struct err *err) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = need(arena_strdup(a, name));
-    q.hold_ms = seen == CONTAINER_ABSENT ? COMES_MS : HOLD_MS;
+    q.hold_ms = seen == CONTAINER_ABSENT ? COMES_MS : hold_ms;
     q.seen_mark = seen;
     void *answer = NULL;
     int r = client_try(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
@@ -29,7 +30,7 @@ static int ask(struct client *c, const char *name, uint64_t seen, struct arena *
 int container_step(struct client *c, const char *name, uint64_t *seen, struct arena *a,
                    const Orlop__TaskInspectAnswer **ret, struct err *err) {
     for (;;) {
-        int r = ask(c, name, *seen, a, ret, err);
+        int r = ask(c, name, *seen, HOLD_MS, a, ret, err);
         if (r < 0) return r;
         uint64_t mark = (*ret)->mark;
         if (mark && mark == *seen) continue;
@@ -37,6 +38,20 @@ int container_step(struct client *c, const char *name, uint64_t *seen, struct ar
         *seen = mark;
         return 0;
     }
+}
+
+int container_poll(struct client *c, const char *name, uint64_t *seen, struct wait *w,
+                   struct arena *a, const Orlop__TaskInspectAnswer **ret, struct err *err) {
+    arena_fini(a);
+    arena_init(a, CLIENT_ARENA_MAX);
+    int r = ask(c, name, *seen, wait_hold_ms(w, clock_mono_ms()), a, ret, err);
+    if (r < 0) return r;
+    const Orlop__TaskInfo *t = (*ret)->info;
+    if (!t || !t->status) return err_say(err, -EBADMSG, "the scheduler sent no status of %s", name);
+    *seen = (*ret)->mark;
+    if (!*seen && client_wait(c, POLL_MS) == -EINTR) return -EINTR;
+    bool blocked = !container_has_ended(t) && !str_empty(t->blocker);
+    return wait_check(w, blocked, clock_mono_ms()) == WAIT_CONTINUE ? 0 : -EDEADLK;
 }
 
 bool container_has_ended(const Orlop__TaskInfo *t) {

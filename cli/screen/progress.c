@@ -4,15 +4,18 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
 #include "cli/looks.h"
 #include "runtime/base/buf.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
 enum { SCREEN_MAX = 1 << 20, COLUMNS_DEFAULT = 80, ROWS_LEAST = 4, TEXT_MAX = 512 };
+enum { DETAIL_INTERVAL_MS = 10000 };
 enum { LEFT_OUT = 'A', FIRST_MARK }; /* what a line of `now` begins with: this, or its mark */
 
 void progress_begin(struct progress *p) {
@@ -62,27 +65,47 @@ void progress_title(struct progress *p, const char *fmt, ...) {
     add_line(p, PROGRESS_BUSY, "", text, "");
 }
 
-static bool same_as_before(struct progress *p, const char *subject, const char *text) {
-    char *before = map_get(&p->last, subject);
-    if (before && str_eq(before, text)) return true;
-    mem_free(before);
-    ensure(map_set(&p->last, subject, need(mem_strdup(text))) == 0);
+struct printed {
+    uint64_t state_hash, text_hash;
+    int64_t at_ms;
+};
+
+static bool same_as_before(struct progress *p, const char *subject, const char *state,
+                           const char *text) {
+    const struct printed now = {str_hash(state, strlen(state)), str_hash(text, strlen(text)),
+                                clock_mono_ms()};
+    struct printed *last = map_get(&p->last, subject);
+    if (last && last->text_hash == now.text_hash) return true;
+    if (last && last->state_hash == now.state_hash && now.at_ms - last->at_ms < DETAIL_INTERVAL_MS)
+        return true;
+    if (!last) {
+        last = need(mem_zalloc(sizeof *last));
+        ensure(map_set(&p->last, subject, last) == 0);
+    }
+    *last = now;
     return false;
 }
 
 void progress_line(struct progress *p, enum progress_mark mark, const char *about, const char *fmt,
                    ...) {
-    static const char *const colours[] = {"", "\033[32m", "\033[31m"};
-    static const char *const marks[] = {"\u2026", "\u2714", "\u2718"};
-    char text[TEXT_MAX], line[TEXT_MAX + 80];
+    char text[TEXT_MAX];
     va_list ap;
     va_start(ap, fmt);
     vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
+    progress_state(p, mark, about, text, text);
+}
+
+void progress_state(struct progress *p, enum progress_mark mark, const char *about,
+                    const char *state, const char *message) {
+    static const char *const colours[] = {"", "\033[32m", "\033[31m"};
+    static const char *const marks[] = {"\u2026", "\u2714", "\u2718"};
+    char text[TEXT_MAX], line[TEXT_MAX + 80];
+    snprintf(text, sizeof text, "%s", message);
     auto_free char *subject = need(mem_strdup(about));
     str_make_printable(subject, "");
     str_make_printable(text, "");
-    bool same = same_as_before(p, subject, text);
+    bool same = same_as_before(p, subject, state, text);
     if (p->terminal) {
         if (p->kind)
             snprintf(line, sizeof line, " %s %s %s  %s", marks[mark], p->kind, subject, text);

@@ -16,7 +16,7 @@
 struct progress {
     bool terminal;
     int lines;        /* drawn last time */
-    struct map last;  /* subject -> text (char *) */
+    struct map last;  /* subject -> the line printed last */
     struct strv now;  /* the lines of this round, each behind its mark */
     const char *kind; /* "Container": lines like those of Docker Compose; NULL: ours */
 };
@@ -29,6 +29,9 @@ void progress_begin(struct progress *p);
 void progress_title(struct progress *p, const char *fmt, ...) printf_like(2, 3);
 void progress_line(struct progress *p, enum progress_mark mark, const char *about, const char *fmt,
                    ...) printf_like(4, 5);
+/* The same, but without a terminal the line is printed when STATE changes. Other changes of the text are rate-limited. */
+void progress_state(struct progress *p, enum progress_mark mark, const char *about,
+                    const char *state, const char *message);
 void progress_show(struct progress *p);
 void progress_end(struct progress *p);
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/screen/progress.h"
 #include "cli/screen/render.h"
@@ -10,7 +11,6 @@
 #include "runtime/base/mem.h"
 
 enum {
-    HOLD_MS = 30000,
     LINGER_MS = 500,  /* for what starts and fails at once */
     LISTEN_MS = 3000, /* for what publishes a port and does not listen there yet */
     SHAKY_MS = 3000,  /* for what has just failed, and was started again */
@@ -18,15 +18,15 @@ enum {
 };
 
 int deploy_next_status(struct client *c, const char *app, struct deploy_seen *seen,
-                       int64_t deadline, struct arena *a, const Orlop__AppStatusAnswer **ret,
+                       uint32_t hold_ms, struct arena *a, const Orlop__AppStatusAnswer **ret,
                        struct err *err) {
-    int64_t left = deadline - clock_mono_ms();
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = need(arena_strdup(a, app));
     q.seen_mark = seen->mark;
     q.seen_idx = seen->idx;
     q.revision = seen->revision;
-    q.hold_ms = left > HOLD_MS ? HOLD_MS : left > 0 ? (uint32_t) left : 0;
+    q.last_good = seen->last_good;
+    q.hold_ms = hold_ms;
     if (seen->any && !seen->mark) (void) client_wait(c, POLL_MS);
     if (client_interrupted(c)) return err_say(err, -EINTR, "interrupted");
     void *answer;
@@ -116,7 +116,9 @@ static const char *word_of(const Orlop__ServiceStatus *s) {
     if (s->settled && s->ended) return "ended with 0";
     if (s->settled && s->silent) return "running, nothing listens on its published port yet";
     if (s->settled) return s->oneshot_done ? "completed" : "ready";
-    return s->outdated ? "replacing" : "waiting";
+    if (!str_empty(s->blocker)) return "blocked";
+    if (s->outdated || s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return "updating";
+    return s->ready < s->replicas ? "waiting" : "finishing";
 }
 
 /* A detail may begin with the word that is said before it. */
@@ -140,8 +142,11 @@ static void show_service(struct progress *p, const struct deploy *d,
     if (s->older_ready)
         snprintf(older, sizeof older, ", %u of an older revision serve%s", s->older_ready,
                  s->older_ready == 1 ? "s" : "");
-    progress_line(p, mark, s->service, "%s, %u of %u %s%s%s%s", word_of(s), s->ready, s->replicas,
-                  s->settled && s->ended ? "run" : "ready", older, *detail ? ": " : "", detail);
+    auto_free char *state = need(mem_printf("%s, %u of %u %s", word_of(s), s->ready, s->replicas,
+                                            s->settled && s->ended ? "run" : "ready"));
+    auto_free char *message =
+        need(mem_printf("%s%s%s%s", state, older, *detail ? ": " : "", detail));
+    progress_state(p, mark, s->service, state, message);
 }
 
 /* A replica runs, but not for long, and its attempt before has failed. By its node's clock. */
@@ -192,13 +197,19 @@ void deploy_print_why(struct client *c, const char *app, const char *service) {
     arena_fini(&a);
 }
 
+/* A blocker that includes the detail adds the remedy to it. */
+static const char *failure_reason(const Orlop__ServiceStatus *s) {
+    if (str_empty(s->detail)) return "no reason known";
+    return strstr(s->blocker, s->detail) ? s->blocker : without_word(s->detail);
+}
+
 static int say_failed(struct client *c, const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     for (size_t i = 0; i < a->n_services; i++) {
         const Orlop__ServiceStatus *s = a->services[i];
         if (!has_failed(d, s) || !concerns(d, s->service)) continue;
         if (s->failed)
             (void) cli_fail(EXIT_DEPLOYMENT, "service %s of %s failed: %s", s->service, d->app,
-                            str_empty(s->detail) ? "no reason known" : without_word(s->detail));
+                            failure_reason(s));
         else
             (void) cli_fail(EXIT_DEPLOYMENT, "service %s of %s: %s", s->service, d->app,
                             is_stopped(s) ? "another command has stopped it meanwhile"
@@ -209,6 +220,7 @@ static int say_failed(struct client *c, const struct deploy *d, const Orlop__App
 }
 
 static const char *late_reason(const Orlop__ServiceStatus *s) {
+    if (!str_empty(s->blocker)) return s->blocker;
     if (!str_empty(s->detail)) return s->detail;
     return is_awaited(s) ? "it runs, others wait for its end" : "no reason known";
 }
@@ -223,6 +235,34 @@ static int say_late(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     return EXIT_DEPLOYMENT;
 }
 
+static bool is_blocked(const struct deploy *d, const Orlop__ServiceStatus *s) {
+    return !str_empty(s->blocker) && concerns(d, s->service);
+}
+
+static enum wait_result check_wait(struct wait *w, const struct deploy *d,
+                                   const Orlop__AppStatusAnswer *a) {
+    bool blocked = false;
+    for (size_t i = 0; i < a->n_services; i++) blocked |= is_blocked(d, a->services[i]);
+    return wait_check(w, blocked, clock_mono_ms());
+}
+
+static void print_blockers(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
+    for (size_t i = 0; i < a->n_services; i++)
+        if (is_blocked(d, a->services[i]))
+            render_say("orlop: service %s of %s is blocked: %s", a->services[i]->service, d->app,
+                       a->services[i]->blocker);
+}
+
+int deploy_check_wait(struct wait *w, const struct deploy *d, const Orlop__AppStatusAnswer *now) {
+    enum wait_result result = check_wait(w, d, now);
+    if (result == WAIT_CONTINUE) return 0;
+    if (result == WAIT_TIMED_OUT) return say_late(d, now);
+    print_blockers(d, now);
+    return cli_fail(EXIT_DEPLOYMENT,
+                    "no longer waiting; the deployment of %s continues once that is resolved",
+                    d->app);
+}
+
 /* All runs; what is to be known nevertheless. */
 static void say_notes(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     for (size_t i = 0; i < a->n_services; i++) {
@@ -234,10 +274,10 @@ static void say_notes(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
 
 /* The app's next status, shown. 0, or the exit code with which the waiting is over. */
 static int look(struct client *c, const struct deploy *d, struct progress *p,
-                struct deploy_seen *seen, int64_t deadline, struct arena *arena,
+                struct deploy_seen *seen, uint32_t hold_ms, struct arena *arena,
                 const Orlop__AppStatusAnswer **ret, struct tally *ret_tally) {
     struct err err = {0};
-    int r = deploy_next_status(c, d->app, seen, deadline, arena, ret, &err);
+    int r = deploy_next_status(c, d->app, seen, hold_ms, arena, ret, &err);
     if (r == -EINTR) return EXIT_INTERRUPTED;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     const Orlop__AppStatusAnswer *a = *ret;
@@ -250,21 +290,17 @@ static int look(struct client *c, const struct deploy *d, struct progress *p,
     return ret_tally->failed ? say_failed(c, d, a) : 0;
 }
 
-static int64_t deadline_of(uint32_t timeout_s) {
-    return timeout_s ? clock_mono_ms() + (int64_t) timeout_s * 1000 : INT64_MAX;
-}
-
 /* Until all is ready. 0 or an exit code. */
 static int wait_until_ready(struct client *c, const struct deploy *d, struct progress *p,
-                            struct deploy_seen *seen, int64_t deadline) {
+                            struct deploy_seen *seen, struct wait *w) {
     for (;;) {
         struct arena arena;
         struct tally t;
         const Orlop__AppStatusAnswer *a;
         arena_init(&arena, CLIENT_ARENA_MAX);
-        int r = look(c, d, p, seen, deadline, &arena, &a, &t);
+        int r = look(c, d, p, seen, wait_hold_ms(w, clock_mono_ms()), &arena, &a, &t);
         bool ready = !r && t.settled == t.all;
-        if (!r && !ready && clock_mono_ms() >= deadline) r = say_late(d, a);
+        if (!r && !ready) r = deploy_check_wait(w, d, a);
         arena_fini(&arena);
         if (r || ready) return r;
     }
@@ -280,7 +316,8 @@ static int linger(struct client *c, const struct deploy *d, struct progress *p,
         struct tally t;
         const Orlop__AppStatusAnswer *a;
         arena_init(&arena, CLIENT_ARENA_MAX);
-        int r = look(c, d, p, seen, end, &arena, &a, &t);
+        int64_t left_ms = end - clock_mono_ms();
+        int r = look(c, d, p, seen, left_ms > 0 ? (uint32_t) left_ms : 0, &arena, &a, &t);
         bool ready = !r && t.settled == t.all;
         if (ready) end = begin + (t.silent ? LISTEN_MS : t.shaky ? SHAKY_MS : LINGER_MS);
         bool over = !ready || clock_mono_ms() >= end;
@@ -292,29 +329,31 @@ static int linger(struct client *c, const struct deploy *d, struct progress *p,
 
 int deploy_follow(struct client *c, const struct deploy *d) {
     struct progress p;
-    struct deploy_seen seen = {.revision = d->revision};
-    int64_t deadline = deadline_of(d->timeout_s);
+    struct deploy_seen seen = {.revision = d->revision, .last_good = !d->updates};
+    struct wait w = wait_start(d->timeout_s, clock_mono_ms());
     int r = -1;
     progress_begin(&p);
     client_catch_interrupt(c);
     while (r < 0) {
-        r = wait_until_ready(c, d, &p, &seen, deadline);
+        r = wait_until_ready(c, d, &p, &seen, &w);
         if (!r) r = linger(c, d, &p, &seen);
     }
     progress_end(&p);
     if (r == EXIT_INTERRUPTED)
         fprintf(stderr,
-                "\norlop: no longer waiting; %s goes on as written. 'orlop -p %s ps' shows it, "
+                "\norlop: no longer waiting; the deployment of %s continues. 'orlop -p %s ps' "
+                "shows it, "
                 "'orlop -p %s down' removes it\n",
                 d->app, d->app, d->app);
     return r;
 }
 
 static int look_for_removal(struct client *c, const char *app, struct progress *p,
-                            struct deploy_seen *seen, int64_t deadline, struct arena *arena) {
+                            struct deploy_seen *seen, struct wait *w, struct arena *arena) {
+    const struct deploy all = {.app = app};
     const Orlop__AppStatusAnswer *a;
     struct err err = {0};
-    int r = deploy_next_status(c, app, seen, deadline, arena, &a, &err);
+    int r = deploy_next_status(c, app, seen, wait_hold_ms(w, clock_mono_ms()), arena, &a, &err);
     if (r == -ENOENT) return EXIT_OK;
     if (r == -EINTR) return EXIT_INTERRUPTED;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
@@ -330,23 +369,25 @@ static int look_for_removal(struct client *c, const char *app, struct progress *
                       n ? "stopping, %zu left" : "removed (%zu left)", n);
     }
     progress_show(p);
-    if (clock_mono_ms() < deadline) return -1;
+    if (check_wait(w, &all, a) == WAIT_CONTINUE) return -1;
+    print_blockers(&all, a);
     return cli_fail(EXIT_FAILED,
-                    "%s is not removed yet: %zu containers are left; 'orlop -p %s ps' lists them",
-                    app, tasks, app);
+                    "%s is not removed yet; the removal continues. 'orlop -p %s ps -a' lists the "
+                    "remaining containers (%zu)",
+                    app, app, tasks);
 }
 
 int deploy_follow_removal(struct client *c, const char *app, uint32_t timeout_s) {
     struct progress p;
     struct deploy_seen seen = {0};
-    int64_t deadline = deadline_of(timeout_s);
+    struct wait w = wait_start(timeout_s, clock_mono_ms());
     int r = -1;
     progress_begin(&p);
     client_catch_interrupt(c);
     while (r < 0) {
         struct arena arena;
         arena_init(&arena, CLIENT_ARENA_MAX);
-        r = look_for_removal(c, app, &p, &seen, deadline, &arena);
+        r = look_for_removal(c, app, &p, &seen, &w, &arena);
         arena_fini(&arena);
     }
     progress_end(&p);

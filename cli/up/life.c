@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/link/dry_run.h"
 #include "cli/link/open.h"
@@ -16,8 +17,7 @@
 enum {
     POLL_FIRST_MS = 10,
     POLL_MAX_MS = 200,
-    UNKNOWN_MS = 2000, /* another node may take it over */
-    HELD_MS = 2000,    /* the planner may not have come to it yet */
+    HELD_MS = 2000, /* the planner may not have come to it yet */
     KEY_MAX = 512,
 };
 
@@ -26,8 +26,7 @@ struct container {
     bool ended, hidden, oneoff;
     bool older; /* NAME is its id: another one has its name */
     enum progress_mark mark;
-    int64_t unknown_ms;         /* since when its node is down, as we see it; 0: it is not */
-    int64_t held_ms;            /* the same for a restart that does not begin */
+    int64_t held_ms; /* since when a failed replica holds back its restart; 0: none does */
     const Orlop__TaskInfo *now; /* of the present look */
     const Orlop__ServiceStatus *of;
 };
@@ -55,6 +54,7 @@ struct run {
     struct map by_key; /* "<app>/<name>" -> index + 1 */
     bool by_service;   /* somebody has named more than single containers */
     uint64_t timeout_ms;
+    struct wait wait;
     bool dry_run;
     int code;
 };
@@ -391,10 +391,12 @@ static int say_failed(struct run *x, const struct container *c) {
                       : c->now->stopped             ? "another command has stopped it meanwhile"
                       : c->now->status              ? c->now->status->reason
                                                     : "";
+    if (c->held_ms) why = c->of->detail;
+    if (c->of && *why && strstr(c->of->blocker, why)) why = c->of->blocker; /* adds the remedy */
     if (c->held_ms)
         (void) cli_fail(EXIT_DEPLOYMENT,
                         "container %s is not restarted until all replicas of %s run: %s", c->name,
-                        c->service, c->of->detail);
+                        c->service, why);
     else
         (void) cli_fail(EXIT_DEPLOYMENT, "container %s failed: %s", c->name,
                         str_empty(why) ? "no reason known" : why);
@@ -408,12 +410,34 @@ static bool lasts(bool is, int64_t *since_ms, int64_t ms) {
     return is && clock_mono_ms() - *since_ms >= ms;
 }
 
-/* Its node is down, and no other takes it over, or another replica lacks room: the order waits, we do not. */
-static bool is_out_of_reach(struct container *c, Orlop__LifeVerb verb) {
+/* Another replica lacks room, so the service has failed, as with `up`. */
+static bool is_held_back(struct container *c, Orlop__LifeVerb verb) {
     bool held = verb == ORLOP__LIFE_VERB__LIFE_RESTART && c->now && c->of &&
                 life_is_held_back(c->of, c->now, c->before);
-    return lasts(held, &c->held_ms, HELD_MS) ||
-           lasts(c->now && !str_empty(c->now->unknown), &c->unknown_ms, UNKNOWN_MS);
+    return lasts(held, &c->held_ms, HELD_MS);
+}
+
+static const char *blocker_of(const struct container *c, Orlop__LifeVerb verb) {
+    return c->mark == PROGRESS_BUSY ? life_blocker(verb, c->of, c->now, c->before) : "";
+}
+
+/* Some containers are not done. -1: keep waiting. */
+static int check_wait(struct run *x, Orlop__LifeVerb verb) {
+    size_t i = 0;
+    while (i < x->n && !*blocker_of(&x->list[i], verb)) i++;
+    enum wait_result result = wait_check(&x->wait, i < x->n, clock_mono_ms());
+    if (result == WAIT_CONTINUE) return -1;
+    for (const char *last = ""; i < x->n; i++) {
+        const char *blocker = blocker_of(&x->list[i], verb);
+        if (!*blocker || str_eq(blocker, last)) continue;
+        (void) cli_fail(EXIT_DEPLOYMENT, "container %s is blocked: %s", x->list[i].name, blocker);
+        last = blocker;
+    }
+    if (result == WAIT_BLOCKED)
+        return cli_fail(EXIT_DEPLOYMENT, "no longer waiting; the request stays in effect");
+    return cli_fail(EXIT_DEPLOYMENT,
+                    "not all containers are there after %u s: 'orlop why' says more",
+                    x->life->wait_timeout_s);
 }
 
 /* One look. -1: look again. */
@@ -426,6 +450,7 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
     for (size_t i = 0; i < x->n_parts; i++) {
         Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
         q.app = (char *) (uintptr_t) x->parts[i].app;
+        q.last_good = true;
         void *answer;
         struct err err = {0};
         int r = client_try(x->client, ORLOP__METHOD__APP_STATUS, &q.base,
@@ -440,23 +465,20 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
         if (c->oneoff || c->older) see_by_id(x, c, arena);
         c->mark =
             takes_time(x, verb) ? life_look(verb, wait_of(x, c), c->now, c->before) : PROGRESS_DONE;
-        if (c->mark == PROGRESS_BUSY &&
-            ((starts(verb) && is_hopeless(c)) || is_out_of_reach(c, verb)))
+        if (c->mark == PROGRESS_BUSY && ((starts(verb) && is_hopeless(c)) || is_held_back(c, verb)))
             c->mark = PROGRESS_FAILED;
-        busy += c->mark == PROGRESS_BUSY;
+        busy += c->mark == PROGRESS_BUSY && !(x->life->before_removal && *blocker_of(c, verb));
     }
     if (starts(verb)) blame_unhealthy(x);
     show(x, p, verb);
     for (size_t i = 0; i < x->n; i++)
         if (x->list[i].mark == PROGRESS_FAILED) return say_failed(x, &x->list[i]);
-    return busy ? -1 : EXIT_OK;
+    return busy ? check_wait(x, verb) : EXIT_OK;
 }
 
 static int follow(struct run *x, Orlop__LifeVerb verb) {
     struct progress p;
-    int64_t deadline = INT64_MAX;
-    if (x->life->wait_timeout_s)
-        deadline = clock_mono_ms() + (int64_t) x->life->wait_timeout_s * 1000;
+    x->wait = wait_start(x->life->wait_timeout_s, clock_mono_ms());
     int r = -1;
     progress_begin(&p);
     p.kind = "Container";
@@ -468,10 +490,6 @@ static int follow(struct run *x, Orlop__LifeVerb verb) {
         arena_init(&arena, CLIENT_ARENA_MAX);
         r = look(x, &p, verb, &arena);
         arena_fini(&arena);
-        if (r < 0 && clock_mono_ms() >= deadline)
-            r = cli_fail(EXIT_DEPLOYMENT,
-                         "not all containers are there after %u s: 'orlop why' says more",
-                         x->life->wait_timeout_s);
         if (r < 0 && client_wait(x->client, pause) == -EINTR) r = EXIT_INTERRUPTED;
     }
     progress_end(&p);

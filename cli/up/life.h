@@ -22,10 +22,11 @@ struct life {
     const char *nothing; /* said when no container is concerned; NULL: nothing is */
     /* Asked before anything is written, with the containers that are concerned. False: leave it. */
     bool (*confirm)(const struct life *l, const struct strv *names);
-    bool force;   /* rm: no question, and containers that are named are killed first */
-    bool stop;    /* rm: stop them first */
-    bool whole;   /* also what the Compose file does not have */
-    bool no_deps; /* restart: without those that depends_on takes along */
+    bool force;          /* rm: no question, and containers that are named are killed first */
+    bool stop;           /* rm: stop them first */
+    bool whole;          /* also what the Compose file does not have */
+    bool before_removal; /* down: skip blocked containers; the removal may not need their node */
+    bool no_deps;        /* restart: without those that depends_on takes along */
 };
 
 /* -t SECONDS; "-1" and NULL: as long as it takes. 0 or EXIT_USAGE. */

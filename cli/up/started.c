@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "deploy.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
 static const Orlop__TaskInfo *find(const Orlop__AppStatusAnswer *in, const char *task) {
@@ -36,6 +37,7 @@ struct follow {
     const struct started *what;
     struct progress progress;
     struct deploy_seen seen;
+    struct wait wait;
 };
 
 static void show(struct follow *f, enum progress_mark mark, const Orlop__TaskInfo *t) {
@@ -63,7 +65,8 @@ static int look(struct follow *f, struct arena *a) {
     struct err err = {0};
     size_t busy = 0;
     const Orlop__TaskInfo *failed = NULL;
-    int r = deploy_next_status(f->client, what->app, &f->seen, INT64_MAX, a, &now, &err);
+    int r = deploy_next_status(f->client, what->app, &f->seen,
+                               wait_hold_ms(&f->wait, clock_mono_ms()), a, &now, &err);
     if (r == -EINTR) return EXIT_INTERRUPTED;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     if (!now->exists || now->removing)
@@ -94,11 +97,20 @@ static int look(struct follow *f, struct arena *a) {
             return cli_fail(EXIT_DEPLOYMENT, "service %s of %s: %s", s->service, what->app,
                             s->update_text);
     }
-    return busy ? -1 : EXIT_OK;
+    if (!busy) return EXIT_OK;
+    const struct deploy d = {.app = what->app,
+                             .only = what->services->v,
+                             .n_only = what->services->n,
+                             .timeout_s = what->timeout_s};
+    r = deploy_check_wait(&f->wait, &d, now);
+    return r ? r : -1;
 }
 
 int started_follow(struct client *c, const struct started *what) {
-    struct follow f = {.client = c, .what = what, .seen = {.revision = what->revision}};
+    struct follow f = {.client = c,
+                       .what = what,
+                       .seen = {.revision = what->revision},
+                       .wait = wait_start(what->timeout_s, clock_mono_ms())};
     int r = -1;
     progress_begin(&f.progress);
     f.progress.kind = "Container";

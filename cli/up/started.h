@@ -23,6 +23,7 @@ struct started {
     const struct strv *jobs; /* those of them that others wait for: until they have completed */
     const Orlop__AppStatusAnswer *before; /* the app before it was written */
     uint64_t revision;                    /* that was written */
+    uint32_t timeout_s;                   /* 0: until they have started or are blocked */
 };
 
 /* With Docker's lines. An exit code. */

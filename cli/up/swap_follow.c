@@ -15,7 +15,8 @@ enum { SWAP_ASK_FIRST_MS = 20, SWAP_ASK_MS = 250, SWAP_QUIET_MS = 2000 };
 struct swap_watch {
     struct client *client;
     char *app;
-    int64_t since_ms, deadline_ms;
+    struct wait wait;
+    int64_t since_ms;
     uint64_t id;
     Orlop__Swap__Phase phase;
     char waiting[ERR_TEXT_MAX]; /* as it was said last */
@@ -65,9 +66,13 @@ static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap 
         tell_swap_news(w, now);
         *ret = now->swap;
         if (now->swap->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
-        if (clock_mono_ms() >= w->deadline_ms)
-            return cli_fail(EXIT_DEPLOYMENT, "the time is over; it goes on: 'orlop why %s'",
+        bool blocked = !str_empty(now->blocker);
+        if (wait_check(&w->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE) {
+            if (blocked) render_say("orlop: app %s is blocked: %s", w->app, now->blocker);
+            return cli_fail(EXIT_DEPLOYMENT,
+                            "no longer waiting; the operation continues: see 'orlop why %s'",
                             w->app);
+        }
         r = client_wait(w->client, ms);
     }
     return r == -EINTR ? cli_fail(EXIT_INTERRUPTED, "no longer waiting; it goes on")
@@ -75,8 +80,8 @@ static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap 
 }
 
 static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
-    int64_t left_s =
-        w->deadline_ms == INT64_MAX ? 0 : (w->deadline_ms - clock_mono_ms()) / 1000 + 1;
+    int64_t left_ms = w->wait.timeout_at_ms - clock_mono_ms();
+    uint32_t left_s = left_ms > 0 ? (uint32_t) (left_ms / 1000) + 1 : 1;
     bool is_move = m->kind == ORLOP__SWAP__KIND__MOVE, of_all = !m->n_only;
     int r =
         deploy_follow(w->client, &(struct deploy){.app = w->app,
@@ -86,12 +91,12 @@ static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
                                                   .n_only = is_move  ? m->n_only
                                                             : of_all ? 0
                                                                      : m->n_services,
-                                                  .timeout_s = left_s < 0 ? 1 : (uint32_t) left_s,
+                                                  .timeout_s = w->wait.timeout_at_ms ? left_s : 0,
                                                   .starts = true});
     if (r == EXIT_DEPLOYMENT && !m->back && m->kind != ORLOP__SWAP__KIND__CLONE)
         fprintf(stderr,
-                "%s: its files of before are kept until it runs; 'orlop app rollback %s --undo' "
-                "brings them back\n",
+                "%s: its previous files are kept until it runs; 'orlop app rollback %s --undo' "
+                "brings them back and discards all writes since\n",
                 w->app, w->app);
     return r;
 }
@@ -113,10 +118,7 @@ static void tell_memories(const struct swap_watch *w, struct arena *a) {
 }
 
 int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
-    struct swap_watch w = {.client = c,
-                           .app = app,
-                           .deadline_ms =
-                               timeout_s ? clock_mono_ms() + timeout_s * INT64_C(1000) : INT64_MAX};
+    struct swap_watch w = {.client = c, .app = app, .wait = wait_start(timeout_s, clock_mono_ms())};
     const Orlop__Swap *m = NULL;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);

@@ -197,6 +197,7 @@ static int follow_start(struct client *c, const struct up *up, const Orlop__App 
                                                 .services = services,
                                                 .jobs = &jobs,
                                                 .before = up->before,
+                                                .timeout_s = up->timeout_s,
                                                 .revision = up->revision});
     strv_fini(&jobs);
     return r;

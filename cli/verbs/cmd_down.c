@@ -241,7 +241,7 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
 int cmd_down(struct cli *cli, int argc, char **argv) {
     struct down d = {0};
     bool orphans = false;
-    struct life stop = {.verb = ORLOP__LIFE_VERB__LIFE_STOP, .whole = true};
+    struct life stop = {.verb = ORLOP__LIFE_VERB__LIFE_STOP, .whole = true, .before_removal = true};
     struct args args;
     const struct opt opts[] = {
         {'t', "timeout", "SECONDS", OPT_TEXT, &stop.timeout,

@@ -150,13 +150,19 @@ static int wait_for(struct client *c, char *app, char *name, struct arena *a) {
     const Orlop__TaskInspectAnswer *now;
     struct err err = {0};
     uint64_t seen = CONTAINER_ABSENT;
+    struct wait w = {0};
     client_catch_interrupt(c);
     do {
-        int r = container_step(c, name, &seen, a, &now, &err);
+        uint64_t before = seen;
+        int r = container_poll(c, name, &seen, &w, a, &now, &err);
+        if (r == -EDEADLK) {
+            render_say("orlop: %s is blocked: %s", name, now->info->blocker);
+            return cli_fail(EXIT_DEPLOYMENT, "no longer waiting; 'orlop stop %s' cancels the run",
+                            name);
+        }
         if (r == -EINTR) return cli_fail(EXIT_INTERRUPTED, "no longer waiting; %s goes on", name);
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-        if (!now->info) return cli_fail(EXIT_FAILED, "the scheduler says nothing of %s", name);
-        if (*now->info->waiting) render_say("%s: %s", name, now->info->waiting);
+        if (seen != before && *now->info->waiting) render_say("%s: %s", name, now->info->waiting);
     } while (!container_has_ended(now->info));
     int code = exit_code(now->info);
     if (code) say_why(c, app, name, a);
@@ -188,7 +194,7 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     r = client_call(c, ORLOP__METHOD__JOB_RUN, &q.base, &orlop__job_run_answer__descriptor, &a,
                     &answer);
     if (!r) {
-        char *name = ((Orlop__JobRunAnswer *) answer)->name;
+        auto_free char *name = need(mem_strdup(((Orlop__JobRunAnswer *) answer)->name));
         str_make_printable(name, "");
         puts(name);
         fflush(stdout);

@@ -16,6 +16,7 @@
 #include "cli/screen/render.h"
 #include "cli/up/app_images.h"
 #include "cli/up/deploy.h"
+#include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 
 static const struct usage usage = {
@@ -39,7 +40,8 @@ struct run {
     struct compose_project *changed; /* and as the options say */
     char *more;                      /* what those are as YAML */
     Orlop__App *own;
-    char *created; /* the service that the container is */
+    char *created;             /* the service that the container is */
+    struct arena status_arena; /* the latest status of the container */
     struct arena arena;
 };
 
@@ -222,16 +224,52 @@ static bool will_come(struct run *x) {
                       &orlop__task_list_answer__descriptor, &x->arena, &answer, NULL) != -ENOENT;
 }
 
+static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, struct err *err) {
+    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
+    Orlop__RequestId id;
+    char *names[] = {need(arena_strdup(&x->arena, name))};
+    client_request_id(x->client, &id);
+    q.request = &id;
+    q.app = x->app->name;
+    q.names = names;
+    q.n_names = 1;
+    q.verb = verb;
+    void *answer;
+    return client_try(x->client, ORLOP__METHOD__APP_LIFE, &q.base,
+                      &orlop__app_life_answer__descriptor, &x->arena, &answer, err);
+}
+
+static void remove_it(struct run *x, const char *name) {
+    struct err err = {0};
+    int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_REMOVE, &err);
+    if (r < 0 && r != -ENOENT) render_say("orlop: %s is removed later: %s", name, err.text);
+}
+
+/* A command that was reported as failed must not start unattended when the blocker is lifted. */
+static int cancel_blocked(struct run *x, const Orlop__TaskInfo *t) {
+    struct err err = {0};
+    render_say("orlop: %s is blocked: %s", t->name, t->blocker);
+    if (t->status->state >= ORLOP__TASK_STATE__RUNNING) return EXIT_DEPLOYMENT;
+    if (send_verb(x, t->name, ORLOP__LIFE_VERB__LIFE_STOP, &err) < 0)
+        return cli_fail(EXIT_DEPLOYMENT, "cannot cancel %s, so it may start later: %s", t->name,
+                        err.text);
+    return cli_fail(EXIT_DEPLOYMENT, "%s was cancelled", t->name);
+}
+
 /* Until it is at STATE, or has ended: then it takes no further step. *RET: what it is then, or NULL: it was
  * gone before we looked. */
 static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uint64_t *seen,
                     const Orlop__TaskInfo **ret) {
     struct err err = {0};
-    const char *said = "";
+    enum { SLOW_START_MS = 5000 }; /* the node's steps are noise unless the start is slow */
+    char said[ERR_TEXT_MAX] = "";
+    struct wait w = {0};
+    int64_t slow_at_ms = clock_mono_ms() + SLOW_START_MS;
     *ret = NULL;
     for (;;) {
         const Orlop__TaskInspectAnswer *a;
-        int r = container_step(x->client, name, seen, &x->arena, &a, &err);
+        int r = container_poll(x->client, name, seen, &w, &x->status_arena, &a, &err);
+        if (r == -EDEADLK) return cancel_blocked(x, a->info);
         if (r == -ENOENT && *seen == CONTAINER_ABSENT) {
             if (will_come(x)) continue;
             fprintf(stderr, "orlop: %s has ended and is removed already\n", name);
@@ -242,28 +280,12 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
         *ret = a->info;
         const Orlop__TaskStatus *now = a->info->status;
         if (now->state >= state) return 0;
-        bool prepares = now->state < ORLOP__TASK_STATE__RUNNING;
-        const char *why = prepares && str_empty(a->info->waiting) ? now->reason : a->info->waiting;
+        bool slow = now->state < ORLOP__TASK_STATE__RUNNING && clock_mono_ms() >= slow_at_ms;
+        const char *why = slow && str_empty(a->info->waiting) ? now->reason : a->info->waiting;
         if (!str_empty(why) && !str_eq(why, said) && !x->quiet)
             render_say("orlop: %s: %s", name, why);
-        said = why;
+        snprintf(said, sizeof said, "%s", why);
     }
-}
-
-static void remove_it(struct run *x, char *name) {
-    Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    Orlop__RequestId id;
-    client_request_id(x->client, &id);
-    q.request = &id;
-    q.app = x->app->name;
-    q.names = &name;
-    q.n_names = 1;
-    q.verb = ORLOP__LIFE_VERB__LIFE_REMOVE;
-    void *answer;
-    struct err err = {0};
-    int r = client_try(x->client, ORLOP__METHOD__APP_LIFE, &q.base,
-                       &orlop__app_life_answer__descriptor, &x->arena, &answer, &err);
-    if (r < 0 && r != -ENOENT) render_say("orlop: %s is removed later: %s", name, err.text);
 }
 
 static int attach(struct cli *cli, struct run *x, char *name) {
@@ -340,7 +362,9 @@ static int run(struct cli *cli, struct run *x) {
     if (!r) r = app_images_provide(&x->images, x->app, &x->arena);
     if (!r) r = start_others(x);
     if (!r) r = create(x, &name);
+    arena_init(&x->status_arena, CLIENT_ARENA_MAX);
     if (!r) r = x->detach ? begin(x, name) : attach(cli, x, name);
+    arena_fini(&x->status_arena);
     client_close(x->client);
     return r;
 }

@@ -90,7 +90,7 @@ expect "those that run" 2 "$(orlop -f global.yaml ps -q --status running | wc -l
 expect "those that are counted" 2 "$(orlop -f global.yaml ps -q | wc -l)"
 lost=$(orlop -f global.yaml ps --status unknown --format '{{.Name}}')
 expect_code 6 orlop restart "$lost"
-expect_match "a restart out of reach" "$lost failed: $node is down since [0-9]+ s" "$out"
+expect_match "a restart out of reach" "$lost is blocked: node $node is down.*orlop node rm $node" "$out"
 expect_code 4 orlop cp "$lost:/etc/hostname" hostname
 expect_match "files out of reach" "$node is down since [0-9]+ s" "$out"
 expect_code 1 orlop node drain "$node"

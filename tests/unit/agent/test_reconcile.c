@@ -461,11 +461,11 @@ static void test_view_comes_before_the_start(void **state) {
     world_list(&w, NULL, 0);
     world_want(&w, &(struct world_task){.id = "1.7.0", .service = "web", .assigned_idx = 7});
     world_expect(&w, "1.7.0 new>waiting\n"
-                     "1.7.0 = 1.1 ASSIGNED: waits for the network of its assignment\n");
+                     "1.7.0 = 1.1 ASSIGNED: setting up the network\n");
     world_event(&w, (struct rec_event){.kind = REC_EV_VIEW, .idx = 7});
     world_expect(&w, "1.7.0 waiting>preparing\n"
                      "1.7.0 ! prepare\n"
-                     "1.7.0 = 1.1 PREPARING: waits for the network of its assignment\n");
+                     "1.7.0 = 1.1 PREPARING: setting up the network\n");
 }
 
 static void test_interlock_waits_until_the_holder_is_gone(void **state) {

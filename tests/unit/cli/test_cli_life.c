@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cli/containers/life_rules.h"
+#include "cli/link/wait.h"
 #include "runtime/base/mem.h"
 
 #define VERB(name) ORLOP__LIFE_VERB__LIFE_##name
@@ -129,11 +130,55 @@ static void test_life_that_others_have_stopped_is_no_restart(void **state) {
     assert_int_equal(life_look(VERB(START), LIFE_STARTED, &t, old), PROGRESS_DONE); /* it had */
 }
 
+static void test_wait_ends_only_when_a_blocker_persists(void **state) {
+    (void) state;
+    enum { DAY_MS = 86400000 };
+    struct wait w = wait_start(0, 0);
+    assert_int_equal(wait_check(&w, true, 0), WAIT_CONTINUE);
+    assert_int_equal(wait_check(&w, false, DAY_MS), WAIT_CONTINUE);
+    assert_int_equal(wait_hold_ms(&w, DAY_MS), WAIT_POLL_MS);
+    assert_int_equal(wait_check(&w, true, DAY_MS), WAIT_CONTINUE);
+    assert_int_equal(wait_check(&w, true, DAY_MS + WAIT_BLOCKED_MS - 1), WAIT_CONTINUE);
+    assert_int_equal(wait_hold_ms(&w, DAY_MS + WAIT_BLOCKED_MS - 1), 1);
+    assert_int_equal(wait_check(&w, true, DAY_MS + WAIT_BLOCKED_MS), WAIT_BLOCKED);
+}
+
+static void test_wait_with_a_timeout_outlasts_blockers(void **state) {
+    (void) state;
+    struct wait w = wait_start(60, 0);
+    assert_int_equal(wait_check(&w, true, 0), WAIT_CONTINUE);
+    assert_int_equal(wait_check(&w, true, 59999), WAIT_CONTINUE);
+    assert_int_equal(wait_check(&w, false, 60000), WAIT_TIMED_OUT);
+    assert_int_equal(wait_hold_ms(&w, 60001), 0);
+}
+
+static void test_life_is_blocked_by_other_replicas_only_while_queued(void **state) {
+    (void) state;
+    static char down[] = "node n2 is down";
+    Orlop__ServiceStatus s = ORLOP__SERVICE_STATUS__INIT;
+    Orlop__TaskStatus status = ORLOP__TASK_STATUS__INIT;
+    Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
+    s.blocker = down;
+    status.state = STATE(RUNNING);
+    t.status = &status;
+    t.want = ORLOP__WANT__WANT_RUN;
+    t.task = old;
+    assert_string_equal(life_blocker(VERB(RESTART), &s, &t, old), down);
+    assert_string_equal(life_blocker(VERB(STOP), &s, &t, old), "");
+    t.task = other;
+    assert_string_equal(life_blocker(VERB(RESTART), &s, &t, old), "");
+    t.unknown = down; /* from a scheduler of 0.3.0 */
+    assert_string_equal(life_blocker(VERB(STOP), &s, &t, old), down);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_life_is_for_those_that_docker_means),
         cmocka_unit_test(test_life_is_followed_until_it_is_done),
         cmocka_unit_test(test_life_that_others_have_stopped_is_no_restart),
+        cmocka_unit_test(test_life_is_blocked_by_other_replicas_only_while_queued),
+        cmocka_unit_test(test_wait_ends_only_when_a_blocker_persists),
+        cmocka_unit_test(test_wait_with_a_timeout_outlasts_blockers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
