@@ -57,7 +57,7 @@ def wrote(name):
     return lambda c: (c.app.directory / name).exists()
 
 
-SNAPSHOT = ("snapshot create --name kept",)
+SNAPSHOT = ("snapshot create --name {app}-kept",)
 COMMANDS = {
     "up-new": Command("up", lambda c: c.app.serves("1") and c.app.read(), VOLUME | DISK | CAPACITY | ROLLOUT, ("down",)),
     "up-same": Command("up", running(3), VOLUME | DISK | ROLLOUT),
@@ -84,12 +84,12 @@ COMMANDS = {
     "exec": Command("exec -T db touch /www/data/file", shows("exec -T db ls /www/data", "file\n"), VOLUME | DISK),
     "cp": Command("cp compose.yaml db:/www/data/", shows("exec -T db cat /www/data/compose.yaml", "written"), VOLUME | DISK),
     "commit": Command("commit db committed", shows("image ls", "committed"), VOLUME | DISK),
-    "job-run": Command("job run job", printed("job done"), DISK),
+    "job-run": Command("job run job", shows("logs job", "job done"), DISK),
     "snapshot-create": Command("snapshot create --name fresh", shows("snapshot ls", "fresh"), NODE | DISK | ROLLOUT),
-    "snapshot-rm": Command("snapshot rm kept", lacks("snapshot ls", "kept"), setup=SNAPSHOT),
-    "snapshot-copy": Command("snapshot copy kept {client}", shows("snapshot inspect kept", "{client}"), NODE | DISK, SNAPSHOT),
-    "snapshot-export": Command("snapshot export kept exported", wrote("exported"), NODE | DISK, SNAPSHOT),
-    "snapshot-rollback": Command("app rollback --snapshot kept", lambda c: c.app.serves("1") and c.app.read() and c.last_row not in c.app.read(),
+    "snapshot-rm": Command("snapshot rm {app}-kept", lacks("snapshot ls", "{app}-kept"), setup=SNAPSHOT),
+    "snapshot-copy": Command("snapshot copy {app}-kept {client}", shows("snapshot inspect {app}-kept", "{client}"), NODE | DISK, SNAPSHOT),
+    "snapshot-export": Command("snapshot export {app}-kept exported", wrote("exported"), NODE | DISK, SNAPSHOT),
+    "snapshot-rollback": Command("app rollback --snapshot {app}-kept", lambda c: c.app.serves("1") and c.app.read() and c.last_row not in c.app.read(),
                                  NODE | DISK | CAPACITY, SNAPSHOT, discards=True),
     "clone": Command("clone {app} copy", shows("-p copy exec -T db ls /www/data", "rows\n"), NODE | DISK | CAPACITY | ROLLOUT, undo="down -v -p copy"),
     "move": Command("move db {client}", shows("ps db --format {{{{.Node}}}}", "{client}"), VOLUME | DISK),

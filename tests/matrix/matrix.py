@@ -32,7 +32,7 @@ class Cell:
         eventually(self.app.write, "db does not respond")
         self.first_rows = set(self.app.rows)
         for line in self.command.setup:
-            self.app.must(line)
+            self.app.must(self.expand(line))
         if self.name == "snapshot-rollback":
             eventually(self.app.write, "db does not respond")
         self.last_row = str(self.app.writes)
