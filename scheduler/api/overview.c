@@ -12,6 +12,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/core/times.h"
 #include "scheduler/core/turns.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
 #include "told.h"
@@ -120,6 +121,7 @@ static int put_service(struct board *b, struct describe *d, const struct service
 }
 
 static int put_app(struct board *b, struct describe *d, const struct app *a) {
+    if (leftovers_only(a)) return 0;
     Orlop__AppSummary *m = api__app_summary(d, a);
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
     void *value;
