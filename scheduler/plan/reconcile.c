@@ -20,6 +20,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/expect.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/swaps.h"
@@ -343,6 +344,6 @@ int plan_app(struct plan *p, const struct app *a) {
     if (!r) r = services(p, a, &needed, false);
     map_fini(&needed);
     if (!r && a->spec->app->remove_ended && !a->removing) remove_ended_app(p, a);
-    if (!r && a->removing && a->n_tasks == 0) plan__delete_app(p, a);
+    if (!r && leftovers_allow_delete(a)) plan__delete_app(p, a);
     return r < 0 ? r : p->error;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "leftovers.h"
 #include "net.h"
 #include "net_standing.h"
 #include "proto/rules.h"
@@ -309,6 +310,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
                      const Orlop__AppApplyRequest *asked, struct err *why) {
     struct spec *old = a->spec == p ? NULL : a->spec;
     void *value;
+    leftovers_reset(a);
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
         a->spec = spec_ref(p);
