@@ -119,9 +119,11 @@ static int get_update(struct service *svc, const Orlop__SnapshotUpdate *m, struc
     struct spec *good = m->good_revision ? revision_of(svc->app, m->good_revision) : NULL;
     if (m->phase < ORLOP__UPDATE_PHASE__UPDATE_DONE ||
         m->phase > ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK || !good != !m->good_revision ||
-        (good && !spec_find(good, svc->name)))
+        (good && !spec_find(good, svc->name)) ||
+        (m->fallback && m->phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING))
         return BAD(err, "the update of service %s is damaged", svc->name);
     svc->update.phase = m->phase;
+    svc->update.fallback = m->fallback;
     svc->update.good = good ? spec_ref(good) : NULL;
     svc->update.good_from = m->good_from;
     svc->update.since_ms = m->since_unix_ms;
