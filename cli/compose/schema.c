@@ -23,13 +23,13 @@
 #define REFUSES(text) .use = CF_REFUSES, .why = (text)
 
 /* Reasons that several rows share. */
-#define DRIVER_OPTS "they are for the drivers of other systems"
+#define DRIVER_OPTS "Orlop's network driver has no options"
 #define TEMPLATES "Swarm's placeholders, env, secret and config; no other actions"
-#define OWN_CACHE "builds have a cache on this machine, and no other"
-#define BY_CDI "by the node's CDI files"
+#define OWN_CACHE "builds use only the local cache"
+#define BY_CDI "defined by the node's CDI files"
 #define WINDOWS "it is for Windows containers"
-#define CGROUP_V1 "only cgroup v1 knows it"
-#define NEEDS_V1 "on nodes with cgroup v1; on others it has no effect, as with Docker"
+#define CGROUP_V1 "it exists only in cgroup v1"
+#define NEEDS_V1 "needs cgroup v1; ignored on cgroup v2, as in Docker"
 
 #define TEXT .type = &t_text
 #define FLAG .type = &t_flag
@@ -125,19 +125,17 @@ static const struct cf_key i_option = {
 /* ---- ports, volumes, secrets and configs of a service ---- */
 
 static const struct cf_key port_keys[] = {
-    {"name", TEXT, WARNS("names of ports are for people; nothing reads them")},
+    {"name", TEXT, WARNS("port names are only documentation")},
     {"mode", TEXT,
-     ONLY(
-         "with host one container of a node has the port, others wait; they need a `published` one",
-         "ingress", "host")},
+     ONLY("host needs `published`, and allows one container per node; others stay pending",
+          "ingress", "host")},
     {"host_ip", TEXT, DOES},
     {"target", .type = &t_int, .max = 65535, .min = 1, DOES},
     {"published", .type = &t_text_int, DOES,
-     .why =
-         "of a range each container gets one that no service publishes; if another program has it, "
-         "the container waits"},
+     .why = "with a range, each container gets a port that no service publishes, and waits if a "
+            "host process uses it"},
     {"protocol", TEXT, ONLY("other protocols are not forwarded", "tcp", "udp")},
-    {"app_protocol", TEXT, WARNS("a hint for proxies; nothing reads it")},
+    {"app_protocol", TEXT, WARNS("Orlop does not use this hint")},
 };
 static const struct cf_table port_table = {KEYS(port_keys), .finish = cf_finish_port};
 static const struct cf_key i_port = {"", .type = &t_port, .table = &port_table};
@@ -164,7 +162,7 @@ static const struct cf_table tmpfs_table = {KEYS(tmpfs_keys)};
 static const struct cf_key mount_image_keys[] = {{"subpath", TEXT, DOES}};
 static const struct cf_table mount_image_table = {KEYS(mount_image_keys)};
 static const struct cf_key volume_keys[] = {
-    {"type", TEXT, .flags = CF_NEED, PARTLY("volume, bind, tmpfs and image are done"),
+    {"type", TEXT, .flags = CF_NEED, PARTLY("only volume, bind, tmpfs and image"),
      .words = WORDS("bind", "volume", "tmpfs", "cluster", "npipe", "image")},
     {"source", TEXT, DOES},
     {"target", TEXT, DOES},
@@ -196,23 +194,23 @@ static const struct cf_key i_ulimit = {"", .type = &t_ulimit, .table = &ulimit_t
 static const struct cf_key i_host = {"", .type = &t_host, .item = &i_text};
 
 static const struct cf_key build_keys[] = {
-    {"context", TEXT, .flags = CF_CONTEXT, PARTLY("a directory; no address of a repository")},
+    {"context", TEXT, .flags = CF_CONTEXT, PARTLY("must be a directory, not a URL")},
     {"dockerfile", TEXT, DOES},
     {"dockerfile_inline", TEXT, DOES},
-    {"entitlements", LIST, PARTLY("network.host is there anyway")},
+    {"entitlements", LIST, PARTLY("network.host is always allowed")},
     {"args", .type = &t_args, .item = &i_text, .value = &i_scalar, DOES},
     {"ssh", KEYVALUE, DOES},
     {"labels", KEYVALUE, DOES},
     {"cache_from", LIST, WARNS(OWN_CACHE)},
     {"cache_to", LIST, WARNS(OWN_CACHE)},
     {"no_cache", FLAG, DOES},
-    {"no_cache_filter", TEXTS, DOES, .why = "all of it is built without the cache"},
+    {"no_cache_filter", TEXTS, DOES, .why = "disables the cache for all stages"},
     {"additional_contexts", .type = &t_contexts, .item = &i_text, .value = &i_scalar, DOES},
     {"network", TEXT,
-     ONLY("without one the steps reach the network, but no container's address, nor the loopback",
-          "default", "host", "none")},
-    {"provenance", .type = &t_text_bool, WARNS("none is written")},
-    {"sbom", .type = &t_text_bool, WARNS("none is written")},
+     ONLY("by default, build steps cannot reach containers or the host's loopback", "default",
+          "host", "none")},
+    {"provenance", .type = &t_text_bool, WARNS("attestations are not generated")},
+    {"sbom", .type = &t_text_bool, WARNS("attestations are not generated")},
     {"pull", FLAG, DOES},
     {"target", TEXT, DOES},
     {"shm_size", .type = &t_size_int, DOES},
@@ -223,7 +221,7 @@ static const struct cf_key build_keys[] = {
      .fallback = "/run/secrets/", DOES},
     {"tags", LIST, .identity = cf_id_text, DOES},
     {"ulimits", .type = &t_ulimits, .value = &i_ulimit, DOES},
-    {"platforms", LIST, PARTLY("this machine's")},
+    {"platforms", LIST, PARTLY("only the build machine's platform")},
 };
 static const struct cf_table build_table = {KEYS(build_keys), .finish = cf_finish_build};
 
@@ -231,28 +229,26 @@ static const struct cf_table build_table = {KEYS(build_keys), .finish = cf_finis
 
 static const struct cf_key update_keys[] = {
     {"parallelism", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
-    {"delay", DURATION, DOES, .why = "from the start of what was replaced last"},
+    {"delay", DURATION, DOES, .why = "measured from the start of the last replacement"},
     {"failure_action", TEXT, ALL("there are no others", "pause", "continue", "rollback")},
     {"monitor", DURATION, DOES,
      .why = "5 s unless it says otherwise; without this section a second, but 5 s for the first "
             "new container if it has no health check"},
     {"max_failure_ratio", NUM, DOES},
     {"order", TEXT, .words = WORDS("start-first", "stop-first"), DOES,
-     .why = "what serves stays until its successor does, whatever this says; where there can be "
-            "one alone "
-            "(one volume, device, address) the old one goes first"},
+     .why = "always start-first, unless both containers need the same volume, device or address"},
 };
 static const struct cf_table update_table = {KEYS(update_keys)};
 
-#define GPU_CAN "gpu, nvidia or amd; a device comes with all that its CDI file says"
-#define GPU_COUNT "the first ones, not free ones"
+#define GPU_CAN "gpu, nvidia or amd; the device's whole CDI definition is applied"
+#define GPU_COUNT "selects the first devices, even if they are in use"
 #define GPU_DRIVER "nvidia, amd, or cdi with names such as vendor.com/class=name"
 static const struct cf_key gpu_keys[] = {
     {"capabilities", LIST, .flags = CF_UNIQUE | CF_NEED, PARTLY(GPU_CAN)},
     {"count", .type = &t_count, .flags = CF_KEEP, DOES, .why = GPU_COUNT},
     {"device_ids", LIST, .flags = CF_UNIQUE, DOES},
     {"driver", TEXT, PARTLY(GPU_DRIVER)},
-    {"options", KEYVALUE, REFUSES("devices of CDI files have none")},
+    {"options", KEYVALUE, REFUSES("CDI devices have no options")},
 };
 static const struct cf_table gpu_table = {KEYS(gpu_keys), .finish = cf_finish_gpu};
 static const struct cf_key i_gpu_device = {"", OBJECT(gpu_table)};
@@ -261,7 +257,7 @@ static const struct cf_key gpus_keys[] = {
     {"count", .type = &t_count, .flags = CF_KEEP, DOES, .why = GPU_COUNT},
     {"device_ids", LIST, .flags = CF_UNIQUE, DOES},
     {"driver", TEXT, PARTLY(GPU_DRIVER)},
-    {"options", KEYVALUE, REFUSES("devices of CDI files have none")},
+    {"options", KEYVALUE, REFUSES("CDI devices have no options")},
 };
 static const struct cf_table gpus_table = {KEYS(gpus_keys), .finish = cf_finish_gpu};
 static const struct cf_key i_gpu = {"", OBJECT(gpus_table)};
@@ -282,7 +278,7 @@ static const struct cf_key reservation_keys[] = {
     {"cpus", NUM, DOES},
     {"memory", .type = &t_size_text, DOES},
     {"generic_resources", OBJECTS(i_generic),
-     REFUSES("nodes offer CPUs and memory only; `orlop node label` and a constraint choose one")},
+     REFUSES("only CPU and memory can be reserved; use `orlop node label` and a constraint")},
     {"devices", OBJECTS(i_gpu_device), DOES, .why = "shared, not reserved; " BY_CDI},
 };
 static const struct cf_table reservation_table = {KEYS(reservation_keys)};
@@ -316,11 +312,11 @@ static const struct cf_table placement_table = {KEYS(placement_keys)};
 static const struct cf_key deploy_keys[] = {
     {"mode", TEXT,
      ALL("there are no other modes", "replicated", "global", "replicated-job", "global-job")},
-    {"endpoint_mode", TEXT, ONLY("dnsrr: names lead to the containers", "vip", "dnsrr")},
+    {"endpoint_mode", TEXT, ONLY("dnsrr resolves to container IPs", "vip", "dnsrr")},
     {"replicas", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"labels", KEYVALUE, DOES},
     {"update_config", OBJECT(update_table), DOES},
-    {"rollback_config", OBJECT(update_table), DOES, .why = "without it, `update_config` counts"},
+    {"rollback_config", OBJECT(update_table), DOES, .why = "defaults to `update_config`"},
     {"resources", OBJECT(resources_table), DOES},
     {"restart_policy", OBJECT(restart_table), DOES},
     {"placement", OBJECT(placement_table), DOES},
@@ -372,7 +368,7 @@ static const struct cf_key i_device = {"", .type = &t_text_object, .table = &dev
 
 static const struct cf_key env_file_keys[] = {
     {"path", TEXT, .flags = CF_NEED | CF_HOSTPATH, DOES},
-    {"format", TEXT, PARTLY("only `raw` is known")},
+    {"format", TEXT, PARTLY("only `raw` is supported")},
     {"required", FLAG, .flags = CF_KEEP, DOES},
 };
 static const struct cf_table env_file_table = {KEYS(env_file_keys), .closed = true};
@@ -423,7 +419,7 @@ static const struct cf_key watch_keys[] = {
      .words = WORDS("rebuild", "sync", "restart", "sync+restart", "sync+exec"), DOES},
     {"target", TEXT, DOES},
     {"exec", OBJECT(hook_table), DOES},
-    {"initial_sync", BOOL, DOES, .why = "else it begins with what is newer than the image"},
+    {"initial_sync", BOOL, DOES, .why = "if unset, files newer than the image are synced"},
 };
 static const struct cf_table watch_table = {KEYS(watch_keys)};
 static const struct cf_key i_watch = {"", OBJECT(watch_table)};
@@ -432,11 +428,11 @@ static const struct cf_table develop_table = {KEYS(develop_keys)};
 
 static const struct cf_key logging_keys[] = {
     {"driver", TEXT,
-     ONLY("json-file and local mean Orlop's own log; syslog and journald get a copy of it",
+     ONLY("json-file and local use Orlop's own log; syslog and journald receive a copy",
           "json-file", "local", "none", "syslog", "journald")},
     {"options", .type = &t_options, .value = &i_option,
-     PARTLY("max-size, max-file and mode: non-blocking of every driver are done; tag of syslog and "
-            "journald; syslog-address (without TLS), syslog-facility, syslog-format")},
+     PARTLY("all drivers: max-size, max-file, mode: non-blocking; syslog and journald: tag; "
+            "syslog: syslog-address (without TLS), syslog-facility, syslog-format")},
 };
 static const struct cf_table logging_table = {KEYS(logging_keys)};
 
@@ -450,14 +446,14 @@ static const struct cf_key network_use_keys[] = {
     {"ipv4_address", TEXT, DOES, .fine = value_ipv4},
     {"ipv6_address", TEXT, REFUSES("containers have IPv4 addresses only")},
     {"link_local_ips", LIST, .flags = CF_UNIQUE, .identity = cf_id_text,
-     REFUSES("169.254.0.0/16 leads nowhere from a container")},
+     REFUSES("containers cannot reach 169.254.0.0/16")},
     {"mac_address", TEXT, DOES, .fine = value_mac,
-     .why = "several containers may have the same: each is alone on its link"},
+     .why = "need not be unique, because each container has its own link"},
     {"driver_opts", OPTIONS, REFUSES(DRIVER_OPTS)},
     {"priority", .type = &t_int_number, DOES},
     {"gw_priority", .type = &t_int_number, DOES},
     {"use_service_name_alias", FLAG, .flags = CF_KEEP, DOES,
-     .why = "false: known there by its other names only"},
+     .why = "if false, only the service's other names resolve in this network"},
 };
 static const struct cf_table network_use_table = {KEYS(network_use_keys)};
 static const struct cf_key i_network_use = {"", .type = &t_object_null,
@@ -474,45 +470,45 @@ static const struct cf_table provider_table = {KEYS(provider_keys)};
 /* ---- a service ---- */
 
 static const struct cf_key scale_keys[] = {
-    {"min", INT, .flags = CF_KEEP, DOES, .why = "1 unless said"},
-    {"max", INT, .flags = CF_NEED | CF_KEEP, DOES, .why = "quotas and limits count so many"},
+    {"min", INT, .flags = CF_KEEP, DOES, .why = "minimum replicas (default 1)"},
+    {"max", INT, .flags = CF_NEED | CF_KEEP, DOES, .why = "maximum replicas, used for quotas"},
     {"cpu", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "`70%` of a container's reservation, else of its limit, else of a processor"},
+     .why = "target usage, such as `70%` of the reservation, else the limit, else one CPU"},
     {"memory", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "`70%` of a container's reservation, else of its limit; or a size"},
+     .why = "target usage: a size, or a percentage of the reservation, else the limit"},
     {"requests", INT, .flags = CF_KEEP, DOES,
-     .why = "new TCP connections a second, for each container"},
-    {"up_after", DURATION, DOES, .why = "30 s unless said"},
-    {"down_after", DURATION, DOES, .why = "5 min unless said"},
+     .why = "target for new TCP connections per second and replica"},
+    {"up_after", DURATION, DOES, .why = "window for scaling up (default 30 s)"},
+    {"down_after", DURATION, DOES, .why = "window for scaling down (default 5 min)"},
 };
 static const struct cf_table scale_table = {KEYS(scale_keys), .closed = true};
 
 static const struct cf_key snapshot_keys[] = {
     {"before", .type = &t_command, .item = &i_text, DOES,
-     .why = "a command for each container; if it fails, there is no snapshot"},
+     .why = "command run in each container first; if it fails, the snapshot fails"},
     {"after", .type = &t_command, .item = &i_text, DOES,
-     .why = "a command for when it goes on, also after a failure"},
+     .why = "command run when the container resumes, even after a failure"},
     {"schedule", TEXT, .flags = CF_KEEP, DOES,
-     .why = "as a job's; services that have the same are taken together"},
-    {"timezone", TEXT, DOES, .why = "of `schedule`; UTC unless said"},
+     .why = "as for jobs; services with the same schedule share one snapshot"},
+    {"timezone", TEXT, DOES, .why = "time zone of `schedule` (default UTC)"},
     {"keep", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "how long, or how many; `7d` unless said. Older ones go when the schedule takes a new "
-            "one"},
+     .why =
+         "retention, as an age or a count (default `7d`); applied after each scheduled snapshot"},
     {"copies", LIST, .identity = cf_id_text, DOES,
-     .why = "nodes, and `s3:SECRET` for a store outside"},
+     .why = "where to copy snapshots: node names, or `s3:SECRET`"},
 };
 static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
 
 static const struct cf_key route_keys[] = {
-    {"host", TEXT, .flags = CF_NEED, DOES, .why = "the name that clients ask for"},
-    {"path", TEXT, DOES, .why = "and all below it; the containers see it as it is"},
+    {"host", TEXT, .flags = CF_NEED, DOES, .why = "the host name to match"},
+    {"path", TEXT, DOES, .why = "the path prefix to match; it is not stripped"},
     {"port", INT, .flags = CF_KEEP, DOES,
-     .why = "of the containers; else their only one in `expose` and `ports`, or 80"},
+     .why = "container port; default: the only port in `expose` and `ports`, otherwise 80"},
     {"protocol", TEXT, .words = WORDS("http", "h2c"), DOES,
-     .why = "that the containers speak; `h2c` for gRPC"},
-    {"tls", FLAG, .flags = CF_KEEP, DOES, .why = "`false`: by HTTP, without a certificate"},
-    {"certificate", TEXT, DOES, .why = "a secret with it and its chain in PEM; else by ACME"},
-    {"key", TEXT, DOES, .why = "a secret with the key of that"},
+     .why = "backend protocol; `h2c` for gRPC"},
+    {"tls", FLAG, .flags = CF_KEEP, DOES, .why = "`false` serves plain HTTP"},
+    {"certificate", TEXT, DOES, .why = "secret with the PEM certificate chain; default: ACME"},
+    {"key", TEXT, DOES, .why = "secret with the certificate's private key"},
 };
 static const struct cf_table route_table = {KEYS(route_keys), .closed = true};
 static const struct cf_key i_route = {"", .type = &t_text_object, .table = &route_table};
@@ -521,28 +517,27 @@ static const struct cf_type t_routes = {K(CF_STR) | K(CF_MAP) | K(CF_SEQ), CF_ME
 
 static const struct cf_key orlop_keys[] = {
     {"route", .type = &t_routes, .table = &route_table, .item = &i_route, DOES,
-     .why =
-         "`shop.example.org/api`, the long form, or a list; `traefik`: as its labels say; `none`"},
+     .why = "`shop.example.org/api`, the long syntax, or a list; `traefik` to use labels; `none`"},
     {"docker_api", TEXT, .words = WORDS("all", "app", "read", "node"), DOES,
-     .why = "what it may do by the docker.sock that it mounts"},
+     .why = "permissions of the mounted docker.sock"},
     {"schedule", TEXT, .flags = CF_KEEP, DOES,
-     .why = "cron's five fields, `@daily`, `@every 10m`: it is a job"},
-    {"timezone", TEXT, DOES, .why = "of `schedule`; UTC unless said"},
+     .why = "makes the service a job: a cron expression, `@daily` or `@every 10m`"},
+    {"timezone", TEXT, DOES, .why = "time zone of `schedule` (default UTC)"},
     {"overlap", TEXT, .words = WORDS("forbid", "allow", "replace"), DOES,
-     .why = "when a run is due and the one before has not ended; `forbid` unless said"},
+     .why = "what to do if the previous run is still active (default `forbid`)"},
     {"deadline", DURATION, DOES, .why = "how late a run may begin"},
     {"timeout", DURATION, DOES, .why = "how long a run may take"},
     {"keep", INT, .flags = CF_KEEP, DOES,
-     .why = "runs that have completed, and as many others; 3 unless said"},
-    {"scale", OBJECT(scale_table), DOES, .why = "as many containers as its load needs"},
+     .why = "how many successful runs to keep, and as many failed runs (default 3)"},
+    {"scale", OBJECT(scale_table), DOES, .why = "enables autoscaling"},
     {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
-    {"drain", DURATION, DOES, .why = "how long its connections may last before a container stops"},
+    {"drain", DURATION, DOES, .why = "connection draining timeout before a container stops"},
     {"priority", INT, .max = LIMIT_PRIORITY, DOES,
-     .why = "where no node has room, containers of a lower one leave"},
-    {"prefer", LIST, DOES, .why = "constraints that need not hold, or `service == NAME`"},
+     .why = "preempts lower-priority containers if no node has capacity"},
+    {"prefer", LIST, DOES, .why = "soft constraints, or `service == NAME`"},
     {"avoid", LIST, DOES, .why = "the opposite of `prefer`"},
     {"on_partition", TEXT, .words = WORDS("keep", "stop"), DOES,
-     .why = "`stop`: never two at once; it ends where no scheduler is heard"},
+     .why = "`stop`: stop when no scheduler is reachable, so that a replica never runs twice"},
 };
 static const struct cf_table orlop_table = {KEYS(orlop_keys), .closed = true};
 
@@ -554,17 +549,18 @@ static const struct cf_table orlop_table = {KEYS(orlop_keys), .closed = true};
 static const struct cf_key service_keys[] = {
     SETTINGS(SETTING) /* those that are only passed on */
     {"annotations", KEYVALUE, DOES},
-    {"attach", FLAG, .flags = CF_KEEP, DOES, .why = "for `orlop up --follow`"},
+    {"attach", FLAG, .flags = CF_KEEP, DOES, .why = "applies to `orlop up --follow`"},
     {"blkio_config", OBJECT(blkio_table), DOES, .why = "weights need BFQ on the node"},
-    {"build", .type = &t_build, .table = &build_table, DOES, .why = "by Buildah"},
+    {"build", .type = &t_build, .table = &build_table, DOES,
+     .why = "images are built with Buildah"},
     {"cap_add", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES, .fine = value_capability},
     {"cap_drop", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES, .fine = value_capability},
     {"cgroup", TEXT, .words = WORDS("host", "private"), DOES},
-    {"cgroup_parent", TEXT, REFUSES("the agent chooses where cgroups are")},
+    {"cgroup_parent", TEXT, REFUSES("Orlop manages the cgroup hierarchy")},
     {"command", .type = &t_command, .item = &i_text, DOES},
     {"configs", .type = &t_uses, .item = &i_use, .identity = cf_id_config, .fallback = "/", DOES},
     {"container_name", TEXT, .pattern = "[a-zA-Z0-9][a-zA-Z0-9_.-]+", DOES, .fine = value_container,
-     .why = "of a service with one container: its name, and an alias in its networks"},
+     .why = "for a single replica: sets its name and a network alias"},
     {"cpu_count", INT, .max = INT32_MAX, REFUSES(WINDOWS)},
     {"cpu_percent", NUM, .max = 100, REFUSES(WINDOWS)},
     {"cpu_period", .type = &t_int_number, DOES},
@@ -581,9 +577,10 @@ static const struct cf_key service_keys[] = {
     {"develop", .type = &t_object_null, .table = &develop_table, DOES},
     {"device_cgroup_rules", LIST, .flags = CF_UNIQUE, DOES},
     {"devices", .type = &t_devices, .item = &i_device, .identity = cf_id_device,
-     PARTLY("files of the node, each by its own name; vendor.com/class=name " BY_CDI)},
+     PARTLY("host device files, listed individually, or vendor.com/class=name " BY_CDI)},
     {"dns", TEXTS, .flags = CF_UNIQUE | CF_NOT_EMPTY, .identity = cf_id_text, DOES,
-     .fine = value_address, .why = "asked for other names; 127.0.0.1 is the container's own"},
+     .fine = value_address,
+     .why = "used for external names; 127.0.0.1 is the container's loopback"},
     {"dns_opt", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"dns_search", TEXTS, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"entrypoint", .type = &t_command, .item = &i_text, DOES},
@@ -593,8 +590,8 @@ static const struct cf_key service_keys[] = {
     {"expose", NUMBERED, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"extends", .type = &t_extends, .table = &extends_table, DOES},
     {"external_links", LIST, .flags = CF_UNIQUE, DOES,
-     .why = "in an external network that both are in; NAME is a service.app, a container_name or "
-            "app-service-1"},
+     .why =
+         "needs a shared external network; NAME is service.app, a container_name or app-service-1"},
     {"extra_hosts", .type = &t_hosts, .item = &i_text, .value = &i_host, DOES},
     {"gpus", .type = &t_gpus, .item = &i_gpu, .words = WORDS("all"), DOES, .why = BY_CDI},
     {"group_add", NUMBERED, .flags = CF_UNIQUE, DOES},
@@ -602,15 +599,15 @@ static const struct cf_key service_keys[] = {
     {"hostname", TEXT, DOES, .fine = value_hostname},
     {"image", TEXT, DOES, .fine = value_image},
     {"ipc", TEXT,
-     ONLY("a container of this app, shareable or not", "private", "shareable", "host",
-          "service:NAME", "container:NAME")},
+     ONLY("the container must be in this app, but need not be shareable", "private", "shareable",
+          "host", "service:NAME", "container:NAME")},
     {"isolation", TEXT,
-     ONLY("`microvm` gives each container a kernel of its own; the others are for Windows",
-          "default", "container", "microvm")},
+     ONLY("`microvm` gives each container its own kernel; other values are for Windows", "default",
+          "container", "microvm")},
     {"label_file", TEXTS, .flags = CF_HOSTPATH, DOES},
     {"labels", KEYVALUE, DOES},
     {"links", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES,
-     .why = "services find each other by name; an alias is one for all in the network"},
+     .why = "not needed for name resolution; an alias is visible to the whole network"},
     {"logging", .type = &t_logging, .table = &logging_table, DOES},
     {"mac_address", TEXT, DOES, .fine = value_mac},
     {"mem_limit", SIZE, DOES},
@@ -619,27 +616,27 @@ static const struct cf_key service_keys[] = {
      .why = NEEDS_V1},
     {"memswap_limit", SIZE, DOES},
     {"models", .type = &t_networks, .item = &i_text, .value = &i_model_use,
-     REFUSES("models come from other tools")},
+     REFUSES("Orlop has no model runner")},
     {"network_mode", TEXT,
-     ONLY("a network by its name belongs to `networks`, a container to this app", "none", "host",
+     ONLY("use `networks` for a named network; a container must be in this app", "none", "host",
           "bridge", "default", "service:NAME", "container:NAME")},
     {"networks", .type = &t_networks, .flags = CF_UNIQUE, .item = &i_text, .value = &i_network_use,
      DOES},
     {"oom_kill_disable", FLAG, DOES, .why = NEEDS_V1},
     {"pid", .type = &t_text_null,
-     ONLY("a container of this app", "host", "service:NAME", "container:NAME")},
+     ONLY("the container must be in this app", "host", "service:NAME", "container:NAME")},
     {"pids_limit", .type = &t_int_number, DOES,
-     .why = "without it 15 % of the node's, so that a fork bomb harms nobody; -1: none. "
-            "All containers together have 80 %"},
-    {"platform", TEXT, PARTLY("Linux, on a node of this architecture: nothing is emulated")},
+     .why = "default 15% of the node's limit, to contain fork bombs; -1 is unlimited. All "
+            "containers together can use 80%"},
+    {"platform", TEXT, PARTLY("Linux only; needs a node of that architecture (no emulation)")},
     {"ports", .type = &t_ports, .flags = CF_UNIQUE, .item = &i_port, .identity = cf_id_port, DOES},
     {"post_start", OBJECTS(i_hook), DOES,
-     .why = "one that fails ends the container; `restart` says what follows"},
+     .why = "a failed hook stops the container, and `restart` applies"},
     {"pre_start", OBJECTS(i_pre_start),
-     REFUSES("use a service of its own, and `depends_on` with service_completed_successfully")},
-    {"pre_stop", OBJECTS(i_hook), DOES, .why = "its time is of `stop_grace_period`"},
+     REFUSES("use a separate service, and `depends_on` with service_completed_successfully")},
+    {"pre_stop", OBJECTS(i_hook), DOES, .why = "counts against `stop_grace_period`"},
     {"profiles", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
-    {"provider", OBJECT(provider_table), REFUSES("services of other tools are not run")},
+    {"provider", OBJECT(provider_table), REFUSES("Orlop does not run provider plugins")},
     {"pull_policy", TEXT,
      .pattern =
          "always|never|build|if_not_present|missing|refresh|daily|weekly|every_([0-9]+[wdhms])+",
@@ -647,32 +644,30 @@ static const struct cf_key service_keys[] = {
     {"pull_refresh_after", TEXT, .pattern = "^([0-9]+[wdhms])+$", DOES},
     {"restart", TEXT, DOES},
     {"runtime", TEXT,
-     ONLY("Orlop has one runtime of its own, which does what runc does; microvm is `isolation: "
-          "microvm`; nvidia beside `gpus` or `devices` of a reservation",
+     ONLY("Orlop's built-in runtime replaces runc; microvm means `isolation: microvm`; nvidia "
+          "needs `gpus` or a device reservation",
           "runc", "io.containerd.runc.v2", "nvidia", "microvm")},
     {"scale", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"secrets", .type = &t_uses, .item = &i_use, .identity = cf_id_secret,
      .fallback = "/run/secrets/", DOES},
     {"security_opt", LIST, .flags = CF_UNIQUE,
-     PARTLY(
-         "no-new-privileges (true unless it says false), seccomp: unconfined or a file; system "
-         "calls of other machines are refused whatever it says; apparmor: a profile that the node "
-         "has loaded")},
+     PARTLY("no-new-privileges (default true); seccomp: unconfined or a file (system calls of "
+            "other architectures are always denied); apparmor: a profile loaded on the node")},
     {"stop_grace_period", DURATION, DOES},
     {"stop_signal", TEXT, DOES, .fine = value_signal},
     {"storage_opt", OPTIONS,
-     PARTLY("`size`, on nodes with project quotas; others refuse the container")},
-    {"sysctls", KEYVALUE, PARTLY("those of the container's own namespaces")},
+     PARTLY("only `size`; nodes without project quotas reject the container")},
+    {"sysctls", KEYVALUE, PARTLY("only sysctls in the container's own namespaces")},
     {"tmpfs", TEXTS, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"ulimits", .type = &t_ulimits, .value = &i_ulimit, DOES, .fine = value_ulimit},
-    {"use_api_socket", BOOL, REFUSES("there is no such socket")},
+    {"use_api_socket", BOOL, REFUSES("mount /var/run/docker.sock instead")},
     {"user", TEXT, DOES, .fine = value_user},
-    {"userns_mode", TEXT, ONLY("only host is done in this version", "host")},
-    {"uts", TEXT, ONLY("containers do not share their names", "host")},
+    {"userns_mode", TEXT, ONLY("user namespaces are not supported", "host")},
+    {"uts", TEXT, ONLY("containers cannot share a UTS namespace", "host")},
     {"volumes", .type = &t_volumes, .flags = CF_UNIQUE, .item = &i_volume, .identity = cf_id_volume,
      DOES},
     {"volumes_from", LIST, .flags = CF_UNIQUE,
-     PARTLY("from services of the file, not from other containers, nor what an image asks for")},
+     PARTLY("only from services in the file; excludes volumes declared by the image")},
     {"working_dir", TEXT, DOES, .fine = value_path},
     {"x-orlop", OBJECT(orlop_table), DOES},
 };
@@ -687,7 +682,7 @@ static const struct cf_table external_table = {KEYS(external_keys)};
 
 static const struct cf_key subnet_keys[] = {
     {"subnet", TEXT, DOES,
-     .why = "a node that has an address or a route in it refuses the containers"},
+     .why = "a node with an overlapping address or route rejects the containers"},
     {"ip_range", TEXT, DOES},
     {"gateway", TEXT, DOES},
     {"aux_addresses", .type = &t_options, .value = &i_text, DOES},
@@ -696,8 +691,8 @@ static const struct cf_table subnet_table = {KEYS(subnet_keys)};
 static const struct cf_key i_subnet = {"", OBJECT(subnet_table)};
 static const struct cf_key ipam_keys[] = {
     {"driver", TEXT, ONLY("addresses come from Orlop's own pool", "default")},
-    {"config", .type = &t_subnets, .item = &i_subnet, PARTLY("one IPv4 subnet is done")},
-    {"options", .type = &t_options, .value = &i_text, REFUSES("Orlop's own pool has none")},
+    {"config", .type = &t_subnets, .item = &i_subnet, PARTLY("only one IPv4 subnet")},
+    {"options", .type = &t_options, .value = &i_text, REFUSES("Orlop's IPAM has no options")},
 };
 static const struct cf_table ipam_table = {KEYS(ipam_keys)};
 static const struct cf_key network_keys[] = {
@@ -706,7 +701,7 @@ static const struct cf_key network_keys[] = {
      ONLY("bridge and overlay mean Orlop's own network", "bridge", "overlay", "default")},
     {"driver_opts", OPTIONS, REFUSES(DRIVER_OPTS)},
     {"ipam", OBJECT(ipam_table), DOES},
-    {"external", EXTERNAL, DOES, .why = "another app has it, or `orlop network create` makes it"},
+    {"external", EXTERNAL, DOES, .why = "created by another app or by `orlop network create`"},
     {"internal", FLAG, DOES},
     {"enable_ipv4", FLAG, .flags = CF_KEEP, PARTLY("always on")},
     {"enable_ipv6", FLAG, .flags = CF_KEEP, PARTLY("containers have IPv4 addresses only")},
@@ -718,12 +713,12 @@ static const struct cf_key i_network = {"", .type = &t_object_null, .table = &ne
 
 static const struct cf_key volume_res_keys[] = {
     {"name", TEXT, DOES, .fine = value_volume,
-     .why = "`{{.Task.Slot}}` in it: one for each container"},
-    {"driver", TEXT, ONLY("volumes are directories of the node", "local")},
+     .why = "`{{.Task.Slot}}` gives one volume per replica"},
+    {"driver", TEXT, ONLY("volumes are directories on the node", "local")},
     {"driver_opts", OPTIONS, DOES,
      .why = "`type` none, tmpfs or nfs (`o: addr=` is an IP address), `device`, `o`; or `size` "
             "alone, on nodes with project quotas"},
-    {"external", EXTERNAL, DOES, .why = "another app has it, or `orlop volume create` makes it"},
+    {"external", EXTERNAL, DOES, .why = "created by another app or by `orlop volume create`"},
     {"labels", KEYVALUE, DOES},
 };
 static const struct cf_table volume_res_table = {KEYS(volume_res_keys),
@@ -735,7 +730,7 @@ static const struct cf_key secret_keys[] = {
     {"name", TEXT, DOES, .fine = value_resource},
     {"environment", TEXT, .flags = CF_KEEP, DOES},
     {"file", TEXT, .flags = CF_HOSTPATH | CF_KEEP, DOES},
-    {"external", EXTERNAL, DOES, .why = "`orlop secret create` makes it"},
+    {"external", EXTERNAL, DOES, .why = "created by `orlop secret create`"},
     {"labels", KEYVALUE, WARNS("labels of secrets are not kept")},
     {"driver", TEXT, REFUSES("there are no secret drivers")},
     {"driver_opts", OPTIONS, REFUSES("there are no secret drivers")},
@@ -749,7 +744,7 @@ static const struct cf_key config_keys[] = {
     {"content", TEXT, .flags = CF_KEEP, DOES},
     {"environment", TEXT, .flags = CF_KEEP, DOES},
     {"file", TEXT, .flags = CF_HOSTPATH | CF_KEEP, DOES},
-    {"external", EXTERNAL, DOES, .why = "`orlop secret create --config` makes it"},
+    {"external", EXTERNAL, DOES, .why = "created by `orlop secret create --config`"},
     {"labels", KEYVALUE, WARNS("labels of configs are not kept")},
     {"template_driver", TEXT, ONLY(TEMPLATES, "golang")},
 };
@@ -783,7 +778,7 @@ static const struct cf_key root_keys[] = {
     {"name", TEXT, DOES},
     {"include", .type = &t_include, .item = &i_include, DOES},
     {"services", RESOURCES(cf_service), .flags = CF_NAMES | CF_KEEP, DOES, .fine = value_service},
-    {"models", RESOURCES(i_model), REFUSES("models come from other tools")},
+    {"models", RESOURCES(i_model), REFUSES("Orlop has no model runner")},
     {"networks", RESOURCES(i_network), DOES, .fine = value_resource},
     {"volumes", RESOURCES(i_volume_res), .flags = CF_NAMES, DOES, .fine = value_volume},
     {"secrets", RESOURCES(i_secret), .flags = CF_NAMES, DOES, .fine = value_resource},
