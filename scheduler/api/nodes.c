@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 
+#include "blocker.h"
 #include "handlers.h"
 #include "runtime/base/mem.h"
 #include "scheduler/cluster/cluster.h"
@@ -30,7 +31,7 @@ static void explain_stay(const struct state *s, const struct task *t, struct err
     else if (next != t && rule_final(next))
         err_say(ret, -EBUSY, "%s stays: its successor has failed%s%s", name,
                 *next->status.reason ? ": " : "", next->status.reason);
-    else if (next == t && plan_moves_to(s, t, &why) < 0)
+    else if ((next == t && plan_moves_to(s, t, &why) < 0) || blocker_of_drain(t->service, &why) < 0)
         err_say(ret, -EBUSY, "%s stays: %s", name, why.text);
 }
 
