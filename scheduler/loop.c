@@ -213,7 +213,8 @@ static void observe(void *ctx, const struct change *c) {
     count_time(s, c);
     if (c->app) sched__work_of(s, c->app->name)->dirty = true;
     if (c->kind == CHANGE_NODE_UP || c->kind == CHANGE_NODE_DOWN || c->kind == CHANGE_NODE_LABELS ||
-        c->kind == CHANGE_NODE_MODE || c->kind == CHANGE_PLACING || c->kind == CHANGE_MEMBERS)
+        c->kind == CHANGE_NODE_MODE || c->kind == CHANGE_NODE_REMOVED ||
+        c->kind == CHANGE_PLACING || c->kind == CHANGE_MEMBERS)
         sched_plan_all(s);
     if (c->kind == CHANGE_RESTORED) { /* nodes say Hello to the new incarnation, in time */
         s->restores++;
