@@ -82,6 +82,19 @@ static int place_for(struct plan *p, const struct task *t, struct place *ret, st
     return r;
 }
 
+/* T starts beside the task that it replaces, whose node therefore looks one replica fuller than it
+ * will be. Returns that node if choosing BEST would spread the service worse. */
+static const struct node *keep_spread(const struct place *x, const struct task *t,
+                                      const struct node *best) {
+    const struct task *old = t->older ? rule_beside(t->service, t->slot, t) : NULL;
+    if (!old || !old->node || old->node == best || x->only || x->but) return best;
+    if (!place_keeps_spread(x, old, best)) return best;
+    const struct node *same;
+    struct place there = *x;
+    there.only = old->node;
+    return place_pick(&there, &same, NULL) == 0 ? same : best;
+}
+
 /* Where room is kept for it, or back to its files, where that is possible: on another node it begins anew. */
 static int choose_node(struct plan *p, const struct task *t, const struct node **ret,
                        struct err *why) {
@@ -96,7 +109,7 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
     if (back.only && (!x.only || x.only == back.only) && place_pick(&back, ret, NULL) == 0)
         return 0;
     r = place_pick(&x, ret, why);
-    if (r < 0) *ret = NULL;
+    *ret = r < 0 ? NULL : keep_spread(&x, t, *ret);
     return r;
 }
 
@@ -175,10 +188,11 @@ void plan__elsewhere(struct plan *p, const struct task *t, const struct task *re
     plan__create(p, t->service, t->slot, replaces);
 }
 
-/* What is true for it need not be for other replicas. */
-static bool has_a_place_of_its_own(const struct task *t) {
-    const struct task *old = rule_beside(t->service, t->slot, t);
-    return spec_is_global(t->def) || (old && rule_displaced(old));
+/* T has fewer nodes to choose from than its service, so other replicas may fit although T does not. */
+static bool has_slot_constraints(struct plan *p, const struct task *t) {
+    struct place x;
+    return spec_is_global(t->def) || place_for(p, t, &x, NULL) < 0 || x.only || x.but ||
+           place__home(&x, place__is_joined(&x));
 }
 
 /* Node and addresses for T; the entry itself is the caller's. */
@@ -231,7 +245,7 @@ bool plan__assign(struct plan *p, const struct task *t) {
     if (r == -ENOMEM) p->error = r;
     /* Nothing tells when an address has rested long enough, or a lost volume is given up. */
     if (r == -ENOSPC || r == -EADDRINUSE || r == -ENODATA) plan__wake(p, p->now_ms + 1000);
-    if (r < 0) return r == -ENODATA || has_a_place_of_its_own(t);
+    if (r < 0) return r == -ENODATA || has_slot_constraints(p, t);
     Orlop__EntryTaskAssign *e =
         plan__add(p, ORLOP__ENTRY__WHAT_TASK_ASSIGN, &orlop__entry_task_assign__descriptor);
     if (!e) return false;

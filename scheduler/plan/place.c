@@ -7,6 +7,7 @@
 #include "place_why.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/state/rules.h"
 #include "scheduler/state/stay.h"
 
 /* --- score: lower is better ------------------------------------------------------------------ */
@@ -69,6 +70,14 @@ static struct filling filling_of(const struct place *p, const struct node *n) {
     return f;
 }
 
+static uint64_t affinity_score(const struct place *p, const struct leanings *l,
+                               const struct node *n) {
+    uint64_t sum = PLACE_NEUTRAL;
+    for (size_t i = 0; i < l->n_services; i++)
+        if (mates_on(p, l->services[i].svc, n)) sum += l->services[i].avoid ? 1 : UINT64_MAX;
+    return sum;
+}
+
 static void score(const struct place *p, const struct leanings *l, const struct node *n,
                   struct zones *zones, uint64_t ret[static SCORES]) {
     const Orlop__Placement *how = p->def->def->placement;
@@ -77,9 +86,7 @@ static void score(const struct place *p, const struct leanings *l, const struct 
     ret[MISSES] = place__misses(l, n);
     for (size_t i = 0; i < SPREADS_MAX; i++)
         ret[SPREAD + i] = how && i < how->n_spread ? mates_in_zone(p, n, i, zones) : 0;
-    ret[NEAR] = PLACE_NEUTRAL;
-    for (size_t i = 0; i < l->n_services; i++)
-        if (mates_on(p, l->services[i].svc, n)) ret[NEAR] += l->services[i].avoid ? 1 : UINT64_MAX;
+    ret[NEAR] = affinity_score(p, l, n);
     ret[MATES] = l->apart ? mates_on(p, p->svc, n) : 0;
     ret[RANK] = place__rank(&f, p->s->placing.pack);
 }
@@ -121,6 +128,35 @@ bool place_is_better(const struct place *p, const struct node *to, const struct 
     return is_better_filled(p, to, from);
 }
 
+/* Replicas on N, without those that are leaving or being replaced. */
+static uint32_t mates_staying(const struct place *p, const struct node *n) {
+    uint32_t mates = loads_mates(p->loads, n, p->svc);
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (t->service != p->svc || !rule_lives(t)) continue;
+        mates += !t->newer || !rule_lives(state_newest(p->svc, t->slot));
+    }
+    return mates;
+}
+
+/* The criteria have the order of score(). Zones are not counted, which would scan the whole service
+ * for each replica: a replica keeps its zone unless the revision changes the spread label. */
+bool place_keeps_spread(const struct place *p, const struct task *old, const struct node *other) {
+    const Orlop__Placement *how = p->def->def->placement, *before = old->def->def->placement;
+    const struct node *n = old->node;
+    struct leanings l;
+    if (!n->up || rule_replicas(p->svc) < 2 || loads_sum_up(p->loads) < 0) return false;
+    place__leanings(p, &l);
+    if (place__lacks_limits(n, p->def) != place__lacks_limits(other, p->def) ||
+        place__misses(&l, n) != place__misses(&l, other))
+        return false;
+    for (size_t i = 0; how && i < how->n_spread && i < SPREADS_MAX; i++)
+        if (!is_alike(n, other, how->spread[i]))
+            return before && i < before->n_spread && str_eq(before->spread[i], how->spread[i]);
+    return l.apart && affinity_score(p, &l, n) == affinity_score(p, &l, other) &&
+           mates_on(p, p->svc, other) && mates_staying(p, n) <= mates_staying(p, other);
+}
+
 int place_search(const struct place *p, const struct node **ret, struct err *why) {
     char what[STAY_TEXT_MAX];
     const struct node *home = stay_home(p->s, p->svc, p->spec, p->def, p->slot, what), *best = NULL;
@@ -132,6 +168,7 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
     bool joined = place__is_joined(p);
     void *value;
     if (loads_sum_up(p->loads) < 0) return err_say(why, -ENOMEM, "no memory");
+    if (home && !home->up) return place__refuse(p, home, what, &last, why);
     place__leanings(p, &l);
     for (size_t i = 0; map_next(&p->s->nodes, &i, NULL, &value);) {
         const struct node *n = value;

@@ -17,5 +17,7 @@ must_use int place_pick(const struct place *p, const struct node **ret, struct e
 must_use int place_search(const struct place *p, const struct node **ret, struct err *why);
 /* Would a task that FROM has be better off on TO? */
 bool place_is_better(const struct place *p, const struct node *to, const struct node *from);
+/* Does the replacement of OLD keep its service better spread on OLD's node than on OTHER? */
+bool place_keeps_spread(const struct place *p, const struct task *old, const struct node *other);
 
 #endif
