@@ -4,8 +4,20 @@
 #include <errno.h>
 
 #include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scheduler/state/job_app.h"
 #include "scheduler/state/jobs.h"
 #include "scheduler/state/rules.h"
+
+enum {
+    RETRIES_MAX = 6,      /* of a run without `max_attempts`, once the next run is due */
+    RECENT_FAILURE_S = 5, /* a restart can be over between two checks */
+};
+
+/* Why a stuck run is stopped. */
+static const char failing_outdated[] = "it was failing, and the job has been updated";
+static const char unstarted_outdated[] = "it could not start, and the job has been updated";
+static const char retries_exhausted[] = "it kept failing until the next run was due";
 
 struct look {
     struct plan *p;
@@ -14,7 +26,8 @@ struct look {
     const Orlop__Schedule *def;
     struct schedule when;
     struct runs runs;
-    size_t left; /* moments */
+    size_t left;   /* moments */
+    bool clearing; /* a stuck run is being stopped: the next run waits instead of being skipped */
 };
 
 static void add_due(const struct look *l, Orlop__EntryJobDue__What what, int64_t at_s) {
@@ -44,11 +57,40 @@ static void next_moment(struct look *l) {
     int64_t at_s = schedule_last(&l->when, last_s, l->wall_s);
     if (!at_s || !l->left) return;
     bool late = is_late(l, at_s), blocked = jobs_may_run(l->def, &l->runs, l->p->now_ms, NULL) < 0;
-    if (blocked && l->def->deadline_ms && !late) return; /* it may still come to its run */
+    if (blocked && (l->def->deadline_ms || l->clearing) && !late)
+        return; /* it may still come to its run */
     l->left--;
     add_due(l,
             late && !blocked ? ORLOP__ENTRY_JOB_DUE__WHAT__LATE : ORLOP__ENTRY_JOB_DUE__WHAT__RUN,
             at_s);
+}
+
+/* T is waiting for a restart, or was just restarted. A retry that keeps running may still succeed. */
+static bool is_retrying(const struct look *l, const struct task *t) {
+    if (t->status.state != ORLOP__TASK_STATE__RUNNING) return t->status.failures > 0;
+    int64_t ended_s = t->more->last_ended_unix_ms / 1000;
+    return t->status.restarts && ended_s > l->wall_s - RECENT_FAILURE_S &&
+           ended_s < l->wall_s + RECENT_FAILURE_S;
+}
+
+static bool is_outdated(const struct look *l, const struct service *run) {
+    int r = job_app_is_outdated(l->job, run);
+    if (r < 0) l->p->error = r;
+    return r > 0;
+}
+
+/* A run that makes no progress must not block the schedule. NULL: RUN is not stuck. */
+static const char *why_stuck(const struct look *l, const struct service *run) {
+    const struct task *t = jobs_task(run);
+    const Orlop__RestartPolicy *policy = t->def->def->restart;
+    bool retrying = is_retrying(l, t);
+    if (!retrying && rule_started(t)) return NULL;
+    if (retrying && is_outdated(l, run)) return failing_outdated;
+    int64_t created_s = l->wall_s - (l->p->now_ms - t->created_ms) / 1000;
+    if (!schedule_last(&l->when, created_s, l->wall_s)) return NULL;
+    if (!retrying) return is_outdated(l, run) ? unstarted_outdated : NULL;
+    bool exhausted = policy && !policy->max_attempts && t->status.restarts >= RETRIES_MAX;
+    return exhausted ? retries_exhausted : NULL;
 }
 
 /* NULL: it may go on. */
@@ -59,7 +101,7 @@ static const char *why_to_stop(const struct look *l, const struct service *run) 
     if (!t->node && for_s && is_late(l, for_s)) return "it could not begin before its deadline";
     bool too_long =
         l->def->timeout_ms && l->p->now_ms - t->created_ms >= (int64_t) l->def->timeout_ms;
-    return too_long ? "it took longer than its timeout" : NULL;
+    return too_long ? "it took longer than its timeout" : why_stuck(l, run);
 }
 
 static void add_stop(const struct look *l, const struct service *run, const char *reason) {
@@ -71,14 +113,24 @@ static void add_stop(const struct look *l, const struct service *run, const char
     e->reason = (char *) (uintptr_t) reason;
 }
 
+/* RUN is stopped as stuck, and its node can end it. REASON may be NULL. */
+static bool is_being_cleared(const struct service *run, const char *reason) {
+    const struct task *t = jobs_task(run);
+    if (!reason || !t || rule_final(t) || (t->node && !t->node->up)) return false;
+    return str_eq(reason, failing_outdated) || str_eq(reason, unstarted_outdated) ||
+           str_eq(reason, retries_exhausted);
+}
+
 /* A failure is not pushed out by what goes well after it, nor the last success by failures. */
-static void look_at_runs(const struct look *l) {
+static void look_at_runs(struct look *l) {
     uint32_t completed = 0, others = 0;
+    l->clearing = false;
     for (size_t i = 0; i < l->runs.n; i++) {
         const struct service *run = l->runs.v[i];
         bool over = rule_oneoff_over(run);
         const char *reason = over ? NULL : why_to_stop(l, run);
         if (reason) add_stop(l, run, reason);
+        l->clearing |= is_being_cleared(run, reason ? reason : run->job.text);
         if (over && (jobs_completed(run) ? ++completed : ++others) > l->def->keep)
             plan__remove_oneoff(l->p, run);
     }

@@ -49,6 +49,22 @@ static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct
     return s->name && s->container_name ? s : NULL;
 }
 
+/* Reverts what make_run() has changed, and compares the hashes. */
+int job_app_is_outdated(const struct service *job, const struct service *run) {
+    const struct spec_service *now = spec_find(job->app->spec, job->name);
+    Orlop__Service def = *spec_find(run->oneoff, run->name)->def;
+    struct spec_service then = {.def = &def};
+    if (def.n_networks != now->def->n_networks) return 1;
+    def.name = now->def->name;
+    def.container_name = now->def->container_name;
+    def.oneoff = now->def->oneoff;
+    def.mode = now->def->mode;
+    def.no_vip = now->def->no_vip;
+    def.networks = now->def->networks;
+    int r = spec_hash_service(run->oneoff, &then);
+    return r < 0 ? r : !spec_is_alike(&then, now);
+}
+
 /* V has room for all that there are. */
 #define ADD_ONCE(v, n, item)                                                                       \
     do {                                                                                           \

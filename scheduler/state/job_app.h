@@ -12,5 +12,7 @@
  * moment that it is for; 0: none. -ENOMEM. */
 must_use int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
                           Orlop__AppRunRequest *ret);
+/* 1: the definition of JOB has changed since RUN was made from it; 0: it has not; -ENOMEM. */
+must_use int job_app_is_outdated(const struct service *job, const struct service *run);
 
 #endif

@@ -169,7 +169,7 @@ static size_t ports_of_task(const Orlop__Service *s, Orlop__Port *first, Orlop__
     return n;
 }
 
-static int hash_service(const struct spec *p, struct spec_service *out) {
+int spec_hash_service(const struct spec *p, struct spec_service *out) {
     Orlop__Service bare = *out->def; /* shallow: packed and dropped */
     bare.n_depends_on = 0;
     bare.replicas = 0;
@@ -365,7 +365,7 @@ int spec_seal(struct spec *p) {
         p->scales |= s->def->autoscale != NULL;
         s->view_bytes = size_of_view(p, s->def);
         if (*s->def->container_name) p->name_bits |= spec_name_bits(s->def->container_name);
-        int r = hash_service(p, s);
+        int r = spec_hash_service(p, s);
         if (r < 0) return r;
         r = map_set(&p->by_name, s->def->name, s);
         if (r < 0) return r;

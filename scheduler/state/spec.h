@@ -73,6 +73,8 @@ struct spec {
  * ends that. *ret has one reference. -ENOMEM. */
 must_use int spec_copy(const Orlop__App *app, uint64_t revision, struct spec **ret);
 must_use int spec_seal(struct spec *p);
+/* Sets OUT->hash from OUT->def and the definitions in P that it uses. -ENOMEM. */
+must_use int spec_hash_service(const struct spec *p, struct spec_service *out);
 struct spec *spec_ref(struct spec *p);
 void spec_unref(struct spec *p); /* NULL allowed */
 /* For who keeps a revision of the state while entries are applied. */
