@@ -14,6 +14,7 @@ struct arena;
 #define SNAP_FILE_MAGIC "orlop snapshot 1\n"
 #define SNAP_COPY_STORE "s3:"
 #define SNAP_FILE_NO_MEMORY "the memory, which never leaves the cluster"
+#define SNAP_FILE_PARTIAL "the files of containers whose node was removed or lost its disk"
 
 enum {
     SNAP_FILE_PREFIX_BYTES = sizeof SNAP_FILE_MAGIC - 1 + 4,

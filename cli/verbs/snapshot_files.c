@@ -71,8 +71,10 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
     r = fd_write_all(fd, first, len);
     if (r < 0) return err_set(err, r, "write the snapshot");
     const Orlop__Snap *m = head->content->snap;
-    if (m->n_left_out && str_eq(m->left_out[0], SNAP_FILE_NO_MEMORY))
-        fputs("not in it: " SNAP_FILE_NO_MEMORY "\n", stderr);
+    for (size_t i = 0; i < m->n_left_out; i++)
+        if (str_eq(m->left_out[i], SNAP_FILE_NO_MEMORY) ||
+            str_eq(m->left_out[i], SNAP_FILE_PARTIAL))
+            render_say("not in it: %s", m->left_out[i]);
     for (size_t i = 0; r == 0 && i < m->n_parts; i++) {
         part.tree = m->parts[i]->tree;
         r = client_stream(c, ORLOP__PACK_METHOD__SNAPSHOT_READ, &part.base, write_pack, &fd, err);

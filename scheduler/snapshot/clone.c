@@ -150,6 +150,11 @@ static int clone_container(struct cloning *c, const struct spec_service *def, ui
     for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
         const Orlop__SnapPart *p = c->snap->parts[i];
         if (p->place->slot != slot || !str_eq(p->place->service, def->def->name)) continue;
+        if (snap_part_is_omitted(c->s, p)) {
+            LISTS_ADD_WORD(c->arena, c->swap, notes,
+                           "containers whose files the snapshot has lost start from their image");
+            continue;
+        }
         r = clone_files(c, def, p, why);
         was = p->node;
     }

@@ -27,6 +27,7 @@ struct snap_copy {
     char key[TENANT_FULL_MAX], to[TENANT_FULL_MAX];
     uint64_t id, lead;
     char node[TENANT_FULL_MAX]; /* whose sweeps wait; "": it is not under way */
+    struct strv trees;          /* being copied; a partial snapshot has others, too */
     struct bringing *bringing;
     struct bus_stream *ship, *client;
     bool asked; /* by a client, who hears of a failure */
@@ -44,11 +45,8 @@ static bool is_to_store(const char *to) {
     return str_starts(to, SNAP_COPY_STORE);
 }
 
-static bool has_copy(const Orlop__Snap *m, const char *to) {
-    if (is_to_store(to)) return lists_has(m->copies, m->n_copies, to);
-    for (size_t i = 0; i < m->n_parts; i++)
-        if (!lists_has(m->parts[i]->nodes, m->parts[i]->n_nodes, to)) return false;
-    return true;
+static bool has_copy(const struct state *s, const Orlop__Snap *m, const char *to) {
+    return is_to_store(to) ? lists_has(m->copies, m->n_copies, to) : snap_is_on(s, m, to);
 }
 
 /* NULL: it is gone. */
@@ -79,9 +77,10 @@ static void tell_copy_failed(const struct snap_copy *c, const Orlop__Snap *m,
 static void end_copy(struct snap_copy *c, const struct err *why) {
     struct sched *s = c->x->sched;
     const Orlop__Snap *m = row_of_copy(c);
-    bool made = m && has_copy(m, c->to);
+    bool made = m && has_copy(&s->state, m, c->to);
     if (*c->node) sweeps_release(c->x, c->node, c->key, !made || is_to_store(c->to));
     *c->node = 0;
+    strv_fini(&c->trees);
     if (c->client) {
         bus_stream_accept(c->client, &nobody_listens, NULL);
         if (!made || !import_answer(s, c->client, c->key, c->id))
@@ -110,6 +109,8 @@ static int note_copy(struct snap_copy *c, struct err *why) {
     Orlop__EntrySnapCopy e = ORLOP__ENTRY_SNAP_COPY__INIT;
     e.name = c->key;
     e.id = c->id;
+    e.trees = c->trees.v;
+    e.n_trees = c->trees.n;
     *(is_to_store(c->to) ? &e.store : &e.node) = c->to;
     if (s->ready && s->started_idx + s->restores == c->lead &&
         sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_COPY, &e, on_copy_applied, c) == 0)
@@ -159,8 +160,11 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
     o.key = (ProtobufCBinaryData){sizeof key, key};
     o.bucket = &bucket;
     o.head.data = snap_file_begin(a, &head, &o.head.len);
+    bool usable = !snap_is_lost(&s->state, m);
     for (size_t i = 0; i < m->n_parts; i++)
-        if (!snap_is_memory(m->parts[i]->place)) LISTS_ADD(a, &o, trees, m->parts[i]->tree);
+        if (!snap_is_memory(m->parts[i]->place) &&
+            !(usable && snap_part_is_omitted(&s->state, m->parts[i])))
+            LISTS_ADD(a, &o, trees, m->parts[i]->tree);
     struct bus_conn *conn = agents_conn(s->agents, c->node);
     if (conn && o.head.data && !a->exhausted &&
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, c, &c->ship) == 0)
@@ -205,12 +209,16 @@ static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err 
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", c->to);
     auto_free struct bring_tree *trees = mem_array(m->n_parts + 1, sizeof *trees);
     if (!trees) return err_set(why, -ENOMEM, "snapshot");
-    for (size_t i = 0; i < m->n_parts; i++)
-        trees[i] = (struct bring_tree){m->parts[i]->tree, m->parts[i]->nodes, m->parts[i]->n_nodes,
-                                       m->parts[i]->bytes};
+    bool usable = !snap_is_lost(&s->state, m);
+    for (size_t i = 0; i < m->n_parts; i++) {
+        const Orlop__SnapPart *p = m->parts[i];
+        if (usable && snap_part_is_omitted(&s->state, p)) continue;
+        trees[c->trees.n] = (struct bring_tree){p->tree, p->nodes, p->n_nodes, p->bytes};
+        if (strv_add(&c->trees, p->tree) < 0) return err_set(why, -ENOMEM, "snapshot");
+    }
     snprintf(c->node, sizeof c->node, "%s", n->name);
     sweeps_hold(c->x, c->node, c->key);
-    const struct bring_order o = {m->app, c->node, trees, m->n_parts, on_brought, c};
+    const struct bring_order o = {m->app, c->node, trees, c->trees.n, on_brought, c};
     return bring_begin(s, &o, &c->bringing, why);
 }
 
@@ -242,7 +250,8 @@ void copying_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
     struct err why = {0};
     copy_name(tenant_beside(m->app, m->name, key), to, name);
     struct snap_copy *c = map_get(&x->copies, name);
-    if (stream && has_copy(m, to) && import_answer(x->sched, stream, key, m->id)) return;
+    if (stream && has_copy(&x->sched->state, m, to) && import_answer(x->sched, stream, key, m->id))
+        return;
     if (c && *c->node) {
         if (stream) bus_fail(stream, -EBUSY, "snapshot %s is on its way there", m->name);
         return;
@@ -276,7 +285,7 @@ static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t roo
         if (m->n_services && !lists_has(m->services, m->n_services, app->services[i]->name))
             continue;
         for (size_t k = 0; k < p->n_copies && begun < room; k++) {
-            if (has_copy(m, p->copies[k])) continue;
+            if (has_copy(&x->sched->state, m, p->copies[k])) continue;
             const struct snap_copy *c = map_get(
                 &x->copies, copy_name(tenant_beside(m->app, m->name, key), p->copies[k], name));
             if (c && (*c->node || clock_mono_ms() < c->not_before_ms)) continue;

@@ -30,14 +30,18 @@ static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s
     c->snap->manifest = c->snap->schedule = arena_strdup(a, "");
     c->snap->n_copies = 0;
     c->snap->n_parts = 0;
+    bool usable = !snap_is_lost(s, m), partial = false;
     for (size_t i = 0; i < m->n_parts; i++) {
         Orlop__SnapPart *p = c->snap->parts[i];
+        bool omitted = usable && snap_part_is_omitted(s, p);
+        partial |= omitted;
         p->n_nodes = 0;
-        if (!snap_is_memory(p->place)) c->snap->parts[c->snap->n_parts++] = p;
+        if (!omitted && !snap_is_memory(p->place)) c->snap->parts[c->snap->n_parts++] = p;
     }
-    if (info->memory) c->snap->n_left_out = 0;
-    for (size_t i = 0; info->memory && i <= m->n_left_out; i++)
-        LISTS_ADD_WORD(a, c->snap, left_out, i ? m->left_out[i - 1] : SNAP_FILE_NO_MEMORY);
+    c->snap->n_left_out = 0;
+    if (info->memory) LISTS_ADD_WORD(a, c->snap, left_out, SNAP_FILE_NO_MEMORY);
+    if (partial) LISTS_ADD_WORD(a, c->snap, left_out, SNAP_FILE_PARTIAL);
+    for (size_t i = 0; i < m->n_left_out; i++) LISTS_ADD_WORD(a, c->snap, left_out, m->left_out[i]);
     return a->exhausted ? NULL : c;
 }
 

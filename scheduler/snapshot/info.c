@@ -31,13 +31,43 @@ static const char *owner_of_place(const char *app, const Orlop__SnapPlace *p,
     return buf;
 }
 
+static bool part_is_lost(const struct state *s, const Orlop__SnapPart *p) {
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (state_node(s, p->nodes[i])) return false;
+    return true;
+}
+
+bool snap_part_is_omitted(const struct state *s, const Orlop__SnapPart *p) {
+    return !snaps_is_volume_data(p->place) && part_is_lost(s, p);
+}
+
+bool snap_is_lost(const struct state *s, const Orlop__Snap *m) {
+    size_t lost = 0;
+    for (size_t i = 0; i < m->n_parts; i++) {
+        if (!part_is_lost(s, m->parts[i])) continue;
+        if (snaps_is_volume_data(m->parts[i]->place)) return true;
+        lost++;
+    }
+    return lost && lost == m->n_parts;
+}
+
+bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node) {
+    bool any = !m->n_parts;
+    for (size_t i = 0; i < m->n_parts; i++) {
+        if (lists_has(m->parts[i]->nodes, m->parts[i]->n_nodes, node))
+            any = true;
+        else if (!snap_part_is_omitted(s, m->parts[i]))
+            return false;
+    }
+    return any;
+}
+
 const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m) {
-    for (size_t i = 0; m->n_parts && i < m->parts[0]->n_nodes; i++) {
-        const struct node *n = state_node(s, m->parts[0]->nodes[i]);
-        bool all = n && n->up;
-        for (size_t k = 1; all && k < m->n_parts; k++)
-            all = lists_has(m->parts[k]->nodes, m->parts[k]->n_nodes, n->name);
-        if (all) return n;
+    size_t first = 0;
+    while (first < m->n_parts && snap_part_is_omitted(s, m->parts[first])) first++;
+    for (size_t i = 0; first < m->n_parts && i < m->parts[first]->n_nodes; i++) {
+        const struct node *n = state_node(s, m->parts[first]->nodes[i]);
+        if (n && n->up && snap_is_on(s, m, n->name)) return n;
     }
     return NULL;
 }
@@ -91,7 +121,7 @@ static void add_image_infos(struct arena *a, Orlop__SnapInfo *to, const Orlop__S
 Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            bool whole) {
     Orlop__SnapInfo *out = lists_new(a, &orlop__snap_info__descriptor);
-    bool away = false, lost = false;
+    bool away = false, partial = false;
     if (!out) return NULL;
     out->name = m->name;
     out->app = as_field(tenant_bare(m->app));
@@ -117,11 +147,14 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
             LISTS_ADD_WORD(a, out, nodes, p->nodes[k]);
             anywhere = true;
         }
-        lost |= !anywhere;
-        away |= !snap_holder(s, p, NULL);
+        partial |= !anywhere;
+        away |= anywhere && !snap_holder(s, p, NULL);
         if (whole) add_part_info(a, out, m, p);
     }
-    out->state = as_field(lost ? "lost" : away ? "away" : "whole");
+    out->state = as_field(snap_is_lost(s, m) ? "lost"
+                          : away             ? "away"
+                          : partial          ? "partial"
+                                             : "whole");
     if (whole) add_image_infos(a, out, m, snaps_manifest(s, m->manifest));
     return a->exhausted ? NULL : out;
 }

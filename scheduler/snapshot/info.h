@@ -15,7 +15,13 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
 /* A node that is up and has the tree of P, if possible PREFERRED (may be NULL); NULL: there is none. */
 const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
                                const struct node *preferred);
-/* A node that is up and has all parts of M; NULL: there is none. */
+/* P held only a container's own files or memory, and no node has it any more. Its snapshot is used without it. */
+bool snap_part_is_omitted(const struct state *s, const Orlop__SnapPart *p);
+/* M has lost volume data, or all of its parts. */
+bool snap_is_lost(const struct state *s, const Orlop__Snap *m);
+/* NODE has all parts of M that are not omitted. */
+bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node);
+/* A node that is up and has all of those; NULL: there is none. */
 const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m);
 /* The node of a scheduler, which is trusted with everything; NULL: none is up. */
 const struct node *snap_trusted_node(const struct state *s);

@@ -6,10 +6,12 @@
 
 #include "info.h"
 #include "lists.h"
+#include "proto/join.h"
 #include "proto/microvm.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/quota_disk.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/swaps.h"
 #include "scheduler/state/tenants.h"
@@ -24,6 +26,7 @@ struct rollback {
     const struct app *app; /* NULL: it is not there */
     struct spec *spec;     /* the snapshot's */
     struct map volumes;    /* name -> a fill of it */
+    uint32_t last_node;    /* the position of next_accepting_node() */
     Orlop__Swap *swap;
 };
 
@@ -102,8 +105,29 @@ static const struct task *present_container(const struct rollback *b, const Orlo
     return svc ? swaps_placed(svc, p->slot) : NULL;
 }
 
+static bool accepts(const struct node *n, const struct spec_service *def) {
+    return n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && rule_allows(n, def, NULL) == 0;
+}
+
+/* Host paths, devices and shared namespaces decide the node of a container. */
+static bool may_relocate(const struct spec_service *def) {
+    char what[STAY_TEXT_MAX];
+    const char *joined[JOIN_MAX];
+    return !stay_is_bound(def->def, what) && !def->sharers && !join_services(def->def, joined);
+}
+
+/* The next node that can run DEF, in round-robin order so that replicas spread. NULL: none can. */
+static const struct node *next_accepting_node(struct rollback *b, const struct spec_service *def) {
+    for (uint32_t i = 0; i < b->s->last_number; i++) {
+        b->last_node = b->last_node % b->s->last_number + 1;
+        const struct node *n = state_node_numbered(b->s, b->last_node);
+        if (n && accepts(n, def) && rule_fits(n, def, NULL) == 0) return n;
+    }
+    return NULL;
+}
+
 /* NULL: there is none for it. */
-static const struct node *node_for_container(const struct rollback *b, const Orlop__SnapPart *p,
+static const struct node *node_for_container(struct rollback *b, const Orlop__SnapPart *p,
                                              const struct spec_service *def) {
     const struct task *now = present_container(b, p->place);
     const struct node *holder = snap_holder(b->s, p, now ? now->node : NULL);
@@ -117,7 +141,10 @@ static const struct node *node_for_container(const struct rollback *b, const Orl
         if (is_of_container(b->swap->fills[i]->place, p->place))
             return state_node(b->s, b->swap->fills[i]->node);
     if (volume) return state_node(b->s, volume->node);
-    if (holder->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return holder;
+    if (accepts(holder, def)) return holder;
+    if (now && accepts(now->node, def)) return now->node;
+    const struct node *other = may_relocate(def) ? next_accepting_node(b, def) : NULL;
+    if (other) return other;
     return now && now->node->up ? now->node : holder;
 }
 
@@ -303,7 +330,13 @@ static void tell_memory(struct arena *a, const Orlop__Swap *w, const struct task
     char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 2 * ERR_TEXT_MAX];
     if (!t || t->more->orders.swap != w->id || t->more->orders.swap_back) return;
     state_task_name(t, name);
-    if (t->more->resumed)
+    const struct node *files = snaps_swap_node(t->node->state, t->service, t->slot);
+    if (files && files != t->node)
+        snprintf(text, sizeof text,
+                 "%s starts from its image on node %s: node %s has its restored files, but cannot "
+                 "run it",
+                 name, t->node->name, files->name);
+    else if (t->more->resumed)
         snprintf(text, sizeof text, "%s goes on from its memory", name);
     else if (*t->more->not_resumed)
         snprintf(text, sizeof text, "%s has started anew, from its files: %s", name,

@@ -49,6 +49,12 @@ size_t snaps_bytes_of_items(const Orlop__App *manifest);
 size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w);
 uint64_t snaps_file_bytes(const Orlop__Snap *m); /* with the listings: empty files take room, too */
 
+/* P is a named or anonymous volume. A container can start without its own files or its memory. */
+static inline bool snaps_is_volume_data(const Orlop__SnapPlace *p) {
+    return p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME ||
+           p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+}
+
 bool snaps_is_tree(const char *hex);
 must_use int snaps_check(const Orlop__Snap *m, struct err *why);
 must_use int snaps_check_swap(const Orlop__Swap *m, struct err *why);

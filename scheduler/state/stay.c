@@ -9,7 +9,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "snaps.h"
+#include "swaps.h"
 #include "volname.h"
 
 enum { PART = STATE_HOMES_MAX / 8 }; /* of the homes: what one tenant may have */
@@ -115,9 +115,9 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
         if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (node && state_node(s, node)) return state_node(s, node);
     }
-    const struct node *swapped = snaps_swap_node(s, svc, slot);
+    const struct node *swapped = swaps_pinned_node(svc, def, slot);
     if (swapped) {
-        snprintf(what, STAY_TEXT_MAX, "its files");
+        snprintf(what, STAY_TEXT_MAX, "its restored data");
         return swapped;
     }
     return stay_is_bound(def->def, what) ? host_of(s, svc) : NULL;

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "rules.h"
+#include "rules_place.h"
 #include "runtime/base/str.h"
 #include "volname.h"
 
@@ -33,6 +34,35 @@ const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
 bool swaps_has_anonymous(const struct task *t) {
     while (t && !t->status.anonymous) t = t->older;
     return t != NULL;
+}
+
+static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
+    if (w->back) return swaps_has_anonymous(state_newest(svc, slot));
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *w->fills[i]->tree &&
+            p->slot == slot && str_eq(p->service, svc->name))
+            return true;
+    }
+    return false;
+}
+
+/* A move has not succeeded until the replica has started on the requested node. */
+static bool is_still_moving(const Orlop__Swap *w, const struct task *t) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->back) return false;
+    while (t && !(t->more->orders.swap == w->id && rule_started(t))) t = t->older;
+    return !t;
+}
+
+const struct node *swaps_pinned_node(const struct service *svc, const struct spec_service *def,
+                                     uint32_t slot) {
+    const struct state *s = svc->app->state;
+    const struct node *n = snaps_swap_node(s, svc, slot);
+    if (!n || !rules_are(svc, RULES_INDEPENDENT)) return n;
+    if (n->up && rule_belongs(n, svc, def, 0, NULL) == 0 && rule_fits(n, def, NULL) == 0) return n;
+    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
+    return restores_anonymous(w, svc, slot) || is_still_moving(w, state_newest(svc, slot)) ? n
+                                                                                           : NULL;
 }
 
 /* A one-off cannot be stopped and started again: it is waited for while the others still run. */
