@@ -13,6 +13,7 @@
 #include "cli/link/anchor.h"
 #include "cli/link/pools.h"
 #include "cli/screen/ask.h"
+#include "cli/screen/render.h"
 #include "proto/identity/fresh.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
@@ -21,6 +22,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "snapshot_api.pb-c.h"
 
 enum { ANSWER_MS = 10000, RESTART_S = 30 };
 
@@ -34,7 +36,7 @@ static const struct usage usage = {
 
 struct join {
     const char *token, *name, *address;
-    bool again;
+    bool again, force;
     char dir[PATHS_FULL_MAX]; /* STATE/cluster */
 };
 
@@ -89,6 +91,26 @@ static int say_member(const struct join *j, bool schedules) {
     return r;
 }
 
+/* The cluster has no record of a standalone machine's snapshots, so the node would delete them. */
+static int check_snapshots(struct client *c, struct arena *a, const struct join *j) {
+    Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
+    void *response;
+    bool any = false;
+    if (has_other_nodes(c, a)) return 0; /* `node rm` checks the members of a cluster */
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
+                        &orlop__snap_list_answer__descriptor, a, &response);
+    if (r) return r;
+    const Orlop__SnapListAnswer *list = response;
+    for (size_t i = 0; i < list->n_snapshots; i++) {
+        if (list->snapshots[i]->n_copies) continue;
+        render_say("this machine has the only copy of snapshot %s", list->snapshots[i]->name);
+        any = true;
+    }
+    if (!any || j->force) return 0;
+    return cli_fail(EXIT_FAILED, "joining deletes these snapshots: save them with 'orlop snapshot "
+                                 "export', then join with --force");
+}
+
 /* No list has a machine that is only a node, and a scheduler that its cluster has given up: the apps
  * are the cluster's. */
 static int check_apps(struct cli *cli, const struct join *j) {
@@ -110,7 +132,7 @@ static int check_apps(struct cli *cli, const struct join *j) {
     if (member)
         r = member;
     else if (r == 0)
-        r = list->n_apps ? say_apps(list) : 0;
+        r = list->n_apps ? say_apps(list) : check_snapshots(c, &a, j);
     else
         r = r == -ENOTCONN || r == -EKEYREVOKED ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
     arena_fini(&a);
@@ -231,6 +253,7 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
          "by which other machines reach this one, if it schedules"},
         {0, "again", NULL, OPT_FLAG, &j.again,
          "although it was in a cluster, or is a copy of a node"},
+        {0, "force", NULL, OPT_FLAG, &j.force, "delete the snapshots that only this machine has"},
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

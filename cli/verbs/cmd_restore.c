@@ -166,7 +166,8 @@ int cmd_restore(struct cli *cli, int argc, char **argv) {
     bool force = false;
     struct choice choice = {0};
     const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &force, "although there are apps, which are replaced"},
+        {'f', "force", NULL, OPT_FLAG, &force,
+         "replace existing apps, and give up data that the backup does not record"},
         {0, "passphrase-file", "FILE", OPT_TEXT, &choice.passphrase_file,
          "it is encrypted, with the first line of FILE; -: of the standard input"},
         {0, "identity", "FILE", OPT_TEXT, &choice.identity,

@@ -9,6 +9,7 @@
 #include "runtime/base/buf.h"
 #include "runtime/base/mem.h"
 #include "scheduler/raft/snapshot_frame.h"
+#include "scheduler/state/only_copy.h"
 #include "scheduler/state/snapshot.h"
 
 enum { CHUNK = 256 << 10, BACKUP_MAX = 512 << 20 };
@@ -83,7 +84,7 @@ struct restore {
     struct bus_stream *stream; /* NULL: who asked is gone */
     struct buf data;
     uint64_t inc; /* before */
-    bool proposed;
+    bool force, proposed;
 };
 
 static void restore_free(struct restore *r) {
@@ -139,11 +140,25 @@ int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret, 
     return 0;
 }
 
+/* Apps that are down leave volumes and snapshots, so a cluster without apps can still lose data. */
+static int check_data_is_kept(const struct state *s, const ProtobufCBinaryData *data,
+                              struct err *why) {
+    if (!s->snaps && !map_len(&s->homes)) return 0;
+    auto_free struct state *backup = mem_zalloc(sizeof *backup);
+    if (!backup) return err_set(why, -ENOMEM, "restore");
+    state_init(backup);
+    int r = snapshot_decode_as_of(backup, s->applied_idx, data->data, data->len, why);
+    if (!r) r = only_copy_check_restore(s, backup, why);
+    state_fini(backup);
+    return r == -ENOMEM ? err_set(why, r, "restore") : r;
+}
+
 static void restore_end(void *ctx, struct bus_stream *stream) {
     struct restore *r = ctx;
     struct err why = {0};
     Orlop__EntryRestore e = ORLOP__ENTRY_RESTORE__INIT;
     int c = cluster_backup_open((const uint8_t *) r->data.data, r->data.len, &e.snapshot, &why);
+    if (!c && !r->force) c = check_data_is_kept(&r->sched->state, &e.snapshot, &why);
     if (c < 0) {
         bus_fail(stream, c, "%s", why.text);
         return;
@@ -172,7 +187,7 @@ void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufC
         bus_fail(stream, -ENOMEM, "no memory");
         return;
     }
-    *r = (struct restore){.sched = s, .stream = stream};
+    *r = (struct restore){.sched = s, .stream = stream, .force = q->force};
     buf_init(&r->data, BACKUP_MAX);
     bus_stream_accept(stream, &ops, r);
 }

@@ -5,6 +5,7 @@
 #include "apply_internal.h"
 #include "identities.h"
 #include "members.h"
+#include "only_copy.h"
 #include "proto/check.h"
 #include "proto/rules.h"
 #include "runtime/base/mem.h"
@@ -74,7 +75,7 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
                        "an app needs volume %s of node %s; --force gives that up, and it begins "
                        "empty elsewhere",
                        volume, n->name);
-    if (!t) return 0;
+    if (!t) return s->rules >= RULES_ONLY_COPY ? only_copy_check_node(n, why) : 0;
     return err_say(why, -EBUSY,
                    "%s waits for node %s: %s is there; --force gives that up, and it begins anew "
                    "elsewhere",

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "only_copy.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "rules.h"
+#include "snaps.h"
+#include "stay.h"
+#include "volname.h"
+
+enum { ITEM_MAX = 1024, SUMMARY_MAX = 120 };
+
+/* KEY is a volume's name, or that of a per-node copy (stay_copy). */
+static int add_volume(struct strv *list, const char *key) {
+    char item[ITEM_MAX];
+    snprintf(item, sizeof item, "volume %.*s", (int) strcspn(key, "/"), key);
+    return strv_add(list, item);
+}
+
+/* --- on one node ----------------------------------------------------------------------------- */
+
+static int add_named_volumes(const struct node *n, struct strv *list) {
+    const char *key;
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&n->state->homes, &i, &key, &value);) {
+        const struct home *h = value;
+        if (!h->lost && str_eq(h->node, n->name)) r = add_volume(list, key);
+    }
+    return r;
+}
+
+/* A global service has separate volumes on each node. state.homes records them only for tenants. */
+static int add_global_volumes(const struct node *n, const struct service *svc, struct strv *list) {
+    const struct spec_service *def = rule_wanted(svc);
+    int r = 0;
+    if (!def || !spec_is_global(def) || tenant_len(svc->app->name) || rule_allows(n, def, NULL) < 0)
+        return 0;
+    for (size_t i = 0; !r && i < def->def->n_mounts; i++) {
+        char name[TEMPLATE_VOLUME_MAX], item[ITEM_MAX];
+        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->def->mounts[i]);
+        if (!v || stay_is_remote(v)) continue;
+        snprintf(item, sizeof item, "volume %s", volname_of(v, def->def, n->number, name));
+        if (!strv_has(list, item)) r = strv_add(list, item);
+    }
+    return r;
+}
+
+/* They stay behind when a container is replaced on another node. */
+static int add_anonymous_volumes(const struct node *n, struct strv *list) {
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const char *app = t->service->app->name;
+        char name[STATE_NAME_MAX], item[ITEM_MAX];
+        if (!t->status.anonymous || t->lost || t->forget || t->service->app->removing) continue;
+        if (t->newer && t->newer->more->orders.swap) continue; /* moved, or rolled back */
+        snprintf(item, sizeof item, "anonymous volumes of %.*s%s", (int) tenant_len(app), app,
+                 state_task_name(t, name));
+        if (!strv_has(list, item) && strv_add(list, item) < 0) return -ENOMEM;
+    }
+    return 0;
+}
+
+/* A holder that is down still counts: removing that node is checked in turn. */
+static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
+    bool here = false;
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        if (str_eq(p->nodes[i], n->name))
+            here = true;
+        else if (state_node(n->state, p->nodes[i]))
+            return false;
+    }
+    return here;
+}
+
+static int add_snapshot(const struct node *n, const Orlop__Snap *m, struct strv *list) {
+    char name[TENANT_FULL_MAX], item[ITEM_MAX];
+    bool any = false, volumes = false;
+    if (m->n_copies) return 0; /* an external store has it */
+    for (size_t i = 0; i < m->n_parts; i++) {
+        if (!is_only_on(n, m->parts[i])) continue;
+        any = true;
+        volumes |= snaps_is_volume_data(m->parts[i]->place);
+    }
+    if (!any) return 0;
+    snprintf(item, sizeof item, "snapshot %s (%s)", tenant_beside(m->app, m->name, name),
+             volumes ? "volume data" : "container files");
+    return strv_add(list, item);
+}
+
+int only_copy_list(const struct node *n, struct strv *ret) {
+    const Orlop__Snap *m;
+    int r = add_anonymous_volumes(n, ret);
+    if (!r) r = add_named_volumes(n, ret);
+    list_each (it, &n->state->services_changed)
+        if (!r) r = add_global_volumes(n, list_entry(it, struct service, changed), ret);
+    for (size_t i = 0; !r && (m = snaps_next(n->state, &i));) r = add_snapshot(n, m, ret);
+    strv_sort(ret);
+    return r;
+}
+
+/* --- refusals -------------------------------------------------------------------------------- */
+
+/* As many items of LIST, which is not empty, as fit into an error message. */
+static const char *summarize(const struct strv *list, char buf[static ERR_TEXT_MAX]) {
+    size_t len = (size_t) snprintf(buf, ERR_TEXT_MAX, "%.*s", SUMMARY_MAX, list->v[0]), i = 1;
+    for (; i < list->n && len + strlen(list->v[i]) < SUMMARY_MAX; i++)
+        len += (size_t) snprintf(buf + len, ERR_TEXT_MAX - len, ", %s", list->v[i]);
+    if (i < list->n) snprintf(buf + len, ERR_TEXT_MAX - len, " and %zu more", list->n - i);
+    return buf;
+}
+
+int only_copy_check_node(const struct node *n, struct err *why) {
+    char text[ERR_TEXT_MAX];
+    struct strv list = {0};
+    int r = only_copy_list(n, &list);
+    if (!r && list.n)
+        r = err_say(why, -EBUSY, "node %s has the only copy of %s; --force gives up that data",
+                    n->name, summarize(&list, text));
+    strv_fini(&list);
+    return r;
+}
+
+/* Nodes delete snapshots that the state does not name. A volume stays on its disk, but without a
+ * record of its node the next container may start on another one, with an empty volume. */
+static int list_missing(const struct state *s, const struct state *backup, struct strv *ret) {
+    char name[TENANT_FULL_MAX], item[ITEM_MAX];
+    const Orlop__Snap *m;
+    const char *key;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next(s, &i));) {
+        const Orlop__Snap *kept = snaps_find(backup, tenant_beside(m->app, m->name, name));
+        if (m->n_copies || (kept && kept->id == m->id)) continue;
+        snprintf(item, sizeof item, "snapshot %s", name);
+        r = strv_add(ret, item);
+    }
+    for (size_t i = 0; !r && map_len(&s->nodes) > 1 && map_next(&s->homes, &i, &key, NULL);)
+        if (!stay_is_lost(s, key) && !stay_is_on(backup, key, stay_node(s, key)))
+            r = add_volume(ret, key);
+    strv_sort(ret);
+    return r;
+}
+
+int only_copy_check_restore(const struct state *s, const struct state *backup, struct err *why) {
+    char text[ERR_TEXT_MAX];
+    struct strv list = {0};
+    int r = list_missing(s, backup, &list);
+    if (!r && list.n)
+        r = err_say(why, -EBUSY,
+                    "the backup has no record of %s; 'orlop restore --force' gives up that data",
+                    summarize(&list, text));
+    strv_fini(&list);
+    return r;
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/state/only_copy.h - the data that an operation would lose, because it has no other copy.
+ *
+ * Role     `node drain` prints the list; `node rm` and `restore` require --force unless it is empty.
+ *          Lists are sorted, so that every scheduler stores the same refusal.
+ * Thread   [loop]. Pure.
+ * Limits   the state does not record bind mounts, or the per-node volumes of an administrator's global
+ *          service once its app is down.
+ */
+#ifndef ORLOP_SCHEDULER_STATE_ONLY_COPY_H
+#define ORLOP_SCHEDULER_STATE_ONLY_COPY_H
+
+#include "runtime/base/str.h"
+#include "state.h"
+
+/* Fills RET, which starts empty, with one line for each item that only N has: "volume shop_data". -ENOMEM. */
+must_use int only_copy_list(const struct node *n, struct strv *ret);
+/* -EBUSY: removing N would lose data. -ENOMEM. */
+must_use int only_copy_check_node(const struct node *n, struct err *why);
+/* -EBUSY: replacing S with BACKUP would lose data. -ENOMEM. */
+must_use int only_copy_check_restore(const struct state *s, const struct state *backup,
+                                     struct err *why);
+
+#endif
