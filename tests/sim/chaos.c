@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "check.h"
+#include "check_data.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "sim.h"
@@ -425,6 +426,7 @@ void chaos_run(uint64_t seed, unsigned steps) {
     apply_app("one");
     for (unsigned i = 0; i < steps; i++) {
         chaos_run_for(pause_us());
+        check_only_copies();
         if (sim_below(3) == 0)
             user();
         else
@@ -433,4 +435,8 @@ void chaos_run(uint64_t seed, unsigned steps) {
     peace();
     comes_to_rest();
     if (sim.jobs) leader_dies_in_peace();
+    if (sim.machines > sim.schedulers && sim.schedulers == 1 && seed % 5 < 2) {
+        check_degraded_cluster();
+        comes_to_rest();
+    }
 }
