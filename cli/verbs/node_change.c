@@ -6,6 +6,7 @@
 
 #include "cli/link/open.h"
 #include "cli/screen/render.h"
+#include "node_data.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "verbs.h"
@@ -133,6 +134,8 @@ static int look(struct drain *d, struct client *c, char *name) {
 static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     struct drain *d = ctx;
     int r = set_mode(c, name, ORLOP__NODE_MODE__NODE_DRAINING, a);
+    bool has_data = false;
+    if (!r) r = node_data_report(c, name, true, &has_data);
     if (r || d->detach) return r;
     d->since_ms = 0;
     int64_t deadline_ms = clock_mono_ms() + (int64_t) d->timeout_s * 1000;
@@ -159,7 +162,7 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     if (r == -EAGAIN)
         return cli_fail(EXIT_FAILED, "%s is not empty after %u s; it goes on draining", name,
                         d->timeout_s);
-    if (!r) printf("%s is empty\n", name);
+    if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
     return r;
 }
 
@@ -196,6 +199,8 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     void *answer;
+    int r = node_data_report(c, name, !*force, NULL);
+    if (r) return r;
     client_request_id(c, &id);
     q.request = &id;
     q.node = name;
@@ -206,9 +211,10 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
 
 int node_rm(struct cli *cli, int argc, char **argv) {
     bool force = false;
-    const struct opt opts[] = {{'f', "force", NULL, OPT_FLAG, &force,
-                                "also one that is up, or has volumes that containers wait for"},
-                               {0}};
+    const struct opt opts[] = {
+        {'f', "force", NULL, OPT_FLAG, &force,
+         "also one that is up, or has the only copy of volumes or snapshots"},
+        {0}};
     return each_run(cli, &rm_usage, opts, rm_one, &force, argc, argv);
 }
 
