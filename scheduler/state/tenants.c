@@ -6,6 +6,7 @@
 #include "changes.h"
 #include "contents.h"
 #include "identities.h"
+#include "leftovers.h"
 #include "proto/check.h"
 #include "proto/defaults.h"
 #include "proto/docker_socket.h"
@@ -262,6 +263,11 @@ static int check_empty(const struct state *s, const char *name, struct err *why)
         const struct app *a = value;
         if (!str_eq(a->spec->app->tenant, name)) continue;
         if (!a->removing) return has(why, name, "apps", "down -p", a->name);
+        if (leftovers_only(a))
+            return err_say(why, -EBUSY,
+                           "tenant %s has containers on node %s, which is down: start the node, or "
+                           "remove it with `orlop node rm`",
+                           name, leftovers_node(a)->name);
         return err_say(why, -EBUSY, "tenant %s has apps: %s is still being removed", name,
                        tenant_bare(a->name));
     }
