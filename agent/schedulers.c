@@ -227,6 +227,7 @@ static void save(const struct schedulers *s, const Orlop__Members *m) {
 /* Nobody has let us in with the old certificate. */
 static void on_renewed(void *ctx, bool expired, bool demoted) {
     struct schedulers *s = ctx;
+    s->core->cert_until_s = renewal_expiry_s(s->renewal);
     if (demoted) { /* its own scheduler ends by itself, and is nobody's from then on */
         log_info("agent.demoted", "next=\"an agent that is of a node\"");
         (void) kill(getpid(), SIGTERM);
@@ -242,7 +243,9 @@ static void on_renewed(void *ctx, bool expired, bool demoted) {
 
 static int use_identity(struct schedulers *s, struct err *err) {
     static const struct renewal_ops ops = {.renewed = on_renewed};
-    return renewal_new(s->core->loop, s->bus, s->dir, &ops, s, &s->renewal, err);
+    int r = renewal_new(s->core->loop, s->bus, s->dir, &ops, s, &s->renewal, err);
+    if (r == 0) s->core->cert_until_s = renewal_expiry_s(s->renewal);
+    return r;
 }
 
 /* `orlop init` was run here while we were. The next agent is of the cluster from its start on: its

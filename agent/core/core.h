@@ -50,6 +50,8 @@ struct core {
     char node[ASTORE_NODE_MAX + 1]; /* what this machine is called */
     struct host_ip
         address; /* by which other machines reach it; none: there are none, or it is unknown */
+    int64_t
+        cert_until_s; /* when this node's certificate expires; 0: it does not, or there is none */
     const char *microvms, *no_microvms; /* as Inventory says it */
     bool limits_disk;
     uint8_t wireguard_key[32]; /* the public one; zeros: it has no WireGuard, or is in no cluster */

@@ -75,13 +75,20 @@ static bool trusts(const struct renewal *r, const char *cas) {
 
 /* --- answers --------------------------------------------------------------------------------- */
 
-static bool is_old(const struct renewal *r) {
-    return clock_unix_ms() / 1000 > r->info.from_s + (r->info.until_s - r->info.from_s) / 2;
+/* The scheduler's clock dates the next certificate and judges the present one. Older releases do not send it. */
+static int64_t scheduler_time_s(const Orlop__RenewAnswer *m) {
+    return (m->time_unix_ms ? m->time_unix_ms : clock_unix_ms()) / 1000;
+}
+
+/* It is from the future only if both clocks say so: a scheduler that is far behind would sign an expired one. */
+static bool has_wrong_dates(const struct renewal *r, const Orlop__RenewAnswer *m) {
+    return cert_is_past_half_life(&r->info, scheduler_time_s(m)) ||
+           (scheduler_time_s(m) < r->info.from_s && clock_unix_ms() / 1000 < r->info.from_s);
 }
 
 static void take(struct renewal *r, const Orlop__RenewAnswer *m) {
     struct err err = {0};
-    bool expired = r->info.until_s <= clock_unix_ms() / 1000;
+    bool expired = r->info.until_s <= scheduler_time_s(m);
     enum role was = r->info.role;
     int e = identity_save(r->dir, m->cas, m->cert, r->key, &err);
     if (e == 0) e = reload(r, &err);
@@ -89,6 +96,8 @@ static void take(struct renewal *r, const Orlop__RenewAnswer *m) {
         log_warn("identity.renew", "error=\"%s\" next=\"again later\"", err.text);
         return;
     }
+    /* Reconnecting would only start the next renewal, without end. */
+    if (r->info.until_s <= scheduler_time_s(m)) expired = false;
     r->next = TELL;
     log_info("identity.renewed", "name=\"%s\" ca=\"%s\"", r->info.name, r->info.issuer);
     if (r->ops->renewed) r->ops->renewed(r->ctx, expired, was != r->info.role);
@@ -97,7 +106,7 @@ static void take(struct renewal *r, const Orlop__RenewAnswer *m) {
 static bool needs_another(const struct renewal *r, const Orlop__RenewAnswer *m) {
     if (!str_eq(m->role, role_name(r->info.role))) return *m->role != 0; /* older ones say none */
     if (r->info.role == ROLE_SCHEDULER) return false;
-    return is_old(r) || !str_eq(m->ca, r->info.issuer) || !trusts(r, m->cas);
+    return has_wrong_dates(r, m) || !str_eq(m->ca, r->info.issuer) || !trusts(r, m->cas);
 }
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -185,6 +194,10 @@ void renewal_up(struct renewal *r, struct bus_conn *conn) {
 void renewal_down(struct renewal *r, const struct bus_conn *conn) {
     if (r->conn == conn) r->conn = NULL;
     if (!r->closing) (void) reload(r, NULL); /* else the present one stays */
+}
+
+int64_t renewal_expiry_s(const struct renewal *r) {
+    return r->info.role == ROLE_SCHEDULER ? 0 : r->info.until_s;
 }
 
 /* --- life ------------------------------------------------------------------------------------ */

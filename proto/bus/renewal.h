@@ -29,6 +29,8 @@ must_use int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir,
 /* CONN to a scheduler is up: asked at once, and again until it is down. */
 void renewal_up(struct renewal *r, struct bus_conn *conn);
 void renewal_down(struct renewal *r, const struct bus_conn *conn);
+/* When peers stop accepting the present certificate; 0: never, it is a scheduler's. */
+int64_t renewal_expiry_s(const struct renewal *r);
 void renewal_close(struct renewal *r); /* before the bus; frees itself. NULL allowed */
 
 #endif

@@ -41,9 +41,9 @@ static const struct {
 
 static int no_trust(const SSL *ssl, struct err *err) {
     long why = SSL_get_verify_result(ssl);
-    if (why == X509_V_ERR_CERT_HAS_EXPIRED || why == X509_V_ERR_CERT_NOT_YET_VALID)
-        return err_say(err, -EACCES, "the certificate there is %s: is this machine's clock right?",
-                       why == X509_V_ERR_CERT_HAS_EXPIRED ? "expired" : "not valid yet");
+    if (why == X509_V_ERR_CERT_HAS_EXPIRED)
+        return err_say(err, -EACCES,
+                       "the certificate there is expired: is this machine's clock right?");
     if (why == X509_V_ERR_INVALID_PURPOSE || why == X509_V_ERR_APPLICATION_VERIFICATION)
         return err_say(err, -EACCES, "what answers there is no scheduler");
     return err_say(err, -EACCES, "the scheduler there belongs to another cluster");
@@ -133,18 +133,21 @@ static void on_message(int sent, int version, int type, const void *message, siz
     if (m[0] == SSL3_MT_CERTIFICATE && !is_cheap_chain(body, len)) memset(body, 0xff, len);
 }
 
-/* A certificate that has expired lets its owner ask for a new one (tls_peer: no role). */
-static int check_dialer(int good, X509_STORE_CTX *ctx) {
-    return good || (X509_STORE_CTX_get_error(ctx) == X509_V_ERR_CERT_HAS_EXPIRED &&
-                    X509_STORE_CTX_get_error_depth(ctx) == 0);
+/* This is the only check of dates; OpenSSL's is off. A certificate that is not valid yet shows a wrong clock, and says
+ * nothing about its owner. A scheduler has had the CA's key and can sign itself any date, so only its removal and a new
+ * CA lock it out. Refusing its expired certificate would only prevent the election after which it renews it. */
+static bool has_expired(const struct cert_info *peer) {
+    return peer->role != ROLE_SCHEDULER && peer->until_s <= clock_unix_ms() / 1000;
 }
 
 static int check_role(int good, X509_STORE_CTX *ctx, bool node_will_do) {
     if (!good || X509_STORE_CTX_get_error_depth(ctx) > 0) return good;
     struct cert_info peer;
     cert__look(X509_STORE_CTX_get_current_cert(ctx), &peer);
-    if (peer.role == ROLE_SCHEDULER || (node_will_do && peer.role == ROLE_NODE)) return 1;
-    X509_STORE_CTX_set_error(ctx, X509_V_ERR_APPLICATION_VERIFICATION);
+    bool has_role = peer.role == ROLE_SCHEDULER || (node_will_do && peer.role == ROLE_NODE);
+    if (has_role && !has_expired(&peer)) return 1;
+    X509_STORE_CTX_set_error(ctx, has_role ? X509_V_ERR_CERT_HAS_EXPIRED
+                                           : X509_V_ERR_APPLICATION_VERIFICATION);
     return 0;
 }
 
@@ -209,7 +212,8 @@ static bool trust(SSL_CTX *c, const struct identity *id) {
     for (int i = 0; i < sk_X509_num(id->cas); i++)
         if (X509_STORE_add_cert(SSL_CTX_get_cert_store(c), sk_X509_value(id->cas, i)) != 1)
             return false;
-    return true;
+    /* See has_expired(). */
+    return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_NO_CHECK_TIME) == 1;
 }
 
 static bool show(SSL_CTX *c, const struct identity *id) {
@@ -249,7 +253,8 @@ static bool make_listen(struct tls_contexts *c, const struct identity *id) {
     if (!id->certs) return true;
     c->listen = context_new();
     if (!c->listen) return false;
-    SSL_CTX_set_verify(c->listen, SSL_VERIFY_PEER, check_dialer);
+    /* An expired certificate passes, so that its owner can renew it (tls_peer: no role). */
+    SSL_CTX_set_verify(c->listen, SSL_VERIFY_PEER, NULL);
     return trust(c->listen, id) && show(c->listen, id) && show_chain(c->listen, id);
 }
 
@@ -409,7 +414,7 @@ void tls_peer(const struct tls *t, struct bus_peer *ret) {
     if (!x) return;
     struct cert_info info;
     cert__look(x, &info);
-    ret->expired = info.until_s <= clock_unix_ms() / 1000;
+    ret->expired = has_expired(&info);
     ret->role = ret->expired ? ROLE_NONE : info.role;
     ret->id = info.id;
     memcpy(ret->name, info.name, sizeof ret->name);

@@ -140,18 +140,24 @@ static bool set_serial(X509 *x) {
            ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial >> 1 | 1) == 1;
 }
 
-static bool set_times(X509 *x, int64_t now_s, unsigned days) {
-    return ASN1_TIME_set(X509_getm_notBefore(x), now_s - CERT_EARLY_S) &&
-           ASN1_TIME_set(X509_getm_notAfter(x), now_s + (int64_t) days * 86400);
-}
-
-static X509 *begin(EVP_PKEY *subject_key, int64_t now_s, unsigned days) {
+static X509 *begin_between(EVP_PKEY *subject_key, int64_t from_s, int64_t until_s) {
     X509 *x = X509_new();
     if (x && X509_set_version(x, X509_VERSION_3) == 1 && set_serial(x) &&
-        set_times(x, now_s, days) && X509_set_pubkey(x, subject_key) == 1)
+        ASN1_TIME_set(X509_getm_notBefore(x), from_s) &&
+        ASN1_TIME_set(X509_getm_notAfter(x), until_s) && X509_set_pubkey(x, subject_key) == 1)
         return x;
     X509_free(x);
     return NULL;
+}
+
+static X509 *begin(EVP_PKEY *subject_key, int64_t now_s, unsigned days) {
+    return begin_between(subject_key, now_s - CERT_EARLY_S, now_s + (int64_t) days * 86400);
+}
+
+/* Nothing renews a CA, so it must not depend on the clock of the day on which it was made. */
+static X509 *begin_ca(EVP_PKEY *subject_key) {
+    static const int64_t no_expiry_s = INT64_C(253402300799); /* RFC 5280, 4.1.2.5 */
+    return begin_between(subject_key, 0, no_expiry_s);
 }
 
 /* What makes it a CA's, which may sign others but no further CA's but its own successor. */
@@ -163,10 +169,10 @@ static bool end_ca(X509 *x, X509 *issuer, EVP_PKEY *issuer_key) {
            X509_sign(x, issuer_key, EVP_sha256()) > 0;
 }
 
-int cert_new_ca(const char *key, int64_t now_s, char **ret_cert, struct err *err) {
+int cert_new_ca(const char *key, char **ret_cert, struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
     if (!k) return err_say(err, -EBADMSG, "make a CA: its key is damaged");
-    auto_x509 X509 *x = begin(k, now_s, CERT_CA_DAYS);
+    auto_x509 X509 *x = begin_ca(k);
     char name[CERT_NAME_MAX + 1];
     uint32_t id;
     if (!x || RAND_bytes((unsigned char *) &id, sizeof id) != 1) return failed(err, "make a CA");
@@ -176,12 +182,12 @@ int cert_new_ca(const char *key, int64_t now_s, char **ret_cert, struct err *err
     return write_cert(x, ret_cert, err);
 }
 
-int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, int64_t now_s,
-                    char **ret_cert, struct err *err) {
+int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, char **ret_cert,
+                    struct err *err) {
     auto_x509 X509 *of = cert__parse(cert), *by = cert__parse(by_cert);
     auto_key EVP_PKEY *by_k = cert__parse_key(by_key);
     if (!of || !by || !by_k) return err_say(err, -EBADMSG, "sign a CA: one of the two is damaged");
-    auto_x509 X509 *x = begin(X509_get0_pubkey(of), now_s, CERT_CA_DAYS);
+    auto_x509 X509 *x = begin_ca(X509_get0_pubkey(of));
     if (!x || X509_set_subject_name(x, X509_get_subject_name(of)) != 1 || !end_ca(x, by, by_k))
         return failed(err, "sign a CA");
     return write_cert(x, ret_cert, err);
@@ -299,6 +305,10 @@ int cert_look(const char *pem, struct cert_info *ret, struct err *err) {
     if (!x) return err_say(err, -EBADMSG, "the certificate is damaged");
     cert__look(x, ret);
     return 0;
+}
+
+bool cert_is_past_half_life(const struct cert_info *info, int64_t now_s) {
+    return now_s > info->from_s + (info->until_s - info->from_s) / 2;
 }
 
 int cert_pin(const char *pem, uint8_t ret[static CERT_PIN_LEN], struct err *err) {

@@ -22,19 +22,18 @@ enum {
     CERT_PIN_LEN = 16,   /* of a certificate's SHA-256, in join tokens */
     CERT_KEY_LEN = 32,   /* SHA-256 of a public key */
     CERT_DAYS = 90,
-    CERT_CA_DAYS = 20 * 365,
     CERT_EARLY_S = 86400, /* valid before it was made: clocks differ */
 };
 
 must_use int cert_new_key(char **ret_key, struct err *err);
 void cert_forget_key(char *key); /* wipes and frees; NULL allowed */
 
-/* A CA that has signed itself, with a name that no other one has. */
-must_use int cert_new_ca(const char *key, int64_t now_s, char **ret_cert, struct err *err);
+/* A CA that has signed itself, with a name that no other one has. It is valid at any date. */
+must_use int cert_new_ca(const char *key, char **ret_cert, struct err *err);
 /* The CA in CERT, its name and key, signed by another one: who trusts that one trusts it as well.
  */
 must_use int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key,
-                             int64_t now_s, char **ret_cert, struct err *err);
+                             char **ret_cert, struct err *err);
 
 /* What the owner of KEY sends to be given a certificate. */
 must_use int cert_request(const char *key, char **ret_request, struct err *err);
@@ -64,6 +63,7 @@ struct cert_info {
 };
 /* The first certificate of PEM. */
 must_use int cert_look(const char *pem, struct cert_info *ret, struct err *err);
+bool cert_is_past_half_life(const struct cert_info *info, int64_t now_s);
 /* What join tokens know the first certificate of PEM by. */
 must_use int cert_pin(const char *pem, uint8_t ret[static CERT_PIN_LEN], struct err *err);
 /* Whose key REQUEST is for: the same however often it is asked. -EBADMSG as cert_issue. */

@@ -122,10 +122,9 @@ static int new_ca_init(struct new_ca *c, const Orlop__StoredCa *old, int64_t now
                        struct err *err) {
     *c = (struct new_ca){.m = ORLOP__STORED_CA__INIT};
     int r = cert_new_key(&c->key, err);
-    if (!r) r = cert_new_ca(c->key, now_ms / 1000, &c->cert, err);
+    if (!r) r = cert_new_ca(c->key, &c->cert, err);
     if (!r) r = cert_look(c->cert, &c->info, err);
-    if (!r && old)
-        r = cert_cross_sign(c->cert, old->cert, old->key, now_ms / 1000, &c->joined, err);
+    if (!r && old) r = cert_cross_sign(c->cert, old->cert, old->key, &c->joined, err);
     if (r < 0) return r;
     c->m.name = c->info.name;
     c->m.cert = c->cert;
@@ -327,9 +326,10 @@ void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
 static bool is_due(const struct cluster *c) {
     const struct cert_info *i = identity_info(c->identity);
     const struct state *s = &c->sched->state;
+    int64_t now_s = clock_unix_ms() / 1000;
     return !str_eq(i->issuer, identities_ca(s)->name) ||
-           identity_n_cas(c->identity) != map_len(&s->identities.cas) ||
-           clock_unix_ms() / 1000 > i->from_s + (i->until_s - i->from_s) / 2;
+           identity_n_cas(c->identity) != map_len(&s->identities.cas) || now_s < i->from_s ||
+           cert_is_past_half_life(i, now_s);
 }
 
 static bool is_judged(void *ctx, const struct bus_peer *p) {

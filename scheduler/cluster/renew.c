@@ -145,6 +145,7 @@ static void answer(const struct sched *s, struct bus_stream *stream,
     m.ca = identities_ca(&s->state)->name;
     m.cas = cas;
     m.role = p->role;
+    m.time_unix_ms = clock_unix_ms();
     if (cert) m.cert = cert;
     bus_answer_pb(stream, &m.base);
 }

@@ -6,7 +6,7 @@
 
 void authority_init(struct authority *a) {
     ensure(cert_new_key(&a->key, NULL) == 0);
-    ensure(cert_new_ca(a->key, clock_unix_ms() / 1000, &a->cert, NULL) == 0);
+    ensure(cert_new_ca(a->key, &a->cert, NULL) == 0);
 }
 
 void authority_fini(struct authority *a) {

@@ -84,7 +84,7 @@ static void test_a_curve_that_is_spelled_out_is_not_read(void **state) {
     struct rig *r = *state;
     auto_free char *key = key_that_spells_out_its_curve(), *cert = NULL;
     struct identity *eve;
-    assert_int_equal(cert_new_ca(key, clock_unix_ms() / 1000, &cert, NULL), 0);
+    assert_int_equal(cert_new_ca(key, &cert, NULL), 0);
     assert_int_equal(identity_new(ours.cert, cert, key, &eve, NULL), 0);
     r->client_id = eve;
     rig_listen(r);
@@ -162,6 +162,31 @@ static void test_node_is_reached_by_who_means_one(void **state) {
     assert_string_equal(bus_conn_peer(r->dialed).name, "beta");
     assert_int_equal(bus_conn_peer(r->accepted).role, ROLE_NODE);
     assert_echo(r);
+}
+
+static struct identity *issue_in_days(enum role role, int64_t days) {
+    return authority_issue(&ours, role, "dated", clock_unix_ms() / 1000 + days * 86400);
+}
+
+static void test_expired_schedulers_reach_each_other(void **state) {
+    struct rig *r = *state;
+    struct identity *id = issue_in_days(ROLE_SCHEDULER, -400);
+    r->server_id = r->client_id = id;
+    rig_listen(r);
+    rig_dial(r);
+    assert_int_equal(bus_conn_peer(r->dialed).role, ROLE_SCHEDULER);
+    assert_int_equal(bus_conn_peer(r->accepted).role, ROLE_SCHEDULER);
+    identity_free(id);
+}
+
+static void test_expired_node_is_refused_as_a_server(void **state) {
+    struct rig *r = *state;
+    struct identity *id = issue_in_days(ROLE_NODE, -400);
+    r->server_id = id;
+    rig_listen(r);
+    dial_as_node(r);
+    assert_refused(r, "the certificate there is expired");
+    identity_free(id);
 }
 
 static void test_people_cannot_pass_for_a_node(void **state) {
@@ -322,6 +347,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         T(test_each_side_knows_the_other),
         T(test_who_has_no_certificate_has_no_role),
+        T(test_expired_schedulers_reach_each_other),
+        T(test_expired_node_is_refused_as_a_server),
         T(test_expired_certificate_has_a_name_and_no_role),
         T(test_scheduler_of_another_cluster_is_refused),
         T(test_certificate_of_another_cluster_is_refused),

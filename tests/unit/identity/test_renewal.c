@@ -31,6 +31,7 @@ struct fixture {
     struct bus_conn *conn;
     struct renewal *renewal;
     unsigned asked, signed_for, renewed, closed;
+    int64_t scheduler_ms; /* the time in its responses; 0: none, as of an older release */
     bool expired, demoted;
     char told[CERT_NAME_MAX + 1]; /* the CA that the node named last */
 };
@@ -55,6 +56,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         m.cert = cert;
         f->signed_for++;
     }
+    m.time_unix_ms = f->scheduler_ms;
     m.ca = ca.name;
     m.cas = f->signs->cert;
     m.role = (char *) (uintptr_t) "node";
@@ -182,6 +184,21 @@ static void test_machine_that_was_off_for_a_year_comes_back(void **state) {
     identity_free(id);
 }
 
+static void test_certificate_from_the_future_is_replaced(void **state) {
+    struct fixture *f = *state;
+    start(f, ROLE_NODE, -60);
+    until(f, &f->renewed, 1);
+    assert_true(renewal_expiry_s(f->renewal) <=
+                clock_unix_ms() / 1000 + (int64_t) CERT_DAYS * DAY_S);
+}
+
+static void test_the_schedulers_clock_decides(void **state) {
+    struct fixture *f = *state;
+    f->scheduler_ms = clock_unix_ms() + INT64_C(60000) * DAY_S;
+    start(f, ROLE_NODE, 0);
+    until(f, &f->renewed, 1);
+}
+
 static void test_other_ca_is_taken_up(void **state) {
     struct fixture *f = *state;
     struct cert_info ca;
@@ -206,6 +223,8 @@ int main(void) {
         T(test_young_certificate_stays),
         T(test_old_certificate_is_replaced_and_that_is_told),
         T(test_machine_that_was_off_for_a_year_comes_back),
+        T(test_certificate_from_the_future_is_replaced),
+        T(test_the_schedulers_clock_decides),
         T(test_other_ca_is_taken_up),
         T(test_scheduler_that_is_none_any_more_becomes_a_node),
     };

@@ -98,7 +98,7 @@ static int set_up(void **state) {
     assert_non_null(mkdtemp(dir));
     snprintf(w.dir, sizeof w.dir, "%s", dir);
     assert_int_equal(cert_new_key(&w.ca_key, &err), 0);
-    assert_int_equal(cert_new_ca(w.ca_key, clock_unix_ms() / 1000, &w.ca, &err), 0);
+    assert_int_equal(cert_new_ca(w.ca_key, &w.ca, &err), 0);
     for (int i = 1; i <= SCHEDULERS; i++) name_scheduler(&w.s[i], dir, i);
     *state = &w;
     return 0;
