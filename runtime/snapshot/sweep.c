@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/snapshot/capture.h"
 
@@ -36,6 +37,9 @@ static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what,
     int64_t ms =
         st.st_mtim.tv_sec * 1000 + (st.st_mtim.tv_nsec ? st.st_mtim.tv_nsec / 1000000 : 999);
     if (ms >= what->spare_since_unix_ms) {
+        /* A date from a clock that was ahead would spare the tree until that day. */
+        if (st.st_mtim.tv_sec > clock_unix_ms() / 1000 && utimensat(s->trees, name, NULL, 0) < 0)
+            return err_set(err, -errno, "set the time of %s", name);
         swept->spared++;
         return mark_tree(s, chunks, &id, err);
     }

@@ -7,7 +7,9 @@
 
 #include "info.h"
 #include "lists.h"
+#include "proto/rules.h"
 #include "proto/unsure.h"
+#include "retention.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -221,6 +223,16 @@ static char *make_name(struct choice *c, const struct state *s, int64_t now_ms) 
     return arena_strdup(&c->arena, name);
 }
 
+static int fill_policy(struct creation *c, const struct create_order *o) {
+    const struct state *s = &c->x->sched->state;
+    c->entry.snap->schedule = o->policy->schedule; /* of the spec that the choice has */
+    if (s->rules >= RULES_CLOCK_HEALS)
+        return retention_choose(s, o->policy, o->elapsed_ms, &c->choice.arena, &c->entry);
+    c->entry.keep_ms = o->policy->keep_ms;
+    c->entry.keep_count = o->policy->keep_count;
+    return 0;
+}
+
 static int fill_entry(struct creation *c, const struct create_order *o, struct err *why) {
     struct sched *s = c->x->sched;
     Orlop__Snap *m = c->entry.snap = &c->choice.snap;
@@ -229,12 +241,8 @@ static int fill_entry(struct creation *c, const struct create_order *o, struct e
     m->moment_unix_ms = sched_now_ms(s);
     m->name = *o->name ? arena_strdup(&c->choice.arena, o->name)
                        : make_name(&c->choice, &s->state, m->moment_unix_ms);
-    if (o->policy) {
-        m->schedule = o->policy->schedule; /* of the spec that the choice has */
-        c->entry.keep_ms = o->policy->keep_ms;
-        c->entry.keep_count = o->policy->keep_count;
-    }
-    return m->name ? 0 : err_set(why, -ENOMEM, "snapshot");
+    if (!m->name || (o->policy && fill_policy(c, o) < 0)) return err_set(why, -ENOMEM, "snapshot");
+    return 0;
 }
 
 static int begin_creation(struct creation *c, const struct create_order *o, struct err *why) {

@@ -22,6 +22,7 @@ struct create_order {
     uint64_t id;
     const Orlop__SnapshotPolicy *policy; /* whose schedule asks for it; NULL: somebody does */
     struct bus_stream *stream;           /* of that one, who gets a SnapInfo and may call it off */
+    int64_t elapsed_ms;                  /* with a policy: as for retention_choose */
 };
 
 /* One with that id is answered as it is. The failure of a schedule's is an event. O is borrowed until return. */

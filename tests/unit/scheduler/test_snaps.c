@@ -12,6 +12,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/snapshot/choice.h"
 #include "scheduler/snapshot/file.h"
+#include "scheduler/snapshot/retention.h"
 #include "scheduler/snapshot/rollback.h"
 #include "scheduler/snapshot/sweeps.h"
 #include "scheduler/state/images.h"
@@ -31,7 +32,9 @@ struct order {
     uint32_t keep_count;
     Orlop__App *manifest;
     uint64_t listing_bytes;
-    Orlop__SnapPlace *place; /* NULL: a volume */
+    Orlop__SnapPlace *place;       /* NULL: a volume */
+    Orlop__SnapshotPolicy *policy; /* of the service; the leader chooses by it what expires */
+    int64_t elapsed_ms;
 };
 
 /* Called "s<hour>". */
@@ -69,7 +72,17 @@ static struct err add(struct fixture *f, struct order o) {
     Orlop__Entry entry = ORLOP__ENTRY__INIT;
     entry.what_case = ORLOP__ENTRY__WHAT_SNAP_ADD;
     entry.snap_add = &e;
-    return tenancy_apply_one(f, &entry);
+    struct arena a;
+    arena_init(&a, 1 << 20);
+    if (o.policy) {
+        shop.web.snapshot = o.policy;
+        m.schedule = o.policy->schedule;
+        m.id = (uint64_t) o.hour;
+        assert_int_equal(retention_choose(&f->state, o.policy, o.elapsed_ms, &a, &e), 0);
+    }
+    struct err result = tenancy_apply_one(f, &entry);
+    arena_fini(&a);
+    return result;
 }
 
 static int drop(struct fixture *f, char *tenant, char *name) {
@@ -103,6 +116,39 @@ static void test_a_schedule_drops_its_own_alone(void **state) {
     assert_string_equal(names(f), "s1 s2 s6 s8");
     assert_int_equal(add(f, (struct order){"", "@hourly", 8, .keep_count = 1}).code, -EEXIST);
     assert_string_equal(names(f), "s1 s2 s6 s8");
+}
+
+/* Returns the names that are left. */
+static const char *take_keeping_3h(struct fixture *f, char *schedule, int hour,
+                                   int64_t elapsed_hours) {
+    Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
+    policy.schedule = schedule;
+    policy.keep_ms = 3 * HOUR_MS;
+    struct order o = {"", .hour = hour, .policy = &policy, .elapsed_ms = elapsed_hours * HOUR_MS};
+    assert_string_equal(add(f, o).text, "");
+    return names(f);
+}
+
+static void test_a_clock_jump_expires_nothing(void **state) {
+    struct fixture *f = *state;
+    for (int hour = 1; hour <= 5; hour++) take_keeping_3h(f, "@hourly", hour, 1);
+    assert_string_equal(names(f), "s2 s3 s4 s5");
+    assert_string_equal(take_keeping_3h(f, "@hourly", 720, 0), "s2 s3 s4 s5 s720");
+    /* The clock is corrected. The one from the future expires in its turn. */
+    assert_string_equal(take_keeping_3h(f, "@hourly", 6, 1), "s3 s4 s5 s720 s6");
+    for (int hour = 7; hour <= 10; hour++) take_keeping_3h(f, "@hourly", hour, 1);
+    assert_string_equal(names(f), "s7 s8 s9 s10");
+    /* A gap that the leader has lived through is no jump. */
+    assert_string_equal(take_keeping_3h(f, "@hourly", 13, 3), "s10 s13");
+}
+
+static void test_a_new_schedule_inherits_the_old_series(void **state) {
+    struct fixture *f = *state;
+    assert_int_equal(add(f, (struct order){"", .hour = 1}).code, 0);
+    take_keeping_3h(f, "@every 1h", 2, 0);
+    for (int hour = 3; hour <= 5; hour++) take_keeping_3h(f, "@hourly", hour, 1);
+    assert_string_equal(names(f), "s1 s2 s3 s4 s5");
+    assert_string_equal(take_keeping_3h(f, "@hourly", 6, 1), "s1 s3 s4 s5 s6");
 }
 
 static void test_a_tenant_has_its_share(void **state) {
@@ -523,6 +569,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_tenants_manifests_count_by_their_items,
                                         tenancy_setup, tenancy_teardown),
         TEST(test_a_schedule_drops_its_own_alone),
+        TEST(test_a_clock_jump_expires_nothing),
+        TEST(test_a_new_schedule_inherits_the_old_series),
         TEST(test_a_tenant_has_its_share),
         TEST(test_a_tenant_begins_few_while_a_sweep_is_due),
         TEST(test_a_tenant_has_only_its_own_files_decrypted),
