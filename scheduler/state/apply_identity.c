@@ -490,6 +490,23 @@ int identities_forget_tenant(struct state *s, const char *tenant) {
     return r;
 }
 
+/* --- a corrected clock ----------------------------------------------------------------------- */
+
+void identities_clamp_times(struct state *s, int64_t back_ms) {
+    void *row;
+    for (size_t i = 0; map_next(&s->identities.tokens, &i, NULL, &row);) {
+        Orlop__StoredToken *t = (void *) ((struct identity_row *) row)->m;
+        if (t->created_unix_ms < s->now_ms) continue;
+        /* A token that a rotation has ended must stay older than the CA. */
+        t->created_unix_ms = identities_is_of_older_ca(s, t) ? s->now_ms - 1 : s->now_ms;
+        t->until_unix_ms -= back_ms;
+    }
+    for (size_t i = 0; map_next(&s->identities.cas, &i, NULL, &row);) {
+        Orlop__StoredCa *ca = (void *) ((struct identity_row *) row)->m;
+        if (ca->created_unix_ms > s->now_ms) ca->created_unix_ms = s->now_ms;
+    }
+}
+
 /* --- snapshots ------------------------------------------------------------------------------- */
 
 static int put_table(struct arena *a, const struct map *table, void *ret_list, size_t *ret_n) {

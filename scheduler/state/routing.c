@@ -311,6 +311,14 @@ int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) 
     return e < 0 && e != -ENOMEM ? err_wrap(why, -EBADMSG, "its routes") : e;
 }
 
+void routing_clamp_times(struct state *s) {
+    void *value;
+    for (size_t i = 0; s->routing && map_next(&s->routing->certificates, &i, NULL, &value);) {
+        Orlop__StoredCertificate *c = ((struct kept_certificate *) value)->m;
+        if (c->refused_unix_ms > s->now_ms) c->refused_unix_ms = s->now_ms;
+    }
+}
+
 void routing_fini(struct state *s) {
     void *value;
     if (!s->routing) return;

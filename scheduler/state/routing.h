@@ -43,5 +43,7 @@ must_use int apply__certificate(struct state *s, const Orlop__EntryCertificate *
 must_use int routing_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
 must_use int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why);
 void routing_fini(struct state *s);
+/* For clock_set.h: the back-off after a refused certificate. */
+void routing_clamp_times(struct state *s);
 
 #endif

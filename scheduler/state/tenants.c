@@ -341,6 +341,14 @@ int tenants_part_with(struct state *s, struct map *before, bool with_people) {
     return r;
 }
 
+void tenants_clamp_times(struct state *s) {
+    void *value;
+    for (size_t i = 0; map_next(&s->tenants, &i, NULL, &value);) {
+        Orlop__Tenant *t = &((struct tenant *) value)->m;
+        if (t->created_unix_ms > s->now_ms) t->created_unix_ms = s->now_ms;
+    }
+}
+
 void tenants_fini(struct state *s) {
     void *value;
     for (size_t i = 0; map_next(&s->tenants, &i, NULL, &value);) mem_free(value);

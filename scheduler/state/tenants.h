@@ -53,6 +53,8 @@ must_use int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err
  * in the place of, leave: they are tied to it by its name alone. -ENOMEM. */
 must_use int tenants_part_with(struct state *s, struct map *before, bool with_people);
 void tenants_fini(struct state *s);
+/* For clock_set.h: a tenant has no events or snapshots from before its creation. */
+void tenants_clamp_times(struct state *s);
 /* Before the log has R. */
 must_use int tenants_admits(const struct state *s, const Orlop__TenantSetRequest *r,
                             struct err *why);

@@ -197,6 +197,31 @@ static void test_repeated_join_costs_no_use_and_no_name(void **state) {
     assert_int_equal(identities_find(&f->state, "beta")->id, 2);
 }
 
+static void test_a_corrected_clock_revives_and_extends_no_token(void **state) {
+    struct fixture *f = *state;
+    Orlop__EntryClockSet set = ORLOP__ENTRY_CLOCK_SET__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    e.what_case = ORLOP__ENTRY__WHAT_CLOCK_SET;
+    e.clock_set = &set;
+    set.time_unix_ms = f->now_ms;
+    begin(f);
+    assert_int_equal(apply_one(f, &e).code, -ENOTSUP);
+    f->state.rules = RULES_CLOCK_HEALS;
+    f->now_ms += INT64_C(1000) * HOUR_MS;
+    assert_int_equal(add_token(f, 'x', "node", 0).code, 0);
+    f->now_ms++;
+    assert_int_equal(add_ca(f, "CA 2", "signed by CA 1").code, 0);
+    assert_int_equal(add_token(f, 'y', "node", 0).code, 0);
+    assert_int_equal(apply_one(f, &e).code, 0);
+    f->now_ms = set.time_unix_ms;
+    assert_int_equal(add_token(f, 'z', "node", 0).code, 0);
+    assert_refused(join(f, 'x', "x", 2, 'x', "CA 2"), -EACCES, "ca rotate");
+    assert_int_equal(join(f, 'y', "y", 3, 'y', "CA 2").code, 0);
+    assert_int_equal(join(f, 'z', "z", 4, 'z', "CA 2").code, 0);
+    f->now_ms += HOUR_MS;
+    assert_refused(join(f, 'y', "late", 5, 'l', "CA 2"), -EACCES, "has run out");
+}
+
 static void test_token_runs_out(void **state) {
     struct fixture *f = *state;
     begin(f);
@@ -483,7 +508,7 @@ static void test_certificate_is_of_today_in_a_quiet_cluster(void **state) {
     int64_t now_s = clock_unix_ms() / 1000;
     char *key, *ca, *request, *cert;
     assert_int_equal(cert_new_key(&key, &err), 0);
-    assert_int_equal(cert_new_ca(key, now_s, &ca, &err), 0);
+    assert_int_equal(cert_new_ca(key, &ca, &err), 0);
     assert_int_equal(cert_request(key, &request, &err), 0);
     assert_int_equal(put_ca(f, "CA 1", ca, key, "").code, 0);
     assert_int_equal(join(f, 0, "alpha", 1, 'a', "CA 1").code, 0);
@@ -584,6 +609,7 @@ int main(void) {
         T(test_tokens_need_a_cluster),
         T(test_token_gives_its_role_so_many_times),
         T(test_repeated_join_costs_no_use_and_no_name),
+        T(test_a_corrected_clock_revives_and_extends_no_token),
         T(test_token_runs_out),
         T(test_token_ends_with_its_ca_by_the_newer_rules),
         T(test_who_has_left_is_remembered_until_the_certificates_end),
