@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "clock_set.h"
 #include "contents.h"
 #include "images.h"
 #include "members.h"
@@ -450,6 +451,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
         return apply__update_step(s, e->update_step, why);
     case ORLOP__ENTRY__WHAT_CLOCK_SET:
+        return apply__clock_set(s, e->clock_set, why);
     case ORLOP__ENTRY__WHAT__NOT_SET:
     case _ORLOP__ENTRY__WHAT__CASE_IS_INT_SIZE:
         break;
@@ -475,7 +477,7 @@ int apply_batch(struct state *s, uint64_t idx, const Orlop__EntryBatch *batch,
     ensure(idx > s->applied_idx);
     s->applied_idx = idx;
     s->next_task = 0;
-    if (batch->time_unix_ms > s->now_ms) s->now_ms = batch->time_unix_ms; /* never backwards */
+    if (batch->time_unix_ms > s->now_ms) s->now_ms = batch->time_unix_ms; /* back: clock_set.h */
     s->leeway = (struct leeway){0};
     net_expire(s);
     struct quota_tally tally = {0};
