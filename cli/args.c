@@ -45,30 +45,30 @@ static void add(struct parser *p, struct opt o) {
 static void add_common(struct parser *p, struct cli *cli, bool project, bool dry_run) {
     struct project_flags *f = &cli->project;
     if (project) {
-        add(p, (struct opt){'f', "file", "FILE", OPT_LIST, &f->files,
-                            "Compose file; may be given again"});
+        add(p, (struct opt){'f', "file", "FILE", OPT_LIST, &f->files, "Compose file (repeatable)"});
         add(p, (struct opt){'p', "project-name", "NAME", OPT_TEXT, &f->name, "name of the app"});
         add(p, (struct opt){0, "project-directory", "DIR", OPT_TEXT, &f->directory,
-                            "where relative paths start"});
+                            "base directory for relative paths"});
         add(p, (struct opt){0, "profile", "NAME", OPT_LIST, &f->profiles,
-                            "enable a profile; may be given again"});
-        add(p, (struct opt){0, "env-file", "FILE", OPT_LIST, &f->env_files, "instead of .env"});
+                            "enable a profile (repeatable)"});
+        add(p, (struct opt){0, "env-file", "FILE", OPT_LIST, &f->env_files,
+                            "read variables from this file instead of .env"});
     }
     if (dry_run)
         add(p, (struct opt){0, "dry-run", NULL, OPT_FLAG, &cli->dry_run,
-                            "only say what would change, and where"});
+                            "show the planned changes without applying them"});
     else
         add(p, (struct opt){0, "dry-run", NULL, OPT_REFUSED, NULL,
-                            "only what becomes of containers is foreseen"});
+                            "dry runs cover only container lifecycle changes"});
     add(p, (struct opt){0, "context", "NAME", OPT_TEXT, &cli->context,
-                        "a cluster elsewhere (ORLOP_CONTEXT; 'orlop context')"});
+                        "remote cluster to use (ORLOP_CONTEXT; 'orlop context')"});
     add(p, (struct opt){0, "tenant", "NAME", OPT_TEXT, &cli->tenant,
                         "act for a tenant (ORLOP_TENANT; 'orlop tenant')"});
     add(p, (struct opt){0, "run-dir", "DIR", OPT_TEXT, &cli->run_dir,
                         "sockets (ORLOP_RUN_DIR; default /run/orlop)"});
     add(p, (struct opt){0, "state-dir", "DIR", OPT_TEXT, &cli->state_dir,
                         "state (ORLOP_STATE_DIR; default /var/lib/orlop)"});
-    add(p, (struct opt){'h', "help", NULL, OPT_FLAG, &p->help, "this text"});
+    add(p, (struct opt){'h', "help", NULL, OPT_FLAG, &p->help, "show this help"});
 }
 
 static void print_opt(FILE *out, const struct opt *o) {
@@ -265,11 +265,11 @@ int args_parse_global(struct cli *cli, int argc, char **argv, struct args *ret) 
     add(&p, (struct opt){0, "ansi", "WHEN", OPT_TEXT, &ansi, "colours: auto, never, always"});
     add(&p, (struct opt){0, "progress", "HOW", OPT_TEXT, &progress, "auto, tty, plain, quiet"});
     add(&p, (struct opt){0, "parallel", "NUM", OPT_TEXT, &parallel,
-                         "without effect: images come one after the other"});
+                         "ignored: images are pulled one at a time"});
     add(&p, (struct opt){0, "compatibility", NULL, OPT_FLAG, &old_names,
-                         "without effect: names of containers have dashes"});
+                         "ignored: container names always use dashes"});
     add(&p, (struct opt){0, "all-resources", NULL, OPT_REFUSED, NULL,
-                         "what no service uses is not made; 'orlop volume create' makes a volume"});
+                         "unused resources are not created; use 'orlop volume create'"});
     if (cli->reader) {
         cli->reader->verb(cli->reader->ctx, &u, p.opts, p.n);
         return ARGS_HELP;

@@ -21,10 +21,10 @@ struct pools_wish {
      "CIDR",                                                                                       \
      OPT_TEXT,                                                                                     \
      &(wish).networks,                                                                             \
-     "where networks without a `subnet` get theirs; else Orlop chooses"},                          \
+     "address pool for networks without a `subnet` (default: automatic)"},                         \
     {                                                                                              \
         0, "vip-pool", "CIDR", OPT_TEXT, &(wish).vips,                                             \
-            "where services get their virtual addresses"                                           \
+            "address pool for the virtual IPs of services"                                         \
     }
 
 /* Do the words mean anything? EXIT_USAGE. */

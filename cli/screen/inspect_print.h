@@ -13,7 +13,7 @@
 #define INSPECT_FORMAT(to)                                                                         \
     {                                                                                              \
         'f', "format", "json|TEMPLATE", OPT_TEXT, to,                                              \
-            "a template of Go: '{{.Name}}', as for 'docker inspect'"                               \
+            "Go template, as for 'docker inspect': '{{.Name}}'"                                    \
     }
 /* Before anything is asked for. 0 or EXIT_USAGE. */
 must_use int inspect_check(const struct usage *u, const char *format);

@@ -87,11 +87,12 @@ int cmd_attach(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {0, "index", "NUM", OPT_NUMBER, &x.index,
-         "this replica, from 1 (default: the first that runs)"},
-        {0, "no-stdin", NULL, OPT_FLAG, &x.no_stdin, "show its output only"},
+         "replica number, from 1 (default: the first running)"},
+        {0, "no-stdin", NULL, OPT_FLAG, &x.no_stdin, "do not attach stdin"},
         {0, "sig-proxy", NULL, OPT_FLAG, &x.proxy,
-         "pass signals on (the default); =false: they end orlop instead"},
-        {0, "detach-keys", "KEYS", OPT_TEXT, &x.keys, "leave by these (default: ctrl-p,ctrl-q)"},
+         "forward signals (default); with =false, signals stop orlop instead"},
+        {0, "detach-keys", "KEYS", OPT_TEXT, &x.keys,
+         "key sequence for detaching (default: ctrl-p,ctrl-q)"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

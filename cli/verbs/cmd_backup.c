@@ -16,11 +16,10 @@
 
 static const struct usage usage = {
     .line = "backup [OPTIONS] FILE",
-    .summary = "Save the cluster's state to FILE (-: the standard output): apps with their\n"
-               "revisions, secrets, networks, nodes, tenants, and the key of the cluster's CA.\n"
-               "Images and the data in volumes are not in it.\n"
-               "Without an option it is not encrypted, and whoever reads it can become an\n"
-               "administrator. See 'orlop help backup'.",
+    .summary = "Save the cluster state to FILE (- for stdout): apps and their revisions,\n"
+               "secrets, networks, nodes, tenants and the CA key. Images and volume data are not\n"
+               "included. The file is unencrypted by default, and anyone who can read it can\n"
+               "become an administrator. See 'orlop help backup'.",
     .examples = "orlop backup --encrypt state.backup",
     .min = 1,
     .max = 1};
@@ -101,11 +100,11 @@ static int choose(const struct choice *choice, struct age_who *ret, char **ret_p
 int cmd_backup(struct cli *cli, int argc, char **argv) {
     struct choice choice = {0};
     const struct opt opts[] = {
-        {0, "encrypt", NULL, OPT_FLAG, &choice.ask, "with a passphrase, which is asked for"},
+        {0, "encrypt", NULL, OPT_FLAG, &choice.ask, "encrypt, prompting for a passphrase"},
         {0, "passphrase-file", "FILE", OPT_TEXT, &choice.file,
-         "with the passphrase in its first line; -: the standard input"},
+         "encrypt with the passphrase on this file's first line (- for stdin)"},
         {0, "recipient", "KEY", OPT_LIST, &choice.keys,
-         "for the owner of a key of 'age-keygen' (age1...); may be given again"},
+         "encrypt to an age public key, age1... (repeatable)"},
         {0}};
     struct args args;
     struct age_who who = {0};

@@ -14,24 +14,21 @@
 #include "runtime/base/mem.h"
 
 static const struct opt others[] = {
-    {0, "push", NULL, OPT_REFUSED, NULL, "'orlop push IMAGE' does"},
-    {0, "builder", NULL, OPT_REFUSED, NULL, "there is one, Buildah"},
-    {0, "check", NULL, OPT_REFUSED, NULL, "the build itself says what is wrong"},
-    {0, "print", NULL, OPT_REFUSED, NULL, "it is for Docker's bake; 'orlop config' shows the file"},
-    {0, "provenance", NULL, OPT_REFUSED, NULL, "Buildah attests nothing"},
-    {0, "sbom", NULL, OPT_REFUSED, NULL, "Buildah attests nothing"},
-    {0, "ssh", NULL, OPT_REFUSED, NULL, "say build.ssh in the Compose file"},
-    {'m', "memory", NULL, OPT_REFUSED, NULL, "steps have what the machine has"},
+    {0, "push", NULL, OPT_REFUSED, NULL, "use 'orlop push IMAGE'"},
+    {0, "builder", NULL, OPT_REFUSED, NULL, "Buildah is the only builder"},
+    {0, "check", NULL, OPT_REFUSED, NULL, "errors are reported during the build"},
+    {0, "print", NULL, OPT_REFUSED, NULL, "it is for Docker Bake; use 'orlop config'"},
+    {0, "provenance", NULL, OPT_REFUSED, NULL, "attestations are not generated"},
+    {0, "sbom", NULL, OPT_REFUSED, NULL, "attestations are not generated"},
+    {0, "ssh", NULL, OPT_REFUSED, NULL, "set build.ssh in the Compose file"},
+    {'m', "memory", NULL, OPT_REFUSED, NULL, "build steps have no memory limit"},
     {0}};
 
 static const struct usage usage = {
     .line = "build [OPTIONS] [SERVICE...|DIR]",
-    .summary =
-        "Build the images of a Compose file's services that have a `build`; or of the Dockerfile "
-        "in DIR,\n"
-        "as 'docker build -t NAME -f DOCKERFILE DIR' does. Buildah does it, on this machine; its "
-        "cache\n"
-        "makes the next time quick ('orlop image prune --builds' removes it).",
+    .summary = "Build the images of the services that have a `build` section. With DIR, build\n"
+               "its Dockerfile, like 'docker build'. Builds run on this machine, using Buildah.\n"
+               "'orlop image prune --builds' removes the build cache.",
     .examples = "orlop build            # the services of ./compose.yaml\n"
                 "orlop build -t site .  # ./Dockerfile",
     .max = -1,
@@ -105,23 +102,25 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
     bool deps = false, so_anyway = false;
     const char *progress = NULL;
     const struct opt opts[] = {
-        {0, "build-arg", "NAME[=VALUE]", OPT_LIST, &values,
-         "for ARG of the Dockerfile; may be given again"},
-        {0, "with-dependencies", NULL, OPT_FLAG, &deps, "what the services depend on, too"},
-        {0, "no-cache", NULL, OPT_FLAG, &o.no_cache, "do every step again"},
-        {0, "pull", NULL, OPT_FLAG, &o.pull, "ask the registries for newer base images"},
-        {'q', "quiet", NULL, OPT_FLAG, &o.quiet, "say something only when it fails"},
+        {0, "build-arg", "NAME[=VALUE]", OPT_LIST, &values, "set a Dockerfile ARG (repeatable)"},
+        {0, "with-dependencies", NULL, OPT_FLAG, &deps, "also build the services' dependencies"},
+        {0, "no-cache", NULL, OPT_FLAG, &o.no_cache, "do not use the build cache"},
+        {0, "pull", NULL, OPT_FLAG, &o.pull, "pull newer base images"},
+        {'q', "quiet", NULL, OPT_FLAG, &o.quiet, "print output only on failure"},
         {'t', "tag", "NAME", OPT_LIST, &f.tags,
-         "of DIR: the image's name; may be given again, as the next ones. -f: its Dockerfile"},
-        {0, "target", "STAGE", OPT_TEXT, &f.target, "of DIR: stop behind this stage"},
-        {0, "platform", "PLATFORM", OPT_TEXT, &f.platform, "of DIR: this machine's, or it fails"},
+         "with DIR: image name (repeatable); -f selects the Dockerfile"},
+        {0, "target", "STAGE", OPT_TEXT, &f.target, "with DIR: build stage to stop at"},
+        {0, "platform", "PLATFORM", OPT_TEXT, &f.platform,
+         "with DIR: target platform; must match this machine"},
         {0, "secret", "id=NAME,src=FILE", OPT_LIST, &f.secrets,
          "of DIR: for RUN --mount=type=secret; or id=NAME,env=VARIABLE"},
-        {0, "label", "NAME=VALUE", OPT_LIST, &f.labels, "of DIR: a label of the image"},
+        {0, "label", "NAME=VALUE", OPT_LIST, &f.labels, "with DIR: set an image label"},
         {0, "build-context", "NAME=DIR", OPT_LIST, &f.contexts,
-         "of DIR: for COPY --from=NAME; or NAME=docker-image://IMAGE"},
-        {0, "add-host", "NAME:ADDRESS", OPT_LIST, &f.hosts, "of DIR: for the steps"},
-        {0, "network", "default|host|none", OPT_TEXT, &f.network, "of DIR: what the steps have"},
+         "with DIR: context for COPY --from=NAME; or NAME=docker-image://IMAGE"},
+        {0, "add-host", "NAME:ADDRESS", OPT_LIST, &f.hosts,
+         "with DIR: add an /etc/hosts entry for build steps"},
+        {0, "network", "default|host|none", OPT_TEXT, &f.network,
+         "with DIR: network mode for build steps"},
         {0, "load", NULL, OPT_FLAG, &so_anyway, NULL}, /* it is where it would load it */
         {0, "rm", NULL, OPT_FLAG, &so_anyway,
          NULL}, /* no container of a step stays, as with the next */

@@ -11,19 +11,16 @@
 
 static const struct usage ls_usage = {
     .line = "ca ls [OPTIONS]",
-    .summary = "List who has a certificate of this cluster: nodes, schedulers and people."};
+    .summary = "List the nodes, schedulers and users that have a cluster certificate."};
 static const struct usage rotate_usage = {
     .line = "ca rotate",
-    .summary =
-        "Replace the cluster's CA. All get new certificates "
-        "by themselves, nothing is interrupted, and\n"
-        "the old one is trusted until the last of them has, or "
-        "for 90 days where people do not come.\n"
-        "Tokens that were made before end. 'orlop ca ls' shows who still has the old one. While\n"
-        "somebody has, this only names them; after that it begins another rotation."};
+    .summary = "Replace the cluster CA without downtime, and invalidate all tokens. Members get\n"
+               "new certificates automatically. The old CA is trusted until all have one, or for\n"
+               "90 days if some users do not connect; 'orlop ca ls' shows who still uses it.\n"
+               "During a rotation, this command only lists those members."};
 static const struct usage revoke_usage = {
     .line = "ca revoke NAME...",
-    .summary = "End the certificates of people. Nodes leave with 'orlop node rm'.",
+    .summary = "Revoke user certificates. For nodes, use 'orlop node rm'.",
     .min = 1,
     .max = -1};
 
@@ -65,7 +62,8 @@ static int ca_ls(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json;
     struct args args;
-    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "how to print"}, {0}};
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
@@ -113,8 +111,8 @@ static int ca_revoke(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &revoke_usage, NULL, revoke_one, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"ls", "list who has a certificate", ca_ls},
-                                    {"revoke", "end somebody's certificate", ca_revoke},
+static const struct verb verbs[] = {{"ls", "list certificate holders", ca_ls},
+                                    {"revoke", "revoke a user's certificate", ca_revoke},
                                     {"rotate", "replace the CA", ca_rotate},
                                     {0}};
 

@@ -11,8 +11,8 @@
 
 static const struct usage clone_usage = {
     .line = "clone [OPTIONS] APP NEW-APP",
-    .summary = "Run a copy of an app beside it, on copies of its volumes and files. It has\n"
-               "networks and ports of its own, and no routes or schedules.",
+    .summary = "Run a copy of an app, with copies of its volumes and files. The clone has its\n"
+               "own networks and ports, and no routes or schedules.",
     .examples = "orlop clone shop shop-test\n"
                 "orlop clone shop monday --snapshot before-upgrade --node m3",
     .min = 2,
@@ -75,10 +75,12 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     bool detach = false;
     struct args args;
     const struct opt opts[] = {
-        {0, "snapshot", "SNAPSHOT", OPT_TEXT, &snapshot, "as it was then; else as it is now"},
-        {0, "node", "NODE", OPT_TEXT, &node, "all of it there; else where the original is"},
-        {'d', "detach", NULL, OPT_FLAG, &detach, "return once it has begun"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "wait at most so long"},
+        {0, "snapshot", "SNAPSHOT", OPT_TEXT, &snapshot,
+         "clone this snapshot instead of the current state"},
+        {0, "node", "NODE", OPT_TEXT, &node,
+         "run the clone on this node (default: the original's nodes)"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
         {0}};
     int r = args_parse(cli, &clone_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

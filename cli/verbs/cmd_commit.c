@@ -27,7 +27,7 @@
 
 static const struct usage usage = {
     .line = "commit [OPTIONS] SERVICE|CONTAINER IMAGE[:TAG]",
-    .summary = "Make an image of the files of a container, without its volumes. It has one layer.",
+    .summary = "Create a single-layer image from a container's file system, excluding volumes.",
     .min = 2,
     .max = 2,
 };
@@ -208,13 +208,14 @@ int cmd_commit(struct cli *cli, int argc, char **argv) {
     struct commit x = {.pause = true};
     struct args args;
     const struct opt opts[] = {
-        {'a', "author", "NAME", OPT_TEXT, &x.author, "who has made it"},
-        {'m', "message", "TEXT", OPT_TEXT, &x.message, "for 'orlop image history'"},
+        {'a', "author", "NAME", OPT_TEXT, &x.author, "image author"},
+        {'m', "message", "TEXT", OPT_TEXT, &x.message,
+         "commit message, shown by 'orlop image history'"},
         {'c', "change", "INSTRUCTION", OPT_LIST, &x.changes,
          "CMD, ENTRYPOINT, ENV, EXPOSE, LABEL, STOPSIGNAL, USER, VOLUME or WORKDIR, as in a "
          "Dockerfile"},
-        {'p', "pause", NULL, OPT_FLAG, &x.pause, "pause it meanwhile (the default)"},
-        {0, "index", "NUM", OPT_NUMBER, &x.index, "of this replica, from 1"},
+        {'p', "pause", NULL, OPT_FLAG, &x.pause, "pause the container during the commit (default)"},
+        {0, "index", "NUM", OPT_NUMBER, &x.index, "replica number, from 1"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -9,9 +9,8 @@
 
 static const struct usage usage = {
     .line = "completion bash|zsh|fish|man [DIR]",
-    .summary =
-        "Print what completes orlop's commands in a shell, with the names of services and apps:\n"
-        "'source <(orlop completion bash)'. 'man' writes the man pages into DIR.",
+    .summary = "Print a shell completion script, which also completes service and app names:\n"
+               "'source <(orlop completion bash)'. 'man' writes the man pages to DIR.",
     .min = 1,
     .max = -1,
     .stop_at_operand = true,

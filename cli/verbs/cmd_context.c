@@ -20,36 +20,36 @@
 
 static const struct usage create_usage = {
     .line = "context create NAME --host HOST[:PORT] --token -",
-    .summary = "Use a cluster from this machine. The token is for people: 'orlop token "
-               "create\n"
-               "--role admin' on a scheduler prints it, and '--tenant NAME' one of a tenant.",
+    .summary = "Create a context for a remote cluster. To get a token, run\n"
+               "'orlop token create --role admin' on a scheduler; add '--tenant NAME' for a\n"
+               "tenant.",
     .min = 1,
     .max = 1};
 static const struct usage use_usage = {
     .line = "context use NAME",
-    .summary = "Which cluster 'orlop' means when nothing else is said; 'default' is this machine.",
+    .summary = "Set the default context. The context named 'default' is this machine.",
     .min = 1,
     .max = 1};
 static const struct usage ls_usage = {.line = "context ls [OPTIONS]", .summary = "List contexts."};
-static const struct usage show_usage = {.line = "context show", .summary = "Print the one in use."};
+static const struct usage show_usage = {.line = "context show",
+                                        .summary = "Print the current context."};
 static const struct usage rm_usage = {
     .line = "context rm NAME...",
-    .summary = "Forget contexts. 'orlop ca revoke' on a scheduler ends their certificates too.",
+    .summary = "Remove contexts. To revoke their certificates, run 'orlop ca revoke' on a\n"
+               "scheduler.",
     .min = 1,
     .max = -1};
 
-static const struct usage export_usage = {.line = "context export [OPTIONS] NAME",
-                                          .summary =
-                                              "Make a context of the program 'docker' that leads "
-                                              "to the same cluster, as the same person.\n"
-                                              "Its scheduler needs ORLOP_DOCKER_TLS; 'default' is "
-                                              "this machine's docker.sock, as 'orlop'.",
-                                          .min = 1,
-                                          .max = 1};
+static const struct usage export_usage = {
+    .line = "context export [OPTIONS] NAME",
+    .summary = "Create a Docker context for the same cluster and user. The scheduler needs\n"
+               "ORLOP_DOCKER_TLS. Exporting 'default' creates a Docker context named 'orlop' for\n"
+               "the local docker.sock.",
+    .min = 1,
+    .max = 1};
 static const struct usage import_usage = {
     .line = "context import [OPTIONS] NAME",
-    .summary =
-        "Make a context of one of the program 'docker' that has a certificate of an Orlop cluster.",
+    .summary = "Import a Docker context that has an Orlop cluster certificate.",
     .min = 1,
     .max = 1};
 
@@ -136,9 +136,9 @@ static int context_create(struct cli *cli, int argc, char **argv) {
     const char *host = NULL, *token = NULL;
     struct args args;
     const struct opt opts[] = {
-        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler"},
+        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "scheduler address"},
         {0, "token", "TOKEN", OPT_TEXT, &token,
-         "-: type it, or from standard input; other users can read an argument"},
+         "the token, or - for stdin (safer: other users can read arguments)"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -194,8 +194,8 @@ static int context_export(struct cli *cli, int argc, char **argv) {
     uint32_t number = 0;
     struct args args;
     const struct opt opts[] = {
-        {0, "as", "NAME", OPT_TEXT, &as, "what Docker calls it"},
-        {0, "port", "PORT", OPT_TEXT, &port, "that of ORLOP_DOCKER_TLS (default 2376)"},
+        {0, "as", "NAME", OPT_TEXT, &as, "name of the Docker context"},
+        {0, "port", "PORT", OPT_TEXT, &port, "port set in ORLOP_DOCKER_TLS (default 2376)"},
         {0}};
     int r = args_parse(cli, &export_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -239,10 +239,10 @@ static int import(const char *name, const char *as, const char *host) {
 static int context_import(struct cli *cli, int argc, char **argv) {
     const char *as = NULL, *host = NULL;
     struct args args;
-    const struct opt opts[] = {
-        {0, "as", "NAME", OPT_TEXT, &as, "what Orlop calls it"},
-        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "of a scheduler (default: the same host)"},
-        {0}};
+    const struct opt opts[] = {{0, "as", "NAME", OPT_TEXT, &as, "name of the Orlop context"},
+                               {0, "host", "HOST[:PORT]", OPT_TEXT, &host,
+                                "scheduler address (default: the Docker context's host)"},
+                               {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = import(args.operands[0], as ? as : args.operands[0], host);
@@ -330,7 +330,7 @@ static int context_ls(struct cli *cli, int argc, char **argv) {
     bool quiet = false;
     struct args args;
     const struct opt opts[] = {
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "names alone"}, ROWS_FORMAT(&rows.format), {0}};
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"}, ROWS_FORMAT(&rows.format), {0}};
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
@@ -390,15 +390,14 @@ static int context_rm(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {
-    {"create", "use a cluster from here", context_create},
-    {"use", "choose the cluster that commands go to", context_use},
-    {"ls", "list contexts", context_ls},
-    {"show", "print the one in use", context_show},
-    {"rm", "forget contexts", context_rm},
-    {"export", "make a context for the program 'docker'", context_export},
-    {"import", "copy a context from the program 'docker'", context_import},
-    {0}};
+static const struct verb verbs[] = {{"create", "add a remote cluster", context_create},
+                                    {"use", "set the default context", context_use},
+                                    {"ls", "list contexts", context_ls},
+                                    {"show", "print the current context", context_show},
+                                    {"rm", "remove contexts", context_rm},
+                                    {"export", "export a context to Docker", context_export},
+                                    {"import", "import a context from Docker", context_import},
+                                    {0}};
 
 int cmd_context(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

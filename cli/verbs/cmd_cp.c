@@ -17,10 +17,9 @@
 static const struct usage usage = {
     .line = "cp [OPTIONS] SERVICE|CONTAINER:PATH PATH|-|SERVICE|CONTAINER:PATH\n"
             "       orlop cp [OPTIONS] PATH|- SERVICE|CONTAINER:PATH",
-    .summary =
-        "Copy files from or to a container, running or not. '-' is a tar on the standard\n"
-        "output or input. Files copied here belong to you, those copied there to root, unless\n"
-        "--archive is given.",
+    .summary = "Copy files to or from a running or stopped container. '-' means a tar archive on\n"
+               "stdin or stdout. Without --archive, files copied out are owned by you, and files\n"
+               "copied in by root.",
     .examples = "orlop cp web:/etc/nginx/nginx.conf .\n"
                 "orlop cp db:/data - >data.tar",
     .min = 2,
@@ -114,9 +113,10 @@ int cmd_cp(struct cli *cli, int argc, char **argv) {
     struct cp x = {0};
     struct args args;
     const struct opt opts[] = {
-        {'a', "archive", NULL, OPT_FLAG, &x.owners, "keep the owners of files, as far as you may"},
-        {'L', "follow-link", NULL, OPT_FLAG, &x.follow, "a symlink that is named means its target"},
-        {0, "index", "NUM", OPT_NUMBER, &x.index, "of this replica, from 1"},
+        {'a', "archive", NULL, OPT_FLAG, &x.owners, "preserve file ownership, where permitted"},
+        {'L', "follow-link", NULL, OPT_FLAG, &x.follow,
+         "follow a symbolic link in the source path"},
+        {0, "index", "NUM", OPT_NUMBER, &x.index, "replica number, from 1"},
         {0, "all", NULL, OPT_REFUSED, NULL, "name one container after the other"},
         {0},
     };

@@ -5,8 +5,7 @@
 
 static const struct usage usage = {
     .line = "create [OPTIONS] [SERVICE...]",
-    .summary =
-        "Make the containers of an app, for 'orlop start': the same as 'orlop up --no-start'.",
+    .summary = "Create an app's containers without starting them, like 'orlop up --no-start'.",
     .max = -1,
     .dry_run = true,
 };
@@ -56,14 +55,16 @@ int cmd_create(struct cli *cli, int argc, char **argv) {
     struct create x = {0};
     struct args args;
     const struct opt opts[] = {
-        {0, "build", NULL, OPT_FLAG, &x.build, "build images although they are there"},
-        {0, "no-build", NULL, OPT_FLAG, &x.no_build, "build none, also when one is missing"},
+        {0, "build", NULL, OPT_FLAG, &x.build, "rebuild images even if they exist"},
+        {0, "no-build", NULL, OPT_FLAG, &x.no_build,
+         "do not build images, even if they are missing"},
         {0, "pull", "POLICY", OPT_TEXT, &x.pull, "always, missing or never"},
-        {0, "quiet-pull", NULL, OPT_FLAG, &x.quiet, "show no progress of images"},
-        {0, "force-recreate", NULL, OPT_FLAG, &x.force_recreate, "although nothing changed"},
-        {0, "no-recreate", NULL, OPT_FLAG, &x.no_recreate, "leave those that are there"},
+        {0, "quiet-pull", NULL, OPT_FLAG, &x.quiet, "do not show pull progress"},
+        {0, "force-recreate", NULL, OPT_FLAG, &x.force_recreate,
+         "recreate containers even if unchanged"},
+        {0, "no-recreate", NULL, OPT_FLAG, &x.no_recreate, "do not recreate existing containers"},
         {0, "remove-orphans", NULL, OPT_FLAG, &x.orphans, "as with 'orlop up'"},
-        {0, "scale", "SERVICE=NUM", OPT_LIST, &x.scale, "so many of a service"},
+        {0, "scale", "SERVICE=NUM", OPT_LIST, &x.scale, "set a service's replica count"},
         {'y', "yes", NULL, OPT_FLAG, &x.yes, NULL},
         {0},
     };

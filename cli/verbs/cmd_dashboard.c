@@ -7,8 +7,8 @@
 
 static const struct usage usage = {
     .line = "dashboard [OPTIONS]",
-    .summary = "Print a link to the page that shows the cluster. It logs in once, within an hour;\n"
-               "with --tenant, as one of that tenant.",
+    .summary = "Print a single-use login link for the dashboard, valid for an hour. With\n"
+               "--tenant, the session is restricted to that tenant.",
     .examples = "orlop dashboard\n"
                 "orlop dashboard --role viewer"};
 

@@ -29,8 +29,8 @@ enum {
 
 static const struct usage usage = {
     .line = "dev [OPTIONS]",
-    .summary = "Run Orlop on this machine, without systemd and without configuration. It stays in\n"
-               "the foreground, where ^C stops it and all containers, unless --detach is given.",
+    .summary = "Run Orlop on this machine without systemd or configuration. Unless --detach is\n"
+               "given, it stays in the foreground, and Ctrl-C stops it and all containers.",
     .examples = "orlop dev --detach\n"
                 "orlop dev --nodes 3 --detach  # a cluster to try out\n"
                 "orlop dev --stop",
@@ -281,20 +281,20 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
     struct dev d = {.timeout_s = STOP_S, .cluster.nodes = DEV_ONE_MACHINE};
     struct args args;
     const struct opt opts[] = {
-        {'d', "detach", NULL, OPT_FLAG, &d.detach, "return when it is ready"},
-        {0, "stop", NULL, OPT_FLAG, &d.stop, "stop Orlop and all that it runs"},
-        {0, "keep", NULL, OPT_FLAG, &d.keep, "with --stop: let the containers go on"},
+        {'d', "detach", NULL, OPT_FLAG, &d.detach, "run in the background; return when ready"},
+        {0, "stop", NULL, OPT_FLAG, &d.stop, "stop Orlop and all containers"},
+        {0, "keep", NULL, OPT_FLAG, &d.keep, "with --stop: leave containers running"},
         {0, "shutdown", NULL, OPT_FLAG, &d.shutdown,
-         "with --stop: also what systemd would start again, as the machine goes down"},
+         "with --stop: for system shutdown; also stop an instance managed by systemd"},
         {'t', "timeout", "SECONDS", OPT_NUMBER, &d.timeout_s,
-         "wait at most so long for the end (120)"},
+         "maximum time to wait for the stop (default 120)"},
         {0, "nodes", "N", OPT_NUMBER, &d.cluster.nodes,
-         "a cluster of N nodes on this machine, to try it out; --stop removes all of it"},
-        {0, "kill", "NODE", OPT_TEXT, &d.cluster.kill, "cut the power of one of these nodes"},
-        {0, "revive", "NODE", OPT_TEXT, &d.cluster.revive, "switch it on again"},
+         "start a local test cluster of N nodes; --stop deletes it"},
+        {0, "kill", "NODE", OPT_TEXT, &d.cluster.kill, "simulate a power failure of a test node"},
+        {0, "revive", "NODE", OPT_TEXT, &d.cluster.revive, "restart a killed test node"},
         POOLS_OPTIONS(d.pools),
         {0, "microvm-emulation", NULL, OPT_FLAG, &d.emulation,
-         "run micro-VMs without KVM, for tests only: it does not protect the node"},
+         "run micro-VMs without KVM (insecure; for testing only)"},
         {0, "docker-api", NULL, OPT_FLAG, &d.docker,
          "serve Docker's API at /run/orlop/docker.sock (see --run-dir)"},
         {0, "as", "ROLE", OPT_TEXT, &d.cluster.as, NULL},

@@ -11,8 +11,8 @@
 
 static const struct usage usage = {
     .line = "export [OPTIONS] SERVICE|CONTAINER",
-    .summary = "Write the files of a container, without its volumes, as a tar: 'orlop image "
-               "import' takes it.",
+    .summary = "Export a container's file system, excluding volumes, as a tar archive for\n"
+               "'orlop image import'.",
     .min = 1,
     .max = 1,
 };
@@ -50,8 +50,8 @@ int cmd_export(struct cli *cli, int argc, char **argv) {
     uint32_t index = 0;
     struct args args;
     const struct opt opts[] = {
-        {'o', "output", "FILE", OPT_TEXT, &file, "to this file, not to the standard output"},
-        {0, "index", "NUM", OPT_NUMBER, &index, "of this replica, from 1"},
+        {'o', "output", "FILE", OPT_TEXT, &file, "write to this file instead of stdout"},
+        {0, "index", "NUM", OPT_NUMBER, &index, "replica number, from 1"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

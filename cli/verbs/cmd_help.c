@@ -13,8 +13,7 @@ enum { WIDTH_LEAST = 50, WIDTH_MOST = 100, NAMES_MAX = 128 };
 
 static const struct usage usage = {
     .line = "help [TOPIC|VERB...]",
-    .summary =
-        "Show a page of the manual, or the help of a verb. Without an argument: list the pages.",
+    .summary = "Show a manual page or a command's help. Without an argument, list the pages.",
     .examples = "orlop help cluster | less\n"
                 "orlop help node drain",
     .max = 2,

@@ -18,31 +18,27 @@
 
 static const struct usage ls_usage = {
     .line = "image ls [OPTIONS]",
-    .summary =
-        "List the images of this machine, or of all in its cluster. --filter takes "
-        "dangling=true,\nreference=PATTERN, label=KEY[=VALUE], before=IMAGE, since=IMAGE and "
-        "until=TIME."};
-static const struct usage import_usage = {.line = "image import [OPTIONS] FILE|DIR|- [NAME]",
-                                          .summary =
-                                              "Take an image in: an OCI layout (directory or tar), "
-                                              "a 'docker save' archive, or a root file\n"
-                                              "system (directory or tar). '-' reads a tar from the "
-                                              "standard input. NAME names it; without one\n"
-                                              "the name in the archive is used.",
-                                          .examples = "docker save web | orlop image import -\n"
-                                                      "orlop image import rootfs.tar base",
-                                          .min = 1,
-                                          .max = 2};
+    .summary = "List the images on all nodes. --filter accepts dangling=true, reference=PATTERN,\n"
+               "label=KEY[=VALUE], before=IMAGE, since=IMAGE and until=TIME."};
+static const struct usage import_usage = {
+    .line = "image import [OPTIONS] FILE|DIR|- [NAME]",
+    .summary = "Import an OCI layout (directory or tar), a 'docker save' archive, or a root file\n"
+               "system (directory or tar). '-' reads a tar archive from stdin. NAME defaults to\n"
+               "the name in the archive.",
+    .examples = "docker save web | orlop image import -\n"
+                "orlop image import rootfs.tar base",
+    .min = 1,
+    .max = 2};
 static const struct usage inspect_usage = {
     .line = "image inspect [OPTIONS] IMAGE...",
-    .summary = "Show everything about images, as JSON, or what a template says of Docker's fields.",
+    .summary = "Show image details as JSON, or through a template with Docker's field names.",
     .min = 1,
     .max = -1};
-static const struct usage rm_usage = {.line = "image rm [OPTIONS] IMAGE...",
-                                      .summary =
-                                          "Remove images. One that a container uses is refused.",
-                                      .min = 1,
-                                      .max = -1};
+static const struct usage rm_usage = {
+    .line = "image rm [OPTIONS] IMAGE...",
+    .summary = "Remove images. An image that a container uses cannot be removed.",
+    .min = 1,
+    .max = -1};
 
 enum { DIGEST_SHOWN = 19 }; /* "sha256:" and twelve digits */
 
@@ -135,7 +131,7 @@ static int image_ls(struct cli *cli, int argc, char **argv) {
         .spread = spread,
         .filter = filter,
         .filter_words = "KEY=VALUE",
-        .all = "also those between the steps of a build, of which there are none",
+        .all = "ignored: there are no intermediate images",
     };
     return list_run(cli, &verb, argc, argv);
 }
@@ -190,9 +186,9 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
 
 static int image_inspect(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
-    const struct opt opts[] = {
-        {'f', "format", "json|TEMPLATE", OPT_TEXT, &format, "as '{{.Id}} {{.Config.Labels}}'"},
-        {0}};
+    const struct opt opts[] = {{'f', "format", "json|TEMPLATE", OPT_TEXT, &format,
+                                "Go template, such as '{{.Id}} {{.Config.Labels}}'"},
+                               {0}};
     return each_run(cli, &inspect_usage, opts, inspect_one, &format, argc, argv);
 }
 
@@ -217,24 +213,24 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
 
 static int image_rm(struct cli *cli, int argc, char **argv) {
     bool force = false;
-    const struct opt opts[] = {{'f', "force", NULL, OPT_FLAG, &force, "remove all names of it"},
-                               {0}};
+    const struct opt opts[] = {
+        {'f', "force", NULL, OPT_FLAG, &force, "remove all of the image's tags"}, {0}};
     return each_run(cli, &rm_usage, opts, remove_one, &force, argc, argv);
 }
 
 static const struct verb verbs[] = {
     {"ls", "list the images", image_ls},
-    {"build", "build an image of a Dockerfile", cmd_build},
-    {"pull", "get images from their registries", cmd_pull},
-    {"push", "send images to their registries", cmd_push},
-    {"import", "import an image from an archive or a folder", image_import},
-    {"load", "import what 'save' or 'docker save' has written", cmd_image_load},
-    {"save", "write images into a tar", cmd_image_save},
-    {"tag", "give an image another name", cmd_image_tag},
-    {"inspect", "show everything about an image", image_inspect},
-    {"history", "show the steps that made an image", cmd_image_history},
+    {"build", "build an image from a Dockerfile", cmd_build},
+    {"pull", "pull images from a registry", cmd_pull},
+    {"push", "push images to a registry", cmd_push},
+    {"import", "import an image from an archive or directory", image_import},
+    {"load", "load an archive written by 'save' or 'docker save'", cmd_image_load},
+    {"save", "save images to a tar archive", cmd_image_save},
+    {"tag", "tag an image", cmd_image_tag},
+    {"inspect", "show image details", image_inspect},
+    {"history", "show an image's build history", cmd_image_history},
     {"rm", "remove images", image_rm},
-    {"prune", "remove images that nothing uses", cmd_image_prune},
+    {"prune", "remove unused images", cmd_image_prune},
     {0}};
 
 int cmd_image(struct cli *cli, int argc, char **argv) {

@@ -16,9 +16,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "images [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary =
-        "List the images of an app's containers; of all apps where there is no Compose file.\n"
-        "Those of the machine: 'orlop image ls'.",
+    .summary = "List the images of an app's containers, or of all apps if there is no Compose\n"
+               "file. 'orlop image ls' lists all stored images.",
     .max = -1,
 };
 

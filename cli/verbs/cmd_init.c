@@ -157,7 +157,7 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     struct pools_wish pools = {0};
     struct args args;
     const struct opt opts[] = {
-        {0, "address", "HOST[:PORT]", OPT_TEXT, &given, "by which other machines reach this one"},
+        {0, "address", "HOST[:PORT]", OPT_TEXT, &given, "address to advertise to other nodes"},
         POOLS_OPTIONS(pools),
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);

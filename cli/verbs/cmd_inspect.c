@@ -15,9 +15,9 @@
 
 static const struct usage usage = {
     .line = "inspect [OPTIONS] CONTAINER|SERVICE|VOLUME|NETWORK|NODE...",
-    .summary = "Show containers, services, volumes, networks and nodes with the fields of 'docker "
-               "inspect'.\n"
-               "'orlop task inspect' and its like have all that there is.",
+    .summary = "Show containers, services, volumes, networks and nodes in the format of\n"
+               "'docker inspect'. 'orlop task inspect' and similar commands show Orlop's full\n"
+               "record.",
     .min = 1,
     .max = -1,
 };
@@ -148,10 +148,10 @@ static int show(struct inspect *x, const char *type, const char *format, const s
 int cmd_inspect(struct cli *cli, int argc, char **argv) {
     const char *format = NULL, *type = NULL;
     struct args args;
-    const struct opt opts[] = {
-        INSPECT_FORMAT(&format),
-        {0, "type", "container|service|volume|network|node", OPT_TEXT, &type, "only such ones"},
-        {0}};
+    const struct opt opts[] = {INSPECT_FORMAT(&format),
+                               {0, "type", "container|service|volume|network|node", OPT_TEXT, &type,
+                                "match only objects of this type"},
+                               {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     struct arena a;

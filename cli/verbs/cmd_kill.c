@@ -6,9 +6,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "kill [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Send a signal to running containers (of the whole app, when none is named). What "
-               "SIGKILL ends\n"
-               "stays stopped, whatever its restart policy.",
+    .summary = "Send a signal to running containers (default: the whole app). A container killed\n"
+               "with SIGKILL stays stopped regardless of its restart policy.",
     .max = -1,
 };
 

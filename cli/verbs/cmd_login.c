@@ -23,11 +23,9 @@ static const struct opt others[] = {
 
 static const struct usage usage = {
     .line = "login [OPTIONS] [SERVER]",
-    .summary = "Log in to a registry; without SERVER to Docker Hub. The "
-               "login is kept where Docker keeps it\n"
-               "(~/.docker/config.json, or DOCKER_CONFIG), and 'up', "
-               "'pull', 'push' and 'build' take it from there, or from where "
-               "Podman keeps its own.",
+    .summary = "Log in to a registry (default: Docker Hub). Credentials are stored in Docker's\n"
+               "configuration (~/.docker/config.json, or DOCKER_CONFIG). 'up', 'pull', 'push'\n"
+               "and 'build' use these and Podman's credentials.",
     .max = 1,
     .others = others};
 
@@ -126,9 +124,10 @@ static int run(struct cli *cli, int argc, char **argv) {
     bool from_stdin = false;
     struct args args;
     const struct opt opts[] = {
-        {0, "authfile", "FILE", OPT_TEXT, &authfile, "keep it there, as Podman does"},
-        {'u', "username", "USER", OPT_TEXT, &user, "else it is asked for"},
-        {0, "password-stdin", NULL, OPT_FLAG, &from_stdin, "the password is the standard input"},
+        {0, "authfile", "FILE", OPT_TEXT, &authfile,
+         "store credentials in this file, as Podman does"},
+        {'u', "username", "USER", OPT_TEXT, &user, "user name (default: prompt)"},
+        {0, "password-stdin", NULL, OPT_FLAG, &from_stdin, "read the password from stdin"},
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

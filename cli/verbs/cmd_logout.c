@@ -7,17 +7,17 @@
 #include "cli/images/registry_auth.h"
 #include "runtime/base/mem.h"
 
-static const struct usage usage = {.line = "logout [OPTIONS] [SERVER]",
-                                   .summary = "Forget the login for a registry; without SERVER for "
-                                              "Docker Hub. Apps that were deployed with it\n"
-                                              "keep it.",
-                                   .max = 1};
+static const struct usage usage = {
+    .line = "logout [OPTIONS] [SERVER]",
+    .summary = "Log out of a registry (default: Docker Hub). Deployed apps keep their\n"
+               "credentials.",
+    .max = 1};
 
 int cmd_logout(struct cli *cli, int argc, char **argv) {
     struct args args;
     const char *authfile = NULL;
     const struct opt opts[] = {
-        {0, "authfile", "FILE", OPT_TEXT, &authfile, "the one that is kept there"}, {0}};
+        {0, "authfile", "FILE", OPT_TEXT, &authfile, "remove the credentials from this file"}, {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     struct registry_auths auths = {0};

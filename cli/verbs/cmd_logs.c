@@ -12,7 +12,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "logs [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Show what the containers of an app print.",
+    .summary = "Show the logs of an app's containers.",
     .examples = "orlop logs -f --tail 20 web\n"
                 "orlop logs --since 10m shop-api-1",
     .max = -1,
@@ -79,18 +79,18 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
     struct options o = {0};
     struct args args;
     const struct opt opts[] = {
-        {'f', "follow", NULL, OPT_FLAG, &o.follow, "go on with what comes; ^C ends it"},
+        {'f', "follow", NULL, OPT_FLAG, &o.follow, "follow new output until Ctrl-C"},
         {0, "since", "TIME", OPT_TEXT, &o.since,
-         "from a time (2026-01-31T12:00:00Z) or so long ago (10m) on"},
-        {0, "until", "TIME", OPT_TEXT, &o.until, "up to a time"},
+         "start at a timestamp (2026-01-31T12:00:00Z) or relative time (10m)"},
+        {0, "until", "TIME", OPT_TEXT, &o.until, "stop at this time"},
         {'n', "tail", "LINES", OPT_TEXT, &o.tail,
-         "the last lines of each container; 'all' (default)"},
-        {'t', "timestamps", NULL, OPT_FLAG, &o.how.stamps, "with the time of each line"},
+         "number of lines to show per container, or 'all' (default)"},
+        {'t', "timestamps", NULL, OPT_FLAG, &o.how.stamps, "show timestamps"},
         {0, "no-log-prefix", NULL, OPT_FLAG, &o.how.no_prefix,
-         "without names: the bytes as they were written"},
-        {0, "no-color", NULL, OPT_FLAG, &o.how.no_color, "without colours"},
-        {0, "format", "text|json", OPT_TEXT, &o.format, "json: an object a line"},
-        {0, "index", "NUM", OPT_NUMBER, &o.index, "only of this replica of the service, from 1"},
+         "print raw output without container names"},
+        {0, "no-color", NULL, OPT_FLAG, &o.how.no_color, "disable colours"},
+        {0, "format", "text|json", OPT_TEXT, &o.format, "json prints one object per line"},
+        {0, "index", "NUM", OPT_NUMBER, &o.index, "show only this replica, numbered from 1"},
         {0, "details", NULL, OPT_REFUSED, NULL, "'orlop ps --format json' has the labels"},
         {0},
     };

@@ -98,11 +98,12 @@ int cmd_ls(struct cli *cli, int argc, char **argv) {
     const char *filter = NULL;
     bool quiet = false;
     struct args args;
-    const struct opt opts[] = {{'a', "all", NULL, OPT_FLAG, &q.all, "those that do not run too"},
-                               {'q', "quiet", NULL, OPT_FLAG, &quiet, "names alone"},
-                               {0, "filter", "name=EXPRESSION", OPT_TEXT, &filter, "only those"},
-                               ROWS_FORMAT(&q.rows.format),
-                               {0}};
+    const struct opt opts[] = {
+        {'a', "all", NULL, OPT_FLAG, &q.all, "include those that are not running"},
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
+        {0, "filter", "name=EXPRESSION", OPT_TEXT, &filter, "filter the list"},
+        ROWS_FORMAT(&q.rows.format),
+        {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);

@@ -17,10 +17,10 @@ enum { WAIT_S = 300 };
 static const struct usage usage = {
     .dry_run = true,
     .line = "migrate [OPTIONS] [NAME]",
-    .summary =
-        "Take over a Compose project or a Swarm stack from the Docker on this machine, with its\n"
-        "images and volumes. It says first what will differ. If the app does not become ready,\n"
-        "Docker runs it again. Without NAME: list what could move.",
+    .summary = "Migrate a Compose project or Swarm stack from the local Docker, with its images\n"
+               "and volumes. Differences in behaviour are listed first. If the app does not\n"
+               "become ready, it is restarted in Docker. Without NAME, list the apps that can be\n"
+               "migrated.",
     .examples = "orlop migrate --dry-run shop  # only say what will differ\n"
                 "orlop migrate shop\n"
                 "orlop migrate --undo shop     # back to Docker\n"
@@ -97,16 +97,17 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
     const char *host = NULL;
     struct args args;
     const struct opt opts[] = {
-        {0, "undo", NULL, OPT_FLAG, &undo, "remove it here, and start it in Docker again"},
-        {0, "confirm", NULL, OPT_FLAG, &confirm, "remove it from Docker, but for its volumes"},
+        {0, "undo", NULL, OPT_FLAG, &undo, "remove the app from Orlop and restart it in Docker"},
+        {0, "confirm", NULL, OPT_FLAG, &confirm,
+         "remove the app from Docker, keeping Docker's volumes"},
         {'H', "host", "SOCKET", OPT_TEXT, &host,
-         "Docker's, as unix://PATH (default: DOCKER_HOST, or the usual one)"},
+         "Docker socket, as unix://PATH (default: DOCKER_HOST or /var/run/docker.sock)"},
         {'o', "output", "FILE", OPT_TEXT, &m.output,
-         "where a Compose file goes that is made of what runs (default: NAME/compose.yaml)"},
+         "path of the generated Compose file (default: NAME/compose.yaml)"},
         {0, "skip-volume", "NAME", OPT_LIST, &m.skipped,
-         "do not copy this volume of Docker's; may be given again"},
+         "do not copy this Docker volume (repeatable)"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &m.wait_s,
-         "go back when it is not ready by then (default: 300)"},
+         "undo the migration if the app is not ready in time (default: 300)"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

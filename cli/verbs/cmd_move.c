@@ -9,9 +9,9 @@
 
 static const struct usage move_usage = {
     .line = "move [OPTIONS] SERVICE NODE",
-    .summary = "Move a service to another node, with its volumes and its containers' files.\n"
-               "They are copied while it runs; then it stops, the rest follows, and it starts.\n"
-               "Services that share a volume with it go along.",
+    .summary = "Move a service to another node, with its volumes and container files. Data is\n"
+               "copied while the service runs; it stops only for the final sync. Services that\n"
+               "share a volume with it move too.",
     .examples = "orlop move db m2",
     .min = 2,
     .max = 2};
@@ -23,8 +23,8 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     bool detach = false;
     struct args args;
     const struct opt opts[] = {
-        {'d', "detach", NULL, OPT_FLAG, &detach, "return once it has begun"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "wait at most so long"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
         {0}};
     int r = args_parse(cli, &move_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);

@@ -16,24 +16,24 @@
 
 static const struct usage create_usage = {
     .line = "network create [OPTIONS] NETWORK",
-    .summary = "Make a network that apps join as `external: true`. It stays until 'network rm'.",
+    .summary = "Create a network that apps can join with `external: true`. It exists until\n"
+               "'network rm'.",
     .min = 1,
     .max = 1};
 static const struct usage ls_usage = {.line = "network ls [OPTIONS]",
-                                      .summary = "List the networks, those of apps too."};
-static const struct usage inspect_usage = {
-    .line = "network inspect [OPTIONS] NETWORK...",
-    .summary = "Show networks with the containers that are in them, as JSON.",
-    .min = 1,
-    .max = -1};
+                                      .summary = "List networks, including those of apps."};
+static const struct usage inspect_usage = {.line = "network inspect [OPTIONS] NETWORK...",
+                                           .summary = "Show networks and their containers as JSON.",
+                                           .min = 1,
+                                           .max = -1};
 static const struct usage rm_usage = {
     .line = "network rm [OPTIONS] NETWORK...",
-    .summary = "Remove networks made by hand. One that an app uses is refused.",
+    .summary = "Remove manually created networks. A network that an app uses cannot be removed.",
     .min = 1,
     .max = -1};
 static const struct usage prune_usage = {
     .line = "network prune [OPTIONS]",
-    .summary = "Remove all networks made by hand, or left by their app, that no app uses."};
+    .summary = "Remove unused networks that were created manually or left behind by an app."};
 
 /* --- create ---------------------------------------------------------------------------------- */
 
@@ -149,16 +149,21 @@ static int network_create(struct cli *cli, int argc, char **argv) {
     struct creation k = {0};
     struct args args;
     const struct opt opts[] = {
-        {'d', "driver", "bridge|overlay", OPT_TEXT, &k.driver, "both mean Orlop's own network"},
-        {0, "subnet", "CIDR", OPT_LIST, &k.subnets, "default: one of the cluster's pool"},
-        {0, "gateway", "ADDRESS", OPT_LIST, &k.gateways, "default: the subnet's first one"},
-        {0, "ip-range", "CIDR", OPT_LIST, &k.ranges, "a part of the subnet: addresses are from it"},
-        {0, "aux-address", "NAME=ADDRESS", OPT_LIST, &k.aux, "no container gets this address"},
-        {0, "internal", NULL, OPT_FLAG, &k.internal, "without a way out"},
-        {0, "label", "KEY=VALUE", OPT_LIST, &k.labels, "for people; may be given again"},
-        {'o', "opt", "KEY=VALUE", OPT_LIST, &k.options, "of Docker's drivers; most are refused"},
-        {0, "attachable", NULL, OPT_FLAG, &k.attachable, "always so"},
-        {0, "scope", "SCOPE", OPT_TEXT, &k.scope, "always all nodes"},
+        {'d', "driver", "bridge|overlay", OPT_TEXT, &k.driver,
+         "both select Orlop's built-in driver"},
+        {0, "subnet", "CIDR", OPT_LIST, &k.subnets,
+         "subnet (default: allocated from the cluster's pool)"},
+        {0, "gateway", "ADDRESS", OPT_LIST, &k.gateways,
+         "gateway (default: the subnet's first address)"},
+        {0, "ip-range", "CIDR", OPT_LIST, &k.ranges,
+         "allocate container addresses from this part of the subnet"},
+        {0, "aux-address", "NAME=ADDRESS", OPT_LIST, &k.aux, "reserve this address"},
+        {0, "internal", NULL, OPT_FLAG, &k.internal, "block external access"},
+        {0, "label", "KEY=VALUE", OPT_LIST, &k.labels, "set a label (repeatable)"},
+        {'o', "opt", "KEY=VALUE", OPT_LIST, &k.options,
+         "Docker driver option; most are unsupported"},
+        {0, "attachable", NULL, OPT_FLAG, &k.attachable, "ignored: networks are always attachable"},
+        {0, "scope", "SCOPE", OPT_TEXT, &k.scope, "ignored: networks always span all nodes"},
         {0, "ipv6", NULL, OPT_FLAG, &k.ipv6, NULL},
         {0, "ingress", NULL, OPT_FLAG, &k.ingress, NULL},
         {0, "ipam-driver", "NAME", OPT_TEXT, &k.ipam_driver, NULL},
@@ -266,7 +271,7 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
 static int network_rm(struct cli *cli, int argc, char **argv) {
     bool force = false;
     const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &force, "one that is not there is no error"}, {0}};
+        {'f', "force", NULL, OPT_FLAG, &force, "ignore names that do not exist"}, {0}};
     return each_run(cli, &rm_usage, opts, remove_one, &force, argc, argv);
 }
 
@@ -289,7 +294,8 @@ static int prune(struct cli *cli, struct arena *a) {
 static int network_prune(struct cli *cli, int argc, char **argv) {
     bool force = false;
     struct args args;
-    const struct opt opts[] = {{'f', "force", NULL, OPT_FLAG, &force, "do not ask"}, {0}};
+    const struct opt opts[] = {
+        {'f', "force", NULL, OPT_FLAG, &force, "do not prompt for confirmation"}, {0}};
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
@@ -302,11 +308,11 @@ static int network_prune(struct cli *cli, int argc, char **argv) {
 }
 
 static const struct verb verbs[] = {
-    {"create", "make a network for apps to join", network_create},
+    {"create", "create a network for apps to join", network_create},
     {"ls", "list the networks", network_ls},
-    {"inspect", "show networks and who is in them", network_inspect},
-    {"rm", "remove networks made by hand", network_rm},
-    {"prune", "remove those that no app uses", network_prune},
+    {"inspect", "show networks and their containers", network_inspect},
+    {"rm", "remove manually created networks", network_rm},
+    {"prune", "remove unused networks", network_prune},
     {0}};
 
 int cmd_network(struct cli *cli, int argc, char **argv) {

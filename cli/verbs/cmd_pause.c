@@ -5,7 +5,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "pause [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Freeze running containers (of the whole app, when none is named).",
+    .summary = "Pause running containers (default: the whole app).",
     .max = -1,
 };
 

@@ -13,8 +13,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "port [OPTIONS] SERVICE|CONTAINER [PORT]",
-    .summary =
-        "Show by which address and port of the machine a container's port is reached, or each one.",
+    .summary = "Show the host address and port for one or all of a container's published ports.",
     .min = 1,
     .max = 2,
 };
@@ -103,8 +102,8 @@ int cmd_port(struct cli *cli, int argc, char **argv) {
     struct port q = {.rows = {.usage = &usage, .fields = fields}, .protocol = "tcp"};
     struct args args;
     const struct opt opts[] = {
-        {0, "index", "N", OPT_NUMBER, &q.index, "of which replica; else the first that runs"},
-        {0, "protocol", "tcp|udp", OPT_TEXT, &q.protocol, "which of them; tcp is usual"},
+        {0, "index", "N", OPT_NUMBER, &q.index, "replica number (default: the first running)"},
+        {0, "protocol", "tcp|udp", OPT_TEXT, &q.protocol, "protocol (default tcp)"},
         ROWS_FORMAT(&q.rows.format),
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -16,9 +16,8 @@ enum { FORWARD_REOPEN_MS = 60000, FORWARD_PAUSE_MS = 200 };
 
 static const struct usage usage = {
     .line = "port-forward [OPTIONS] SERVICE|CONTAINER [LOCAL:]PORT",
-    .summary =
-        "Reach a TCP port of a container from this computer, until ^C. The port need not be\n"
-        "published. LOCAL is the port here: without it the same, with 0 any that is free.",
+    .summary = "Forward a local TCP port to a container until Ctrl-C. The container port need\n"
+               "not be published. LOCAL defaults to the same port number; 0 picks a free port.",
     .examples = "orlop port-forward db 5432\n"
                 "orlop --context prod -p shop port-forward web 8080:80",
     .min = 2,
@@ -119,9 +118,9 @@ int cmd_port_forward(struct cli *cli, int argc, char **argv) {
     uint32_t local;
     struct args args;
     const struct opt opts[] = {
-        {0, "index", "N", OPT_NUMBER, &q.slot, "to which replica; else the first that is ready"},
+        {0, "index", "N", OPT_NUMBER, &q.slot, "replica number (default: the first ready)"},
         {0, "address", "IP", OPT_TEXT, &address,
-         "listen there, not on 127.0.0.1: whoever reaches it is let in"},
+         "listen address (default 127.0.0.1); connections are not authenticated"},
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);

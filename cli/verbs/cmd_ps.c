@@ -17,8 +17,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "ps [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "List the containers of an app; of all apps where there is no Compose file.\n"
-               "Containers that were replaced are in 'orlop task ls -a'.",
+    .summary = "List the containers of an app, or of all apps if there is no Compose file.\n"
+               "'orlop task ls -a' also lists replaced containers.",
     .examples = "orlop ps -a  # also those that have ended\n"
                 "orlop ps --format '{{.Name}} {{.Node}}'",
     .max = -1,
@@ -132,13 +132,14 @@ int cmd_ps(struct cli *cli, int argc, char **argv) {
     bool orphans, quiet = false, services = false;
     struct args args;
     const struct opt opts[] = {
-        {'a', "all", NULL, OPT_FLAG, &ps.all, "those that do not run too"},
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the ids, without those whose node is down"},
+        {'a', "all", NULL, OPT_FLAG, &ps.all, "include those that are not running"},
+        {'q', "quiet", NULL, OPT_FLAG, &quiet,
+         "print only IDs, omitting containers whose node is down"},
         {0, "services", NULL, OPT_FLAG, &services, "only the names of services"},
-        {0, "no-trunc", NULL, OPT_FLAG, &ps.rows.whole, "whole commands"},
+        {0, "no-trunc", NULL, OPT_FLAG, &ps.rows.whole, "do not truncate commands"},
         {0, "status", "STATUS", OPT_LIST, &ps.status,
          "only those that are " RENDER_CONTAINER_STATES "; may be given again"},
-        {0, "filter", "status=STATUS", OPT_LIST, &filters, "the same"},
+        {0, "filter", "status=STATUS", OPT_LIST, &filters, "same as --status"},
         {0, "orphans", NULL, OPT_FLAG, &orphans, NULL}, /* there are none: `up` removes them */
         ROWS_FORMAT(&ps.rows.format),
         {0},

@@ -13,13 +13,13 @@ static const struct opt others[] = {
     {0, "disable-content-trust", NULL, OPT_FLAG, &(bool){0}, NULL},
     {0}};
 
-static const struct usage usage = {.line = "pull [OPTIONS] IMAGE...",
-                                   .summary = "Get images from their registries, whether they are "
-                                              "here or not. 'up' gets by itself what is\n"
-                                              "missing. 'orlop login' logs in.",
-                                   .min = 1,
-                                   .max = -1,
-                                   .others = others};
+static const struct usage usage = {
+    .line = "pull [OPTIONS] IMAGE...",
+    .summary = "Pull images from their registries, even if already present. 'up' pulls missing\n"
+               "images automatically. For a private registry, run 'orlop login' first.",
+    .min = 1,
+    .max = -1,
+    .others = others};
 
 static int pull_one(void *ctx, struct client *c, char *name, struct arena *a) {
     struct image_pull *p = ctx;
@@ -39,9 +39,10 @@ int cmd_pull(struct cli *cli, int argc, char **argv) {
     struct image_pull p = {0};
     const struct opt opts[] = {
         {0, "all-platforms", NULL, OPT_FLAG, &p.all_platforms,
-         "keep those for other machines, too: 'push' and 'image save' pass them on"},
-        {0, "authfile", "FILE", OPT_TEXT, &p.authfile, "a login that is there"},
-        {0, "platform", "OS/ARCH[/VARIANT]", OPT_TEXT, &p.platform, "else this machine's"},
+         "pull all platforms, for 'push' and 'image save'"},
+        {0, "authfile", "FILE", OPT_TEXT, &p.authfile, "read credentials from this file"},
+        {0, "platform", "OS/ARCH[/VARIANT]", OPT_TEXT, &p.platform,
+         "platform to pull (default: this machine's)"},
         {'q', "quiet", NULL, OPT_FLAG, &p.quiet, "only the name"},
         {0}};
     return each_run(cli, &usage, opts, pull_one, &p, argc, argv);

@@ -12,13 +12,13 @@ static const struct opt others[] = {
      "whoever lists the processes could read it: use 'orlop login', or --authfile"},
     {0}};
 
-static const struct usage usage = {.line = "push [OPTIONS] IMAGE...",
-                                   .summary = "Send images to the registries that their names say: "
-                                              "'orlop image tag web ghcr.io/me/web:1' gives\n"
-                                              "one such a name, 'orlop login ghcr.io' logs in.",
-                                   .min = 1,
-                                   .max = -1,
-                                   .others = others};
+static const struct usage usage = {
+    .line = "push [OPTIONS] IMAGE...",
+    .summary = "Push images to the registries in their names. Tag the image first, as in\n"
+               "'orlop image tag web ghcr.io/me/web:1', and log in with 'orlop login ghcr.io'.",
+    .min = 1,
+    .max = -1,
+    .others = others};
 
 static int push_one(void *ctx, struct client *c, char *name, struct arena *a) {
     struct image_pull *p = ctx;
@@ -37,7 +37,7 @@ int cmd_push(struct cli *cli, int argc, char **argv) {
     if (mode_of(cli)->service_images) return service_images_push(cli, argc, argv);
     struct image_pull p = {.push = true};
     const struct opt opts[] = {
-        {0, "authfile", "FILE", OPT_TEXT, &p.authfile, "a login that is there"},
+        {0, "authfile", "FILE", OPT_TEXT, &p.authfile, "read credentials from this file"},
         {'q', "quiet", NULL, OPT_FLAG, &p.quiet, "only the name"},
         {0}};
     return each_run(cli, &usage, opts, push_one, &p, argc, argv);

@@ -11,11 +11,12 @@ enum { PATIENCE_MS = 30000 };
 
 static const struct usage usage = {
     .line = "recover --lost NODE...",
-    .summary =
-        "Go on with this scheduler alone when most of them are lost for good: all that it has "
-        "stays,\nwhat runs goes on, and others can join it again.\n\nNot for schedulers that are "
-        "only cut off, or will be started again: they would go on without\nthis one, and there "
-        "would be two clusters. Name all the others, so that no one is given up by\nmistake.",
+    .summary = "Make this the only scheduler after the quorum is permanently lost. Its state is\n"
+               "kept, containers keep running, and new schedulers can join.\n"
+               "\n"
+               "Do not use this if the other schedulers are only unreachable or will be\n"
+               "restarted: there would be two independent clusters. As a safeguard, you must\n"
+               "list all of them.",
     .min = 0,
     .max = -1};
 
@@ -54,9 +55,9 @@ static int recover(struct cli *cli, struct strv *lost) {
 
 int cmd_recover(struct cli *cli, int argc, char **argv) {
     struct strv lost = {0};
-    const struct opt opts[] = {
-        {0, "lost", "NODE", OPT_LIST, &lost, "a scheduler that never comes back; or as operands"},
-        {0}};
+    const struct opt opts[] = {{0, "lost", "NODE", OPT_LIST, &lost,
+                                "a permanently lost scheduler; also accepted as arguments"},
+                               {0}};
     struct args args;
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

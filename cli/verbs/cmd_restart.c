@@ -6,9 +6,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "restart [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary =
-        "Stop and start containers (of the whole app, when none is named). They keep their files.\n"
-        "Waits until they are healthy.",
+    .summary = "Restart containers (default: the whole app) and wait until they are healthy.\n"
+               "Their files are kept.",
     .max = -1,
 };
 
@@ -18,14 +17,13 @@ int cmd_restart(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {'t', "timeout", "SECONDS", OPT_TEXT, &l.timeout,
-         "until it is killed (default: its stop_grace_period)"},
+         "time before a container is killed (default: its stop_grace_period)"},
         {0, "time", NULL, OPT_TEXT, &l.timeout, NULL},
-        {0, "no-deps", NULL, OPT_FLAG, &l.no_deps,
-         "leave those that depends_on says to restart with them"},
-        {0, "wait", NULL, OPT_FLAG, &wait, "fail if one ends with an error; undoes -d"},
+        {0, "no-deps", NULL, OPT_FLAG, &l.no_deps, "do not restart dependent services"},
+        {0, "wait", NULL, OPT_FLAG, &wait, "fail if a container exits with an error; overrides -d"},
         {'s', "signal", NULL, OPT_REFUSED, NULL, "say stop_signal in the Compose file"},
-        {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once it is written"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "wait at most so long"},
+        {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -9,9 +9,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "rm [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Remove stopped containers (all of the app, when none is named), with their files "
-               "and anonymous\n"
-               "volumes. The next 'up' makes new ones.",
+    .summary = "Remove stopped containers (default: the whole app), with their files and\n"
+               "anonymous volumes. The next 'up' recreates them.",
     .max = -1,
 };
 
@@ -36,9 +35,9 @@ int cmd_rm(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {'f', "force", NULL, OPT_FLAG, &l.force,
-         "do not ask; kill what is named as a container and runs"},
-        {'s', "stop", NULL, OPT_FLAG, &l.stop, "stop them first"},
-        {'v', "volumes", NULL, OPT_FLAG, &volumes, "their anonymous volumes too (always so)"},
+         "do not prompt; kill running containers given by container name"},
+        {'s', "stop", NULL, OPT_FLAG, &l.stop, "stop the containers first"},
+        {'v', "volumes", NULL, OPT_FLAG, &volumes, "ignored: anonymous volumes are always removed"},
         {'a', "all", NULL, OPT_FLAG, &volumes, NULL}, /* says nothing since Compose v2 */
         {'l', "link", NULL, OPT_REFUSED, NULL,
          "there are no links to remove: containers find each other by name"},

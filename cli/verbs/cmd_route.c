@@ -16,18 +16,16 @@
 
 static const struct usage route_ls_usage = {
     .line = "route ls [OPTIONS]",
-    .summary = "List the routes of all apps, with their certificates and what is wrong with them."};
+    .summary = "List the routes of all apps, with their certificates and any errors."};
 static const struct usage route_set_usage = {
     .line = "route set [OPTIONS]",
-    .summary =
-        "Say which nodes serve routes, and where certificates come from. What is not said\n"
-        "stays; without options it is shown. To name an ACME server is to agree to its terms.\n"
-        "See 'orlop help routes'.",
+    .summary = "Set the proxy nodes and the ACME server. Omitted settings are unchanged; with no\n"
+               "options, show the current settings. Setting an ACME server accepts its terms of\n"
+               "service. See 'orlop help routes'.",
     .examples =
         "orlop route set --node web1 --node web2 --acme letsencrypt --email me@example.org"};
 static const struct usage route_retry_usage = {
-    .line = "route retry",
-    .summary = "Ask the ACME server now for the certificates that it has refused."};
+    .line = "route retry", .summary = "Retry failed ACME certificate requests now."};
 
 /* --- ls -------------------------------------------------------------------------------------- */
 
@@ -196,15 +194,14 @@ static int route_set(struct cli *cli, int argc, char **argv) {
     struct args args;
     uint32_t port;
     const struct opt opts[] = {
-        {0, "node", "NAME", OPT_LIST, &w.nodes,
-         "runs a proxy; once for each that is to, or 'none'"},
-        {0, "acme", "URL", OPT_TEXT, &w.server,
-         "the directory of an ACME server, 'letsencrypt' or 'none'"},
+        {0, "node", "NAME", OPT_LIST, &w.nodes, "node that runs a proxy (repeatable), or 'none'"},
+        {0, "acme", "URL", OPT_TEXT, &w.server, "ACME directory URL, 'letsencrypt' or 'none'"},
         {0, "acme-root", "FILE", OPT_TEXT, &w.root,
-         "who has signed that server's own certificate, or 'none'"},
-        {0, "email", "ADDRESS", OPT_TEXT, &w.email, "for the account there, or 'none'"},
-        {0, "http-port", "PORT", OPT_TEXT, &w.http, "on which proxies listen (80)"},
-        {0, "https-port", "PORT", OPT_TEXT, &w.https, "the same with TLS (443)"},
+         "CA certificate for verifying the ACME server, or 'none'"},
+        {0, "email", "ADDRESS", OPT_TEXT, &w.email,
+         "contact address for the ACME account, or 'none'"},
+        {0, "http-port", "PORT", OPT_TEXT, &w.http, "HTTP port of the proxies (default 80)"},
+        {0, "https-port", "PORT", OPT_TEXT, &w.https, "HTTPS port of the proxies (default 443)"},
         {0}};
     int r = args_parse(cli, &route_set_usage, opts, false, argc, argv, &args);
     if (!r) mem_free(args.operands);
@@ -228,8 +225,8 @@ static int route_retry(struct cli *cli, int argc, char **argv) {
 
 static const struct verb route_verbs[] = {
     {"ls", "list routes and their certificates", route_ls},
-    {"set", "name the nodes that serve them, and the ACME server", route_set},
-    {"retry", "ask again for certificates that were refused", route_retry},
+    {"set", "set the proxy nodes and the ACME server", route_set},
+    {"retry", "retry failed certificate requests", route_retry},
     {0}};
 
 int cmd_route(struct cli *cli, int argc, char **argv) {

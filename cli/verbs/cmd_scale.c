@@ -13,8 +13,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "scale [OPTIONS] SERVICE=NUM...",
-    .summary = "Change how many containers services have, until the next 'orlop up'. Waits until\n"
-               "they are ready.",
+    .summary = "Set the replica count of services until the next 'orlop up', and wait until they\n"
+               "are ready.",
     .examples = "orlop scale web=4 api=2",
     .min = 1,
     .max = -1,
@@ -73,10 +73,10 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
     uint32_t timeout_s = 0;
     struct args args;
     const struct opt opts[] = {
-        {'d', "detach", NULL, OPT_FLAG, &detach, "return once it is written"},
-        {0, "wait", NULL, OPT_FLAG, &wait, "wait until ready (the default; undoes -d)"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"},
+        {0, "wait", NULL, OPT_FLAG, &wait, "wait until ready (default; overrides -d)"},
         {0, "no-deps", NULL, OPT_FLAG, &no_deps, NULL}, /* always so: they are left as they are */
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "wait at most so long"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

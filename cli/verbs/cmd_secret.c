@@ -15,22 +15,23 @@
 
 static const struct usage create_usage = {
     .line = "secret create [OPTIONS] NAME [FILE|-]",
-    .summary = "Keep a secret for apps that name it as `external: true`. Its content is FILE's, or "
-               "comes\nfrom the standard input. It is never shown again, and never changes.",
+    .summary = "Create a secret from FILE or stdin, for apps that declare it with\n"
+               "`external: true`. Its content cannot be displayed or changed afterwards.",
     .examples = "orlop secret create db_password ./password.txt",
     .min = 1,
     .max = 2};
 static const struct usage ls_usage = {.line = "secret ls [OPTIONS]",
-                                      .summary = "List the secrets and configs that are kept."};
-static const struct usage inspect_usage = {
-    .line = "secret inspect NAME...",
-    .summary = "Show all but the content of secrets and configs, as JSON.",
+                                      .summary = "List external secrets and configs."};
+static const struct usage inspect_usage = {.line = "secret inspect NAME...",
+                                           .summary =
+                                               "Show the metadata of secrets and configs as JSON.",
+                                           .min = 1,
+                                           .max = -1};
+static const struct usage rm_usage = {
+    .line = "secret rm [OPTIONS] NAME...",
+    .summary = "Remove secrets. A secret that an app uses cannot be removed.",
     .min = 1,
     .max = -1};
-static const struct usage rm_usage = {.line = "secret rm [OPTIONS] NAME...",
-                                      .summary = "Remove secrets. One that an app uses is refused.",
-                                      .min = 1,
-                                      .max = -1};
 
 static int read_content(const char *path, char **ret, size_t *ret_len) {
     bool in = !path || strcmp(path, "-") == 0;
@@ -70,7 +71,7 @@ static int secret_create(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {0, "config", NULL, OPT_FLAG, &config, "a config, not a secret"},
-        {'l', "label", "KEY=VALUE", OPT_LIST, &labels, "for people; may be given again"},
+        {'l', "label", "KEY=VALUE", OPT_LIST, &labels, "set a label (repeatable)"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -158,9 +159,9 @@ static int secret_rm(struct cli *cli, int argc, char **argv) {
 }
 
 static const struct verb verbs[] = {
-    {"create", "keep a secret or config for apps that name it", secret_create},
+    {"create", "create an external secret or config", secret_create},
     {"ls", "list secrets and configs", secret_ls},
-    {"inspect", "show all but their content", secret_inspect},
+    {"inspect", "show their metadata", secret_inspect},
     {"rm", "remove them", secret_rm},
     {0}};
 

@@ -20,15 +20,15 @@ static const struct usage usage = {
     .dry_run = true,
     .line = "sim [OPTIONS] [STEP...]",
     .summary =
-        "Ask the planner what would happen, and change nothing. Each step is one argument:\n"
-        "  nodes N [cpus=8] [memory=32g] [LABEL=VALUE...]   rack=r{40} is r1 to r40 by turns\n"
+        "Simulate placement without changing anything. Each step is one argument:\n"
+        "  nodes N [cpus=8] [memory=32g] [LABEL=VALUE...]   rack=r{40} cycles from r1 to r40\n"
         "  up [FILE] [as APP]\n"
-        "  run APP [replicas=1] [cpus=N] [memory=SIZE]      an app of one service\n"
-        "  scale APP SERVICE=N...                           or all of it: scale APP x2\n"
+        "  run APP [replicas=1] [cpus=N] [memory=SIZE]      an app with one service\n"
+        "  scale APP SERVICE=N...                           or the whole app: scale APP x2\n"
         "  down APP\n"
         "  lose WHICH, drain WHICH                          a node, LABEL=VALUE, or a constraint\n"
-        "  pack, spread                                     how nodes are used from then on\n"
-        "Without a step: up. The exit code is 6 when something has no place in the end.",
+        "  pack, spread                                     set the placement strategy\n"
+        "The default step is up. Exits with 6 if a container remains unplaced.",
     .examples = "orlop sim --nodes 3\n"
                 "orlop sim --from-cluster 'lose rack=3'\n"
                 "orlop sim 'nodes 20 cpus=4' up 'scale shop x10'",
@@ -250,12 +250,15 @@ static int check(const struct cli *cli, const struct wish *w, const struct args 
 int cmd_sim(struct cli *cli, int argc, char **argv) {
     struct wish w = {.format = "table"};
     const struct opt opts[] = {
-        {0, "nodes", "N", OPT_TEXT, &w.nodes, "the step 'nodes N' first"},
-        {0, "from-cluster", NULL, OPT_FLAG, &w.from_cluster, "begin with the cluster as it is now"},
-        {0, "from-backup", "FILE", OPT_TEXT, &w.backup, "begin with one of 'orlop backup'"},
-        {0, "steps", "FILE", OPT_TEXT, &w.steps, "a step in each line; -: the standard input"},
+        {0, "nodes", "N", OPT_TEXT, &w.nodes, "start with the step 'nodes N'"},
+        {0, "from-cluster", NULL, OPT_FLAG, &w.from_cluster,
+         "start from the current cluster state"},
+        {0, "from-backup", "FILE", OPT_TEXT, &w.backup,
+         "start from a file written by 'orlop backup'"},
+        {0, "steps", "FILE", OPT_TEXT, &w.steps,
+         "read steps from a file, one per line (- for stdin)"},
         {0, "format", "FORMAT", OPT_TEXT, &w.format,
-         "table, json, or svg: who is where in the end"},
+         "table, json, or svg (a diagram of the final placement)"},
         {0}};
     struct args args;
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -14,9 +14,9 @@
 
 static const struct usage create_usage = {
     .line = "snapshot create [OPTIONS] [APP|SERVICE|CONTAINER]",
-    .summary = "Keep the volumes and the containers' files as they are at one moment, with the\n"
-               "revision: of the app at hand, unless said. Prints the snapshot's name.\n"
-               "'orlop app rollback --snapshot' goes back to it.",
+    .summary = "Take a snapshot of an app's volumes, container files and revision, and print its\n"
+               "name. The default is the current app. 'orlop app rollback --snapshot' restores\n"
+               "it.",
     .examples = "orlop snapshot create --name before-upgrade\n"
                 "orlop snapshot create db",
     .max = 1};
@@ -25,12 +25,12 @@ static const struct usage ls_usage = {.line = "snapshot ls [OPTIONS]",
                                           "List the snapshots of all apps, the oldest first."};
 static const struct usage inspect_usage = {
     .line = "snapshot inspect [OPTIONS] SNAPSHOT...",
-    .summary = "Show what is in snapshots, on which nodes, and what is not.",
+    .summary = "Show what snapshots include and exclude, and which nodes store them.",
     .min = 1,
     .max = -1};
 static const struct usage rm_usage = {
     .line = "snapshot rm SNAPSHOT...",
-    .summary = "Remove snapshots. Nodes free what no other has, within seconds.",
+    .summary = "Remove snapshots. Data that no other snapshot uses is freed within seconds.",
     .min = 1,
     .max = -1};
 
@@ -52,9 +52,9 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     bool memory = false;
     struct args args;
     const struct opt opts[] = {
-        {0, "name", "NAME", OPT_TEXT, &name, "else it is made of the app and the time"},
+        {0, "name", "NAME", OPT_TEXT, &name, "snapshot name (default: the app name and the time)"},
         {0, "memory", NULL, OPT_FLAG, &memory,
-         "the memory too: after a rollback programs go on where they stood"},
+         "include memory, so that processes resume after a rollback"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
@@ -156,13 +156,13 @@ static int snapshot_rm(struct cli *cli, int argc, char **argv) {
 }
 
 static const struct verb verbs[] = {
-    {"create", "keep an app's files as they are now", snapshot_create},
+    {"create", "take a snapshot of an app", snapshot_create},
     {"ls", "list the snapshots", snapshot_ls},
-    {"inspect", "show what is in one", snapshot_inspect},
+    {"inspect", "show snapshot details", snapshot_inspect},
     {"rm", "remove snapshots", snapshot_rm},
-    {"export", "write one into a file", snapshot_export},
-    {"import", "make one of such a file", snapshot_import},
-    {"copy", "copy one to another node, or to S3", snapshot_copy},
+    {"export", "export a snapshot to a file", snapshot_export},
+    {"import", "import a snapshot from a file", snapshot_import},
+    {"copy", "copy a snapshot to another node or to S3", snapshot_copy},
     {0}};
 
 int cmd_snapshot(struct cli *cli, int argc, char **argv) {

@@ -5,9 +5,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "start [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Start containers that were stopped or have ended, with their files, and what their "
-               "services\n"
-               "depend on.",
+    .summary = "Start stopped or exited containers and their dependencies. Their files are kept.",
     .max = -1,
 };
 
@@ -16,11 +14,11 @@ int cmd_start(struct cli *cli, int argc, char **argv) {
     bool wait = false;
     struct args args;
     const struct opt opts[] = {
-        {0, "wait", NULL, OPT_FLAG, &wait, "until they are healthy"},
+        {0, "wait", NULL, OPT_FLAG, &wait, "wait until the containers are healthy"},
         {'a', "attach", NULL, OPT_REFUSED, NULL, "'orlop logs -f' shows what they print"},
         {'i', "interactive", NULL, OPT_REFUSED, NULL, "'orlop exec' starts a shell in them"},
-        {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once it is written"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "wait at most so long"},
+        {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -13,8 +13,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "stats [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Show the CPU and memory use of an app's containers, each second until ^C; of all\n"
-               "apps where there is no Compose file. 100% is one CPU.",
+    .summary = "Show the CPU and memory usage of an app's containers, or of all apps if there is\n"
+               "no Compose file. Updates every second until Ctrl-C. 100% is one CPU.",
     .max = -1,
 };
 
@@ -91,7 +91,7 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
     bool no_trunc, quiet = false;
     struct args args;
     const struct opt opts[] = {
-        {'a', "all", NULL, OPT_FLAG, &q.live.of.all, "those that do not run too"},
+        {'a', "all", NULL, OPT_FLAG, &q.live.of.all, "include those that are not running"},
         {0, "no-stream", NULL, OPT_CLEAR, &q.live.stream, "once"},
         ROWS_FORMAT(&q.rows.format),
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the ids"},

@@ -5,9 +5,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "stop [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Stop containers (of the whole app, when none is named). They keep their files, and "
-               "stay stopped\n"
-               "until 'start', 'restart' or an 'up' that includes them.",
+    .summary = "Stop containers (default: the whole app). They keep their files, and stay\n"
+               "stopped until 'start', 'restart' or an 'up' that includes them.",
     .max = -1,
 };
 
@@ -16,11 +15,11 @@ int cmd_stop(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {'t', "timeout", "SECONDS", OPT_TEXT, &l.timeout,
-         "until it is killed (default: its stop_grace_period)"},
+         "time before a container is killed (default: its stop_grace_period)"},
         {0, "time", NULL, OPT_TEXT, &l.timeout, NULL},
         {'s', "signal", NULL, OPT_REFUSED, NULL, "say stop_signal in the Compose file"},
-        {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once it is written"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "wait at most so long"},
+        {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

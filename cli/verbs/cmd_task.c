@@ -12,12 +12,11 @@
 
 static const struct usage ls_usage = {
     .line = "task ls [OPTIONS]",
-    .summary =
-        "List the tasks of all apps (of one with -p), with their nodes. A task is a container\n"
-        "from one start by the scheduler to its end."};
+    .summary = "List tasks and their nodes, for all apps or the one given by -p. A task is one\n"
+               "scheduled instance of a replica on one node."};
 static const struct usage inspect_usage = {
     .line = "task inspect [OPTIONS] TASK",
-    .summary = "Show everything about a task, as JSON. TASK is an id or a name like shop-api-1.",
+    .summary = "Show task details as JSON. TASK is an ID or a name such as shop-api-1.",
     .min = 1,
     .max = 1};
 
@@ -35,7 +34,7 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
                                  "{{.Status}}\t{{.Image}}"};
     bool all = false, quiet = false;
     struct args args;
-    const struct opt opts[] = {{'a', "all", NULL, OPT_FLAG, &all, "those that ended too"},
+    const struct opt opts[] = {{'a', "all", NULL, OPT_FLAG, &all, "include finished tasks"},
                                {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the ids"},
                                ROWS_FORMAT(&rows.format),
                                {0}};
@@ -82,9 +81,8 @@ static int task_inspect(struct cli *cli, int argc, char **argv) {
     return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
 }
 
-static const struct verb verbs[] = {{"ls", "list the tasks", task_ls},
-                                    {"inspect", "show everything about a task", task_inspect},
-                                    {0}};
+static const struct verb verbs[] = {
+    {"ls", "list the tasks", task_ls}, {"inspect", "show task details", task_inspect}, {0}};
 
 int cmd_task(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

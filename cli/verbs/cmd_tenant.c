@@ -15,30 +15,29 @@
 
 static const struct usage create_usage = {
     .line = "tenant create [OPTIONS] NAME",
-    .summary =
-        "Let somebody use this cluster whom you do not trust. A tenant's apps have their own\n"
-        "names, networks, volumes and secrets. They get no privileges, devices, bind mounts\n"
-        "or namespaces of a node. Quotas are for all its apps together; 0 means no limit.\n"
-        "'orlop token create --tenant NAME' lets its people in. See 'orlop help tenants'.",
+    .summary = "Create a tenant for untrusted users. Its apps, networks, volumes and secrets are\n"
+               "isolated. It cannot use privileges, devices, bind mounts or host namespaces.\n"
+               "Quotas cover all of its apps combined; 0 means unlimited. Add users with\n"
+               "'orlop token create --tenant NAME'. See 'orlop help tenants'.",
     .examples = "orlop tenant create acme --cpus 4 --memory 8g --tasks 20",
     .min = 1,
     .max = 1};
 static const struct usage update_usage = {
     .line = "tenant update [OPTIONS] NAME",
-    .summary = "Change what a tenant may have. What runs already stays; its next change must fit.",
+    .summary = "Change a tenant's quotas. Running containers are kept; later changes must fit.",
     .min = 1,
     .max = 1};
 static const struct usage ls_usage = {.line = "tenant ls [OPTIONS]",
-                                      .summary = "List tenants: what they use of what they may."};
+                                      .summary = "List tenants with their usage and quotas."};
 static const struct usage inspect_usage = {.line = "tenant inspect NAME...",
                                            .summary =
-                                               "Show tenants with their apps and people, as JSON.",
+                                               "Show tenants with their apps and users, as JSON.",
                                            .min = 1,
                                            .max = -1};
 static const struct usage rm_usage = {
     .line = "tenant rm NAME...",
-    .summary = "Remove tenants. One that has apps, networks or secrets is refused. Its people's "
-               "certificates end.",
+    .summary = "Remove tenants and revoke their users' certificates. A tenant must have no apps,\n"
+               "networks or secrets.",
     .min = 1,
     .max = -1};
 
@@ -162,27 +161,26 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
     struct args args;
     const struct opt opts[] = {
         {0, "isolation", "CLASS", OPT_TEXT, &w.isolation,
-         "microvm: each container has a kernel of its own (default where nodes can); container; "
-         "any"},
-        {0, "cpus", "N", OPT_TEXT, &w.cpus, "the sum of its containers' CPU limits"},
+         "microvm (default if nodes support it), container or any"},
+        {0, "cpus", "N", OPT_TEXT, &w.cpus, "total of container CPU limits"},
         {0, "cpuset", "LIST", OPT_TEXT, &w.cpuset,
-         "the processors of each node that its new containers run on: 0-2,5, or all"},
-        {0, "memory", "SIZE", OPT_TEXT, &w.memory, "the sum of their memory limits: 512m, 4g"},
+         "CPUs that new containers can use on each node: 0-2,5, or all"},
+        {0, "memory", "SIZE", OPT_TEXT, &w.memory, "total of container memory limits: 512m, 4g"},
         {0, "disk", "SIZE", OPT_TEXT, &w.disk,
-         "what they may write: each root and volume has a limit, 1g unless its file says another"},
-        {0, "tasks", "N", OPT_TEXT, &w.tasks, "how many containers"},
-        {0, "volumes", "N", OPT_TEXT, &w.volumes, "how many volumes, named or not"},
-        {0, "ports", "N", OPT_TEXT, &w.ports, "how many published ports"},
+         "total of disk size limits; each root and volume defaults to 1g"},
+        {0, "tasks", "N", OPT_TEXT, &w.tasks, "maximum number of containers"},
+        {0, "volumes", "N", OPT_TEXT, &w.volumes, "maximum number of named and anonymous volumes"},
+        {0, "ports", "N", OPT_TEXT, &w.ports, "maximum number of published ports"},
         {0, "requests", "N", OPT_TEXT, &w.requests,
-         "requests a second to the schedulers (100); a change counts for 10"},
+         "scheduler requests per second (default 100); a write counts as 10"},
         {0, "connections", "N", OPT_TEXT, &w.connections,
-         "open connections of and to its containers on one node (8192)"},
+         "open container connections per node (default 8192)"},
         {0, "bandwidth", "SIZE", OPT_TEXT, &w.bandwidth,
-         "bytes a second that each new container sends, and gets: 10m"},
+         "network bytes per second for each new container, each way: 10m"},
         {0, "disk-rate", "SIZE", OPT_TEXT, &w.disk_rate,
-         "bytes a second that each new container reads, and writes, on disk"},
+         "disk bytes per second for each new container, read and write"},
         {0, "host", "NAME", OPT_LIST, &w.hosts,
-         "that its routes may have, once for each: shop.example.org, '*.example.org', or 'none'"},
+         "host allowed in routes (repeatable): shop.example.org, '*.example.org', or 'none'"},
         {0}};
     int r = args_parse(cli, u, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -330,10 +328,10 @@ static int tenant_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_one, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"create", "make a tenant", tenant_create},
-                                    {"ls", "list tenants and what they use", tenant_ls},
-                                    {"inspect", "show them with their apps", tenant_inspect},
-                                    {"update", "change what one may have", tenant_update},
+static const struct verb verbs[] = {{"create", "create a tenant", tenant_create},
+                                    {"ls", "list tenants and their usage", tenant_ls},
+                                    {"inspect", "show tenant details", tenant_inspect},
+                                    {"update", "change a tenant's quotas", tenant_update},
                                     {"rm", "remove them", tenant_rm},
                                     {0}};
 

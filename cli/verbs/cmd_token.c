@@ -20,19 +20,19 @@
 
 static const struct usage create_usage = {
     .line = "token create [OPTIONS]",
-    .summary =
-        "Make a token and print it, this once. A token of the role node or scheduler is for\n"
-        "'orlop join'. One of the role admin or viewer is for 'orlop context create'; with\n"
-        "--tenant it is for that tenant only. With --api it is for programs that use HTTP.",
+    .summary = "Create a token, which is shown only once. Node and scheduler tokens are for\n"
+               "'orlop join'. Admin and viewer tokens are for 'orlop context create', or with\n"
+               "--api for the HTTP API. --tenant restricts a token to one tenant.",
     .examples = "orlop token create --role scheduler\n"
                 "orlop token create --tenant acme --role viewer\n"
                 "orlop token create --api --role admin --ttl 90d"};
-static const struct usage ls_usage = {
-    .line = "token ls [OPTIONS]", .summary = "List the tokens that were made, not their secrets."};
-static const struct usage rm_usage = {.line = "token rm ID...",
-                                      .summary = "Remove tokens. Who has joined with one stays.",
-                                      .min = 1,
-                                      .max = -1};
+static const struct usage ls_usage = {.line = "token ls [OPTIONS]",
+                                      .summary = "List tokens, without their secrets."};
+static const struct usage rm_usage = {
+    .line = "token rm ID...",
+    .summary = "Revoke tokens. Members that have already joined keep their access.",
+    .min = 1,
+    .max = -1};
 
 /* --- create ---------------------------------------------------------------------------------- */
 
@@ -107,9 +107,10 @@ static int token_create(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {0, "role", "ROLE", OPT_TEXT, &wish.role,
-         "node (default), scheduler, admin or viewer; of a tenant: admin (default) or viewer"},
-        {0, "ttl", "TIME", OPT_TEXT, &ttl, "how long it is valid (24h)"},
-        {0, "uses", "N", OPT_NUMBER, &wish.uses, "how many may come in with it (1); 0: any number"},
+         "node (default), scheduler, admin or viewer; with --tenant: admin (default) or viewer"},
+        {0, "ttl", "TIME", OPT_TEXT, &ttl, "lifetime (default 24h)"},
+        {0, "uses", "N", OPT_NUMBER, &wish.uses,
+         "maximum number of uses (default 1; 0 is unlimited)"},
         {0, "api", NULL, OPT_FLAG, &api, "for the HTTP API; its role is viewer (default) or admin"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
@@ -197,7 +198,7 @@ static int token_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_one, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"create", "make a token", token_create},
+static const struct verb verbs[] = {{"create", "create a token", token_create},
                                     {"ls", "list tokens", token_ls},
                                     {"rm", "remove tokens", token_rm},
                                     {0}};

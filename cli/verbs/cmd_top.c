@@ -14,9 +14,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "top [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary =
-        "List the processes in the containers of an app, as their node sees them; of all apps\n"
-        "where there is no Compose file.",
+    .summary = "List the processes in an app's containers as seen from the host, or those of all\n"
+               "apps if there is no Compose file.",
     .max = -1,
 };
 
@@ -73,8 +72,8 @@ int cmd_top(struct cli *cli, int argc, char **argv) {
     bool quiet = false;
     struct args args;
     const struct opt opts[] = {
-        {0, "stream", NULL, OPT_FLAG, &q.stream, "again each second, until ^C"},
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the pids, as their nodes have them"},
+        {0, "stream", NULL, OPT_FLAG, &q.stream, "refresh every second until Ctrl-C"},
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only host PIDs"},
         ROWS_FORMAT(&rows.format),
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

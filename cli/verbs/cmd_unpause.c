@@ -5,7 +5,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "unpause [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Let paused containers go on (all of the app, when none is named).",
+    .summary = "Resume paused containers (default: the whole app).",
     .max = -1,
 };
 

@@ -25,12 +25,11 @@ static const struct opt others[] = {
 static const struct usage usage = {
     .dry_run = true,
     .line = "up [OPTIONS] [SERVICE...]",
-    .summary =
-        "Deploy the app of a Compose file. What changed is replaced, what has failed is tried\n"
-        "again, and the rest is left alone. Waits until every service is ready, or says why\n"
-        "one cannot be. ^C ends the waiting, not the app.\n"
-        "Naming a service turns its profiles on. A container that is replaced loses its files\n"
-        "outside of volumes.",
+    .summary = "Deploy a Compose file. Changed services are updated, failed ones are retried,\n"
+               "and the rest are left alone. Waits until every service is ready, or reports why\n"
+               "one is not. Ctrl-C stops waiting; the deployment continues.\n"
+               "Naming a service enables its profiles. A recreated container loses any files\n"
+               "outside volumes.",
     .examples = "orlop up              # ./compose.yaml\n"
                 "orlop up --dry-run    # only show the plan\n"
                 "orlop up --build web  # one service, with a new image\n"
@@ -157,55 +156,56 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
     struct compose_options extra = {0};
     struct args args;
     const struct opt opts[] = {
-        {'d', "detach", NULL, OPT_FLAG, &up.detach, "return once it is written"},
-        {0, "wait", NULL, OPT_FLAG, &up.wait, "wait until ready: the default; undoes -d"},
-        {0, "follow", NULL, OPT_FLAG, &up.follow, "then show what the containers print, until ^C"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &up.timeout_s, "wait at most so long"},
+        {'d', "detach", NULL, OPT_FLAG, &up.detach, "return once the change is stored"},
+        {0, "wait", NULL, OPT_FLAG, &up.wait, "wait until ready (default; overrides -d)"},
+        {0, "follow", NULL, OPT_FLAG, &up.follow, "then follow the logs until Ctrl-C"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &up.timeout_s, "maximum time to wait"},
         {0, "scale", "SERVICE=NUM", OPT_LIST, &up.scale,
-         "how many containers a service has; may be given again"},
-        {0, "build", NULL, OPT_FLAG, &up.images.build, "build images although they are there"},
+         "set a service's replica count (repeatable)"},
+        {0, "build", NULL, OPT_FLAG, &up.images.build, "rebuild images even if they exist"},
         {0, "no-build", NULL, OPT_FLAG, &up.images.no_build,
-         "build none, also when one is missing"},
+         "do not build images, even if they are missing"},
         {0, "pull", "POLICY", OPT_TEXT, &up.images.pull,
-         "always, missing or never, for all services; else the file's pull_policy"},
-        {0, "quiet-pull", NULL, OPT_FLAG, &up.images.quiet, "show no progress of images"},
-        {0, "quiet-build", NULL, OPT_FLAG, &up.images.quiet, "the same"},
-        {0, "no-deps", NULL, OPT_FLAG, &up.no_deps, "leave out what the named services depend on"},
+         "always, missing or never; overrides pull_policy"},
+        {0, "quiet-pull", NULL, OPT_FLAG, &up.images.quiet, "do not show pull progress"},
+        {0, "quiet-build", NULL, OPT_FLAG, &up.images.quiet, "same as --quiet-pull"},
+        {0, "no-deps", NULL, OPT_FLAG, &up.no_deps,
+         "do not deploy the dependencies of the named services"},
         {0, "force-recreate", NULL, OPT_FLAG, &up.force_recreate,
-         "replace containers although nothing changed"},
+         "recreate containers even if unchanged"},
         {0, "no-start", NULL, OPT_FLAG, &up.creates,
-         "only make containers, for 'orlop start'; stop those that changed"},
+         "create containers without starting them; changed ones are stopped"},
         {0, "always-recreate-deps", NULL, OPT_FLAG, &up.recreate_deps,
-         "replace what the named services depend on, too"},
+         "also recreate the dependencies of the named services"},
         {0, "no-recreate", NULL, OPT_FLAG, &up.no_recreate,
-         "leave containers as they are although the file has changed"},
+         "do not recreate containers, even if the file has changed"},
         {0, "abort-on-container-exit", NULL, OPT_FLAG, &up.any_exit,
-         "show what containers print; when one ends, stop all"},
+         "follow the logs, and stop all containers when one exits"},
         {0, "abort-on-container-failure", NULL, OPT_FLAG, &up.any_failure,
-         "the same, when one ends with an error"},
+         "stop all containers when one exits with an error"},
         {0, "exit-code-from", "SERVICE", OPT_TEXT, &up.attached.code_from,
          "as --abort-on-container-exit, and exit with the code of SERVICE"},
         {0, "attach", "SERVICE", OPT_LIST, &up.attach,
-         "show what SERVICE prints until all have ended; ^C stops them; may be given again"},
-        {0, "no-attach", "SERVICE", OPT_LIST, &up.no_attach, "the same for all but SERVICE"},
+         "follow the logs of SERVICE until all exit; Ctrl-C stops them (repeatable)"},
+        {0, "no-attach", "SERVICE", OPT_LIST, &up.no_attach,
+         "like --attach, for all services except SERVICE"},
         {0, "attach-dependencies", NULL, OPT_FLAG, &up.attach_deps,
-         "show what those print, too, that the named services depend on"},
+         "also follow the logs of dependencies"},
         {'t', "timeout", "SECONDS", OPT_TEXT, &up.attached.timeout,
-         "until a container is killed that is replaced, or stopped by ^C (default: its "
+         "time before a replaced or interrupted container is killed (default: its "
          "stop_grace_period)"},
-        {0, "timestamps", NULL, OPT_FLAG, &up.attached.how.stamps,
-         "with the time of each line that they print"},
+        {0, "timestamps", NULL, OPT_FLAG, &up.attached.how.stamps, "show timestamps in logs"},
         {0, "no-log-prefix", NULL, OPT_FLAG, &up.attached.how.no_prefix,
-         "their lines without names"},
-        {0, "no-color", NULL, OPT_FLAG, &up.attached.how.no_color, "their names without colours"},
+         "omit container names in logs"},
+        {0, "no-color", NULL, OPT_FLAG, &up.attached.how.no_color, "disable colours in logs"},
         {0, "remove-orphans", NULL, OPT_FLAG, &up.remove_orphans,
-         "end services that the file does not have (the default, but not of 'orlop compose')"},
+         "remove services not in the file (default, except in 'orlop compose')"},
         {'V', "renew-anon-volumes", NULL, OPT_FLAG, &up.renew_volumes,
-         "what is replaced does not hand its anonymous volumes on"},
+         "give recreated containers new anonymous volumes"},
         {'w', "watch", NULL, OPT_FLAG, &up.watch,
-         "then bring changes of files into the containers, until ^C, as 'orlop watch' does"},
+         "then sync file changes until Ctrl-C, like 'orlop watch'"},
         {0, "permissive", NULL, OPT_FLAG, &extra.permissive,
-         "drop what is not supported, with a warning for each"},
+         "ignore unsupported keys, with a warning for each"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

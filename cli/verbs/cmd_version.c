@@ -29,7 +29,7 @@ int cmd_version(struct cli *cli, int argc, char **argv) {
     bool json, brief = false;
     struct args args;
     const struct opt opts[] = {
-        {'f', "format", "table|json", OPT_TEXT, &format, "how to print"},
+        {'f', "format", "table|json", OPT_TEXT, &format, "output format"},
         {0, "short", NULL, OPT_FLAG, &brief, "only the number"},
         {0},
     };

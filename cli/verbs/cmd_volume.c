@@ -14,21 +14,22 @@
 
 static const struct usage create_usage = {
     .line = "volume create [OPTIONS] [VOLUME]",
-    .summary = "Make a volume, which apps use as `external: true`. It stays until 'volume rm'.",
+    .summary = "Create a volume that apps can use with `external: true`. It exists until\n"
+               "'volume rm'.",
     .max = 1};
 static const struct usage ls_usage = {.line = "volume ls [OPTIONS]",
                                       .summary = "List the named volumes."};
 static const struct usage inspect_usage = {.line = "volume inspect [OPTIONS] VOLUME...",
-                                           .summary = "Show all about volumes, as JSON.",
+                                           .summary = "Show volume details as JSON.",
                                            .min = 1,
                                            .max = -1};
 static const struct usage prune_usage = {
     .line = "volume prune [OPTIONS]",
-    .summary = "Remove volumes that no app names, now or in a revision that it may go back to: "
-               "those made\nwithout a name, or all."};
+    .summary = "Remove volumes that no app or retained revision refers to. By default, only\n"
+               "volumes created without a name are removed."};
 static const struct usage rm_usage = {
     .line = "volume rm [OPTIONS] VOLUME...",
-    .summary = "Remove named volumes, with what is in them. One that is in use is refused.",
+    .summary = "Remove named volumes and their data. A volume that is in use cannot be removed.",
     .min = 1,
     .max = -1};
 
@@ -135,10 +136,10 @@ static int volume_create(struct cli *cli, int argc, char **argv) {
     struct strv labels = {0}, options = {0};
     struct args args;
     const struct opt opts[] = {
-        {'d', "driver", "local", OPT_TEXT, &driver, "the only one"},
+        {'d', "driver", "local", OPT_TEXT, &driver, "only the local driver is supported"},
         {'o', "opt", "KEY=VALUE", OPT_LIST, &options,
-         "type, device or o of files that lie elsewhere, as in a Compose file's driver_opts"},
-        {0, "label", "KEY=VALUE", OPT_LIST, &labels, "for people; may be given again"},
+         "mount option (type, device or o), as in driver_opts"},
+        {0, "label", "KEY=VALUE", OPT_LIST, &labels, "set a label (repeatable)"},
         {0, "name", "VOLUME", OPT_TEXT, &name, NULL},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
@@ -184,9 +185,8 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
 static int volume_rm(struct cli *cli, int argc, char **argv) {
     struct volume_removal how = {0};
     const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &how.force, "one that is not there is no error"},
-        {0, "node", "NODE", OPT_TEXT, &how.node,
-         "from this node alone; else from all that have it"},
+        {'f', "force", NULL, OPT_FLAG, &how.force, "ignore names that do not exist"},
+        {0, "node", "NODE", OPT_TEXT, &how.node, "remove only from this node (default: all nodes)"},
         {0}};
     return each_run(cli, &rm_usage, opts, remove_one, &how, argc, argv);
 }
@@ -222,8 +222,8 @@ static int volume_prune(struct cli *cli, int argc, char **argv) {
     bool force = false, all = false;
     struct args args;
     const struct opt opts[] = {
-        {'a', "all", NULL, OPT_FLAG, &all, "also those with a name, with what is in them"},
-        {'f', "force", NULL, OPT_FLAG, &force, "do not ask"},
+        {'a', "all", NULL, OPT_FLAG, &all, "also remove named volumes and their data"},
+        {'f', "force", NULL, OPT_FLAG, &force, "do not prompt for confirmation"},
         {0}};
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -238,13 +238,12 @@ static int volume_prune(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {
-    {"create", "make a volume for apps that name it as external", volume_create},
-    {"ls", "list the named volumes", volume_ls},
-    {"inspect", "show all about volumes", volume_inspect},
-    {"rm", "remove named volumes", volume_rm},
-    {"prune", "remove those that no app names", volume_prune},
-    {0}};
+static const struct verb verbs[] = {{"create", "create an external volume", volume_create},
+                                    {"ls", "list the named volumes", volume_ls},
+                                    {"inspect", "show volume details", volume_inspect},
+                                    {"rm", "remove named volumes", volume_rm},
+                                    {"prune", "remove unused volumes", volume_prune},
+                                    {0}};
 
 int cmd_volume(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

@@ -17,7 +17,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "volumes [OPTIONS] [SERVICE...]",
-    .summary = "List the volumes of an app; of all apps where there is no Compose file.",
+    .summary = "List the volumes of an app, or of all apps if there is no Compose file.",
     .max = -1,
 };
 
@@ -133,8 +133,9 @@ int cmd_volumes(struct cli *cli, int argc, char **argv) {
                  .json = mode_of(cli)->json_lines ? ROWS_DOCKER_LINES : ROWS_ARRAY}};
     bool quiet = false;
     struct args args;
-    const struct opt opts[] = {
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "names alone"}, ROWS_FORMAT(&q.rows.format), {0}};
+    const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
+                               ROWS_FORMAT(&q.rows.format),
+                               {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (quiet) q.rows.only = "Name";

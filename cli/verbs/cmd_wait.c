@@ -11,8 +11,7 @@
 
 static const struct usage usage = {
     .line = "wait [OPTIONS] SERVICE|CONTAINER...",
-    .summary =
-        "Wait until containers end, and print their exit codes. Exits with the last of them.",
+    .summary = "Wait until containers exit, print their exit codes, and return the last one.",
     .min = 1,
     .max = -1,
 };

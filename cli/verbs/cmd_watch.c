@@ -24,10 +24,9 @@
 
 static const struct usage usage = {
     .line = "watch [OPTIONS] [SERVICE...]",
-    .summary =
-        "Watch the folders of 'develop.watch' until ^C. Changed files are copied into the\n"
-        "containers, with a restart or a command after that, or the image is built again. The\n"
-        "image needs no tools for it.",
+    .summary = "Watch the paths in 'develop.watch' until Ctrl-C. On a change, either rebuild the\n"
+               "image, or sync the files to the containers and optionally restart them or run a\n"
+               "command. Syncing needs no tools in the image.",
     .max = -1,
 };
 
@@ -425,9 +424,9 @@ int cmd_watch(struct cli *cli, int argc, char **argv) {
     struct args args;
     bool no_up = false;
     const struct opt opts[] = {
-        {0, "no-up", NULL, OPT_FLAG, &no_up, "do not build and start the services before"},
-        {0, "prune", NULL, OPT_FLAG, &w.prune, "run 'image prune' after each rebuild (usual)"},
-        {0, "quiet", NULL, OPT_FLAG, &w.quiet, "show no progress of builds"},
+        {0, "no-up", NULL, OPT_FLAG, &no_up, "do not build and start the services first"},
+        {0, "prune", NULL, OPT_FLAG, &w.prune, "run 'image prune' after each rebuild (default)"},
+        {0, "quiet", NULL, OPT_FLAG, &w.quiet, "hide build output"},
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);

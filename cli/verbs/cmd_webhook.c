@@ -15,17 +15,17 @@ enum { WEBHOOK_KEY_BYTES = 32, WEBHOOK_LINE_MAX = 4096 };
 
 static const struct usage add_usage = {
     .line = "webhook add [OPTIONS] NAME URL|-",
-    .summary = "Have events sent to URL, signed with a secret that is printed this once. With -, "
-               "the\nURL comes from the standard input: for one that has a password in it.",
+    .summary = "Send events to URL, signed with a secret that is shown only once. If the URL\n"
+               "contains a password, pass - to read it from stdin.",
     .examples = "orlop webhook add pager https://hooks.example.org/orlop --kind node.down",
     .min = 2,
     .max = 2};
 static const struct usage ls_usage = {
     .line = "webhook ls [OPTIONS]",
-    .summary = "List webhooks, and how their last attempt went. The numbers begin anew with each "
-               "leader."};
+    .summary = "List webhooks and their last delivery result. Counters reset when the leader\n"
+               "changes."};
 static const struct usage rm_usage = {.line = "webhook rm NAME...",
-                                      .summary = "Remove webhooks. What waits for them is dropped.",
+                                      .summary = "Remove webhooks and discard their queued events.",
                                       .min = 1,
                                       .max = -1};
 
@@ -87,13 +87,14 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
     const char *secret_file = NULL;
     auto_free char *url = NULL;
     struct args args;
-    const struct opt opts[] = {{0, "kind", "KIND", OPT_LIST, &kinds,
-                                "only these: node.down, 'task.*'; may be given again"},
-                               {0, "app", "APP", OPT_TEXT, &w.app,
-                                "only of this app; TENANT@APP, or TENANT@ for all of one"},
-                               {0, "secret-file", "FILE", OPT_TEXT, &secret_file,
-                                "has the secret: none is made or printed"},
-                               {0}};
+    const struct opt opts[] = {
+        {0, "kind", "KIND", OPT_LIST, &kinds,
+         "send only these event kinds: node.down, 'task.*' (repeatable)"},
+        {0, "app", "APP", OPT_TEXT, &w.app,
+         "send only this app's events; TENANT@APP, or TENANT@ for a whole tenant"},
+        {0, "secret-file", "FILE", OPT_TEXT, &secret_file,
+         "read the signing secret from this file instead of generating one"},
+        {0}};
     int r = args_parse(cli, &add_usage, opts, false, argc, argv, &args);
     if (r) {
         strv_fini(&kinds);
@@ -160,7 +161,7 @@ static int webhook_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_webhook, NULL, argc, argv);
 }
 
-static const struct verb verbs[] = {{"add", "have events sent to an address", webhook_add},
+static const struct verb verbs[] = {{"add", "send events to a URL", webhook_add},
                                     {"ls", "list webhooks and their last results", webhook_ls},
                                     {"rm", "remove them", webhook_rm},
                                     {0}};

@@ -17,10 +17,10 @@ const char help_examples[] =
     "orlop down                # remove the app";
 
 const char help_compose[] =
-    "Takes what 'docker compose' takes, prints what it prints, and has its exit codes: for "
-    "scripts.\n"
-    "A link to orlop with the name 'docker-compose' does the same. Options and verbs are those of\n"
-    "'orlop --help'; 'orlop help scripts' lists the differences.";
+    "Behave like 'docker compose', with its arguments, output and exit codes, for use\n"
+    "in scripts. A link to orlop named 'docker-compose' does the same. See\n"
+    "'orlop --help' for commands and options, and 'orlop help scripts' for the\n"
+    "differences.";
 
 const struct help_topic *help_topic(const char *name) {
     for (const struct help_topic *t = help_topics; t->name; t++)

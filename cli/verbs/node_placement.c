@@ -12,9 +12,8 @@
 
 static const struct usage usage = {
     .line = "node placement [OPTIONS]",
-    .summary =
-        "Show or set how containers are put on the nodes. What runs stays where it is: 'orlop "
-        "node\nrebalance' moves it."};
+    .summary = "Show or set the placement policy. Running containers are not moved until you run\n"
+               "'orlop node rebalance'."};
 
 /* "150%", or "150". */
 static int percent(const char *option, const char *text, uint32_t *ret) {
@@ -70,10 +69,11 @@ int node_placement(struct cli *cli, int argc, char **argv) {
     const char *strategy = NULL, *cpu = NULL, *memory = NULL, *format = NULL;
     const struct opt opts[] = {
         {0, "strategy", "spread|pack", OPT_TEXT, &strategy,
-         "over all nodes, or on as few as will do"},
+         "spread over all nodes, or pack onto as few as possible"},
         {0, "cpu", "PERCENT", OPT_TEXT, &cpu,
-         "of a node's processors that may be reserved; above 100% is overcommit"},
-        {0, "memory", "PERCENT", OPT_TEXT, &memory, "the same of its memory"},
+         "share of a node's CPUs that can be reserved; above 100% overcommits"},
+        {0, "memory", "PERCENT", OPT_TEXT, &memory,
+         "share of a node's memory that can be reserved"},
         {0, "format", "FORMAT", OPT_TEXT, &format, "table or json"},
         {0}};
     struct args args;

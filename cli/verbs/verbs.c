@@ -80,13 +80,13 @@ static int parse_list(struct cli *cli, const struct list_verb *verb, int argc, c
                       struct list_options *o) {
     struct args args;
     bool all = false;
-    const struct opt opts[] = {
-        ROWS_FORMAT(&o->format),
-        {'q', "quiet", NULL, OPT_FLAG, &o->quiet, "only what other verbs take: names, ids"},
-        {'f', "filter", verb->filter ? verb->filter_words : "name=EXPRESSION", OPT_LIST,
-         &o->filter_texts, "only those"},
-        {'a', "all", NULL, verb->all ? OPT_FLAG : 0, &all, verb->all},
-        {0}};
+    const struct opt opts[] = {ROWS_FORMAT(&o->format),
+                               {'q', "quiet", NULL, OPT_FLAG, &o->quiet, "print only names or IDs"},
+                               {'f', "filter",
+                                verb->filter ? verb->filter_words : "name=EXPRESSION", OPT_LIST,
+                                &o->filter_texts, "filter the list"},
+                               {'a', "all", NULL, verb->all ? OPT_FLAG : 0, &all, verb->all},
+                               {0}};
     int r = args_parse(cli, verb->usage, opts, false, argc, argv, &args);
     if (r) return r;
     mem_free(args.operands);
