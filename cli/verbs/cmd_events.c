@@ -17,7 +17,7 @@
 #include "runtime/base/map.h"
 #include "runtime/base/mem.h"
 
-enum { LINE_MAX_BYTES = 64 << 10, KEY_MAX = 512 };
+enum { LINE_MAX_BYTES = 64 << 10, KEY_MAX = 1024, UNLOGGED_MAX = 4096 };
 
 static const struct usage usage = {
     .dry_run = true,
@@ -38,17 +38,30 @@ struct events {
     uv_timer_t end;
     const struct args *services;
     Orlop__EventsRequest request;
-    uint64_t idx; /* of the newest event; each scheduler has the same ones */
-    int64_t time_unix_ms;
-    struct map shown; /* those of IDX: one entry of the log may make many */
+    uint64_t idx;           /* of the newest event; each scheduler has the same ones */
+    struct map unlogged[2]; /* events without an idx: the newest, and UNLOGGED_MAX before them */
+    struct map shown;       /* those of IDX: one entry of the log may make many */
 };
+
+/* Several can have the same time, and schedulers can have them in different positions. */
+static bool is_new_unlogged(struct events *ev, const Orlop__Event *e) {
+    char key[KEY_MAX];
+    snprintf(key, sizeof key, "%lld %s %s %s %s %s", (long long) e->time_unix_ms, e->kind, e->app,
+             e->service, e->name, e->text);
+    if (map_get(&ev->unlogged[0], key) || map_get(&ev->unlogged[1], key)) return false;
+    if (map_len(&ev->unlogged[0]) == UNLOGGED_MAX) {
+        map_fini(&ev->unlogged[1]);
+        ev->unlogged[1] = ev->unlogged[0];
+        ev->unlogged[0] = (struct map){0};
+    }
+    ensure(map_set(&ev->unlogged[0], key, ev) == 0);
+    return true;
+}
 
 /* Another scheduler begins with the oldest that it has. */
 static bool is_new(struct events *ev, const Orlop__Event *e) {
     char key[KEY_MAX];
-    bool later = e->time_unix_ms > ev->time_unix_ms;
-    if (later) ev->time_unix_ms = e->time_unix_ms;
-    if (!e->idx) return later || !e->time_unix_ms; /* of this scheduler alone */
+    if (!e->idx) return !e->time_unix_ms || is_new_unlogged(ev, e);
     if (e->idx < ev->idx) return false;
     if (e->idx > ev->idx) map_fini(&ev->shown);
     ev->idx = e->idx;
@@ -201,6 +214,8 @@ static int run(struct cli *cli, struct events *ev, bool follow) {
     r = sink_run(&ev->sink, cli, c, ORLOP__METHOD__EVENTS, &ev->request.base,
                  ev->request.follow ? &followed : &whole);
     map_fini(&ev->shown);
+    map_fini(&ev->unlogged[0]);
+    map_fini(&ev->unlogged[1]);
     return r;
 }
 

@@ -153,8 +153,8 @@ static char *url_of(struct describe *d, const Orlop__Route *r) {
     return describe_printf(d, "%s://%s%s%s", r->plain ? "http" : "https", r->host, own, r->path);
 }
 
-static Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
-                                        const Orlop__Route *r, uint32_t serving) {
+Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r, uint32_t serving) {
     static char given[] = "given", acme[] = "acme", none[] = "none";
     static char nobody[] = "no container of the service is ready: requests get 503";
     Orlop__RouteInfo *m = arena_alloc(&d->arena, sizeof *m);

@@ -11,6 +11,9 @@ struct route_lines {
     bool trouble; /* one of them is of something that is not as it was asked for */
 };
 
+/* SERVING replicas get its requests. NULL: no memory. */
+Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r, uint32_t serving);
 /* A sentence for each route of SVC, and for each proxy that does not serve. False: no memory. */
 bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret);
 /* In seconds since 1970; 0: the route R of SVC has no certificate. */

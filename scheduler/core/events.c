@@ -20,10 +20,12 @@ enum { TALLIES = 251 };
 
 struct event {
     uint64_t number;
-    const char *kind;
+    char kind[32];
     int64_t time_ms;
     uint64_t idx;
     bool exited, by_itself, inner;
+    bool local, repeats;
+    char *problem; /* code, severity and remedy, each with a NUL; NULL: not about a problem */
     char *labels, *networks; /* its own, in one piece; NULL: none */
     size_t labels_len;
     int32_t exit_code, signal;
@@ -48,15 +50,26 @@ int events_new(struct events **ret) {
     if (!e) return -ENOMEM;
     e->next = 0;
     e->n = 0;
-    memset(e->at_most, 0, sizeof e->at_most);
-    e->order = e->orders;
-    e->whose = e->owners;
+    events_clear(e);
     *ret = e;
     return 0;
 }
 
+static void event_fini(struct event *ev) {
+    mem_free(ev->labels);
+    mem_free(ev->problem);
+}
+
+void events_clear(struct events *e) {
+    for (size_t i = 0; i < e->n; i++) event_fini(e->order[i]);
+    e->n = 0;
+    memset(e->at_most, 0, sizeof e->at_most);
+    e->order = e->orders;
+    e->whose = e->owners;
+}
+
 void events_free(struct events *e) {
-    for (size_t i = 0; e && i < e->n; i++) mem_free(e->order[i]->labels);
+    if (e) events_clear(e);
     mem_free(e);
 }
 
@@ -123,6 +136,7 @@ const char *events_kind(const struct change *c) {
         [CHANGE_NETWORK_REMOVED] = "network.removed",
         [CHANGE_PRINCIPAL_JOINED] = "cluster.joined",
         [CHANGE_PRINCIPAL_REMOVED] = "cluster.removed",
+        [CHANGE_CLOCK_SET] = "cluster.clock",
     };
     if (c->kind == CHANGE_TASK_STATE) return state_kind(c->task->status.state);
     if (c->kind == CHANGE_TASK_PAUSED && !c->task->status.paused) return "task.unpaused";
@@ -136,11 +150,11 @@ const char *events_kind(const struct change *c) {
 const char *events_kind_at(size_t i) {
     enum { STATES = ORLOP__TASK_STATE__ORPHANED + 1, CHANGES = 256 };
     /* Those that depend on more than the change, and those of events_tell. */
-    static const char *const others[] = {"task.paused",    "task.unpaused",        "task.healthy",
-                                         "task.unhealthy", "task.health_starting", "image.pulled",
-                                         "image.imported", "image.tagged",         "image.untagged",
-                                         "image.deleted",  "volume.created",       "volume.removed",
-                                         "events.missed"};
+    static const char *const others[] = {
+        "task.paused",          "task.unpaused",  "task.healthy",    "task.unhealthy",
+        "task.health_starting", "image.pulled",   "image.imported",  "image.tagged",
+        "image.untagged",       "image.deleted",  "volume.created",  "volume.removed",
+        "events.missed",        "problem.opened", "problem.resolved"};
     if (i < STATES) return state_kind((Orlop__TaskState) i);
     i -= STATES;
     if (i >= CHANGES) return i - CHANGES < array_len(others) ? others[i - CHANGES] : NULL;
@@ -220,7 +234,7 @@ static struct event *take_out(struct events *e, size_t at) {
 static struct event *make_room(struct events *e, uint32_t owner, const char *again) {
     bool is_new = e->n < EVENTS_MAX; /* nothing of it has been written yet */
     struct event *ev = is_new ? &e->all[e->n] : take_out(e, which_goes(e, owner, again));
-    if (!is_new) mem_free(ev->labels);
+    if (!is_new) event_fini(ev);
     e->whose[e->n] = owner;
     e->at_most[owner % TALLIES]++;
     return e->order[e->n++] = ev;
@@ -277,7 +291,8 @@ static void note_labels(struct event *ev, const struct change *c) {
 void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
                  const char *name, const char *text) {
     struct event *ev = make_room(e, owner_of(of), NULL);
-    *ev = (struct event){.number = e->next++, .kind = kind, .time_ms = time_ms};
+    *ev = (struct event){.number = e->next++, .time_ms = time_ms, .local = true};
+    KEEP(ev->kind, kind);
     snprintf(ev->app, sizeof ev->app, "%.*s", (int) tenant_len(of), of);
     snprintf(ev->name, sizeof ev->name, "%s", name);
     snprintf(ev->text, sizeof ev->text, "%s", text);
@@ -285,12 +300,35 @@ void events_tell(struct events *e, const char *kind, int64_t time_ms, const char
     str_make_printable(ev->text, "");
 }
 
+/* Without memory, the event has only its text. */
+static void keep_problem(struct event *ev, const char *code, const char *severity,
+                         const char *remedy) {
+    ev->problem = *code ? mem_printf("%s%c%s%c%s", code, 0, severity, 0, remedy) : NULL;
+}
+
+void events_problem(struct events *e, const Orlop__Problem *m, bool open, int64_t time_ms) {
+    char app[TENANT_FULL_MAX];
+    struct event *ev = make_room(e, owner_of(tenant_full(m->tenant, m->app, app)), NULL);
+    *ev = (struct event){.number = e->next++, .time_ms = time_ms, .local = true};
+    snprintf(ev->kind, sizeof ev->kind, "problem.%s", open ? "opened" : "resolved");
+    KEEP(ev->app, app);
+    KEEP(ev->service, m->service);
+    KEEP(ev->name, m->node);
+    snprintf(ev->text, sizeof ev->text, "%s: %s", m->code, m->text);
+    keep_problem(ev, m->code, m->severity, m->remedy);
+}
+
 static struct event *note(struct events *e, const struct change *c, const char *again) {
     char of[TENANT_FULL_MAX];
     const char *app = c->app ? c->app->name : tenant_full(c->tenant ? c->tenant : "", "", of);
     struct event *ev = make_room(e, owner_of_change(c, app), again);
-    *ev = (struct event){
-        .number = e->next++, .kind = events_kind(c), .time_ms = c->time_ms, .idx = c->idx};
+    *ev = (struct event){.number = e->next++,
+                         .time_ms = c->time_ms,
+                         .idx = c->idx,
+                         .local = !c->idx,
+                         .repeats = again != NULL};
+    const char *kind = events_kind(c);
+    KEEP(ev->kind, kind);
     const struct service *svc = c->service ? c->service : c->task ? c->task->service : NULL;
     KEEP(ev->app, app);
     if (svc) KEEP(ev->service, jobs_service_name(svc));
@@ -330,10 +368,34 @@ static bool ran_untold(const struct events *e, const struct change *c) {
     return false;
 }
 
+static void set_state_kind(struct event *ev, Orlop__TaskState state) {
+    snprintf(ev->kind, sizeof ev->kind, "%s", state_kind(state));
+}
+
+/* Under a restart policy the task never enters the state FAILED: the node reports the exit with the next attempt. */
+static void note_crash(struct events *e, const struct change *c) {
+    const struct task_more *m = c->task->more;
+    if (!*m->last_end || (m->last_exit_known && !m->last_exit_code)) return;
+    struct event *ev = note(e, c, NULL);
+    set_state_kind(ev, ORLOP__TASK_STATE__FAILED);
+    ev->exited = m->last_exit_known;
+    ev->exit_code = m->last_exit_code;
+    snprintf(ev->text, sizeof ev->text, "%s", m->last_end);
+}
+
+/* A tenant sees only events after its creation, so none may stay in the future when the clock goes back. */
+static void clamp_times(struct events *e, int64_t now_ms) {
+    for (size_t i = 0; i < e->n; i++)
+        if (e->order[i]->time_ms > now_ms) e->order[i]->time_ms = now_ms;
+}
+
 void events_note(struct events *e, const struct change *c) {
+    if (c->kind == CHANGE_JOURNAL) return;
+    if (c->kind == CHANGE_CLOCK_SET) clamp_times(e, c->time_ms);
+    if (c->kind == CHANGE_TASK_RESTARTED) note_crash(e, c);
     if (ran_untold(e, c)) {
         struct event *ev = note(e, c, NULL);
-        ev->kind = state_kind(ORLOP__TASK_STATE__RUNNING);
+        set_state_kind(ev, ORLOP__TASK_STATE__RUNNING);
         ev->exited = false;
         ev->exit_code = ev->signal = 0;
         *ev->text = '\0';
@@ -354,15 +416,20 @@ const char *events_limit(const struct events *e, const char *app, int64_t since_
     return NULL;
 }
 
-bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out) {
+static size_t position_of(const struct events *e, uint64_t number) {
     size_t at = 0, end = e->n;
     while (at < end) {
         size_t mid = at + (end - at) / 2;
-        if (e->order[mid]->number < *number)
+        if (e->order[mid]->number < number)
             at = mid + 1;
         else
             end = mid;
     }
+    return at;
+}
+
+bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out) {
+    size_t at = position_of(e, *number);
     if (at == e->n) return false;
     struct event *ev = e->order[at];
     if (*ev->root && !*ev->container) container_id_of(ev->root, ev->container);
@@ -385,5 +452,63 @@ bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out) {
     out->inner = ev->inner;
     out->labels = (ProtobufCBinaryData){.len = ev->labels_len, .data = (uint8_t *) ev->labels};
     if (ev->networks) out->networks = ev->networks;
+    if (ev->problem) {
+        out->code = ev->problem;
+        out->severity = out->code + strlen(out->code) + 1;
+        out->remedy = out->severity + strlen(out->severity) + 1;
+    }
     return true;
+}
+
+bool events_seek(const struct events *e, uint64_t *number, bool *ret_local) {
+    size_t at = position_of(e, *number);
+    if (at == e->n) return false;
+    *number = e->order[at]->number;
+    *ret_local = e->order[at]->local;
+    return true;
+}
+
+void events_export(const struct events *e, uint64_t number, Orlop__JournalEvent *ret,
+                   Orlop__Event *event) {
+    size_t at = position_of(e, number);
+    ensure(events_get(e, &number, event));
+    orlop__journal_event__init(ret);
+    ret->event = event;
+    ret->node =
+        e->whose[at] & 1 ? 0 : e->whose[at] / 2; /* a tenant's hash differs between processes */
+    ret->repeats = e->order[at]->repeats;
+}
+
+static void import_labels(struct event *ev, const Orlop__Event *m) {
+    size_t len = m->labels.len, networks = strlen(m->networks);
+    if ((!len && !networks) || !(ev->labels = mem_alloc(len + networks + 1))) return;
+    if (len) memcpy(ev->labels, m->labels.data, len);
+    ev->labels_len = len;
+    ev->networks = memcpy(ev->labels + len, m->networks, networks + 1);
+}
+
+void events_import(struct events *e, const Orlop__JournalEvent *m) {
+    const Orlop__Event *from = m->event;
+    if (!from) return;
+    struct event *ev =
+        make_room(e, m->node ? 2 * m->node : owner_of(from->app), m->repeats ? from->text : NULL);
+    *ev = (struct event){.number = e->next++,
+                         .time_ms = from->time_unix_ms,
+                         .idx = from->idx,
+                         .exited = from->exited,
+                         .by_itself = from->by_itself,
+                         .inner = from->inner,
+                         .repeats = m->repeats,
+                         .exit_code = from->exit_code,
+                         .signal = from->signal};
+    KEEP(ev->kind, from->kind);
+    KEEP(ev->app, from->app);
+    KEEP(ev->service, from->service);
+    KEEP(ev->task, from->task);
+    KEEP(ev->container, from->container);
+    KEEP(ev->name, from->name);
+    KEEP(ev->text, from->text);
+    KEEP(ev->image, from->image);
+    import_labels(ev, from);
+    keep_problem(ev, from->code, from->severity, from->remedy);
 }

@@ -421,12 +421,8 @@ static Orlop__Snapshot *unpack(struct arena *a, const uint8_t *data, size_t len)
     return copy && mend_texts(desc, copy, len) ? arena_unpack(a, desc, copy, len) : NULL;
 }
 
-int snapshot_decode(struct state *s, const uint8_t *data, size_t len, struct err *err) {
-    return snapshot_decode_as_of(s, UINT64_MAX, data, len, err);
-}
-
-int snapshot_decode_as_of(struct state *s, uint64_t idx, const uint8_t *data, size_t len,
-                          struct err *err) {
+static int decode(struct state *s, uint64_t idx, const uint8_t *data, size_t len,
+                  ProtobufCBinaryData *ret_journal, struct err *err) {
     struct arena a;
     arena_init(&a, SNAPSHOT_BUDGET(len));
     Orlop__Snapshot *m = unpack(&a, data, len);
@@ -440,7 +436,27 @@ int snapshot_decode_as_of(struct state *s, uint64_t idx, const uint8_t *data, si
     else {
         if (idx != UINT64_MAX) cap_indices(&m->base, idx);
         r = fill(s, m, err);
+        if (!r && ret_journal && m->journal.len) {
+            ret_journal->len = m->journal.len;
+            ret_journal->data = mem_dup(m->journal.data, m->journal.len);
+            if (!ret_journal->data) r = -ENOMEM;
+        }
     }
     arena_fini(&a);
     return r;
+}
+
+int snapshot_decode(struct state *s, const uint8_t *data, size_t len, struct err *err) {
+    return decode(s, UINT64_MAX, data, len, NULL, err);
+}
+
+int snapshot_decode_as_of(struct state *s, uint64_t idx, const uint8_t *data, size_t len,
+                          struct err *err) {
+    return decode(s, idx, data, len, NULL, err);
+}
+
+int snapshot_decode_with_journal(struct state *s, const uint8_t *data, size_t len,
+                                 ProtobufCBinaryData *ret_journal, struct err *err) {
+    *ret_journal = (ProtobufCBinaryData){0};
+    return decode(s, UINT64_MAX, data, len, ret_journal, err);
 }

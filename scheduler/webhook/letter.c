@@ -27,6 +27,11 @@ static void put_string(struct buf *b, const char *s, size_t len) {
     buf_putc(b, '"');
 }
 
+static void put_field(struct buf *b, const char *name, const char *value) {
+    buf_printf(b, ",\"%s\":", name);
+    put_string(b, value, strlen(value));
+}
+
 static void put_body(struct buf *b, const Orlop__Event *e) {
     const char *const fields[][2] = {
         {"app", tenant_bare(e->app)}, {"service", e->service}, {"name", e->name}, {"task", e->task},
@@ -38,11 +43,12 @@ static void put_body(struct buf *b, const Orlop__Event *e) {
     buf_printf(b, "{\"type\":\"%s\",\"timestamp\":\"%s.%03dZ\",\"data\":{\"tenant\":", e->kind,
                when, (int) (e->time_unix_ms % 1000));
     put_string(b, e->app, tenant_len(e->app) ? tenant_len(e->app) - 1 : 0);
-    for (size_t i = 0; i < array_len(fields); i++) {
-        buf_printf(b, ",\"%s\":", fields[i][0]);
-        put_string(b, fields[i][1], strlen(fields[i][1]));
-    }
+    for (size_t i = 0; i < array_len(fields); i++) put_field(b, fields[i][0], fields[i][1]);
     if (e->exited) buf_printf(b, ",\"exit_code\":%d", e->exit_code);
+    const char *const problem[][2] = {
+        {"code", e->code}, {"severity", e->severity}, {"remedy", e->remedy}};
+    for (size_t i = 0; *e->code && i < array_len(problem); i++)
+        put_field(b, problem[i][0], problem[i][1]);
     buf_puts(b, "}}");
 }
 

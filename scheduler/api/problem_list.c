@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "problem_list.h"
+
+#include <stdlib.h>
+
+#include "routing.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/core/times.h"
+#include "told.h"
+
+enum {
+    SCAN_SLICE_NS = 15 * 1000 * 1000,
+    SCAN_PAUSE_FACTOR = 50,
+    SCAN_IDLE_MS = 30000, /* certificates expire and proxies fail without a log entry */
+    STATUS_PROBLEMS_MAX = 1000,
+};
+
+static const Orlop__ServiceStatus *service_fact(void *ctx, const struct service *svc) {
+    struct describe *d = ctx;
+    const struct agents *agents = steal_ptr(&d->agents); /* notes on ports visit every node */
+    const Orlop__ServiceStatus *st = describe_service(d, svc, false);
+    d->agents = agents;
+    return st;
+}
+
+/* As if a replica were serving: a lack of replicas is a problem of the service. */
+static const Orlop__RouteInfo *route_fact(void *d, const struct service *svc,
+                                          const Orlop__Route *r) {
+    return describe_route(d, svc, r, 1);
+}
+
+static void trouble_fact(void *d, const struct task *t, struct err *ret) {
+    describe_trouble(d, t, ret);
+}
+
+struct app_facts problem_list_facts(struct describe *d) {
+    return (struct app_facts){service_fact, route_fact, trouble_fact, told_loops, d};
+}
+
+static void refresh_with(struct sched *s, struct describe *d, const struct app *a) {
+    const struct app_facts facts = problem_list_facts(d);
+    d->cluster = NULL;
+    d->without_values = true;
+    d->search_steps = 0; /* the result must not depend on the apps before this one */
+    problems_refresh_app(s, a, &facts);
+}
+
+void problem_list_refresh_app(struct sched *s, const struct app *a) {
+    struct describe d;
+    describe_init(&d, s);
+    refresh_with(s, &d, a);
+    arena_fini(&d.arena);
+}
+
+/* TENANT "" is an administrator, who sees everything. */
+static bool is_visible(const char *tenant, const char *owner) {
+    return !*tenant || str_eq(tenant, owner);
+}
+
+/* Refreshes apps from position AT for one time slice. Returns where to continue, or 0 at the end. */
+static size_t refresh_apps(struct sched *s, const char *tenant, size_t at) {
+    int64_t until_ns = times_cpu_ns() + SCAN_SLICE_NS;
+    struct describe d;
+    bool expired = false;
+    void *value;
+    describe_init(&d, s);
+    while (!expired && map_next(&s->state.apps, &at, NULL, &value)) {
+        const struct app *a = value;
+        if (!is_visible(tenant, a->spec->app->tenant)) continue;
+        refresh_with(s, &d, a);
+        expired = times_cpu_ns() >= until_ns;
+    }
+    arena_fini(&d.arena);
+    return expired ? at : 0;
+}
+
+static void scan_apps(struct sched *s) {
+    struct problem_scan *scan = &s->problems->scan;
+    int64_t now_ms = clock_mono_ms();
+    if (now_ms < scan->paused_until_ms) return;
+    if (!scan->next_app) {
+        bool idle = scan->idx == s->state.applied_idx && !map_len(&s->problems->live.scopes);
+        if (idle && now_ms - scan->started_ms < SCAN_IDLE_MS) return;
+        scan->idx = s->state.applied_idx;
+        scan->started_ms = now_ms;
+    }
+    int64_t began_ns = times_cpu_ns();
+    scan->next_app = refresh_apps(s, "", scan->next_app);
+    scan->paused_until_ms = now_ms + (times_cpu_ns() - began_ns) * SCAN_PAUSE_FACTOR / 1000000;
+}
+
+void problem_list_tick(struct sched *s) {
+    problems_refresh_cluster(s, s->ready || !s->cluster || !cluster_lacks_leader(s->cluster));
+    if (!s->ready) return;
+    scan_apps(s);
+    problems_replicate(s);
+}
+
+/* --- CLUSTER_STATUS -------------------------------------------------------------------------- */
+
+static bool is_critical(const Orlop__Problem *m) {
+    return str_eq(m->severity, PROBLEM_CRITICAL);
+}
+
+/* Likely causes first: the cluster, then nodes, then services. */
+static int rank_of(const Orlop__Problem *m) {
+    return (is_critical(m) ? 0 : 3) + (*m->app ? 2 : *m->node ? 1 : 0);
+}
+
+static int by_urgency(const void *left, const void *right) {
+    const Orlop__Problem *a = *(Orlop__Problem *const *) left,
+                         *b = *(Orlop__Problem *const *) right;
+    char key_a[PROBLEM_KEY_MAX], key_b[PROBLEM_KEY_MAX];
+    if (rank_of(a) != rank_of(b)) return rank_of(a) - rank_of(b);
+    if (a->since_unix_ms != b->since_unix_ms) return a->since_unix_ms < b->since_unix_ms ? -1 : 1;
+    return strcmp(problem_key(a, key_a), problem_key(b, key_b));
+}
+
+static int fill_problems(struct sched *s, const char *tenant, Orlop__ClusterStatus *out) {
+    const Orlop__Problem *m;
+    size_t n = 0;
+    for (struct problem_cursor at = {0}; problems_next(s, &at);) n++;
+    out->problems = mem_array(n + 1, sizeof *out->problems);
+    if (!out->problems) return -ENOMEM;
+    for (struct problem_cursor at = {0}; (m = problems_next(s, &at));) {
+        if (!is_visible(tenant, m->tenant)) continue;
+        out->problems[out->n_problems++] = (Orlop__Problem *) (uintptr_t) m;
+        out->critical += is_critical(m);
+        out->warnings += !is_critical(m);
+    }
+    qsort(out->problems, out->n_problems, sizeof *out->problems, by_urgency);
+    if (out->n_problems > STATUS_PROBLEMS_MAX) out->n_problems = STATUS_PROBLEMS_MAX;
+    const char *health = out->critical || !s->ready ? PROBLEM_CRITICAL
+                         : out->warnings            ? PROBLEM_WARNING
+                                                    : "healthy";
+    out->health = (char *) (uintptr_t) health;
+    return 0;
+}
+
+static void fill_counts(struct sched *s, const char *tenant, Orlop__ClusterStatus *out) {
+    struct scheduler_facts schedulers;
+    void *value;
+    out->has_leader = s->ready;
+    for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);)
+        out->apps += is_visible(tenant, ((const struct app *) value)->spec->app->tenant);
+    if (*tenant) return;
+    problems_scheduler_facts(s, &schedulers);
+    out->leader = (char *) (uintptr_t) schedulers.leader;
+    out->schedulers = schedulers.n;
+    out->schedulers_up = schedulers.n - schedulers.n_down;
+    out->nodes = (uint32_t) map_len(&s->state.nodes);
+    for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);)
+        out->nodes_up += ((const struct node *) value)->up;
+}
+
+void api__cluster_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__ClusterStatusRequest *q = (const void *) req;
+    Orlop__ClusterStatus m = ORLOP__CLUSTER_STATUS__INIT;
+    if (!*q->tenant) problems_refresh_cluster(s, s->ready);
+    if (s->ready) (void) refresh_apps(s, q->tenant, 0); /* the background scan covers the rest */
+    fill_counts(s, q->tenant, &m);
+    if (fill_problems(s, q->tenant, &m) < 0)
+        bus_fail(stream, -ENOMEM, "no memory for the response");
+    else
+        bus_answer_pb(stream, &m.base);
+    mem_free(m.problems);
+}

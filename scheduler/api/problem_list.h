@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/api/problem_list.h - keeps the problem list current, and serves it as CLUSTER_STATUS.
+ *
+ * Role     supplies problems/derive.h with the status that describe.h gives to all other requests.
+ * Thread   [loop].
+ * Limits   the background scan uses about 2 % of a core at most, so on a large cluster the list lags by some seconds.
+ */
+#ifndef ORLOP_SCHEDULER_API_PROBLEM_LIST_H
+#define ORLOP_SCHEDULER_API_PROBLEM_LIST_H
+
+#include "describe.h"
+#include "scheduler/problems/problems.h"
+
+struct app_facts problem_list_facts(struct describe *d);
+void problem_list_tick(struct sched *s); /* once a second */
+void problem_list_refresh_app(struct sched *s, const struct app *a);
+void api__cluster_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+
+#endif

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/problems/derive.h - decides which problems exist now.
+ *
+ * Role     pure functions of the state and of the facts that the caller supplies. Each finding goes to a sink.
+ * Thread   [loop].
+ * See      README.md
+ */
+#ifndef ORLOP_SCHEDULER_PROBLEMS_DERIVE_H
+#define ORLOP_SCHEDULER_PROBLEMS_DERIVE_H
+
+#include "kinds.h"
+#include "problems.pb-c.h"
+#include "runtime/base/disk.h"
+#include "scheduler/state/state.h"
+
+enum {
+    PROBLEM_STARTUP_MS =
+        60000, /* something that may only be starting is no problem for this long */
+    PROBLEM_SKEW_MS = 30000,
+    PROBLEM_OOM_MS = 600000, /* an OOM kill is reported for this long after the restart */
+    PROBLEM_NODE_CERTIFICATE_DAYS = 30,
+};
+
+struct problem_sink {
+    /* M is borrowed. It counts as a problem once it has lasted for DELAY_MS. */
+    void (*add)(void *ctx, const Orlop__Problem *m, int64_t delay_ms);
+    void *ctx;
+    int64_t now_ms; /* cluster time */
+};
+
+struct finding {
+    enum problem_kind kind;
+    const char *node; /* the subject is a node, a service, or with neither the cluster */
+    const struct service *service;
+    int64_t since_ms; /* 0: the time at which it is first found */
+    int64_t delay_ms;
+    const char *remedy; /* NULL: the usual one of its kind */
+};
+
+void problem_report(const struct problem_sink *to, struct finding f, const char *fmt, ...)
+    printf_like(3, 4);
+
+/* From the node's heartbeats. Zeros: unknown. */
+struct node_facts {
+    struct disk_space disk;
+    int64_t clock_skew_ms; /* its clock minus the leader's */
+    int64_t cert_until_s;
+};
+
+struct scheduler_facts {
+    bool has_leader;
+    const char *leader; /* "" unless it is a member of a cluster */
+    uint32_t n, n_down;
+    const char *down[STATE_MEMBERS_MAX];
+};
+
+/* What `ps`, `up` and `route ls` report, so that the problem list cannot contradict them. NULL: no memory. */
+struct app_facts {
+    const Orlop__ServiceStatus *(*service)(void *ctx, const struct service *svc);
+    const Orlop__RouteInfo *(*route)(void *ctx, const struct service *svc, const Orlop__Route *r);
+    void (*trouble)(void *ctx, const struct task *t, struct err *ret);
+    bool (*crash_loops)(const struct task *t, int64_t now_ms);
+    void *ctx;
+};
+
+void problems_derive_schedulers(const struct problem_sink *to, const struct scheduler_facts *facts);
+void problems_derive_node(const struct problem_sink *to, const struct node *n,
+                          const struct node_facts *facts);
+must_use int problems_derive_app(const struct problem_sink *to, const struct app *a,
+                                 const struct app_facts *facts); /* -ENOMEM */
+
+#endif

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Problems of schedulers and nodes. */
+#include "derive.h"
+
+enum {
+    DAY_S = 86400,
+    RECONNECT_MS = 5000,    /* a new leader has not reached its peers yet */
+    SKEW_CONFIRM_MS = 3000, /* a heartbeat that was delayed looks like a slow clock */
+};
+
+void problems_derive_schedulers(const struct problem_sink *to,
+                                const struct scheduler_facts *facts) {
+    if (!facts->has_leader)
+        problem_report(
+            to, (struct finding){.kind = PROBLEM_NO_LEADER},
+            "no scheduler leads (%u of %u are reachable): nothing can be changed or rescheduled",
+            facts->n - facts->n_down, facts->n);
+    struct finding f = {.kind = PROBLEM_SCHEDULER_DOWN,
+                        .delay_ms = facts->has_leader ? RECONNECT_MS : 0};
+    for (uint32_t i = 0; i < facts->n_down; i++) {
+        f.node = facts->down[i];
+        problem_report(to, f, "the scheduler on %s is unreachable", f.node);
+    }
+}
+
+static void check_disk(const struct problem_sink *to, const struct node *n, struct disk_space d,
+                       enum problem_kind low, enum problem_kind full) {
+    char text[DISK_TEXT_MAX];
+    enum disk_level level = disk_level(&d);
+    if (level == DISK_OK) return;
+    problem_report(to, (struct finding){.kind = level == DISK_FULL ? full : low, .node = n->name},
+                   "the disk of node %s is %s: %s", n->name,
+                   level == DISK_FULL ? "full" : "nearly full", disk_describe(&d, text));
+}
+
+static void check_clock(const struct problem_sink *to, const struct node *n, int64_t skew_ms) {
+    if (skew_ms > -PROBLEM_SKEW_MS && skew_ms < PROBLEM_SKEW_MS) return;
+    struct finding f = {.kind = PROBLEM_CLOCK_SKEW, .node = n->name, .delay_ms = SKEW_CONFIRM_MS};
+    long long s = skew_ms / 1000;
+    problem_report(to, f, "the clock of node %s is %lld s %s the leader's", n->name, s < 0 ? -s : s,
+                   s < 0 ? "behind" : "ahead of");
+}
+
+/* A node that was off for long needs a moment to renew its certificate. */
+static void check_certificate(const struct problem_sink *to, const struct node *n,
+                              int64_t until_s) {
+    struct finding f = {
+        .kind = PROBLEM_NODE_CERTIFICATE, .node = n->name, .delay_ms = PROBLEM_STARTUP_MS};
+    if (until_s <= 0) return;
+    int64_t left_s = until_s - to->now_ms / 1000;
+    if (left_s <= 0)
+        problem_report(to, f, "the certificate of node %s has expired", n->name);
+    else if (left_s / DAY_S < PROBLEM_NODE_CERTIFICATE_DAYS)
+        problem_report(to, f, "the certificate of node %s was not renewed and expires in %lld days",
+                       n->name, (long long) (left_s / DAY_S));
+}
+
+void problems_derive_node(const struct problem_sink *to, const struct node *n,
+                          const struct node_facts *facts) {
+    const struct disk_space *d = &facts->disk;
+    if (!n->up) {
+        struct finding f = {.kind = PROBLEM_NODE_DOWN, .node = n->name, .since_ms = n->down_ms};
+        if (n->returning_idx || !n->down_ms) f.delay_ms = PROBLEM_STARTUP_MS; /* it is joining */
+        problem_report(to, f, "node %s is %s", n->name, n->returning_idx ? "reconnecting" : "down");
+    }
+    check_disk(to, n, (struct disk_space){.bytes = d->bytes, .free_bytes = d->free_bytes},
+               PROBLEM_DISK_LOW, PROBLEM_DISK_FULL);
+    check_disk(to, n, (struct disk_space){.inodes = d->inodes, .free_inodes = d->free_inodes},
+               PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
+    check_clock(to, n, facts->clock_skew_ms);
+    check_certificate(to, n, facts->cert_until_s);
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "journal.h"
+
+#include <errno.h>
+
+#include "proto/mend.h"
+
+enum { JOURNAL_BUDGET = 512 << 20 };
+
+static int add_event(struct arena *a, const struct events *e, uint64_t number, Orlop__Journal *to) {
+    struct {
+        Orlop__JournalEvent m;
+        Orlop__Event event;
+    } *row = arena_alloc(a, sizeof *row);
+    if (!row) return -ENOMEM;
+    events_export(e, number, &row->m, &row->event);
+    to->events[to->n_events++] = &row->m;
+    return 0;
+}
+
+/* Lists up to MAX problems that are open in T, and that OTHER lacks or has with another start time. */
+static size_t difference(const struct problem_table *t, const struct problem_table *other,
+                         Orlop__Problem **to, size_t max) {
+    struct problem_cursor at = {0};
+    size_t n = 0;
+    for (struct problem *p; n < max && (p = problem_table_next(t, &at));) {
+        const struct problem *q = problem_table_find(other, &p->m);
+        if (p->open && !(q && q->open && q->m.since_unix_ms == p->m.since_unix_ms)) to[n++] = &p->m;
+    }
+    return n;
+}
+
+static int pack_journal(const Orlop__Journal *m, ProtobufCBinaryData *ret) {
+    *ret = (ProtobufCBinaryData){0};
+    if (!m->n_events && !m->n_opened && !m->n_resolved) return 0;
+    ret->data = pb_pack(&m->base, &ret->len);
+    if (!ret->data) return -ENOMEM;
+    (void) mend_texts(m->base.descriptor, ret->data,
+                      ret->len); /* truncation can split a character */
+    return 0;
+}
+
+int journal_pack_entry(struct journal *j, const struct problem_table *live,
+                       ProtobufCBinaryData *ret) {
+    Orlop__JournalEvent *events[JOURNAL_ENTRY_MAX];
+    Orlop__Problem *opened[JOURNAL_ENTRY_MAX], *resolved[JOURNAL_ENTRY_MAX];
+    Orlop__Journal m = ORLOP__JOURNAL__INIT;
+    struct arena a;
+    uint64_t at = j->next_event;
+    bool local;
+    int r = 0;
+    arena_init(&a, JOURNAL_BUDGET);
+    m.events = events;
+    for (; !r && m.n_events < JOURNAL_ENTRY_MAX && events_seek(j->events, &at, &local); at++)
+        if (local) r = add_event(&a, j->events, at, &m);
+    if (!r && !m.n_events) j->next_event = at;
+    m.origin = j->origin;
+    m.next_event = at;
+    m.opened = opened;
+    m.n_opened = difference(live, &j->logged, opened, JOURNAL_ENTRY_MAX);
+    m.resolved = resolved;
+    m.n_resolved = difference(&j->logged, live, resolved, JOURNAL_ENTRY_MAX);
+    if (!r) r = pack_journal(&m, ret);
+    arena_fini(&a);
+    return r;
+}
+
+static void keep_newest_events(Orlop__Journal *m) {
+    size_t first = m->n_events;
+    for (size_t bytes = 0; first > 0 && bytes < JOURNAL_SNAPSHOT_BYTES;)
+        bytes += orlop__journal_event__get_packed_size(m->events[--first]);
+    m->events += first;
+    m->n_events -= first;
+}
+
+static int fill_snapshot(const struct journal *j, struct arena *a, Orlop__Journal *m) {
+    size_t n = 0;
+    bool local;
+    for (struct problem_cursor at = {0}; problem_table_next(&j->logged, &at);) n++;
+    m->opened = arena_alloc(a, (n + 1) * sizeof *m->opened);
+    m->events = arena_alloc(a, EVENTS_MAX * sizeof *m->events);
+    if (!m->opened || !m->events) return -ENOMEM;
+    m->n_opened = difference(&j->logged, &(struct problem_table){0}, m->opened, n);
+    for (uint64_t at = 0; events_seek(j->events, &at, &local); at++) {
+        if (local && at >= j->next_event) continue; /* a later entry will carry it */
+        if (add_event(a, j->events, at, m) < 0) return -ENOMEM;
+    }
+    keep_newest_events(m);
+    return 0;
+}
+
+int journal_pack_snapshot(const struct journal *j, ProtobufCBinaryData *ret) {
+    Orlop__Journal m = ORLOP__JOURNAL__INIT;
+    struct arena a;
+    arena_init(&a, JOURNAL_BUDGET);
+    int r = fill_snapshot(j, &a, &m);
+    if (!r) r = pack_journal(&m, ret);
+    arena_fini(&a);
+    return r;
+}
+
+static int apply_journal(struct journal *j, const Orlop__Journal *m) {
+    bool own = m->origin == j->origin;
+    if (own && m->next_event > j->next_event) j->next_event = m->next_event;
+    for (size_t i = 0; !own && i < m->n_events; i++) events_import(j->events, m->events[i]);
+    for (size_t i = 0; i < m->n_resolved; i++) problem_table_remove(&j->logged, m->resolved[i]);
+    for (size_t i = 0; i < m->n_opened; i++)
+        if (!problem_table_put(&j->logged, m->opened[i])) return -ENOMEM;
+    return 0;
+}
+
+int journal_apply(struct journal *j, ProtobufCBinaryData data) {
+    struct arena a;
+    arena_init(&a, JOURNAL_BUDGET);
+    const Orlop__Journal *m = arena_unpack(&a, &orlop__journal__descriptor, data.data, data.len);
+    int r = m ? apply_journal(j, m) : a.exhausted && !a.over ? -ENOMEM : 0;
+    arena_fini(&a);
+    return r;
+}
+
+int journal_restore(struct journal *j, ProtobufCBinaryData data) {
+    problem_table_clear(&j->logged);
+    if (!data.len) return 0;
+    events_clear(j->events);
+    return journal_apply(j, data);
+}

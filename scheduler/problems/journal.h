@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/problems/journal.h - replicates open problems, and events that no log entry has caused.
+ *
+ * Role     packs and applies Journal messages. No I/O.
+ * Thread   [loop].
+ * Limits   an entry has at most JOURNAL_ENTRY_MAX events, opened problems and resolved problems each. A snapshot has
+ *          the newest JOURNAL_SNAPSHOT_BYTES of events.
+ */
+#ifndef ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
+#define ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
+
+#include "scheduler/core/events.h"
+#include "table.h"
+
+enum { JOURNAL_ENTRY_MAX = 256, JOURNAL_SNAPSHOT_BYTES = 1 << 20 };
+
+struct journal {
+    struct events *events;
+    struct problem_table logged; /* the open problems according to the log */
+    uint64_t origin;             /* as in Journal; not 0 */
+    uint64_t next_event;         /* no event below this number needs to be replicated */
+};
+
+/* All fail only with -ENOMEM. The caller frees RET->data. */
+
+/* What the log lacks of the events and of LIVE. RET->len is 0 if it lacks nothing. */
+must_use int journal_pack_entry(struct journal *j, const struct problem_table *live,
+                                ProtobufCBinaryData *ret);
+must_use int journal_pack_snapshot(const struct journal *j, ProtobufCBinaryData *ret);
+/* Malformed DATA is ignored: the cluster's state does not depend on it. */
+must_use int journal_apply(struct journal *j, ProtobufCBinaryData data);
+must_use int journal_restore(struct journal *j, ProtobufCBinaryData data);
+
+#endif

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "kinds.h"
+
+static const char free_disk[] =
+    "find the cause with `orlop system df`, then delete unused images, volumes or snapshots";
+static const char check_replicas[] = "fix the cause, then run `orlop up`";
+
+const struct problem_def problem_defs[PROBLEM__KINDS] = {
+    [PROBLEM_NO_LEADER] = {"cluster.no_leader", PROBLEM_CRITICAL,
+                           "start or reconnect a majority of the schedulers; if they are "
+                           "permanently lost, run `orlop recover`"},
+    [PROBLEM_SCHEDULER_DOWN] =
+        {"scheduler.down", PROBLEM_WARNING,
+         "check that Orlop runs on NODE and that the other schedulers can reach it"},
+    [PROBLEM_NODE_DOWN] =
+        {"node.down", PROBLEM_CRITICAL,
+         "start or reconnect NODE; if it is permanently lost, run `orlop node rm NODE`"},
+    [PROBLEM_DISK_LOW] = {"node.disk_low", PROBLEM_WARNING, free_disk},
+    [PROBLEM_DISK_FULL] = {"node.disk_full", PROBLEM_CRITICAL, free_disk},
+    [PROBLEM_INODES_LOW] = {"node.inodes_low", PROBLEM_WARNING, free_disk},
+    [PROBLEM_INODES_FULL] = {"node.inodes_full", PROBLEM_CRITICAL, free_disk},
+    [PROBLEM_CLOCK_SKEW] = {"node.clock_skew", PROBLEM_WARNING,
+                            "synchronize the clocks of NODE and of the leader with NTP"},
+    [PROBLEM_NODE_CERTIFICATE] =
+        {"node.certificate_expiring", PROBLEM_WARNING,
+         "check the clock, the free disk space and the agent's log on NODE"},
+    [PROBLEM_UNAVAILABLE] = {"service.unavailable", PROBLEM_CRITICAL, check_replicas},
+    [PROBLEM_DEGRADED] = {"service.degraded", PROBLEM_WARNING, check_replicas},
+    [PROBLEM_UNSCHEDULABLE] = {"service.unschedulable", PROBLEM_WARNING,
+                               "add or free a suitable node, or reduce the service's replicas, "
+                               "reservations or constraints"},
+    [PROBLEM_CRASH_LOOP] = {"service.crash_loop", PROBLEM_WARNING,
+                            "fix the error in `orlop -p APP logs SERVICE`, then run `orlop up`"},
+    [PROBLEM_OOM_KILLED] =
+        {"service.oom_killed", PROBLEM_WARNING,
+         "raise the service's memory limit or reduce its memory use, then run `orlop up`"},
+    [PROBLEM_JOB_FAILED] = {"job.failed", PROBLEM_WARNING,
+                            "fix the error in `orlop -p APP logs SERVICE`, then run `orlop up`"},
+    [PROBLEM_JOB_TIMED_OUT] =
+        {"job.timed_out", PROBLEM_WARNING,
+         "raise the job's timeout, or find the delay in `orlop -p APP logs SERVICE`"},
+    [PROBLEM_ROLLOUT_BLOCKED] =
+        {"rollout.blocked", PROBLEM_WARNING,
+         "fix the cause and run `orlop up`, or revert with `orlop app rollback APP`"},
+    [PROBLEM_ROLLOUT_FAILED] =
+        {"rollout.failed", PROBLEM_WARNING,
+         "deploy a fix with `orlop up`, or revert with `orlop app rollback APP`"},
+    [PROBLEM_ROUTE_UNAVAILABLE] = {"route.unavailable", PROBLEM_CRITICAL,
+                                   "check the proxies and certificates with `orlop route ls`"},
+    [PROBLEM_ROUTE_CERTIFICATE] = {"route.certificate_expiring", PROBLEM_WARNING,
+                                   "replace the certificate's secret and run `orlop up`; with "
+                                   "ACME, fix the cause and run `orlop route retry`"},
+};

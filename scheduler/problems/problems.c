@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "problems.h"
+
+#include <errno.h>
+#include <sys/random.h>
+
+#include "proto/rules.h"
+#include "runtime/base/clock.h"
+#include "runtime/base/log.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scheduler/session/agents.h"
+
+enum {
+    TAKEOVER_MS = 15000, /* a new leader resolves nothing before the nodes have reported to it */
+    JOURNAL_RETRY_MS = 10000,
+};
+
+static void on_transition(void *ctx, const Orlop__Problem *m, bool open) {
+    struct sched *s = ctx;
+    events_problem(s->events, m, open, sched_now_ms(s));
+    sched__soon(s); /* webhooks and event streams */
+}
+
+int problems_new(struct sched *s, struct problems **ret) {
+    struct problems *p = mem_zalloc(sizeof *p);
+    if (!p) return -ENOMEM;
+    p->live = (struct problem_table){.notify = on_transition, .ctx = s};
+    p->journal.events = s->events;
+    (void) !getrandom(&p->journal.origin, sizeof p->journal.origin, 0); /* 8 bytes: never short */
+    p->journal.origin |= 1;
+    *ret = p;
+    return 0;
+}
+
+void problems_free(struct problems *p) {
+    if (!p) return;
+    problem_table_clear(&p->live);
+    problem_table_clear(&p->leaderless);
+    problem_table_clear(&p->journal.logged);
+    mem_free(p);
+}
+
+/* Without the usual delay, so that a later tenant of the same name cannot see the events. */
+static void resolve_app(struct problem_table *t, const char *app) {
+    problem_table_end_pass(t, app, INT64_MAX);
+}
+
+static void resolve_deleted_apps(struct sched *s, struct problem_table *t) {
+    const char *scope;
+    for (size_t i = 0; map_next(&t->scopes, &i, &scope, NULL);)
+        if (*scope && !state_app(&s->state, scope)) resolve_app(t, scope);
+}
+
+/* A new leader continues with the logged problems, so they keep their start times and do not open twice. */
+static struct problem_table *live_table(struct sched *s) {
+    struct problems *p = s->problems;
+    struct problem_cursor at = {0};
+    if (p->started_idx == s->started_idx) return &p->live;
+    p->started_idx = s->started_idx;
+    problem_table_clear(&p->live);
+    for (const struct problem *old; (old = problem_table_next(&p->journal.logged, &at));) {
+        struct problem *copy = problem_table_put(&p->live, &old->m);
+        if (!copy) sched_die("no memory for the problem list");
+        copy->resolve_ms = clock_mono_ms() + TAKEOVER_MS;
+    }
+    resolve_deleted_apps(s, &p->live);
+    return &p->live;
+}
+
+static void clamp_start_times(const struct problem_table *t, int64_t now_ms) {
+    struct problem_cursor at = {0};
+    for (struct problem *p; (p = problem_table_next(t, &at));)
+        if (p->m.since_unix_ms > now_ms) p->m.since_unix_ms = now_ms;
+}
+
+void problems_observe(struct sched *s, const struct change *c) {
+    if (c->kind == CHANGE_CLOCK_SET) {
+        clamp_start_times(&s->problems->live, c->time_ms);
+        clamp_start_times(&s->problems->journal.logged, c->time_ms);
+    }
+    if (c->kind == CHANGE_JOURNAL && journal_apply(&s->problems->journal, c->journal) < 0)
+        sched_die("no memory for the journal");
+    if (!s->ready) return;
+    if (c->kind == CHANGE_APP_DELETED) resolve_app(live_table(s), c->app->name);
+    if (c->kind == CHANGE_RESTORED) resolve_deleted_apps(s, live_table(s));
+}
+
+static void add_finding(void *table, const Orlop__Problem *m, int64_t delay_ms) {
+    if (problem_table_add(table, m, delay_ms, clock_mono_ms()) < 0)
+        sched_die("no memory for the problem list");
+}
+
+void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
+    struct store_view view = {0};
+    if (s->store) store_look(s->store, &view);
+    *ret = (struct scheduler_facts){.has_leader = s->ready, .leader = ""};
+    ret->n = s->state.n_members ? (uint32_t) s->state.n_members : 1;
+    for (size_t i = 0; i < s->state.n_members; i++) {
+        const struct member *m = &s->state.members[i];
+        bool reachable = m->id == view.self;
+        if (reachable && s->ready) ret->leader = m->node;
+        for (size_t k = 0; k < view.n; k++)
+            reachable |= view.members[k].id == m->id && view.members[k].heard;
+        if (!reachable) ret->down[ret->n_down++] = m->node;
+    }
+}
+
+static void derive_nodes(struct sched *s, const struct problem_sink *to) {
+    void *value;
+    for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        const struct agents_info info = agents_info_of(s->agents, n->name);
+        struct node_facts facts = {0};
+        if (n->up || info.connected) {
+            facts.disk = info.disk;
+        }
+        problems_derive_node(to, n, &facts);
+    }
+}
+
+/* Adds what the last leader had found, except about schedulers: this one has newer facts. */
+static void add_last_known(struct problems *p) {
+    struct problem_cursor at = {0};
+    for (const struct problem *old; (old = problem_table_next(&p->journal.logged, &at));)
+        if (!str_eq(old->m.code, problem_defs[PROBLEM_SCHEDULER_DOWN].code))
+            add_finding(&p->leaderless, &old->m, 0);
+}
+
+void problems_refresh_cluster(struct sched *s, bool has_leader) {
+    struct problems *p = s->problems;
+    struct scheduler_facts facts;
+    if (has_leader) problem_table_clear(&p->leaderless);
+    if (has_leader && !s->ready) return;
+    struct problem_table *t = s->ready ? live_table(s) : &p->leaderless;
+    const struct problem_sink to = {add_finding, t, sched_now_ms(s)};
+    problems_scheduler_facts(s, &facts);
+    problems_derive_schedulers(&to, &facts);
+    if (s->ready)
+        derive_nodes(s, &to);
+    else
+        add_last_known(p);
+    problem_table_end_pass(t, "", clock_mono_ms());
+}
+
+void problems_refresh_app(struct sched *s, const struct app *a, const struct app_facts *facts) {
+    const struct problem_sink to = {add_finding, live_table(s), sched_now_ms(s)};
+    if (problems_derive_app(&to, a, facts) < 0)
+        log_warn("problems.derive", "app=%s error=\"no memory\"", a->name);
+    else
+        problem_table_end_pass(to.ctx, a->name, clock_mono_ms());
+}
+
+static void on_replicated(void *ctx, int status, uint64_t idx) {
+    struct problems *p = ctx;
+    (void) idx;
+    p->proposing = false;
+    if (status < 0) p->retry_ms = clock_mono_ms() + JOURNAL_RETRY_MS;
+}
+
+void problems_replicate(struct sched *s) {
+    struct problems *p = s->problems;
+    Orlop__EntryJournal e = ORLOP__ENTRY_JOURNAL__INIT;
+    if (p->proposing || s->state.rules < RULES_PROBLEMS || clock_mono_ms() < p->retry_ms) return;
+    if (journal_pack_entry(&p->journal, live_table(s), &e.data) < 0 || !e.data.len) return;
+    p->proposing = true;
+    int r = sched_propose_one(s, ORLOP__ENTRY__WHAT_JOURNAL, &e, on_replicated, p);
+    if (r < 0) on_replicated(p, r, 0);
+    mem_free(e.data.data);
+}
+
+const Orlop__Problem *problems_next(struct sched *s, struct problem_cursor *at) {
+    const struct problem_table *t = s->ready ? live_table(s) : &s->problems->leaderless;
+    for (const struct problem *p; (p = problem_table_next(t, at));)
+        if (p->open && p->present) return &p->m;
+    return NULL;
+}

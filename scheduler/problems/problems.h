@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/problems/problems.h - this scheduler's list of current problems.
+ *
+ * Role     connects the derivation, the table and the journal to the running scheduler. The leader derives the list.
+ *          Another scheduler has the list from the log, and derives only what it knows about its peers.
+ * Thread   [loop].
+ * See      README.md
+ */
+#ifndef ORLOP_SCHEDULER_PROBLEMS_PROBLEMS_H
+#define ORLOP_SCHEDULER_PROBLEMS_PROBLEMS_H
+
+#include "derive.h"
+#include "journal.h"
+#include "scheduler/core/sched.h"
+
+/* The background scan of all apps: api/problem_list.c. Times are monotonic. */
+struct problem_scan {
+    size_t next_app; /* position in state.apps; 0: no scan is in progress */
+    uint64_t idx;    /* applied when the last scan started */
+    int64_t started_ms, paused_until_ms;
+};
+
+struct problems {
+    struct problem_table live;       /* while this scheduler leads */
+    struct problem_table leaderless; /* while none does */
+    struct journal journal;
+    struct problem_scan scan;
+    uint64_t started_idx; /* of the leadership that LIVE belongs to */
+    bool proposing;
+    int64_t retry_ms; /* monotonic */
+};
+
+must_use int problems_new(struct sched *s, struct problems **ret);
+void problems_free(struct problems *p);
+
+/* For each change that the log causes. */
+void problems_observe(struct sched *s, const struct change *c);
+
+void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret);
+/* Derives the problems of schedulers and nodes again. */
+void problems_refresh_cluster(struct sched *s, bool has_leader);
+/* These two are for the leader. */
+void problems_refresh_app(struct sched *s, const struct app *a, const struct app_facts *facts);
+void problems_replicate(struct sched *s);
+
+/* Iterates over the current problems; NULL after the last. Valid until the next refresh or log entry. */
+const Orlop__Problem *problems_next(struct sched *s, struct problem_cursor *at);
+
+#endif

@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Which problems are derived, when they open and resolve, and how the journal replicates them. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/rules.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+#include "scenario_int.h"
+#include "scheduler/api/problem_list.h"
+
+static struct scenario sc;
+static struct buf trace, found;
+static struct problem_table live;
+static struct journal leader, follower;
+
+static void observe(void *events, const struct change *c) {
+    events_note(events, c);
+}
+
+static void notify(void *events, const Orlop__Problem *m, bool open) {
+    events_problem(events, m, open, sc.now_ms);
+}
+
+static int setup(void **state) {
+    (void) state;
+    buf_init(&trace, 1 << 20);
+    buf_init(&found, 1 << 20);
+    sc = (struct scenario){.out = &trace, .acks = true, .now_ms = 1000000};
+    state_init(&sc.s);
+    manifest_text_init(&sc.manifest);
+    sc.s.inc = 1;
+    sc.s.rules = RULES_NEWEST;
+    scenario__lines(&sc, "$ node n1 memory=1024");
+    leader = (struct journal){.origin = 1};
+    follower = (struct journal){.origin = 3};
+    if (events_new(&leader.events) < 0 || events_new(&follower.events) < 0) return -1;
+    live = (struct problem_table){.notify = notify, .ctx = leader.events};
+    return 0;
+}
+
+static int teardown(void **state) {
+    (void) state;
+    problem_table_clear(&live);
+    problem_table_clear(&leader.logged);
+    problem_table_clear(&follower.logged);
+    events_free(leader.events);
+    events_free(follower.events);
+    map_fini(&sc.most_tasks);
+    figures_fini(&sc.figures);
+    manifest_text_fini(&sc.manifest);
+    state_fini(&sc.s);
+    buf_fini(&trace);
+    buf_fini(&found);
+    return 0;
+}
+
+/* --- derivation: "SUBJECT:CODE", with "?" if it counts only after a delay ---------------------- */
+
+static void collect(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
+    (void) ctx;
+    assert_true(*m->text && *m->remedy && m->since_unix_ms > 0);
+    assert_false(strstr(m->remedy, "NODE") || strstr(m->remedy, "APP") ||
+                 strstr(m->remedy, "SERVICE"));
+    buf_printf(&found, "%s%s%s:%s%s", found.len ? " " : "", m->node, m->service, m->code,
+               delay_ms ? "?" : "");
+}
+
+static struct problem_sink collector(void) {
+    buf_reset(&found);
+    return (struct problem_sink){.add = collect, .now_ms = sc.now_ms};
+}
+
+/* The problems of app "a" after the scenario's COMMANDS. */
+static const char *after(const char *commands) {
+    scenario__lines(&sc, commands);
+    struct describe d = {.s = &sc.s, .acked_idx = UINT64_MAX, .now_ms = sc.now_ms};
+    const struct app_facts facts = problem_list_facts(&d);
+    const struct problem_sink to = collector();
+    arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
+    assert_int_equal(problems_derive_app(&to, state_app(&sc.s, "a"), &facts), 0);
+    arena_fini(&d.arena);
+    return buf_str(&found);
+}
+
+static const char *of_node(struct node_facts facts) {
+    const struct problem_sink to = collector();
+    problems_derive_node(&to, state_node(&sc.s, "n1"), &facts);
+    return buf_str(&found);
+}
+
+static const char *of_disk(uint64_t free_mib, uint64_t free_inodes) {
+    return of_node(
+        (struct node_facts){.disk = {10000ULL << 20, free_mib << 20, 100000, free_inodes}});
+}
+
+#define START "$ apply a\n$ settle\n$ obey\n$ settle\n"
+
+static void test_nodes(void **state) {
+    const int64_t day_s = 86400;
+    (void) state;
+    assert_string_equal(of_node((struct node_facts){0}), "");
+    assert_string_equal(of_disk(5000, 90000), "");
+    assert_string_equal(of_disk(500, 0), "n1:node.disk_low n1:node.inodes_full");
+    assert_string_equal(of_disk(1, 5000), "n1:node.disk_full n1:node.inodes_low");
+    assert_string_equal(of_node((struct node_facts){.clock_skew_ms = PROBLEM_SKEW_MS - 1}), "");
+    assert_string_equal(of_node((struct node_facts){.clock_skew_ms = INT64_MIN}),
+                        "n1:node.clock_skew?");
+    assert_string_equal(of_node((struct node_facts){.cert_until_s = 31 * day_s}), "");
+    assert_string_equal(of_node((struct node_facts){.cert_until_s = 29 * day_s}),
+                        "n1:node.certificate_expiring?");
+    scenario__lines(&sc, "$ down n1");
+    assert_string_equal(of_node((struct node_facts){0}), "n1:node.down");
+}
+
+static void test_availability(void **state) {
+    (void) state;
+    assert_string_equal(after("$ service web replicas=2\n$ apply a\n$ settle"),
+                        "web:service.unavailable?");
+    assert_string_equal(after("$ obey"), "");
+    assert_string_equal(after("$ say a-web-1 preparing attempt=4 failures=3"),
+                        "web:service.crash_loop web:service.degraded");
+    assert_string_equal(after("$ say a-web-1 running attempt=4 failures=3\n$ time +11000"), "");
+    assert_string_equal(after("$ down n1"), "web:service.unavailable");
+    assert_string_equal(after("$ stop a"), "");
+}
+
+static void test_no_capacity(void **state) {
+    (void) state;
+    assert_string_equal(after("$ service web replicas=2 memory=600\n" START),
+                        "web:service.unschedulable web:service.degraded");
+    assert_string_equal(after("$ scale a web=1"), "");
+}
+
+static void test_route_without_proxy(void **state) {
+    (void) state;
+    assert_string_equal(after("$ network default\n$ service web net=default route=a.test\n" START),
+                        "web:route.unavailable");
+}
+
+static void test_jobs(void **state) {
+    (void) state;
+    assert_string_equal(after("$ service j schedule=@yearly timeout=5000\n" START "$ tick"), "");
+    assert_string_equal(after("$ job a j\n$ settle\n$ say a-j-run-1 failed exit=3 gone"),
+                        "j:job.failed");
+    assert_string_equal(after("$ job a j\n$ settle\n$ say a-j-run-2 running"), "j:job.failed");
+    assert_string_equal(after("$ say a-j-run-2 complete exit=0 gone"), "");
+    assert_string_equal(after("$ job a j\n$ settle\n$ say a-j-run-3 running\n$ time +6000\n$ tick"),
+                        "j:job.timed_out");
+}
+
+static void test_failed_rollout(void **state) {
+    (void) state;
+    assert_string_equal(after("$ service web\n" START), "");
+    assert_string_equal(after("$ service web image=v2\n$ apply a\n$ settle"), "");
+    assert_string_equal(after("$ say a-web-1 failed exit=1 gone\n$ settle"), "web:rollout.failed");
+    assert_string_equal(after("$ service web\n" START), "");
+}
+
+static void test_blocked_rollout(void **state) {
+    (void) state;
+    assert_string_equal(after("$ service web\n" START), "");
+    assert_string_equal(after("$ service migrate\n$ service web image=v2 "
+                              "needs=migrate:completed\n$ apply a\n$ settle\n"
+                              "$ say a-migrate-1 failed exit=1 gone\n$ settle"),
+                        "web:rollout.blocked migrate:job.failed");
+}
+
+/* --- events ---------------------------------------------------------------------------------- */
+
+static const char *events_of(const struct journal *j) {
+    Orlop__Event e;
+    buf_reset(&found);
+    for (uint64_t at = 0; events_get(j->events, &at, &e); at++) {
+        buf_printf(&found, "%s%s%s%s", found.len ? " " : "", e.kind, *e.code ? ":" : "", e.code);
+        if (e.exited) buf_printf(&found, ":%d", e.exit_code);
+    }
+    return buf_str(&found);
+}
+
+static void restart_after(int exit_code, const char *how) {
+    const struct task *t = scenario__task(&sc, "a-web-1");
+    Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
+    Orlop__TaskStatus st, *list = &st;
+    task_tell_status(t, &st);
+    st.task = t->id;
+    st.attempt++;
+    st.last_exit_known = true;
+    st.last_exit_code = exit_code;
+    st.last_end = (char *) (uintptr_t) how;
+    e.node = t->node->name;
+    e.tasks = &list;
+    e.n_tasks = 1;
+    scenario__apply_one(&sc, ORLOP__ENTRY__WHAT_TASK_STATUS, &e);
+}
+
+static void test_crash_under_a_restart_policy(void **state) {
+    (void) state;
+    assert_string_equal(after("$ service web restart=always\n" START), "");
+    state_observe(&sc.s, observe, leader.events);
+    restart_after(0, "exited with code 0");
+    restart_after(137, "out of memory: its limit was reached and the kernel killed it");
+    assert_string_equal(events_of(&leader), "task.restarted task.failed:137 task.restarted");
+    assert_string_equal(after("$ time +1000"), "web:service.oom_killed");
+    assert_string_equal(after("$ time +600000"), "");
+}
+
+static void track(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
+    assert_int_equal(problem_table_add(ctx, m, delay_ms, sc.now_ms), 0);
+}
+
+/* One pass at NOW_MS that finds N nodes down. */
+static void pass(int64_t now_ms, unsigned n, int64_t delay_ms) {
+    const struct problem_sink to = {track, &live, now_ms};
+    char name[16];
+    sc.now_ms = now_ms;
+    for (unsigned i = 0; i < n; i++) {
+        snprintf(name, sizeof name, "n%u", i);
+        problem_report(
+            &to, (struct finding){.kind = PROBLEM_NODE_DOWN, .node = name, .delay_ms = delay_ms},
+            "down");
+    }
+    problem_table_end_pass(&live, "", now_ms);
+}
+
+static int64_t start_of_first(const struct problem_table *t) {
+    const struct problem *p = problem_table_next(t, &(struct problem_cursor){0});
+    return p ? p->m.since_unix_ms : 0;
+}
+
+static void test_delay_and_flapping(void **state) {
+    (void) state;
+    pass(1000, 1, 2000);
+    pass(2000, 0, 0);
+    pass(3000, 1, 2000);
+    assert_string_equal(events_of(&leader), "");
+    pass(5000, 1, 2000);
+    pass(6000, 0, 0);
+    pass(7000, 1, 9000);
+    assert_string_equal(events_of(&leader), "problem.opened:node.down");
+    assert_int_equal(start_of_first(&live), 3000);
+    pass(7000 + PROBLEM_RESOLVE_MS, 0, 0);
+    assert_string_equal(events_of(&leader), "problem.opened:node.down problem.resolved:node.down");
+    assert_int_equal(map_len(&live.scopes), 0);
+}
+
+/* Returns the number of log entries. */
+static unsigned replicate(void) {
+    for (unsigned n = 0;; n++) {
+        ProtobufCBinaryData entry = {0};
+        assert_int_equal(journal_pack_entry(&leader, &live, &entry), 0);
+        if (!entry.len) return n;
+        assert_int_equal(journal_apply(&leader, entry), 0);
+        assert_int_equal(journal_apply(&follower, entry), 0);
+        mem_free(entry.data);
+    }
+}
+
+static void test_journal_writes_only_changes(void **state) {
+    ProtobufCBinaryData lost = {0};
+    (void) state;
+    assert_int_equal(replicate(), 0);
+    pass(1000, JOURNAL_ENTRY_MAX + 1, 0);
+    assert_int_equal(journal_pack_entry(&leader, &live, &lost), 0);
+    mem_free(lost.data);
+    assert_int_equal(replicate(), 2);
+    assert_int_equal(events_next(leader.events), JOURNAL_ENTRY_MAX + 1);
+    assert_int_equal(events_next(follower.events), JOURNAL_ENTRY_MAX + 1);
+    pass(2000, JOURNAL_ENTRY_MAX + 1, 0);
+    assert_int_equal(replicate(), 0);
+    assert_int_equal(start_of_first(&follower.logged), 1000);
+    pass(9000, 0, 0);
+    assert_int_equal(replicate(), 2);
+    assert_int_equal(map_len(&follower.logged.scopes), 0);
+}
+
+static void test_snapshot_has_each_event_once(void **state) {
+    ProtobufCBinaryData snapshot = {0};
+    (void) state;
+    pass(1000, 1, 0);
+    assert_int_equal(replicate(), 1);
+    events_note(leader.events, &(struct change){.kind = CHANGE_LEADER, .idx = 7});
+    events_note(leader.events, &(struct change){.kind = CHANGE_SNAP_FAILED, .text = "cut \xc3"});
+    assert_int_equal(journal_pack_snapshot(&leader, &snapshot), 0);
+    assert_int_equal(journal_restore(&follower, snapshot), 0);
+    assert_int_equal(replicate(), 1);
+    snapshot.len--;
+    assert_int_equal(journal_apply(&follower, snapshot), 0); /* malformed: ignored */
+    mem_free(snapshot.data);
+    assert_string_equal(events_of(&follower),
+                        "problem.opened:node.down scheduler.leader snapshot.failed");
+    assert_int_equal(start_of_first(&follower.logged), 1000);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(test_nodes),
+        TEST(test_availability),
+        TEST(test_no_capacity),
+        TEST(test_route_without_proxy),
+        TEST(test_jobs),
+        TEST(test_failed_rollout),
+        TEST(test_blocked_rollout),
+        TEST(test_crash_under_a_restart_policy),
+        TEST(test_delay_and_flapping),
+        TEST(test_journal_writes_only_changes),
+        TEST(test_snapshot_has_each_event_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
