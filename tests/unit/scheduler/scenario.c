@@ -8,6 +8,7 @@
 
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/api/blocker.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/plan/foresee.h"
 #include "scheduler/plan/gate.h"
@@ -447,6 +448,23 @@ static void do_status(struct scenario *sc, char **w) {
     arena_fini(&d.arena);
 }
 
+static void do_blockers(struct scenario *sc, char **w) {
+    struct describe d = {.s = &sc->s, .acked_idx = UINT64_MAX, .now_ms = sc->now_ms};
+    struct blockers b = {.d = &d};
+    const struct app *a = state_app(&sc->s, w[1]);
+    const char *name;
+    void *svc;
+    ensure(a);
+    arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
+    buf_printf(sc->out, "  %s\n", describe_app_state(&d, a));
+    for (size_t i = 0; map_next(&a->services, &i, &name, &svc);) {
+        const char *text = blocker_of_service(&b, svc, describe_service(&d, svc, false));
+        if (*text) buf_printf(sc->out, "  %s: %s\n", name, text);
+    }
+    blockers_fini(&b);
+    arena_fini(&d.arena);
+}
+
 /* All that `ps` and `why` tell; it is not shown. */
 static void do_look(struct scenario *sc) {
     struct describe d = {.s = &sc->s, .acked_idx = UINT64_MAX, .now_ms = sc->now_ms};
@@ -560,6 +578,8 @@ static void command(struct scenario *sc, char **w, size_t n) {
         do_mean(sc, w);
     else if (str_eq(c, "status"))
         do_status(sc, w);
+    else if (str_eq(c, "blockers"))
+        do_blockers(sc, w);
     else if (str_eq(c, "ps"))
         do_ps(sc);
     else if (str_eq(c, "volumes"))

@@ -43,6 +43,7 @@
  *   asks                            from here on the leader admits each request first
  *   late COMMAND                    its entries are on their way: they are applied just before the next ones
  *   follow                          a second scheduler loads the state and applies what follows; the last one has the same
+ *   blockers APP                    its state in `app ls`, and what blocks each service
  *   look                            all services are described
  *   empty                           nodes answer, and everything is removed: nothing may be left
  *   volumes                         those that nodes are told to delete
