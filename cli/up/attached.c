@@ -12,6 +12,7 @@
 
 #include "attached_rules.h"
 #include "cli/link/client.h"
+#include "cli/screen/render.h"
 #include "cli/screen/sink.h"
 #include "life.h"
 #include "runtime/base/map.h"
@@ -32,7 +33,8 @@ struct run {
     uv_timer_t retry;
     uv_poll_t pressed;
     uint64_t seen_mark, seen_idx;
-    struct map told; /* tasks whose end was said */
+    struct map told;    /* tasks whose end was said */
+    struct map blocked; /* services whose blocker was printed */
     bool interrupted;
     int code;
 };
@@ -60,13 +62,28 @@ static void say_ends(struct run *x, struct sink *s, const Orlop__AppStatusAnswer
         }
 }
 
+/* Like `logs -f`, an attached `up` keeps waiting. It prints why nothing happens. */
+static void print_blockers(struct run *x, const Orlop__AppStatusAnswer *now) {
+    for (size_t i = 0; i < now->n_services; i++) {
+        const Orlop__ServiceStatus *s = now->services[i];
+        if (str_empty(s->blocker)) {
+            map_del(&x->blocked, s->service);
+        } else if (strv_has(x->a->services, s->service) && !map_get(&x->blocked, s->service)) {
+            ensure(map_set(&x->blocked, s->service, x) == 0);
+            render_say("orlop: service %s is blocked: %s", s->service, s->blocker);
+        }
+    }
+}
+
 static void look(struct run *x, const Orlop__AppStatusAnswer *now) {
     x->seen_mark = now->mark;
     x->seen_idx = now->version ? now->version->idx : 0;
-    if (attached_is_over(x->a, now, &x->code))
+    if (attached_is_over(x->a, now, &x->code)) {
         sink_stop(x->sink);
-    else
-        say_ends(x, x->sink, now);
+        return;
+    }
+    say_ends(x, x->sink, now);
+    print_blockers(x, now);
 }
 
 /* --- the question ------------------------------------------------------------------------------ */
@@ -227,6 +244,7 @@ int attached_run(struct cli *cli, const struct usage *u, const struct attached *
     int r = logview_run(cli, how, &q);
     catch_signals(false);
     buf_fini(&x.answer);
+    map_fini(&x.blocked);
     map_fini(&x.told);
     if (r) return r;
     cli->code_is_the_commands = x.code != 0;

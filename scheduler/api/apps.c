@@ -283,6 +283,7 @@ static bool listed(const struct state *s, const Orlop__TaskListRequest *r,
                    const struct names *names, const struct task *t) {
     const Orlop__OneOff *of = t->def->def->oneoff;
     if (rule_final(t) && !r->all) return false;
+    if (t->service->app->removing && leftovers_include(t)) return false;
     if (names_mean(s, r->app, names, t)) return true;
     if (!names_app(r->app, t->service->app->name)) return false;
     if (!r->n_services) return !of || of->run || r->all;

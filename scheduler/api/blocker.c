@@ -43,6 +43,9 @@ static char *node_is_down(struct describe *d, const struct node *n, const char *
         state_member_on(d->s, n->name)
             ? or_no_blocker(describe_printf(d, "`orlop node demote %s` and ", n->name))
             : "";
+    const char *restore = str_starts(resource, "volume ")
+                              ? ", or restore a copy with `orlop app rollback --snapshot NAME`"
+                              : "";
     if (!*resource)
         return or_no_blocker(describe_printf(
             d, "node %s is down. Start the node; if it is lost, run %s`orlop node rm %s`", n->name,
@@ -50,8 +53,8 @@ static char *node_is_down(struct describe *d, const struct node *n, const char *
     return or_no_blocker(
         describe_printf(d,
                         "node %s is down, and %s is there. Start the node; if it is lost, "
-                        "run %s`orlop node rm --force %s`, which gives up its data",
-                        n->name, resource, demote, n->name));
+                        "run %s`orlop node rm --force %s`, which gives up its data%s",
+                        n->name, resource, demote, n->name, restore));
 }
 
 /* Work that needs no space is blocked only while N cannot store its assignments. */
