@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "cli/link/open.h"
+#include "cli/link/wait.h"
 #include "cli/screen/render.h"
 #include "node_data.h"
 #include "runtime/base/clock.h"
@@ -13,8 +14,7 @@
 
 enum {
     LOOK_MS = 500,
-    DRAIN_S = 600,
-    STUCK_MS = 3000, /* only containers that cannot leave: nothing will change by itself */
+    DRAIN_S = 600, /* without --timeout, for a drain that is slow but not blocked */
 };
 
 static const struct usage activate_usage = {
@@ -85,24 +85,16 @@ int node_cordon(struct cli *cli, int argc, char **argv) {
 
 /* --- drain ---------------------------------------------------------------------------------- */
 
+#define NO_TIMEOUT UINT32_MAX
+
 struct drain {
     bool detach;
     uint32_t timeout_s;
     struct strv said; /* what does not leave yet, as last printed */
     uint32_t tasks;   /* that are left */
-    int64_t since_ms; /* so many, and each says why it stays; 0: not all do */
-    bool down;        /* what it has is left there until it is back */
+    struct wait wait;
+    bool down; /* what it has is left there until it is back */
 };
-
-static void note_stuck(struct drain *d, const Orlop__NodeInfo *n) {
-    d->down = !n->connected;
-    bool all_stay = d->down || (n->n_stays && n->n_stays >= n->tasks);
-    if (!all_stay)
-        d->since_ms = 0;
-    else if (!d->since_ms || d->tasks != n->tasks)
-        d->since_ms = clock_mono_ms();
-    d->tasks = n->tasks;
-}
 
 static void say_stays(struct drain *d, const char *node, const Orlop__NodeInfo *n) {
     for (size_t i = 0; i < n->n_stays; i++)
@@ -123,8 +115,10 @@ static int look(struct drain *d, struct client *c, char *name) {
     if (!r) {
         const Orlop__NodeInfo *n = answer;
         say_stays(d, name, n);
-        note_stuck(d, n);
-        bool stuck = d->since_ms && clock_mono_ms() - d->since_ms > STUCK_MS;
+        d->down = !n->connected;
+        d->tasks = n->tasks;
+        bool blocked = d->down || n->n_stays >= n->tasks;
+        bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
         r = !n->tasks ? 0 : stuck ? -EBUSY : -EAGAIN;
     }
     arena_fini(&a);
@@ -137,8 +131,9 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     bool has_data = false;
     if (!r) r = node_data_report(c, name, true, &has_data);
     if (r || d->detach) return r;
-    d->since_ms = 0;
-    int64_t deadline_ms = clock_mono_ms() + (int64_t) d->timeout_s * 1000;
+    uint32_t limit_s = d->timeout_s == NO_TIMEOUT ? DRAIN_S : d->timeout_s;
+    d->wait = wait_start(d->timeout_s == NO_TIMEOUT ? 0 : d->timeout_s, clock_mono_ms());
+    int64_t deadline_ms = clock_mono_ms() + (int64_t) limit_s * 1000;
     client_catch_interrupt(c);
     while ((r = look(d, c, name)) == -EAGAIN && clock_mono_ms() < deadline_ms)
         if (client_wait(c, LOOK_MS) < 0) break;
@@ -152,22 +147,22 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     if (r == -EBUSY && d->down)
         return cli_fail(EXIT_FAILED,
                         "%s is down: it goes on draining when it is back; what can run elsewhere "
-                        "does so already",
-                        name);
+                        "does so already. Start the node; if it is lost, run 'orlop node rm %s'",
+                        name, name);
     if (r == -EBUSY)
         return cli_fail(EXIT_FAILED,
                         "%s keeps %u container%s; it goes on draining, should they be "
-                        "able to leave",
-                        name, d->tasks, d->tasks == 1 ? "" : "s");
+                        "able to leave. 'orlop node activate %s' cancels the drain",
+                        name, d->tasks, d->tasks == 1 ? "" : "s", name);
     if (r == -EAGAIN)
         return cli_fail(EXIT_FAILED, "%s is not empty after %u s; it goes on draining", name,
-                        d->timeout_s);
+                        limit_s);
     if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
     return r;
 }
 
 int node_drain(struct cli *cli, int argc, char **argv) {
-    struct drain d = {.timeout_s = DRAIN_S};
+    struct drain d = {.timeout_s = NO_TIMEOUT};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &d.detach, "do not wait"},
         {'t', "timeout", "SECONDS", OPT_NUMBER, &d.timeout_s, "wait at most so long (600)"},
