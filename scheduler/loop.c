@@ -24,6 +24,7 @@
 #include "scheduler/core/times.h"
 #include "scheduler/core/turns.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/problems/problems.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/snapshot.h"
@@ -225,6 +226,7 @@ static void observe(void *ctx, const struct change *c) {
     }
     if (c->kind == CHANGE_PRINCIPAL_REMOVED && s->bus) bus_hang_up(s->bus, c->text);
     note_deleted(s, c);
+    problems_observe(s, c);
     events_note(s->events, c);
 }
 
@@ -247,7 +249,10 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
 
 static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
     struct sched *s = ctx;
-    int r = snapshot_encode(&s->state, ret, ret_len);
+    ProtobufCBinaryData journal = {0};
+    int r = journal_pack_snapshot(&s->problems->journal, &journal);
+    if (!r) r = snapshot_encode_with_journal(&s->state, journal, ret, ret_len);
+    mem_free(journal.data);
     if (r < 0 || (r = sched__seal(s, ret, ret_len)) == 0) return r;
     mem_free(*ret);
     return r;
@@ -259,7 +264,10 @@ static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     auto_free uint8_t *own = NULL;
     state_fini(&s->state);
     int r = opened(s, &data, &len, &own, &err);
-    if (!r) r = snapshot_decode(&s->state, data, len, &err);
+    ProtobufCBinaryData journal = {0};
+    if (!r) r = snapshot_decode_with_journal(&s->state, data, len, &journal, &err);
+    if (!r) r = journal_restore(&s->problems->journal, journal);
+    mem_free(journal.data);
     if (r < 0) log_error("snapshot.restore", "error=\"%s\"", err.text);
     if (!r && s->state.applied_idx > idx) r = -EBADMSG;
     state_observe(&s->state, observe, s);
@@ -400,6 +408,7 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
     if (!r) r = uv_idle_init(loop, &s->soon);
     s->plan_timer.data = s->soon.data = s;
     if (!r) r = events_new(&s->events);
+    if (!r) r = problems_new(s, &s->problems);
     if (!r) r = agents_new(s, &s->agents);
     return r < 0 ? err_set(err, r, "start the scheduler") : 0;
 }
@@ -413,6 +422,7 @@ void sched_fini(struct sched *s) {
     image_given_fini(s);
     forget_deleted(s);
     agents_free(s->agents);
+    problems_free(s->problems);
     events_free(s->events);
     state_fini(&s->state);
 }

@@ -32,6 +32,7 @@ target_sources(orlop_scheduler_testlib PRIVATE scenario_log.c scenario_owned.c s
 set_source_files_properties(test_scaling.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_identities SOURCES test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
 orlop_unit_test(test_methods SOURCES test_methods.c LIBS orlop_scheduler)
+orlop_unit_test(test_problems SOURCES test_problems.c LIBS orlop_scheduler_testlib)
 foreach(name test_turns test_requests)
   orlop_unit_test(${name} SOURCES ${name}.c turns_rig.c LIBS orlop_scheduler_testlib orlop_bus PkgConfig::libuv)
   target_link_options(${name} PRIVATE -Wl,--wrap=bus_stream_accept,--wrap=bus_send,--wrap=bus_end,--wrap=bus_answer_pb,--wrap=bus_fail,--wrap=route_here,--wrap=rule_current,--wrap=strcmp,--wrap=sched_propose,--wrap=clock_gettime,--wrap=agents_conn,--wrap=bus_request_pb)
