@@ -129,6 +129,7 @@ int cmd_volume(struct cli *cli, int argc, char **argv);
 int cmd_volumes(struct cli *cli, int argc, char **argv);
 int cmd_watch(struct cli *cli, int argc, char **argv);
 int cmd_webhook(struct cli *cli, int argc, char **argv);
+int cmd_status(struct cli *cli, int argc, char **argv);
 int cmd_why(struct cli *cli, int argc, char **argv);
 
 /* "orlop: <sentence>" on stderr. Returns CODE. */

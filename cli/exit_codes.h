@@ -13,6 +13,8 @@ enum exit_code {
     EXIT_NOT_FOUND = 5,     /* no such app, service, task, node, image, volume */
     EXIT_DEPLOYMENT = 6,    /* written, but it cannot become ready, or was replaced */
     EXIT_NOT_PERMITTED = 7, /* needs root */
+    EXIT_WARNINGS = 8,      /* `status`: there are problems, but none is critical */
+    EXIT_CRITICAL = 9,      /* `status`: there is a critical problem */
     EXIT_INTERRUPTED = 130, /* ^C */
 };
 

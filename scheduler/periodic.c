@@ -3,6 +3,7 @@
 
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
+#include "scheduler/api/problem_list.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/times.h"
 #include "scheduler/plan/due.h"
@@ -108,6 +109,7 @@ static void on_second(uv_timer_t *t) {
     } else {
         figures_fini(&x->measure.figures);
     }
+    problem_list_tick(x->measure.sched);
     uv_update_time(t->loop);
     uint64_t in_ms = SECOND_MS - (uint64_t) clock_unix_ms() % SECOND_MS + BEHIND_MS;
     ensure(uv_timer_start(t, on_second, in_ms, 0) == 0);

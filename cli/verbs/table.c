@@ -23,6 +23,7 @@ const struct verb cli_verbs[] = {
     {"migrate", "take an app over from Docker Compose or Swarm, with its data", cmd_migrate},
 
     {"ps", "list containers", cmd_ps},
+    {"status", "list the current problems of the whole cluster", cmd_status},
     {"why", "explain why something does not run", cmd_why},
     {"logs", "show what containers print", cmd_logs},
     {"events", "show what happens, as it happens", cmd_events},

@@ -77,7 +77,8 @@ int board_put(struct board *b, enum board_kind kind, const char *key, uint64_t m
 }
 
 static int write_gone(struct board *b, struct board_row *r) {
-    static const char *const names[BOARD__KINDS] = {"app", "service", "node", "container"};
+    static const char *const names[BOARD__KINDS] = {"app", "service", "node", "container",
+                                                    "problem"};
     Orlop__OverviewGone gone = ORLOP__OVERVIEW_GONE__INIT, *list = &gone;
     Orlop__Overview m = ORLOP__OVERVIEW__INIT;
     gone.kind = (char *) (uintptr_t) names[r->kind];

@@ -14,7 +14,14 @@
 #include "runtime/base/list.h"
 #include "runtime/base/map.h"
 
-enum board_kind { BOARD_APP, BOARD_SERVICE, BOARD_NODE, BOARD_CONTAINER, BOARD__KINDS };
+enum board_kind {
+    BOARD_APP,
+    BOARD_SERVICE,
+    BOARD_NODE,
+    BOARD_CONTAINER,
+    BOARD_PROBLEM,
+    BOARD__KINDS
+};
 
 struct board {
     struct map rows[BOARD__KINDS];

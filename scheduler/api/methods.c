@@ -9,6 +9,8 @@
 #include "http_port.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
+#include "problem_list.h"
+#include "problems.pb-c.h"
 #include "rpc.pb-c.h"
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/cluster.h"
@@ -98,6 +100,9 @@ static const struct method rows[] = {
      &orlop__task_usage_answer__descriptor},
     {ORLOP__METHOD__WHY, NEED_READ, METHOD_READS, TENANTS_MAY, BY_LEADER, NODE_NONE,
      &orlop__why_request__descriptor, api__why, FLOW_ONE, &orlop__why_answer__descriptor},
+    {ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, NEED_READ, METHOD_READS, TENANTS_MAY,
+     BY_LEADER_OR_THIS, NODE_NONE, &orlop__cluster_status_request__descriptor, api__cluster_status,
+     FLOW_ONE, &orlop__cluster_status__descriptor},
     {ORLOP__METHOD__EVENTS, NEED_READ, METHOD_LOOKS, TENANTS_MAY, BY_LEADER, NODE_NONE,
      &orlop__events_request__descriptor, api__events, FLOW_MANY, &orlop__event_batch__descriptor},
     {ORLOP__METHOD__LOGS, NEED_READ, METHOD_READS, TENANTS_MAY, BY_NODE, NODE_SLOW,

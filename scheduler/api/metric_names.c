@@ -74,6 +74,14 @@ static const struct exposed of_services[] = {
     {"orlop_service_tasks", NULL, NULL, .at = M_ENDED, .label = "state=\"ended\""},
     {0}};
 
+static const struct exposed of_severities[] = {
+    {"orlop_problems", "gauge", "Number of current problems.", .at = 0}, {0}};
+
+static const struct exposed of_problems[] = {{"orlop_problem_start_time_seconds", "gauge",
+                                              "When a current problem started, since 1970.",
+                                              .at = 0},
+                                             {0}};
+
 static const struct exposed of_routes[] = {{"orlop_route_certificate_end_time_seconds", "gauge",
                                             "When its certificate ends, since 1970.", .at = 0},
                                            {0}};
@@ -162,6 +170,8 @@ const struct exposition_table metric_tables[METRICS__TABLES] = {
     [METRICS_OF_MEMBERS] = {.columns = of_members, .n_values = M__MEMBER},
     [METRICS_OF_SCHEDULER] = {.columns = of_scheduler, .n_values = M__SCHEDULER},
     [METRICS_OF_WEBHOOKS] = {.columns = of_webhooks, .n_values = M__WEBHOOK},
+    [METRICS_OF_SEVERITIES] = {.columns = of_severities, .n_values = 1},
+    [METRICS_OF_PROBLEMS] = {.columns = of_problems, .n_values = 1},
     [METRICS_OF_NODES] = {.columns = of_nodes, .n_values = M__NODE},
     [METRICS_OF_SERVICES] = {.columns = of_services, .n_values = M__SERVICE},
     [METRICS_OF_ROUTES] = {.columns = of_routes, .n_values = 1},

@@ -12,6 +12,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/own_use.h"
 #include "runtime/base/str.h"
+#include "scheduler/problems/problems.h"
 #include "scheduler/state/jobs.h"
 #include "scheduler/state/routes.h"
 #include "scheduler/state/rules.h"
@@ -86,6 +87,22 @@ static void add_webhooks(struct gather *g) {
         v[M_DROPPED] = (int64_t) info.dropped;
         v[M_WAITING] = info.waiting;
     }
+}
+
+static void add_problems(struct gather *g, const char *tenant) {
+    struct problem_cursor at = {0};
+    int64_t all = 0, critical = 0, *v;
+    for (const Orlop__Problem *m; (m = problems_next(g->sched, &at));) {
+        if (*tenant && !str_eq(tenant, m->tenant)) continue;
+        v = ADD_ROW(g, METRICS_OF_PROBLEMS, "code", m->code, "severity", m->severity, "tenant",
+                    m->tenant, "app", m->app, "service", m->service, "node", m->node);
+        if (!v) return;
+        *v = m->since_unix_ms / 1000;
+        all++;
+        critical += str_eq(m->severity, PROBLEM_CRITICAL);
+    }
+    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "severity", PROBLEM_CRITICAL))) *v = critical;
+    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "severity", PROBLEM_WARNING))) *v = all - critical;
 }
 
 static void add_node(struct gather *g, const struct node *n) {
@@ -251,6 +268,7 @@ static void fill_scrape(struct gather *g, const Orlop__MetricsRequest *q) {
     bool of_all = !*q->node && !*q->tenant;
     void *value;
     if (of_all) add_schedulers(g);
+    if (!*q->node) add_problems(g, q->tenant);
     if (!s->ready) return;
     if (of_all) add_webhooks(g);
     if (!*q->node) add_services(g);

@@ -12,6 +12,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/core/times.h"
 #include "scheduler/core/turns.h"
+#include "scheduler/problems/problems.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
@@ -154,6 +155,20 @@ static int put_nodes(struct board *b, struct sched *s, struct arena *a) {
     return r;
 }
 
+static int put_problems(struct overview *o) {
+    Orlop__Overview row = ORLOP__OVERVIEW__INIT;
+    struct problem_cursor at = {0};
+    char owner[TENANT_FULL_MAX], key[PROBLEM_KEY_MAX];
+    int r = 0;
+    for (const Orlop__Problem *m; !r && (m = problems_next(o->sched, &at));) {
+        if (!str_eq(o->whose, tenant_full(m->tenant, "", owner))) continue;
+        row.problems = (Orlop__Problem **) (uintptr_t) &m;
+        row.n_problems = 1;
+        r = board_put(&o->board, BOARD_PROBLEM, problem_key(m, key), 0, &row);
+    }
+    return r;
+}
+
 static uint64_t read_by_all(const struct overview *o) {
     uint64_t least = o->board.last;
     list_each (it, &o->readers) {
@@ -173,6 +188,7 @@ static int make_pass(struct overview *o) {
     int r = *o->whose ? 0 : put_nodes(&o->board, s, &d.arena);
     for (size_t i = 0; !r && map_next(&s->state.apps, &i, &name, &value);)
         if (tenant_same(o->whose, name)) r = put_app(&o->board, &d, value);
+    if (!r) r = put_problems(o);
     arena_fini(&d.arena);
     o->idx = s->state.applied_idx;
     return r < 0 ? r : board_end_pass(&o->board, read_by_all(o));

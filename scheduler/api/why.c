@@ -8,6 +8,7 @@
 #include "describe.h"
 #include "handlers.h"
 #include "jobs.h"
+#include "problem_list.h"
 #include "proto/tenant.h"
 #include "routing.h"
 #include "runtime/base/mem.h"
@@ -18,6 +19,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/snapshot/swapper.h"
 #include "scheduler/state/jobs.h"
+#include "scheduler/state/members.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/preemption.h"
@@ -34,6 +36,7 @@ enum { LINES_MAX = 200, DEPTH_MAX = 32, LOGS_MAX = 8, LIMIT_MS = 600000 };
 enum { ALIKE_MAX = 5, REPLICA_LINES_MAX = 40 };
 
 struct why {
+    struct sched *sched;
     struct describe d;
     const struct snapshots *snapshots;
     const struct figures *figures; /* NULL: there are none */
@@ -206,7 +209,7 @@ static bool is_away(struct why *w, const struct service *svc) {
 
 /* SVC could start, and what it needs has gone since. */
 static void explain_lost(struct why *w, const struct service *svc, unsigned depth) {
-    const struct spec_service *wanted = rule_wanted(svc);
+    const struct spec_service *wanted = rule_wanted(svc) ? update_target(svc) : NULL;
     if (!wanted || depth >= DEPTH_MAX ||
         gate_check_with(&w->d.gates, w->d.s, svc, wanted, NULL) != GATE_OPEN)
         return;
@@ -341,6 +344,15 @@ static void explain_routes(struct why *w, const struct service *svc) {
     if (l.trouble) w->healthy = false;
 }
 
+/* The preceding lines have given the details. */
+static void explain_problems(struct why *w, const struct service *svc) {
+    struct problem_cursor at = {.only = svc->app->name};
+    for (const Orlop__Problem *m; w->n < LINES_MAX && (m = problems_next(w->sched, &at));)
+        if (str_eq(m->service, svc->name))
+            say(w, describe_printf(&w->d, "%s: %s [%s]; %s", svc->name, m->severity, m->code,
+                                   m->remedy));
+}
+
 static void explain_service(struct why *w, const struct service *svc, unsigned depth) {
     if (map_get(&w->seen, svc->name)) return;
     if (map_set(&w->seen, svc->name, w) < 0) return;
@@ -355,7 +367,7 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
         return;
     }
     if (rule_replicas(svc)) {
-        explain_dependencies(w, svc, wanted, depth);
+        explain_dependencies(w, svc, update_target(svc), depth);
         explain_lost(w, svc, depth);
     }
     if (jobs_schedule(svc, NULL))
@@ -364,6 +376,7 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
         explain_own(w, svc);
     if (scale_def(svc)) explain_scale(w, svc);
     explain_routes(w, svc);
+    explain_problems(w, svc);
 }
 
 static void explain_app(struct why *w, const struct app *a) {
@@ -419,10 +432,44 @@ static void explain_swap(struct why *w, const struct app *a) {
                                swap->back ? "is being undone" : "is under way",
                                *waiting ? ", and " : "", waiting));
     else if (!w->healthy && !swap->back)
-        say(w, describe_printf(&w->d,
-                               "%s: its files from before the %s are kept until it runs; `orlop "
-                               "app rollback %s --undo` brings them back",
-                               app, snaps_swap_word(swap), app));
+        say(w, describe_printf(
+                   &w->d,
+                   "%s: its files from before the %s are kept until it runs; `orlop "
+                   "app rollback %s --undo` brings them back and discards all writes since",
+                   app, snaps_swap_word(swap), app));
+}
+
+/* ONLY may be NULL. */
+static bool runs_on(const struct node *n, const struct app *a, const struct service *only) {
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (t->service->app == a && (!only || t->service == only) && !t->newer) return true;
+    }
+    return false;
+}
+
+/* A scheduler that cannot write its log affects every app. */
+static bool blocks_changes(const struct state *s, const Orlop__Problem *m) {
+    return (str_eq(m->code, problem_defs[PROBLEM_DISK_FULL].code) ||
+            str_eq(m->code, problem_defs[PROBLEM_INODES_FULL].code)) &&
+           (!s->n_members || state_member_on(s, m->node));
+}
+
+static void explain_node_problems(struct why *w, const struct app *a, const struct service *only) {
+    struct problem_cursor at = {.only = ""};
+    unsigned shown = 0;
+    if (tenant_len(a->name)) return;
+    problems_refresh_cluster(w->sched, true);
+    for (const Orlop__Problem *m; shown <= ALIKE_MAX && (m = problems_next(w->sched, &at));) {
+        const struct node *n = state_node(w->d.s, m->node);
+        if (!n || str_eq(m->code, problem_defs[PROBLEM_SCHEDULER_DOWN].code) ||
+            !(blocks_changes(w->d.s, m) || runs_on(n, a, only)))
+            continue;
+        if (shown++ < ALIKE_MAX)
+            say(w, describe_printf(&w->d, "%s [%s]; %s", m->text, m->code, m->remedy));
+        else
+            say(w, describe_printf(&w->d, "more nodes have problems; `orlop status` lists them"));
+    }
 }
 
 static bool explain(struct why *w, const Orlop__WhyRequest *r) {
@@ -433,6 +480,10 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     const struct app *a =
         state_app(s, *r->subject ? tenant_beside(r->app, r->subject, full) : r->app);
     if (!svc && !t && !a) svc = lone_service(s, r);
+    if (svc || t) a = svc ? svc->app : t->service->app;
+    if (!a) return false;
+    problem_list_refresh_app(w->sched, a);
+    explain_node_problems(w, a, svc ? svc : t ? t->service : NULL);
     if (svc) {
         explain_service(w, svc, 0);
     } else if (t) {
@@ -441,12 +492,9 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
             explain_dependencies(w, t->service, wanted, 0);
         if (rule_lives(t)) explain_lost(w, t->service, 0);
         explain_task(w, t);
-    } else if (a) {
-        explain_app(w, a);
     } else {
-        return false;
+        explain_app(w, a);
     }
-    if (svc || t) a = svc ? svc->app : t->service->app;
     explain_swap(w, a);
     explain_surroundings(w, a);
     return true;
@@ -462,7 +510,7 @@ static void explain_limit(struct why *w, const struct events *e, const char *app
 
 void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__WhyRequest *r = (const void *) req;
-    struct why w = {.healthy = true, .figures = s->figures, .snapshots = s->snapshots};
+    struct why w = {.sched = s, .healthy = true, .figures = s->figures, .snapshots = s->snapshots};
     describe_init(&w.d, s);
     if (explain(&w, r)) {
         explain_limit(&w, s->events, r->app);

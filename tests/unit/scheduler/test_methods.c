@@ -9,6 +9,7 @@
 
 #include "bus.pb-c.h"
 #include "images.pb-c.h"
+#include "problems.pb-c.h"
 #include "scheduler/api/methods.h"
 #include "scheduler/api/scope.h"
 #include "snapshot_api.pb-c.h"
@@ -16,7 +17,8 @@
 
 static const ProtobufCEnumDescriptor *const enums[] = {
     &orlop__method__descriptor, &orlop__snapshot_method__descriptor,
-    &orlop__pack_method__descriptor, &orlop__images_method__descriptor};
+    &orlop__pack_method__descriptor, &orlop__images_method__descriptor,
+    &orlop__problems_method__descriptor};
 
 static const char *name_of(const struct method *m) {
     for (size_t i = 0; m->number && i < array_len(enums); i++) {

@@ -539,7 +539,7 @@ static void test_why_without_a_node_says_so(void **state) {
     arena_fini(&a);
 }
 
-/* The last line but one that `why` says of an app of one task that ends as ENDS says. */
+/* The second line that `why` says of an app of one task that ends as ENDS says. */
 static void why_of_end(struct rig *r, const char *app, Orlop__RestartPolicy *policy,
                        Orlop__TaskStatus *ends, char ret[256]) {
     struct manifest_text m;
@@ -564,7 +564,7 @@ static void why_of_end(struct rig *r, const char *app, Orlop__RestartPolicy *pol
     do w = rig_call(r, ORLOP__METHOD__WHY, &wq.base, &orlop__why_answer__descriptor, &a, &err);
     while (w && (w->n_lines < 3 || !strstr(w->lines[0], ends->reason)));
     assert_non_null(w);
-    if (w) snprintf(ret, 256, "%s", w->lines[w->n_lines - 2]);
+    if (w) snprintf(ret, 256, "%s", w->lines[1]);
     arena_fini(&a);
     manifest_text_fini(&m);
 }
