@@ -1,4 +1,5 @@
 # Alert rules for Prometheus: name this file in `rule_files`. The first expects the job to be called "orlop".
+# Rules on orlop_problem_start_time_seconds read the list that `orlop status` shows.
 groups:
   - name: orlop
     rules:
@@ -8,21 +9,21 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "Orlop's metrics cannot be read at {{ $labels.instance }}"}
       - alert: OrlopNoLeader
-        expr: orlop_cluster_has_leader == 0
+        expr: orlop_problem_start_time_seconds{code="cluster.no_leader"}
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "No scheduler leads: containers run on, but nothing is changed or mended"}
+        annotations: {summary: "No scheduler leads: containers run on, but nothing is changed or rescheduled"}
       - alert: OrlopSchedulerDown
-        expr: orlop_scheduler_up == 0
+        expr: label_replace(orlop_problem_start_time_seconds{code="scheduler.down"}, "scheduler", "$1", "node", "(.+)")
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "The scheduler on {{ $labels.scheduler }} is not heard"}
+        annotations: {summary: "The scheduler on {{ $labels.scheduler }} is unreachable"}
       - alert: OrlopElections
         expr: changes(orlop_log_term[15m]) > 3
         labels: {severity: warning}
         annotations: {summary: "The schedulers elect again and again: look at their disks and their network"}
       - alert: OrlopNodeDown
-        expr: orlop_node_up == 0
+        expr: orlop_problem_start_time_seconds{code="node.down"}
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "Node {{ $labels.node }} is down"}
@@ -32,29 +33,34 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Node {{ $labels.node }} does not tell its figures in time"}
       - alert: OrlopNodeDiskFull
-        expr: orlop_node_disk_free_bytes / orlop_node_disk_size_bytes < 0.1
+        expr: min without (code, severity) (orlop_problem_start_time_seconds{code=~"node.(disk|inodes)_(low|full)"})
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "Less than a tenth of the disk of {{ $labels.node }} is free"}
+        annotations: {summary: "The disk of {{ $labels.node }} is full or nearly full: orlop system df"}
       - alert: OrlopNodeMemoryFull
         expr: orlop_node_memory_used_bytes / machine_memory_bytes > 0.95
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "Node {{ $labels.node }} has almost no memory left"}
       - alert: OrlopServiceDown
-        expr: orlop_service_replicas_ready == 0 and orlop_service_replicas_wanted > 0
+        expr: orlop_problem_start_time_seconds{code="service.unavailable"}
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "No replica of {{ $labels.service }} is ready: orlop -p {{ $labels.app }} why"}
       - alert: OrlopServiceDegraded
-        expr: (orlop_service_replicas_ready > 0) < orlop_service_replicas_wanted
+        expr: orlop_problem_start_time_seconds{code="service.degraded"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.service }} lacks replicas: orlop -p {{ $labels.app }} why"}
       - alert: OrlopUpdateFailed
-        expr: orlop_service_update_failed == 1
+        expr: orlop_problem_start_time_seconds{code="rollout.failed"}
         labels: {severity: warning}
         annotations: {summary: "The update of {{ $labels.service }} has failed: orlop -p {{ $labels.app }} why"}
+      # Every other problem, including those that later releases add, with the problem's own severity.
+      - alert: OrlopProblem
+        expr: orlop_problem_start_time_seconds{code!~"cluster.no_leader|(scheduler|node).down|node.(disk|inodes)_low|service.(unavailable|degraded)|rollout.failed"}
+        for: 2m
+        annotations: {summary: "{{ $labels.code }} of {{ $labels.node }}{{ $labels.service }}: orlop status"}
       - alert: OrlopContainerRestarts
         expr: increase(orlop_container_restarts_total[15m]) > 3
         labels: {severity: warning}

@@ -102,7 +102,7 @@ board() { on "$at" "$test_root/tests/integration/metrics.py" "$monitoring/grafan
 wait_until 60 board || fail "queries without data: $(board 2>&1)"
 expect "Prometheus' complaints" "" "$(grep 'level=\(warn\|error\).*scrape' prometheus.log)"
 for name in $(grep -o 'expr: .*' "$monitoring/alerts.yaml" | grep -Eo '\b(orlop|container|machine)_[a-z_]+' | sort -u); do
-    [[ $name == orlop_webhook_* || $name == orlop_route_* ]] || grep -q "^$name\b" whole || fail "an alert asks for $name"
+    [[ $name == orlop_webhook_* || $name == orlop_route_* || $name == orlop_problem_start_time_seconds ]] || grep -q "^$name\b" whole || fail "an alert asks for $name"
 done
 test_cleanup
 prometheus=
@@ -123,4 +123,5 @@ await_hour viewer "by=nodes&node=m$other" '.series[0].memory_bytes | map(if . < 
 echo "== nobody leads"
 for m in 1 2 3; do [ $m = "$at" ] || machine_kill $m; done
 await viewer "" "orlop_cluster_has_leader 0" "orlop_scheduler_up\{scheduler=\"m$other\"\} 0"
+await viewer "" "orlop_problem_start_time_seconds\{code=\"cluster.no_leader\",severity=\"critical\".*"
 expect "what is not known" "" "$(grep '^orlop_\(node\|service\)' scraped)"

@@ -5,10 +5,6 @@ tests:
     input_series:
       - {series: 'up{job="orlop",instance="good"}', values: 1x20}
       - {series: 'up{job="orlop",instance="bad"}', values: 0x20}
-      - {series: 'orlop_cluster_has_leader{instance="good"}', values: 1x20}
-      - {series: 'orlop_cluster_has_leader{instance="bad"}', values: 0x20}
-      - {series: 'orlop_scheduler_up{scheduler="good"}', values: 1x20}
-      - {series: 'orlop_scheduler_up{scheduler="bad"}', values: 0x20}
       - {series: 'orlop_log_term{instance="good"}', values: 2x10 3x9}
       - {series: 'orlop_log_term{instance="bad"}', values: 2+1x20}
       - {series: 'orlop_node_up{node="good"}', values: 1x20}
@@ -17,24 +13,10 @@ tests:
       - {series: 'orlop_node_scrape_success{node="good"}', values: 1x20}
       - {series: 'orlop_node_scrape_success{node="bad"}', values: 0x20}
       - {series: 'orlop_node_scrape_success{node="down"}', values: 0x20}
-      - {series: 'orlop_node_disk_size_bytes{node="good"}', values: 100x20}
-      - {series: 'orlop_node_disk_size_bytes{node="bad"}', values: 100x20}
-      - {series: 'orlop_node_disk_free_bytes{node="good"}', values: 11x20}
-      - {series: 'orlop_node_disk_free_bytes{node="bad"}', values: 9x20}
       - {series: 'machine_memory_bytes{node="good"}', values: 100x20}
       - {series: 'machine_memory_bytes{node="bad"}', values: 100x20}
       - {series: 'orlop_node_memory_used_bytes{node="good"}', values: 94x20}
       - {series: 'orlop_node_memory_used_bytes{node="bad"}', values: 96x20}
-      - {series: 'orlop_service_replicas_wanted{app="shop",service="good"}', values: 2x20}
-      - {series: 'orlop_service_replicas_wanted{app="shop",service="stopped"}', values: 0x20}
-      - {series: 'orlop_service_replicas_wanted{app="shop",service="bad"}', values: 2x20}
-      - {series: 'orlop_service_replicas_wanted{app="shop",service="down"}', values: 2x20}
-      - {series: 'orlop_service_replicas_ready{app="shop",service="good"}', values: 2x20}
-      - {series: 'orlop_service_replicas_ready{app="shop",service="stopped"}', values: 0x20}
-      - {series: 'orlop_service_replicas_ready{app="shop",service="bad"}', values: 1x20}
-      - {series: 'orlop_service_replicas_ready{app="shop",service="down"}', values: 0x20}
-      - {series: 'orlop_service_update_failed{app="shop",service="good"}', values: 0x20}
-      - {series: 'orlop_service_update_failed{app="shop",service="bad"}', values: 1x20}
       - {series: 'orlop_route_certificate_end_time_seconds{host="good"}', values: 1296000x20}
       - {series: 'orlop_route_certificate_end_time_seconds{host="bad"}', values: 1123200x20}
       - {series: 'orlop_container_restarts_total{name="good"}', values: 9x20}
@@ -51,7 +33,23 @@ tests:
       - {series: 'orlop_webhook_delivered_total{webhook="good"}', values: 0+5x20}
       - {series: 'orlop_webhook_delivered_total{webhook="idle"}', values: 7x20}
       - {series: 'orlop_webhook_delivered_total{webhook="bad"}', values: 7x20}
+      - {series: 'orlop_problem_start_time_seconds{code="cluster.no_leader",severity="critical",instance="bad"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="scheduler.down",severity="warning",node="bad"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="node.down",severity="critical",node="down"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="node.inodes_low",severity="warning",node="bad"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="node.disk_full",severity="critical",node="bad"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="service.unavailable",severity="critical",app="shop",service="down"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="service.degraded",severity="warning",app="shop",service="bad"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="rollout.failed",severity="warning",app="shop",service="bad"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="job.failed",severity="warning",app="shop",service="bad"}', values: 1x20}
     alert_rule_test:
+      - alertname: OrlopProblem
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {code: node.disk_full, severity: critical, node: bad}
+            exp_annotations: {summary: "node.disk_full of bad: orlop status"}
+          - exp_labels: {code: job.failed, severity: warning, app: shop, service: bad}
+            exp_annotations: {summary: "job.failed of bad: orlop status"}
       - alertname: OrlopUnreachable
         eval_time: 20m
         exp_alerts:
@@ -60,13 +58,13 @@ tests:
       - alertname: OrlopNoLeader
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: critical, instance: bad}
-            exp_annotations: {summary: "No scheduler leads: containers run on, but nothing is changed or mended"}
+          - exp_labels: {code: cluster.no_leader, severity: critical, instance: bad}
+            exp_annotations: {summary: "No scheduler leads: containers run on, but nothing is changed or rescheduled"}
       - alertname: OrlopSchedulerDown
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: warning, scheduler: bad}
-            exp_annotations: {summary: "The scheduler on bad is not heard"}
+          - exp_labels: {code: scheduler.down, severity: warning, node: bad, scheduler: bad}
+            exp_annotations: {summary: "The scheduler on bad is unreachable"}
       - alertname: OrlopElections
         eval_time: 20m
         exp_alerts:
@@ -75,7 +73,7 @@ tests:
       - alertname: OrlopNodeDown
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: critical, node: down}
+          - exp_labels: {code: node.down, severity: critical, node: down}
             exp_annotations: {summary: "Node down is down"}
       - alertname: OrlopNodeWithoutFigures
         eval_time: 20m
@@ -86,7 +84,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, node: bad}
-            exp_annotations: {summary: "Less than a tenth of the disk of bad is free"}
+            exp_annotations: {summary: "The disk of bad is full or nearly full: orlop system df"}
       - alertname: OrlopNodeMemoryFull
         eval_time: 20m
         exp_alerts:
@@ -95,17 +93,17 @@ tests:
       - alertname: OrlopServiceDown
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: critical, app: shop, service: down}
+          - exp_labels: {code: service.unavailable, severity: critical, app: shop, service: down}
             exp_annotations: {summary: "No replica of down is ready: orlop -p shop why"}
       - alertname: OrlopServiceDegraded
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: warning, app: shop, service: bad}
+          - exp_labels: {code: service.degraded, severity: warning, app: shop, service: bad}
             exp_annotations: {summary: "bad lacks replicas: orlop -p shop why"}
       - alertname: OrlopUpdateFailed
         eval_time: 20m
         exp_alerts:
-          - exp_labels: {severity: warning, app: shop, service: bad}
+          - exp_labels: {code: rollout.failed, severity: warning, app: shop, service: bad}
             exp_annotations: {summary: "The update of bad has failed: orlop -p shop why"}
       - alertname: OrlopContainerRestarts
         eval_time: 20m
