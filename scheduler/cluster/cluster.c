@@ -51,6 +51,12 @@ static const Orlop__Members *members_for_agents(void *ctx, struct arena *a) {
     return book_members(ctx, a);
 }
 
+/* The book is ahead of the state while the log is replayed: after a join, and after a restart until there is a leader. */
+static bool joined_later(const struct sched *s, const char *name) {
+    const struct member *m = book_find(s->cluster, 0, name);
+    return m && m->id >= s->state.next_member;
+}
+
 bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
                         char text[static ERR_TEXT_MAX]) {
     return copies_lack(&c->copies, svc, digest, text);
@@ -82,6 +88,7 @@ int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct clu
     c->waiter.turn = on_turn;
     sched_add_waiter(s, &c->waiter);
     *ret = c;
+    s->joined_later = joined_later;
     int r = cluster_load(c, err);
     return r < 0 ? r : expect_key(c, err);
 }

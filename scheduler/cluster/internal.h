@@ -63,7 +63,8 @@ struct cluster {
     char log_dir[PATHS_FULL_MAX]; /* "" unless we join */
     void (*joined)(void *ctx);
     void *joined_ctx;
-    bool asking;
+    bool asking; /* a request for our id is in flight, to peers[asked_peer] */
+    size_t asked_peer;
 
     struct map notes; /* renew.c: those on their way into the log */
     struct pace renewals;

@@ -279,7 +279,6 @@ static void stand_back(struct cluster *c, const char *why) {
 static void greeting_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct cluster *c = ctx;
     (void) stream;
-    c->asking = false;
     if (err->code == -EKEYREVOKED)
         stand_back(c, err->text);
     else if (err->code && err->code != -EAGAIN && err->code != -ECONNRESET)
@@ -305,14 +304,41 @@ bool members_have_moved(const struct cluster *c) {
     return self && !str_eq(self->address, c->address);
 }
 
-void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn) {
-    static const struct bus_stream_ops ops = {.data = greeted, .closed = greeting_closed};
+static int send_hello(struct cluster *c, const struct member *other, struct bus_conn *conn,
+                      const struct bus_stream_ops *ops) {
     Orlop__MemberHello m = ORLOP__MEMBER_HELLO__INIT;
     struct bus_stream *stream;
-    bool joins = book_is_joining(c);
-    if (joins ? c->asking : !c->sched->store) return; /* a number comes from one of them */
     look_where_we_are(c, other);
-    m.id = joins ? 0 : store_id(c->sched->store);
+    m.id = book_is_joining(c) ? 0 : store_id(c->sched->store);
     m.address = c->address;
-    c->asking = bus_request_pb(conn, ORLOP__METHOD__MEMBER_HELLO, &m.base, &ops, c, &stream) == 0;
+    return bus_request_pb(conn, ORLOP__METHOD__MEMBER_HELLO, &m.base, ops, c, &stream);
+}
+
+static void request_id(struct cluster *c, size_t first_peer);
+
+static void id_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct cluster *c = ctx;
+    c->asking = false;
+    greeting_closed(c, stream, err);
+    request_id(c, c->asked_peer + 1);
+}
+
+/* Only the leader assigns an id, and a joining scheduler does not know the leader, so it asks every peer. It asks one at a
+ * time, because a second id would invalidate the first. */
+static void request_id(struct cluster *c, size_t first_peer) {
+    static const struct bus_stream_ops ops = {.data = greeted, .closed = id_request_closed};
+    if (!book_is_joining(c) || c->closing) return;
+    for (size_t i = first_peer; i < STATE_MEMBERS_MAX && !c->asking; i++) {
+        const struct peer *p = &c->peers[i];
+        c->asked_peer = i;
+        c->asking = p->up && send_hello(c, &p->member, p->conn, &ops) == 0;
+    }
+}
+
+void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn) {
+    static const struct bus_stream_ops ops = {.data = greeted, .closed = greeting_closed};
+    if (book_is_joining(c))
+        request_id(c, 0);
+    else if (c->sched->store)
+        (void) send_hello(c, other, conn, &ops); /* the next connection sends it again */
 }

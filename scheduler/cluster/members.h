@@ -9,7 +9,7 @@
 #include "internal.h"
 
 void members_turn(struct cluster *c); /* as leader: the next step */
-/* Say to OTHER who and where we are, or ask it for a number. */
+/* Say to OTHER who and where we are, or, while joining, ask the peers for an id. */
 void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn);
 bool members_have_moved(const struct cluster *c); /* the book does not have our address */
 

@@ -27,10 +27,19 @@ static bool role_has(enum role role, enum roles_need need) {
     return need == NEED_NOTHING || (has[role] & 1u << need);
 }
 
+/* ROW is of an earlier member with P's name. P must not be rejected as removed: the entries that admit it may have to come
+ * from P, or need its vote to be committed. */
+static bool is_successor(const struct sched *s, const struct bus_peer *p,
+                         const Orlop__StoredPrincipal *row) {
+    return row && row->id != p->id && p->role == ROLE_SCHEDULER && !s->ready && s->joined_later &&
+           s->joined_later(s, p->name);
+}
+
 int roles_find(const struct sched *s, const struct bus_peer *p, const Orlop__StoredPrincipal **ret,
                struct err *why) {
     const Orlop__StoredPrincipal *row = identities_row(&s->state, p->name);
-    if (!row && !s->ready) return err_say(why, -EAGAIN, "%s is not known here yet", p->name);
+    if ((!row && !s->ready) || is_successor(s, p, row))
+        return err_say(why, -EAGAIN, "%s is not known here yet", p->name);
     if (!row || row->removed_unix_ms || row->id != p->id)
         return err_say(why, -EKEYREVOKED,
                        "%s was removed from this cluster; a new token lets it in again",
@@ -59,8 +68,8 @@ static int check_unheld(const struct sched *s, const struct bus_peer *p, enum ro
     if (p->role == ROLE_SCHEDULER && (need == NEED_PEER || state_member_on(&s->state, p->name)))
         return 0;
     return err_say(why, -EAGAIN,
-                   "this scheduler has not heard yet who is of this cluster: ask again, or another "
-                   "scheduler");
+                   "this scheduler has not synchronised the cluster's membership yet; retry, or "
+                   "use another scheduler");
 }
 
 /* *ROLE: as the row has it. Whoever has left, or has joined again since, has none. */
@@ -69,6 +78,7 @@ static int check_row(const struct sched *s, const struct bus_peer *p, enum roles
     const Orlop__StoredPrincipal *row = identities_row(&s->state, p->name);
     if (!identities_ca(&s->state) || (!row && !s->ready && p->role == ROLE_SCHEDULER))
         return check_unheld(s, p, need, why);
+    if (need == NEED_PEER && is_successor(s, p, row)) return 0;
     int r = roles_find(s, p, &row, why);
     if (r == 0) *role = role_of_name(row->role);
     return r;

@@ -343,7 +343,7 @@ static void test_scheduler_without_a_log_lets_nobody_in(void **state) {
     assert_int_equal(cli_paths(&fresh.cli), 0);
     assert_int_equal(client_try_open(&fresh.cli, MEMBERS_PATIENCE_MS, &fresh.root, &err), 0);
     assert_int_equal(ask_at("tls://127.0.0.1:7673", &ada, &err), -EAGAIN);
-    assert_non_null(strstr(err.text, "has not heard yet who is of this cluster"));
+    assert_non_null(strstr(err.text, "has not synchronised the cluster's membership"));
     assert_int_equal(ask_at("tls://127.0.0.1:7673", &bob, &err), -EAGAIN);
     assert_int_equal(ask_at("tls://127.0.0.1:7673", &old, &err), -EAGAIN);
     uint8_t bytes[SEAL_KEY_LEN] = {1};
