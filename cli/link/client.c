@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "failover.h"
 #include "proto/unsure.h"
 #include "runtime/base/buf.h"
 #include "runtime/base/clock.h"
@@ -24,6 +25,7 @@ struct client {
     uv_loop_t loop;
     struct bus *bus;
     struct bus_conn *conn;
+    struct failover *failover; /* NULL: there is only one address */
     uv_timer_t timer;
     uv_signal_t signals[2];
     bool has_signals;
@@ -67,7 +69,9 @@ void client_turn(struct client *c) {
     uv_run(&c->loop, UV_RUN_ONCE);
 }
 
-static int setup(struct client *c, const char *url, const struct identity *id, struct err *err) {
+static int setup(struct client *c, const struct identity *id, struct err *err) {
+    c->patience_ms = CLIENT_RESTART_MS;
+    c->tenant = need(mem_strdup(""));
     int r = uv_loop_init(&c->loop);
     if (r < 0) return err_set(err, r, "make an event loop");
     (void) uv_timer_init(&c->loop, &c->timer);
@@ -75,17 +79,15 @@ static int setup(struct client *c, const char *url, const struct identity *id, s
     r = bus_new(&c->loop, &c->bus);
     if (r < 0) return err_set(err, r, "make a connection");
     (void) !getrandom(c->id, sizeof c->id, 0); /* 16 bytes never come short */
-    if (id && (r = bus_set_identity(c->bus, id, err)) < 0) return r;
-    return bus_dial(c->bus, url, &conn_ops, c, &c->conn, err);
+    return id ? bus_set_identity(c->bus, id, err) : 0;
 }
 
 /* PATIENT: also when the first attempt fails. */
 static int dial(const char *url, const struct identity *id, unsigned wait_ms, bool patient,
                 struct client **ret, struct err *err) {
     struct client *c = need(mem_zalloc(sizeof *c));
-    c->patience_ms = CLIENT_RESTART_MS;
-    c->tenant = need(mem_strdup(""));
-    int r = setup(c, url, id, err);
+    int r = setup(c, id, err);
+    if (r == 0) r = bus_dial(c->bus, url, &conn_ops, c, &c->conn, err);
     if (r < 0) {
         client_close(c);
         return r;
@@ -113,6 +115,38 @@ static int dial(const char *url, const struct identity *id, unsigned wait_ms, bo
 int client_dial(const char *url, const struct identity *id, unsigned wait_ms, struct client **ret,
                 struct err *err) {
     return dial(url, id, wait_ms, false, ret, err);
+}
+
+/* On failure the connection stays what it was. */
+static int select_scheduler(struct client *c, struct err *err) {
+    int r;
+    failover_start(c->failover);
+    (void) uv_timer_start(&c->timer, on_timer, FAILOVER_POLL_MS, FAILOVER_POLL_MS);
+    while ((r = failover_poll(c->failover, &c->conn, err)) == -EINPROGRESS && !c->interrupted)
+        client_turn(c);
+    (void) uv_timer_stop(&c->timer);
+    return r == -EINPROGRESS ? err_say(err, -EINTR, "interrupted") : r;
+}
+
+int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
+                    struct client **ret, struct err *err) {
+    if (!schedulers || !schedulers->n_members)
+        return err_say(err, -ENOENT, "it has no scheduler's address");
+    if (schedulers->n_members == 1) {
+        const char *address = schedulers->members[0]->address;
+        auto_free char *url = need(mem_printf("tls://%s", address));
+        int r = client_dial(url, id, CONNECT_MS, ret, err);
+        return r < 0 ? err_wrap(err, r, "%s", address) : 0;
+    }
+    struct client *c = need(mem_zalloc(sizeof *c));
+    int r = setup(c, id, err);
+    if (r == 0) {
+        c->failover = failover_new(c->bus, schedulers);
+        r = select_scheduler(c, err);
+    }
+    if (r == 0) *ret = steal_ptr(&c);
+    client_close(c);
+    return r;
 }
 
 int client_try_open(struct cli *cli, unsigned wait_ms, struct client **ret, struct err *err) {
@@ -146,6 +180,7 @@ void client_close(struct client *c) {
         c->gone = true;
     while (!c->gone) client_turn(c);
     while (uv_loop_close(&c->loop) == UV_EBUSY) client_turn(c);
+    failover_free(c->failover);
     mem_free(c->tenant);
     mem_free(c);
 }
@@ -312,6 +347,11 @@ int client_try(struct client *c, uint32_t method, const ProtobufCMessage *reques
         unsure = unsure || (is_write(request) && unsure_is(err));
         r = client_wait(c, RETRY_MS);
         if (r < 0) return err_say(err, r, "interrupted");
+        /* A recovery makes the scheduler that receives it the only one: it must not move on to another. */
+        if (!c->failover || method == ORLOP__METHOD__MEMBER_RECOVER) continue;
+        r = select_scheduler(c, NULL);
+        if (r == -EINTR) return err_say(err, r, "interrupted");
+        c->refused = r == -EACCES;
     }
 }
 

@@ -29,6 +29,9 @@ must_use int client_try_open(struct cli *cli, unsigned wait_ms, struct client **
 /* To any URL of bus_dial(), once, for at most WAIT_MS. ID (borrowed): for tls://. */
 must_use int client_dial(const char *url, const struct identity *id, unsigned wait_ms,
                          struct client **ret, struct err *err);
+/* To one of SCHEDULERS that can serve (failover.h). client_try selects again before each retry. */
+must_use int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
+                             struct client **ret, struct err *err);
 void client_close(struct client *c); /* NULL allowed */
 /* Requests from now on are for TENANT; "": for none. */
 void client_act_for(struct client *c, const char *tenant);

@@ -13,8 +13,6 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 
-enum { ANSWER_MS = 5000 };
-
 static bool config_dir(char ret[static CONTEXT_PATH_MAX]) {
     const char *own = getenv("ORLOP_CONFIG_DIR"), *xdg = getenv("XDG_CONFIG_HOME"),
                *home = getenv("HOME");
@@ -116,19 +114,6 @@ static bool renew(struct client *c, const char *dir, const struct identity *id) 
     return renewed;
 }
 
-/* The first one that answers; else what the last one said. */
-static int dial_any(const struct identity *id, const Orlop__Members *m, struct client **ret,
-                    struct err *err) {
-    int r = err_say(err, -ENOENT, "it has no scheduler's address");
-    for (size_t i = 0; i < m->n_members && r < 0; i++) {
-        char url[CONTEXT_PATH_MAX];
-        snprintf(url, sizeof url, "tls://%s", m->members[i]->address);
-        r = client_dial(url, id, ANSWER_MS, ret, err);
-        if (r < 0) err_wrap(err, r, "%s", m->members[i]->address);
-    }
-    return r;
-}
-
 /* MAY_RENEW: once, as to a clock that is ahead the new certificate has run out, too. */
 static int open_as(const char *name, bool may_renew, struct client **ret, struct err *err) {
     char dir[CONTEXT_PATH_MAX];
@@ -142,7 +127,7 @@ static int open_as(const char *name, bool may_renew, struct client **ret, struct
     if (r < 0) return r;
     arena_init(&a, 1 << 20);
     r = members_load(dir, &a, &m, err);
-    if (!r) r = dial_any(id, m, ret, err);
+    if (!r) r = client_dial_any(m, id, ret, err);
     bool again =
         !r && may_renew && renew(*ret, dir, id) &&
         identity_info(id)->until_s <= clock_unix_ms() / 1000; /* it let us in to renew only */

@@ -22,7 +22,7 @@ bool context_path(const char *name, char ret[static CONTEXT_PATH_MAX]);
 bool context_chosen(char ret[static CONTEXT_PATH_MAX]);
 /* 0, or an exit code with the reason printed. */
 must_use int context_check_name(const char *name);
-/* Connect to the first of its schedulers that answers. Negative errno with a sentence. */
+/* Connect to one of its schedulers that can serve. Negative errno with a sentence. */
 must_use int context_open(const char *name, struct client **ret, struct err *err);
 
 #endif
