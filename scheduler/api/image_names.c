@@ -6,6 +6,7 @@
  *
  * and of IMAGE_RESOLVE, when nobody has the name:
  *
+ *   the node that gave the name was lost during the request ──► IMAGE_NAME, and once more
  *   an app has it, and the name is not known here: of an older release ──► IMAGE_NAME, and once more
  *   nobody has the image either ──► where it was, or ENOENT
  */
@@ -195,7 +196,9 @@ void image_names_removed(struct sched *s, const ProtobufCMessage *req, const Pro
 /* ---- what is made of it ---- */
 
 bool image_names_is_orphan(const struct sched *s, const Orlop__ImageName *m) {
-    return *m->digest && !agents_conn(s->agents, m->node);
+    const struct node *n = state_node(&s->state, m->node);
+    /* The connection of a node that lost power outlasts its heartbeats. */
+    return *m->digest && (!n || !n->up || !agents_conn(s->agents, m->node));
 }
 
 static int add_name(struct arena *a, Orlop__ImageInfo *to, const char *full) {
@@ -472,11 +475,33 @@ static bool ask_apps(struct sched *s, struct bus_stream *stream, const ProtobufC
     return true;
 }
 
+static const struct route_kind last_attempt = {.answer = &orlop__image_info__descriptor,
+                                               .first = true,
+                                               .counts = is_meant,
+                                               .done = learn,
+                                               .nobody = ask_apps};
+
+/* Nodes that run a copy know the image only by its digest, until they are told the name. False: the node that gave the name
+ * is available, and nothing was done. */
+static bool resolve_orphan(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
+    auto_free char *full = full_name(r->name);
+    const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
+    if (!m || !image_names_is_orphan(s, m)) return false;
+    name_before(s, stream, m, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &last_attempt);
+    return true;
+}
+
+static bool on_unresolved(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
+                          const struct err *why) {
+    return resolve_orphan(s, stream, (const void *) req) || ask_apps(s, stream, req, why);
+}
+
 void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
     static const struct route_kind kind = {.answer = &orlop__image_info__descriptor,
                                            .first = true,
                                            .counts = is_meant,
                                            .done = learn,
-                                           .nobody = ask_apps};
-    image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &kind);
+                                           .nobody = on_unresolved};
+    if (!resolve_orphan(s, stream, r))
+        image_names_ask(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &kind);
 }
