@@ -30,6 +30,7 @@ enum {
     NAMESPACES = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWIPC,
     UUID_MAX = 64,
     OFF_MS = 30000,
+    THAW_INTERVAL_MS = 200,
     TREE_DEPTH = 16, /* descriptors that nftw may use */
 };
 
@@ -86,15 +87,26 @@ static int remove_cgroup(const char *path, const struct stat *st, int type, stru
     return 0;
 }
 
+/* With cgroup v1, a frozen process does not act on SIGKILL until it is thawed. */
+static int thaw_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
+    static const char thawed[] = "THAWED";
+    (void) st;
+    if (type != FTW_F || strcmp(path + at->base, "freezer.state") != 0) return 0;
+    auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd >= 0) (void) !write(fd, thawed, sizeof thawed - 1); /* the caller retries */
+    return 0;
+}
+
 /* In every hierarchy: they have no namespace, and no boot empties them here. */
-static void remove_cgroups(const struct paths *p) {
+static void walk_cgroups(const struct paths *p,
+                         int (*visit)(const char *, const struct stat *, int, struct FTW *)) {
     for (int each = 0; each < 2; each++) { /* v2 alone; v1 */
         char pattern[128];
         glob_t found = {0};
         snprintf(pattern, sizeof pattern, "/sys/fs/cgroup/%s%s", each ? "*/" : "", p->cgroup);
         if (glob(pattern, 0, NULL, &found) == 0)
             for (size_t i = 0; i < found.gl_pathc; i++)
-                (void) nftw(found.gl_pathv[i], remove_cgroup, TREE_DEPTH, FTW_DEPTH | FTW_PHYS);
+                (void) nftw(found.gl_pathv[i], visit, TREE_DEPTH, FTW_DEPTH | FTW_PHYS);
         globfree(&found);
     }
 }
@@ -105,7 +117,10 @@ static int cut_power(const struct machine *m, pid_t init) {
     if (fd < 0 || machine_init(m) != init) return 0; /* it has just ended */
     struct pollfd f = {.fd = fd, .events = POLLIN};
     int r = sys_pidfd_send_signal(fd, SIGKILL);
-    if (r == 0 && poll(&f, 1, OFF_MS) == 1) return 0;
+    for (int waited = 0; r == 0 && waited < OFF_MS; waited += THAW_INTERVAL_MS) {
+        if (poll(&f, 1, THAW_INTERVAL_MS) == 1) return 0;
+        walk_cgroups(&m->paths, thaw_cgroup);
+    }
     return cli_fail(EXIT_FAILED, "the processes of %s (pid %d) do not end", m->name, (int) init);
 }
 
@@ -113,7 +128,7 @@ int machine_off(const struct machine *m) {
     pid_t init = machine_init(m);
     int r = init > 0 ? cut_power(m, init) : 0;
     if (r) return r;
-    remove_cgroups(&m->paths);
+    walk_cgroups(&m->paths, remove_cgroup);
     r = fd_remove_tree(AT_FDCWD, m->paths.run);
     return r < 0 ? cli_fail(EXIT_FAILED, "cannot remove %s: %s", m->paths.run, err_text(r)) : 0;
 }
