@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "app_changes.h"
 #include "app_snapshot.h"
 #include "cli/args.h"
 #include "cli/link/client.h"
@@ -48,13 +49,6 @@ static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
 
 /* --- what differs ---------------------------------------------------------------------------- */
 
-static bool same_message(const ProtobufCMessage *a, const ProtobufCMessage *b) {
-    size_t n, m;
-    auto_free uint8_t *x = need(pb_pack(a, &n));
-    auto_free uint8_t *y = need(pb_pack(b, &m));
-    return n == m && memcmp(x, y, n) == 0;
-}
-
 static const Orlop__Service *service_of(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
         if (str_eq(app->services[i]->name, name)) return app->services[i];
@@ -65,13 +59,13 @@ static bool same_service(const Orlop__Service *a, const Orlop__Service *b) {
     if (!a || !b) return a == b;
     Orlop__Service x = *a; /* shallow: packed and dropped */
     x.replicas = b->replicas;
-    return same_message(&x.base, &b->base);
+    return app_changes_equal(&x.base, &b->base);
 }
 
 static bool same_rest(const Orlop__App *a, const Orlop__App *b) {
     Orlop__App x = *a, y = *b;
     x.n_services = y.n_services = 0;
-    return same_message(&x.base, &y.base);
+    return app_changes_equal(&x.base, &y.base);
 }
 
 bool app_revisions_differ(const Orlop__App *a, const Orlop__App *b, const struct args *names) {
@@ -101,8 +95,8 @@ static void describe(const Orlop__App *old, const Orlop__App *new, struct buf *o
     for (size_t i = 0; old && i < old->n_services; i++)
         if (!service_of(new, old->services[i]->name))
             buf_printf(out, "%s%s removed", out->len ? ", " : "", old->services[i]->name);
-    if (old && !same_rest(old, new))
-        buf_printf(out, "%snetworks, volumes, secrets or configs", out->len ? ", " : "");
+    if (old) app_changes_describe(old, new, out);
+    if (old && !out->len && !same_rest(old, new)) buf_puts(out, "app settings changed");
 }
 
 static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NULL},
@@ -210,25 +204,16 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
         app, names->n ? names->operands[0] : "anything");
 }
 
-static const Orlop__App *newest_of(struct client *c, char *app, struct arena *a) {
-    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *answer;
-    q.app = app;
-    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
-                       &answer, NULL);
-    return r < 0 ? NULL : ((const Orlop__AppSpecAnswer *) answer)->app;
-}
-
 /* The first of NAMES is the app's, unless the app at hand has a service that is called so. */
 static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
                             struct arena *a) {
     struct compose_project *p = NULL;
-    if (!names->n || !newest_of(c, names->operands[0], a)) return false;
+    if (!names->n || !app_changes_fetch(c, names->operands[0], 0, a)) return false;
     bool there = cli->project.name || project_load_quietly(cli, NULL, &p) == 0;
     const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
     char *own = name ? need(arena_strdup(a, name)) : NULL;
     compose_project_free(p);
-    const Orlop__App *here = own ? newest_of(c, own, a) : NULL;
+    const Orlop__App *here = own ? app_changes_fetch(c, own, 0, a) : NULL;
     return !here || !service_of(here, names->operands[0]);
 }
 
@@ -290,7 +275,10 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     }
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
+    const Orlop__App *before = r ? NULL : app_changes_fetch(c, app, 0, &a);
     if (!r) r = apply(c, old, &services, &a, &revision);
+    /* Not against OLD: the scheduler decides what a rollback of single services restores. */
+    if (!r) app_changes_warn(before, app_changes_fetch(c, app, revision, &a));
     if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
     client_close(c);
     arena_fini(&a);

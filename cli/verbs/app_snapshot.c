@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "app_snapshot.h"
 
+#include "app_changes.h"
 #include "cli/link/open.h"
 #include "cli/project.h"
 #include "cli/up/swap_follow.h"
@@ -38,10 +39,13 @@ int app_snapshot_rollback(struct cli *cli, const struct app_snapshot *how) {
         q.app = app;
     else
         r = find_app_of(c, &a, &q);
+    const Orlop__App *before = !r && how->snapshot ? app_changes_fetch(c, q.app, 0, &a) : NULL;
     if (!r)
         r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, &q.base,
                         &orlop__write_answer__descriptor, &a, &answer);
     if (!r && !how->detach && !how->accept) r = swap_follow(c, q.app, how->undo, how->timeout_s);
+    /* Also after a failure, which a restored secret may explain. */
+    if (before) app_changes_warn(before, app_changes_fetch(c, q.app, 0, &a));
     arena_fini(&a);
     client_close(c);
     return r;

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+/* cli/verbs/app_changes.h - how two revisions of an app differ outside their services. Prints names, never values. */
+#ifndef ORLOP_CLI_APP_CHANGES_H
+#define ORLOP_CLI_APP_CHANGES_H
+
+#include "cli/link/client.h"
+#include "runtime/base/buf.h"
+
+/* REVISION 0: the newest. The result lives in A. NULL: it cannot be read; nothing is printed. */
+const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,
+                                    struct arena *a);
+bool app_changes_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
+/* Appends to the comma-separated list in OUT: "secret password changed, volume data new". */
+void app_changes_describe(const Orlop__App *before, const Orlop__App *after, struct buf *out);
+/* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL. */
+void app_changes_warn(const Orlop__App *before, const Orlop__App *after);
+
+#endif
