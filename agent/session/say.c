@@ -198,6 +198,8 @@ void say_heartbeat(struct asession *s) {
     h.sent_boottime_ms = (uint64_t) now_ms;
     h.idx = s->applied_idx;
     h.leased = s->leased;
+    h.time_unix_ms = clock_unix_ms();
+    h.cert_until_unix_s = s->core->cert_until_s;
     h.cpu_permille = inventory_cpu_permille();
     h.memory_used_bytes = inventory_memory_used();
     Orlop__Firewall firewall;

@@ -251,6 +251,9 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .acked_idx = acked_of(a, node),
         .memory_used_bytes = g->memory_used_bytes,
         .cpu_permille = g->cpu_permille,
+        .clock_known = g->clock_known,
+        .clock_skew_ms = g->clock_skew_ms,
+        .cert_until_s = g->cert_until_s,
         .disk = g->disk,
     };
 }

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/zone.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -61,6 +62,14 @@ static void note_taken(struct agents_taken *t, const Orlop__Heartbeat *h) {
         t->ports[i].protocol = h->taken[i]->protocol;
         t->ports[i].port = h->taken[i]->port;
     }
+}
+
+/* The values are untrusted: the bounds keep arithmetic on them from overflowing. */
+static void note_dates(struct agent *g, const Orlop__Heartbeat *h) {
+    g->clock_known = h->time_unix_ms > 0 && h->time_unix_ms / 1000 <= ZONE_LAST_S;
+    g->clock_skew_ms = g->clock_known ? h->time_unix_ms - clock_unix_ms() : 0;
+    bool expires = h->cert_until_unix_s > 0 && h->cert_until_unix_s <= ZONE_LAST_S;
+    g->cert_until_s = expires ? h->cert_until_unix_s : 0;
 }
 
 static void note_proxy(struct agents_proxy *p, const Orlop__ProxyStatus *m) {
@@ -157,6 +166,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     g->memory_used_bytes = h->memory_used_bytes;
     note_firewall(&g->firewall, h->firewall);
     note_taken(&g->taken, h);
+    note_dates(g, h);
     note_proxy(&g->proxy, h->proxy);
     tell_crowded(s, h);
     if (h->images) note_images(&s->agents->sched->state, g, h->images);

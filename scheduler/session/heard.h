@@ -74,6 +74,8 @@ struct agent { /* a node as far as we hear of it */
     uint64_t memory_used_bytes;
     struct disk_space disk;
     int64_t collect_due_ms; /* monotonic; see pressure.h */
+    bool clock_known;       /* these three as in struct agents_info */
+    int64_t clock_skew_ms, cert_until_s;
     struct agents_firewall firewall;
     struct agents_taken taken;
     struct agents_proxy proxy;
