@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
+#include <stdio.h>
 
 #include "blocker.h"
 #include "handlers.h"
@@ -10,13 +11,14 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/snapshot/move.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/only_copy.h"
 #include "scheduler/state/placing.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/snapshot.h"
 #include "scheduler/state/stay.h"
 #include "write.h"
 
-enum { STAYS_MAX = 32 };
+enum { STAYS_MAX = 32, ONLY_COPIES_MAX = 1000 };
 
 /* Why T does not leave its node, which is drained; "": it is on its way. */
 static void explain_stay(const struct state *s, const struct task *t, struct err *ret) {
@@ -165,6 +167,22 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     arena_fini(&a);
 }
 
+/* This scans all volumes and snapshots, so the list of all nodes omits it. */
+static int add_only_copies(const struct node *n, struct arena *a, Orlop__NodeInfo *m) {
+    struct strv list = {0};
+    char more[48];
+    int r = only_copy_list(n, &list);
+    size_t shown = list.n < ONLY_COPIES_MAX ? list.n : ONLY_COPIES_MAX;
+    snprintf(more, sizeof more, "and %zu more", list.n - shown);
+    m->only_copies = arena_alloc(a, (shown + 1) * sizeof *m->only_copies);
+    if (!m->only_copies) r = -ENOMEM;
+    for (size_t i = 0; !r && i < list.n && i <= shown; i++)
+        if (!(m->only_copies[m->n_only_copies++] = arena_strdup(a, i < shown ? list.v[i] : more)))
+            r = -ENOMEM;
+    strv_fini(&list);
+    return r;
+}
+
 void api__node_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__NodeInspectRequest *r = (const void *) req;
     const struct node *n = state_node(&s->state, r->node);
@@ -177,7 +195,7 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     struct arena a;
     store_look(s->store, &v);
     arena_init(&a, API_BUDGET_BYTES);
-    if (api__node_info(s, &v, n, &a, &info) < 0)
+    if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(n, &a, &info) < 0)
         bus_fail(stream, -ENOMEM, "no memory for the answer");
     else
         bus_answer_pb(stream, &info.base);
