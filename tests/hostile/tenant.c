@@ -16,6 +16,7 @@
 #include "http.pb-c.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
+#include "problems.pb-c.h"
 #include "rpc.pb-c.h"
 #include "runtime/base/mem.h"
 #include "snapshot_api.pb-c.h"
@@ -161,6 +162,7 @@ static const struct row {
     ROW(NODE_LIST, empty),
     ROW(NODE_INSPECT, node_inspect_request),
     ROW(WHY, why_request),
+    ROW_OF(PROBLEMS_METHOD, CLUSTER_STATUS, cluster_status_request),
     ROW(EVENTS, events_request),
     ROW(LOGS, logs_request),
     ROW(EXEC, exec_request),
@@ -327,6 +329,7 @@ int main(int argc, char **argv) {
     (void) setvbuf(stdout, NULL, _IOLBF, 0);
     return try_all(&orlop__method__descriptor, argc, argv) ||
            try_all(&orlop__images_method__descriptor, argc, argv) ||
+           try_all(&orlop__problems_method__descriptor, argc, argv) ||
            try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
            try_all(&orlop__pack_method__descriptor, argc, argv);
 }
