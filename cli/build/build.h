@@ -27,8 +27,4 @@ must_use int build_service(struct cli *cli, struct client *c, struct compose_pro
 must_use int build_with(struct cli *cli, struct client *c, const struct compose_build *b,
                         const struct build_options *o);
 
-/* Delete the cache; *ret_freed: its bytes. -EBUSY: a build runs. */
-must_use int build_forget(const struct paths *p, uint64_t *ret_freed, struct err *err);
-uint64_t build_cache_bytes(const struct paths *p);
-
 #endif

@@ -15,6 +15,7 @@
 #include "cli/build/files.h"
 #include "cli/cli.h"
 #include "cli/docker/build.h"
+#include "runtime/base/build_cache.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/program.h"
@@ -129,7 +130,7 @@ void builder_run(const struct paths *paths, char *orlop) {
     json_t *wish = read_wish(&err);
     int r = wish ? 0 : -EINVAL;
     if (shape_flag(wish, "prune"))
-        well = (r = build_forget(paths, &freed, &err)) == 0;
+        well = (r = build_cache_remove(paths, &freed, &err)) == 0;
     else if (wish)
         r = build(wish, paths, orlop, &well, &err);
     if (r < 0) (void) dprintf(PEER, "orlop: %s\n", err.text);

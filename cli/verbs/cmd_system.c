@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "cli/args.h"
-#include "cli/build/build.h"
 #include "cli/link/client.h"
 #include "cli/link/dial_stdio.h"
 #include "cli/link/open.h"
 #include "cli/screen/render.h"
+#include "proto/disk_space.h"
+#include "runtime/base/build_cache.h"
 #include "runtime/base/mem.h"
 
-static const struct usage df_usage = {.line = "system df [OPTIONS]",
-                                      .summary = "Show what images take on the disk: what each has "
-                                                 "alone, which its removal frees, and what it\n"
-                                                 "shares with others."};
+static const struct usage df_usage = {
+    .line = "system df [OPTIONS]",
+    .summary = "Show what the nodes' state directories occupy, which command frees it, and\n"
+               "how much space and how many inodes their disks have left."};
 
 struct totals {
     uint64_t free_bytes;
@@ -45,9 +47,89 @@ static void print_images(const Orlop__ImageUsageAnswer *m, bool each, struct tot
     if (each) putchar('\n');
 }
 
+static struct disk_usage sum_of_type(const Orlop__ImageUsageAnswer *m, const char *type) {
+    struct disk_usage sum = {0};
+    for (size_t i = 0; i < m->n_nodes; i++)
+        for (size_t k = 0; k < m->nodes[i]->n_parts; k++) {
+            const Orlop__StateUsage__Part *p = m->nodes[i]->parts[k];
+            if (!str_eq(p->type, type)) continue;
+            sum.bytes += p->bytes;
+            sum.inodes += p->inodes;
+        }
+    return sum;
+}
+
+static void add_type(struct table_out *t, const char *type, struct disk_usage u,
+                     const char *remedy) {
+    char size[RENDER_BYTES_MAX];
+    table_cell(t, "%s", type);
+    table_cell(t, "%s", "");
+    table_cell(t, "%s", "");
+    table_cell(t, "%s", render_bytes(u.bytes, size));
+    table_cell(t, "%s", remedy);
+    table_cell(t, "%" PRIu64, u.inodes);
+}
+
+/* Without ALL, only those of disks that are running out. */
+static void print_largest(const Orlop__ImageUsageAnswer *m, bool all) {
+    static const char *const head[] = {"LARGEST VOLUMES", "SIZE", "INODES", "NODE"};
+    char size[RENDER_BYTES_MAX];
+    struct table_out t;
+    size_t rows = 0;
+    bool named = *m->nodes[0]->node;
+    for (size_t i = 0; i < m->n_nodes; i++) {
+        const Orlop__StateUsage *n = m->nodes[i];
+        struct disk_space d = disk_space_from_pb(n->disk);
+        for (size_t k = 0; k < n->n_largest && (all || disk_level(&d) != DISK_OK); k++) {
+            if (!rows++) table_begin(&t, head, array_len(head) - !named);
+            table_cell(&t, "%s", n->largest[k]->name);
+            table_cell(&t, "%s", render_bytes(n->largest[k]->bytes, size));
+            table_cell(&t, "%" PRIu64, n->largest[k]->inodes);
+            if (named) table_cell(&t, "%s", n->node);
+        }
+    }
+    if (!rows) return;
+    putchar('\n');
+    table_print(&t);
+}
+
+static void print_disks(const Orlop__ImageUsageAnswer *m) {
+    static const char *const head[] = {"DISK", "SIZE",        "USED BY ORLOP",
+                                       "FREE", "FREE INODES", "NODE"};
+    char size[RENDER_BYTES_MAX];
+    struct table_out t;
+    bool named = *m->nodes[0]->node;
+    table_begin(&t, head, array_len(head) - !named);
+    for (size_t i = 0; i < m->n_nodes; i++) {
+        const Orlop__StateUsage *n = m->nodes[i];
+        struct disk_space d = disk_space_from_pb(n->disk);
+        uint64_t used = 0;
+        for (size_t k = 0; k < n->n_parts; k++) used += n->parts[k]->bytes;
+        table_cell(&t, "%s", disk_level_name(disk_level(&d)));
+        table_cell(&t, "%s", render_bytes(d.bytes, size));
+        table_cell(&t, "%s%s", render_bytes(used, size), n->partial ? " or more" : "");
+        table_cell(&t, "%s", render_bytes(d.free_bytes, size));
+        if (d.inodes)
+            table_cell(&t, "%" PRIu64, d.free_inodes);
+        else
+            table_cell(&t, "unlimited");
+        if (named) table_cell(&t, "%s", n->node);
+    }
+    putchar('\n');
+    table_print(&t);
+}
+
 /* One that nothing uses frees what it has alone, and more when others go with it. */
 static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t builds) {
-    static const char *const head[] = {"TYPE", "TOTAL", "IN USE", "SIZE", "FREED BY"};
+    static const char *const head[] = {"TYPE", "TOTAL", "IN USE", "SIZE", "FREED BY", "INODES"};
+    static const struct {
+        const char *type, *remedy;
+    } types[] = {{"volumes", "orlop down -v, orlop volume rm"},
+                 {"snapshots", "orlop snapshot rm"},
+                 {"containers", "orlop down, orlop rm"},
+                 {"logs", "orlop down, orlop rm"},
+                 {"cluster", "-"},
+                 {"other", "-"}};
     struct table_out t;
     struct totals sum = {0};
     char size[RENDER_BYTES_MAX], text[RENDER_BYTES_MAX];
@@ -56,14 +138,20 @@ static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t bu
     table_cell(&t, "images");
     table_cell(&t, "%zu", m->n_images);
     table_cell(&t, "%zu", sum.used);
-    table_cell(&t, "%s", render_bytes(m->bytes, size));
+    /* The directory also holds partial downloads; but nodes up to release 0.3 do not measure it. */
+    struct disk_usage images = sum_of_type(m, "images"), cache = sum_of_type(m, "builds");
+    if (images.bytes < m->bytes) images.bytes = m->bytes;
+    if (cache.bytes < builds) cache.bytes = builds;
+    table_cell(&t, "%s", render_bytes(images.bytes, size));
     table_cell(&t, "orlop image prune --all: %s or more", render_bytes(sum.free_bytes, text));
-    table_cell(&t, "builds");
-    table_cell(&t, "%s", "");
-    table_cell(&t, "%s", "");
-    table_cell(&t, "%s", render_bytes(builds, size));
-    table_cell(&t, "orlop image prune --builds");
+    table_cell(&t, "%" PRIu64, images.inodes);
+    add_type(&t, "builds", cache, "orlop image prune --builds");
+    for (size_t i = 0; m->n_nodes && i < array_len(types); i++)
+        add_type(&t, types[i].type, sum_of_type(m, types[i].type), types[i].remedy);
     table_print(&t);
+    if (!m->n_nodes) return;
+    print_largest(m, each);
+    print_disks(m);
 }
 
 static int print_json(const Orlop__ImageUsageAnswer *m, uint64_t builds) {
@@ -76,13 +164,15 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool each = false, json;
     struct args args;
-    const struct opt opts[] = {{'v', "verbose", NULL, OPT_FLAG, &each, "each image"},
-                               {0, "format", "table|json", OPT_TEXT, &format, "how to print it"},
-                               {0}};
+    const struct opt opts[] = {
+        {'v', "verbose", NULL, OPT_FLAG, &each, "each image, and each node's largest volumes"},
+        {0, "format", "table|json", OPT_TEXT, &format, "how to print it"},
+        {0}};
     int r = args_parse(cli, &df_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageUsageRequest q = ORLOP__IMAGE_USAGE_REQUEST__INIT;
+    q.state = true;
     struct client *c = NULL;
     struct arena a;
     void *answer;

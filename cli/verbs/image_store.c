@@ -17,6 +17,7 @@
 #include "cli/link/open.h"
 #include "cli/part_file.h"
 #include "cli/screen/render.h"
+#include "runtime/base/build_cache.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
@@ -208,7 +209,8 @@ struct prune {
 static int prune_builds(struct cli *cli, uint64_t *freed) {
     struct err err = {0};
     int r = cli_paths(cli);
-    if (!r && build_forget(&cli->paths, freed, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
+    if (!r && build_cache_remove(&cli->paths, freed, &err) < 0)
+        r = cli_fail(EXIT_FAILED, "%s", err.text);
     return r;
 }
 

@@ -44,6 +44,10 @@ enum disk_level disk_level(const struct disk_space *d) {
     return bytes > inodes ? bytes : inodes;
 }
 
+const char *disk_level_name(enum disk_level level) {
+    return level == DISK_FULL ? "full" : level == DISK_LOW ? "nearly full" : "ok";
+}
+
 const char *disk_describe(const struct disk_space *d, char buf[static DISK_TEXT_MAX]) {
     char bytes[56] = "", inodes[56] = "";
     if (disk_inodes_level(d) != DISK_OK)

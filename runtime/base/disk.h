@@ -32,6 +32,7 @@ must_use int disk_space_read(const char *path, struct disk_space *ret);
 enum disk_level disk_bytes_level(const struct disk_space *d);
 enum disk_level disk_inodes_level(const struct disk_space *d);
 enum disk_level disk_level(const struct disk_space *d); /* the worse of the two */
+const char *disk_level_name(enum disk_level level);     /* "ok", "nearly full", "full" */
 
 /* Names what is short: "41 of 658 MiB free", "0 of 44832 inodes free", or both. */
 const char *disk_describe(const struct disk_space *d, char buf[static DISK_TEXT_MAX]);

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+/* runtime/base/build_cache.h - the cache in STATE/build, which the CLI fills and the agent may collect.
+ *
+ * Thread   [any]; blocks. A build holds STATE/build/lock while it runs.
+ */
+#ifndef ORLOP_BASE_BUILD_CACHE_H
+#define ORLOP_BASE_BUILD_CACHE_H
+
+#include <stdint.h>
+
+#include "paths.h"
+
+uint64_t build_cache_bytes(const struct paths *p);
+/* -EBUSY: a build is running. */
+must_use int build_cache_remove(const struct paths *p, uint64_t *ret_freed, struct err *err);
+
+#endif
