@@ -51,7 +51,7 @@ static void look_at_state(const char *path, struct doctor_machine *m) {
         if (!slash || slash == at) return;
         *slash = 0;
     }
-    m->free_bytes = (uint64_t) fs.f_bavail * (uint64_t) fs.f_bsize;
+    if (disk_space_read(at, &m->disk) < 0) return;
     m->state_on_overlay = fs.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 

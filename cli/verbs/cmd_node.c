@@ -11,6 +11,7 @@
 #include "cli/screen/render.h"
 #include "node_change.h"
 #include "node_placement.h"
+#include "proto/disk_space.h"
 #include "runtime/base/mem.h"
 #include "verbs.h"
 
@@ -110,6 +111,13 @@ static bool is_cluster(const void *answer) {
 static void say_note(const void *answer) {
     const Orlop__NodeListAnswer *a = answer;
     if (is_cluster(a) && *a->note) render_say("%s", a->note);
+    for (size_t i = 0; i < a->n_nodes; i++) {
+        char text[DISK_TEXT_MAX];
+        struct disk_space d = disk_space_from_pb(a->nodes[i]->disk);
+        if (disk_level(&d) != DISK_OK)
+            render_say("the disk of node %s is %s: %s; see 'orlop system df'", a->nodes[i]->name,
+                       disk_level_name(disk_level(&d)), disk_describe(&d, text));
+    }
     node_placement_note(a->placing);
 }
 

@@ -15,7 +15,6 @@
 #include "runtime/base/str.h"
 
 enum { FILE_MAX = 16 << 20, KERNEL_MAJOR = 6, KERNEL_MINOR = 1, WATCHES_WANTED = 65536 };
-#define FREE_NEEDED (UINT64_C(64) << 20) /* below it the scheduler takes no changes */
 #define FREE_WANTED (UINT64_C(2) << 30)
 
 struct look {
@@ -236,15 +235,18 @@ static void look_at_clock(const struct look *l) {
 
 static void look_at_disk(const struct look *l) {
     const char *state = l->m->state;
-    unsigned long long mib = l->m->free_bytes >> 20;
+    const struct disk_space *d = &l->m->disk;
+    char text[DISK_TEXT_MAX];
+    unsigned long long mib = d->free_bytes >> 20;
     if (l->m->state_on_overlay)
         say(l, DOCTOR_LACKS, "disk", "mount a volume or a tmpfs there",
             "%s is on overlayfs, on which the kernel puts no container", state);
-    else if (l->m->free_bytes < FREE_NEEDED)
-        say(l, DOCTOR_LACKS, "disk", "orlop image prune",
-            "%s has %llu MiB left: nothing can be changed", state, mib);
-    else if (l->m->free_bytes < FREE_WANTED)
-        say(l, DOCTOR_NOTE, "disk", "orlop image prune",
+    else if (disk_level(d) != DISK_OK)
+        say(l, disk_level(d) == DISK_FULL ? DOCTOR_LACKS : DOCTOR_NOTE, "disk", "orlop system df",
+            "the disk of %s is %s: %s", state, disk_level_name(disk_level(d)),
+            disk_describe(d, text));
+    else if (d->free_bytes < FREE_WANTED)
+        say(l, DOCTOR_NOTE, "disk", "orlop system df",
             "%s has %llu MiB left, which images take soon", state, mib);
     else
         say(l, DOCTOR_FINE, "disk", "", "%llu GiB left for %s", mib >> 10, state);

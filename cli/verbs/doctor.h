@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "proto/pools.h"
+#include "runtime/base/disk.h"
 
 enum doctor_grade {
     DOCTOR_FINE,
@@ -24,7 +25,7 @@ struct doctor_machine {
     bool orlop_runs;     /* the ports of a cluster may be its own */
     bool clock_is_set;   /* by somebody who asks others for the time */
     const char *state;   /* STATE, and what is left there */
-    uint64_t free_bytes;
+    struct disk_space disk;
     bool state_on_overlay;
     const struct reaches *reaches; /* whom it reaches; NULL: not known */
     const struct pools *pools;     /* of the cluster that it is in; NULL: of none yet */

@@ -72,7 +72,7 @@ static struct doctor_machine machine(const char *root) {
                                    .release = "6.1.0",
                                    .clock_is_set = true,
                                    .state = "/var/lib/orlop",
-                                   .free_bytes = UINT64_C(100) << 30};
+                                   .disk = {UINT64_C(200) << 30, UINT64_C(100) << 30, 0, 0}};
 }
 
 static void look(const struct doctor_machine *m, const char *expected) {
@@ -102,7 +102,7 @@ static void test_ill(void **state) {
     struct doctor_machine m = machine(*state);
     for (size_t i = 0; i < sizeof ill / sizeof *ill; i++) write_file(*state, &ill[i]);
     m.clock_is_set = false;
-    m.free_bytes = 1 << 20;
+    m.disk.free_bytes = 1 << 20;
     look(&m,
          "lacks modules: this kernel has no nf_conntrack: services have no addresses, and ports "
          "are not "
@@ -114,7 +114,7 @@ static void test_ill(void **state) {
          "user.max_net_namespaces=10000]\n"
          "note time: nobody keeps the clock right: certificates of a cluster, and logs of several "
          "machines need it [apt-get install systemd-timesyncd]\n"
-         "lacks disk: /var/lib/orlop has 1 MiB left: nothing can be changed [orlop image prune]\n"
+         "lacks disk: the disk of /var/lib/orlop is full: 1 of 204800 MiB free [orlop system df]\n"
          "note ports: 7670/tcp is taken: schedulers tell each other things by it; the command says "
          "by "
          "whom [ss -lnpt sport = :7670]\n"
