@@ -17,6 +17,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/collect.h"
 #include "scheduler/api/docker_port.h"
 #include "scheduler/api/http_port.h"
 #include "scheduler/certificates.h"
@@ -24,6 +25,7 @@
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/group.h"
 #include "scheduler/periodic.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/webhook/couriers.h"
 
 struct program {
@@ -88,6 +90,7 @@ static int open_or_join(struct program *p, struct err *err) {
     paths_state(&p->sched.paths, "raft", path);
     int r = bus_new(&p->loop, &p->sched.bus);
     if (r < 0) return err_set(err, r, "start the bus");
+    agents_on_disk_pressure(p->sched.agents, collect_on_node);
     r = cluster_new(&p->sched, &api_conn_ops, &p->sched.cluster, err);
     if (r < 0 || cluster_joins(p->sched.cluster, path, on_joined, p)) return r;
     return open_log(p, err);

@@ -4,6 +4,7 @@
 
 #include "blocker.h"
 #include "handlers.h"
+#include "proto/disk_space.h"
 #include "runtime/base/mem.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/plan/plan.h"
@@ -91,6 +92,11 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     m->cpu_permille = soft.cpu_permille;
     m->acked_idx = soft.acked_idx;
     m->connected = soft.connected;
+    if (soft.connected && soft.disk.bytes) {
+        m->disk = arena_alloc(a, sizeof *m->disk);
+        if (!m->disk) return -ENOMEM;
+        disk_space_to_pb(&soft.disk, m->disk);
+    }
     m->mode = n->mode;
     m->number = n->number;
     m->down_unix_ms = n->down_ms;

@@ -21,6 +21,7 @@
 #include "scheduler/state/stay.h"
 #include "scheduler/state/swaps.h"
 #include "scheduler/state/volname.h"
+#include "stores.h"
 
 /* A list of N with one more at the end. */
 static void *append(struct arena *a, void *list, size_t n, void *item) {
@@ -282,6 +283,14 @@ static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into
     (void) seen;
     all->images = longer(a, all->images, all->n_images, m->n_images);
     if (!all->images) return -ENOMEM;
+    if (m->n_nodes) { /* a node reports only on itself */
+        /* The list doubles, so its length is a power of two whenever it is full. */
+        if (!(all->n_nodes & (all->n_nodes - 1)))
+            all->nodes = longer(a, all->nodes, all->n_nodes, all->n_nodes);
+        if (!all->nodes) return -ENOMEM;
+        m->nodes[0]->node = (char *) (uintptr_t) node;
+        all->nodes[all->n_nodes++] = m->nodes[0];
+    }
     all->bytes += m->bytes;
     for (size_t i = 0; i < m->n_images; i++) {
         m->images[i]->node = (char *) (uintptr_t) node;
@@ -316,7 +325,7 @@ static int keep_orphans(struct map *keep, const struct sched *s) {
     return r;
 }
 
-static int list_kept(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q) {
+int api__images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q) {
     struct map keep = {0};
     void *digest;
     int r = keep_revisions(&keep, &s->state);
@@ -336,7 +345,7 @@ void api__image_prune(struct sched *s, struct bus_stream *stream, const Protobuf
     Orlop__ImagePruneRequest q = *(const Orlop__ImagePruneRequest *) (const void *) req;
     struct arena a;
     arena_init(&a, API_BUDGET_BYTES);
-    if (list_kept(&a, s, &q) < 0)
+    if (api__images_to_keep(&a, s, &q) < 0)
         bus_fail(stream, -ENOMEM, "no memory for the list of images that apps name");
     else
         route_all(s, stream, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &kind);

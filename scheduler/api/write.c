@@ -68,7 +68,9 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     if (w->stream && (status == 0 || done(w)))
         answer(w);
     else if (w->stream && status == -ENOSPC)
-        bus_fail(w->stream, status, "the disk with the scheduler's log is full: nothing was done");
+        bus_fail(w->stream, status,
+                 "the disk with the scheduler's log is full: nothing was done. Stops and removals "
+                 "still work; `orlop system df` shows what uses the space");
     else if (w->stream) /* it is done once, whoever is asked again */
         bus_fail(w->stream, -EAGAIN, UNSURE_TEXT);
     times_end(w->sched, &work, TIMES_REQUESTS);

@@ -19,6 +19,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+#include "runtime/base/disk.h"
 #include "runtime/base/err.h"
 
 struct bus_conn;
@@ -26,7 +27,7 @@ struct bus_stream;
 
 enum {
     STORE_QUEUE_MAX = 4096,
-    STORE_RESERVE_BYTES = 64 << 20,
+    STORE_RESERVE_BYTES = DISK_FULL_BYTES,
     STORE_SNAPSHOT_ENTRIES = 2048,
     STORE_REPLAY_MS = 10000, /* a snapshot also when fewer have taken so long to apply */
     STORE_MEMBERS_MAX = 9,
@@ -56,9 +57,11 @@ must_use int store_open(uv_loop_t *loop, const char *dir, const struct store_ops
 /* DATA is copied. On failure CB is never called; else exactly once, never inside this call. */
 must_use int store_propose(struct store *s, const uint8_t *data, size_t len, store_cb cb,
                            void *cb_ctx);
-/* The same for what a scheduler and its nodes need to work at all: a full disk takes 1 MiB of it. */
+/* The same, but it may use STORE_RESERVE_BYTES, and then 1 MiB that the log has preallocated. */
 must_use int store_propose_vital(struct store *s, const uint8_t *data, size_t len, store_cb cb,
                                  void *cb_ctx);
+/* A quarter of that 1 MiB is used: the rest should go to entries that free the disk. */
+bool store_reserve_is_low(const struct store *s);
 bool store_is_leader(const struct store *s);
 uint64_t store_last_applied(const struct store *s);
 /* Do we still lead? CB(0), never inside this call, once a quorum has said after it that it knows of no

@@ -110,6 +110,8 @@ void store__abort_proposals(struct store *s, struct list *which);
 void store__wake(struct store *s); /* store__turn comes soon */
 
 /* store_members.c */
+/* No majority without a member whose disk is full: ordinary entries would use up its reserve. */
+bool store__needs_full_peer(struct store *s);
 void store__yield(struct store *s); /* our disk is full: somebody with room leads */
 void store__init_members(struct store *s);
 void store__set_times(struct store *s);

@@ -227,6 +227,21 @@ int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx) {
     return transfer(s, 0, cb, ctx);
 }
 
+bool store__needs_full_peer(struct store *s) {
+    unsigned voters = 0, full = 0, usable = 0;
+    for (unsigned i = 0; i < conf_of(s)->n; i++) {
+        const struct raft_server *v = &conf_of(s)->servers[i];
+        if (v->role != RAFT_VOTER) continue;
+        voters++;
+        if (v->id != s->id && !links_is_up(&s->links, v->id)) continue;
+        if (v->id == s->id || links_has_room(&s->links, v->id))
+            usable++;
+        else
+            full++;
+    }
+    return full && usable <= voters / 2;
+}
+
 void store__yield(struct store *s) {
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];

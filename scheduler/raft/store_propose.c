@@ -17,7 +17,10 @@
 #include "snapshot_frame.h"
 #include "store_internal.h"
 
-enum { BATCH_BYTES_MAX = 16 << 20 };
+enum {
+    BATCH_BYTES_MAX = 16 << 20,
+    REFILL_BYTES = 4 * RAFTLOG_ROOM, /* with this much free, the log keeps preallocating */
+};
 
 static void finish(struct store *s, struct list *from, int status, uint64_t idx) {
     struct proposal *p = list_entry(from->next, struct proposal, in_queue);
@@ -196,8 +199,10 @@ static void on_pump(uv_idle_t *h) {
     store__turn(s);
     if (s->in_flight || s->closing || list_empty(&s->queue)) return;
     bool full = datadir_is_full(s->dirfd, STORE_RESERVE_BYTES);
-    if (full) refuse_queue(s);
-    if (!full) s->vital_left = STORE__VITAL_BYTES;
+    bool peers_full = store__needs_full_peer(s);
+    if (!peers_full && (!full || !datadir_is_full(s->dirfd, REFILL_BYTES)))
+        s->vital_left = STORE__VITAL_BYTES;
+    if (full || peers_full) refuse_queue(s);
     if (!list_empty(&s->queue)) give_batch(s);
     if (full) store__yield(s); /* behind the batch: who hands over takes no entries */
 }
@@ -242,6 +247,10 @@ static int propose(struct store *s, bool vital, const uint8_t *data, size_t len,
 
 int store_propose(struct store *s, const uint8_t *data, size_t len, store_cb cb, void *cb_ctx) {
     return propose(s, false, data, len, cb, cb_ctx);
+}
+
+bool store_reserve_is_low(const struct store *s) {
+    return s->vital_left < STORE__VITAL_BYTES / 4 * 3;
 }
 
 int store_propose_vital(struct store *s, const uint8_t *data, size_t len, store_cb cb,

@@ -39,6 +39,8 @@ void agents_follow(struct agents *a);
 void agents_know_members(struct agents *a, agents_members_cb members, void *ctx);
 /* That has changed. */
 void agents_tell_members(struct agents *a);
+/* COLLECT is called, at a limited rate, for each node whose disk is nearly full. */
+void agents_on_disk_pressure(struct agents *a, agents_collect_cb collect);
 /* Send what has changed since, to those whose turn it is (rounds.h). PLANS: more entries are about to come. */
 void agents_push(struct agents *a, bool plans);
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/disk_space.h"
 #include "proto/zone.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
@@ -159,11 +160,21 @@ static void answer_heartbeat(void *ctx, int status) {
     session_unref(s);
 }
 
+static void relieve_disk(struct agents *a, struct agent *g) {
+    enum { NODE_INTERVAL_MS = 60000, CLUSTER_INTERVAL_MS = 100 };
+    if (!a->collect || disk_level(&g->disk) == DISK_OK) return;
+    if (g->heard_ms < g->collect_due_ms || g->heard_ms < a->collect_due_ms) return;
+    g->collect_due_ms = g->heard_ms + NODE_INTERVAL_MS;
+    a->collect_due_ms = g->heard_ms + CLUSTER_INTERVAL_MS;
+    a->collect(a->sched, g->name);
+}
+
 void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     struct agent *g = s->agent;
     g->heard_ms = clock_mono_ms();
     g->cpu_permille = h->cpu_permille;
     g->memory_used_bytes = h->memory_used_bytes;
+    g->disk = disk_space_from_pb(h->disk);
     note_firewall(&g->firewall, h->firewall);
     note_taken(&g->taken, h);
     note_dates(g, h);
@@ -181,6 +192,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     }
     session_find_volumes(s);
     session_propose_up(s);
+    relieve_disk(s->agents, g);
     if (h->leased) propose_leased(s);
     session_flush(s); /* what a full disk has refused */
     struct beat *b = mem_zalloc(sizeof *b);

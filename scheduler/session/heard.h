@@ -73,9 +73,9 @@ struct agent { /* a node as far as we hear of it */
     uint32_t cpu_permille;
     uint64_t memory_used_bytes;
     struct disk_space disk;
-    int64_t collect_due_ms; /* monotonic; see pressure.h */
-    bool clock_known;       /* these three as in struct agents_info */
+    bool clock_known; /* these three as in struct agents_info */
     int64_t clock_skew_ms, cert_until_s;
+    int64_t collect_due_ms; /* monotonic: no garbage collection before then */
     struct agents_firewall firewall;
     struct agents_taken taken;
     struct agents_proxy proxy;
@@ -90,10 +90,14 @@ struct agent { /* a node as far as we hear of it */
 /* Who the schedulers are, in A. NULL: no memory. */
 typedef const Orlop__Members *(*agents_members_cb)(void *ctx, struct arena *a);
 
+typedef void (*agents_collect_cb)(struct sched *s, const char *node);
+
 struct agents {
     struct sched *sched;
     agents_members_cb members; /* NULL: nobody knows of any */
     void *members_ctx;
+    agents_collect_cb collect; /* may be NULL */
+    int64_t collect_due_ms;
     struct map by_node;   /* name -> struct agent */
     struct list sessions; /* who had a set last is last */
     struct view_shared views;

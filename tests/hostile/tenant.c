@@ -175,7 +175,7 @@ static const struct row {
     ROW(IMAGE_TAG, image_tag_request),
     ROW(IMAGE_SAVE, image_save_request),
     ROW(IMAGE_PRUNE, image_prune_request),
-    ROW(IMAGE_USAGE, empty),
+    ROW(IMAGE_USAGE, image_usage_request),
     ROW(IMAGE_PUSH, image_push_request),
     ROW(REGISTRY_LOGIN, registry_login),
     ROW(IMAGE_NAME, image_ref),

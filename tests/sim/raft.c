@@ -302,6 +302,11 @@ int store_propose(struct store *s, const uint8_t *data, size_t len, store_cb cb,
     return 0;
 }
 
+bool store_reserve_is_low(const struct store *s) {
+    (void) s;
+    return false;
+}
+
 int store_propose_vital(struct store *s, const uint8_t *data, size_t len, store_cb cb, void *ctx) {
     return store_propose(s, data, len, cb, ctx);
 }

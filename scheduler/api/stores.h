@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/api/stores.h - what stores.c offers besides its request handlers. [loop] */
+#ifndef ORLOP_SCHEDULER_API_STORES_H
+#define ORLOP_SCHEDULER_API_STORES_H
+
+#include "api.h"
+
+/* Adds to Q->keep, in A, the images that no prune may remove. -ENOMEM. */
+must_use int api__images_to_keep(struct arena *a, const struct sched *s,
+                                 Orlop__ImagePruneRequest *q);
+
+#endif

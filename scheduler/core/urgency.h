@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scheduler/core/urgency.h - which log entries may use the reserve of a full disk.
+ *
+ * Thread   [loop]. Pure.
+ * See      tests/integration/disk_recovery.sh
+ */
+#ifndef ORLOP_SCHEDULER_CORE_URGENCY_H
+#define ORLOP_SCHEDULER_CORE_URGENCY_H
+
+#include "raft.pb-c.h"
+#include "scheduler/state/state.h"
+
+enum urgency {
+    URGENCY_NONE,    /* new work: refused */
+    URGENCY_ROUTINE, /* keeps accepted work going; a crash loop makes these without end */
+    URGENCY_VITAL,   /* stops, removals, and what a scheduler needs to lead */
+};
+
+/* That of the most urgent entry: one plan covers several apps, and none may hold up another's removal. */
+enum urgency urgency_of(const struct state *s, Orlop__Entry *const *entries, size_t n);
+
+#endif
