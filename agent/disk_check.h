@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+/* agent/disk_check.h - the state directory's disk, checked with each heartbeat.
+ *
+ * Thread   [loop]
+ */
+#ifndef ORLOP_AGENT_DISK_CHECK_H
+#define ORLOP_AGENT_DISK_CHECK_H
+
+#include "agent/core/core.h"
+#include "runtime/base/disk.h"
+
+/* Also has the reserve (runtime/base/reserve.h) refilled once the disk has room for it. */
+must_use int disk_check(struct core *c, struct disk_space *ret);
+
+#endif

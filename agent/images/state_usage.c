@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/images/state_usage.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "proto/disk_space.h"
+#include "runtime/base/anonymous.h"
+#include "runtime/base/fd.h"
+#include "runtime/base/mem.h"
+#include "runtime/base/str.h"
+
+enum type { IMAGES, BUILDS, VOLUMES, SNAPSHOTS, CONTAINERS, LOGS, CLUSTER, OTHER, TYPES };
+enum { LARGEST_MAX = 10 };
+
+static const char *const type_names[TYPES] = {"images",     "builds", "volumes", "snapshots",
+                                              "containers", "logs",   "cluster", "other"};
+
+struct volume {
+    char name[NAME_MAX + 1];
+    struct disk_usage usage;
+};
+
+struct survey {
+    struct disk_space disk;
+    struct disk_usage of[TYPES];
+    struct volume largest[LARGEST_MAX + 1]; /* descending; the last one is about to be dropped */
+    size_t n_largest;
+};
+
+typedef void visit_fn(struct survey *s, int dir, const char *name);
+
+static void visit_entries(struct survey *s, int parent, const char *name, visit_fn *visit) {
+    auto_fd int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *d = fd < 0 ? NULL : fd_entries(fd);
+    if (!d) {
+        disk_usage_add(parent, name, &s->of[OTHER]); /* a stray file, or marked as partial */
+        return;
+    }
+    for (const struct dirent *e; (e = readdir(d));)
+        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, "..")) visit(s, fd, e->d_name);
+    closedir(d);
+}
+
+static double share_of_disk(const struct disk_space *d, const struct disk_usage *u) {
+    double bytes = (double) u->bytes / (double) (d->bytes + 1);
+    double inodes = d->inodes ? (double) u->inodes / (double) d->inodes : 0;
+    return bytes > inodes ? bytes : inodes;
+}
+
+static void visit_volume(struct survey *s, int dir, const char *name) {
+    struct volume v = {0};
+    snprintf(v.name, sizeof v.name, "%s", name);
+    disk_usage_add(dir, name, &v.usage);
+    s->of[VOLUMES].bytes += v.usage.bytes;
+    s->of[VOLUMES].inodes += v.usage.inodes;
+    s->of[VOLUMES].partial |= v.usage.partial;
+    if (*name == '.') return; /* being created or removed */
+    double share = share_of_disk(&s->disk, &v.usage);
+    size_t i = s->n_largest;
+    for (; i && share_of_disk(&s->disk, &s->largest[i - 1].usage) < share; i--)
+        s->largest[i] = s->largest[i - 1];
+    s->largest[i] = v;
+    if (s->n_largest < LARGEST_MAX) s->n_largest++;
+}
+
+static void visit_task_part(struct survey *s, int dir, const char *name) {
+    enum type t = str_eq(name, "log")              ? LOGS
+                  : str_eq(name, ANONYMOUS_FOLDER) ? VOLUMES
+                                                   : CONTAINERS;
+    disk_usage_add(dir, name, &s->of[t]);
+}
+
+static void visit_task(struct survey *s, int dir, const char *name) {
+    visit_entries(s, dir, name, visit_task_part);
+}
+
+static enum type type_of(const char *name) {
+    static const struct {
+        const char *name;
+        enum type type;
+    } known[] = {{"images", IMAGES},   {"build", BUILDS},     {"snapshots", SNAPSHOTS},
+                 {"swaps", SNAPSHOTS}, {"memory", SNAPSHOTS}, {"raft", CLUSTER},
+                 {"agent", CLUSTER},   {"cluster", CLUSTER},  {"reserve", CLUSTER}};
+    for (size_t i = 0; i < array_len(known); i++)
+        if (str_eq(known[i].name, name)) return known[i].type;
+    return OTHER;
+}
+
+static void visit_top(struct survey *s, int dir, const char *name) {
+    if (str_eq(name, "volumes"))
+        visit_entries(s, dir, name, visit_volume);
+    else if (str_eq(name, "tasks"))
+        visit_entries(s, dir, name, visit_task);
+    else
+        disk_usage_add(dir, name, &s->of[type_of(name)]);
+}
+
+struct response {
+    struct survey survey;
+    Orlop__StateUsage message;
+    Orlop__DiskSpace disk;
+    Orlop__StateUsage__Part parts[TYPES + LARGEST_MAX], *list[TYPES + LARGEST_MAX];
+};
+
+static void set_part(struct response *x, size_t i, enum type t, const struct disk_usage *u) {
+    orlop__state_usage__part__init(&x->parts[i]);
+    x->parts[i].type = (char *) (uintptr_t) type_names[t];
+    x->parts[i].bytes = u->bytes;
+    x->parts[i].inodes = u->inodes;
+    x->list[i] = &x->parts[i];
+    x->message.partial |= u->partial;
+}
+
+int state_usage_measure(const char *state, struct arena *a, Orlop__StateUsage **ret,
+                        struct err *err) {
+    struct response *x = arena_alloc(a, sizeof *x);
+    if (!x) return err_set(err, -ENOMEM, "measure %s", state);
+    *x = (struct response){.message = ORLOP__STATE_USAGE__INIT};
+    struct survey *s = &x->survey;
+    int r = disk_space_read(state, &s->disk);
+    if (r < 0) return err_set(err, r, "measure %s", state);
+    visit_entries(s, AT_FDCWD, state, visit_top);
+    for (enum type t = IMAGES; t < TYPES; t++) set_part(x, t, t, &s->of[t]);
+    for (size_t i = 0; i < s->n_largest; i++) {
+        set_part(x, TYPES + i, VOLUMES, &s->largest[i].usage);
+        x->parts[TYPES + i].name = s->largest[i].name;
+    }
+    x->message.disk = disk_space_to_pb(&s->disk, &x->disk);
+    x->message.parts = x->list;
+    x->message.n_parts = TYPES;
+    x->message.largest = x->list + TYPES;
+    x->message.n_largest = s->n_largest;
+    *ret = &x->message;
+    return 0;
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+/* agent/images/state_usage.h - what the whole state directory occupies, for `system df`.
+ *
+ * Thread   [pool]: it visits every file.
+ */
+#ifndef ORLOP_AGENT_IMAGES_STATE_USAGE_H
+#define ORLOP_AGENT_IMAGES_STATE_USAGE_H
+
+#include "api.pb-c.h"
+#include "proto/arena.h"
+
+/* *RET is allocated in A. */
+must_use int state_usage_measure(const char *state, struct arena *a, Orlop__StateUsage **ret,
+                                 struct err *err);
+
+#endif
