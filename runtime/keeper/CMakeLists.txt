@@ -9,7 +9,7 @@ target_link_libraries(orlop_keeper_core PUBLIC orlop_options orlop_base orlop_se
 # All but the clone itself (runtime/container), so that tests can put another one in its place.
 add_library(orlop_keeper_roles STATIC anchor.c roles.c held.c keeper.c table.c start.c stop.c
   answer.c peer.c pump.c hold.c exec.c fuse.c recover.c relay.c strays.c tap.c terminal.c upgrade.c
-  proxy.c proxy_ports.c proxy_tcp.c proxy_udp.c)
+  unblock.c watchdog.c proxy.c proxy_ports.c proxy_tcp.c proxy_udp.c)
 target_link_libraries(orlop_keeper_roles PUBLIC orlop_keeper_core orlop_attach orlop_cgroup orlop_lease)
 
 if(TARGET orlop_container)
