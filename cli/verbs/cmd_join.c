@@ -11,6 +11,7 @@
 #include "cli/args.h"
 #include "cli/link/admission.h"
 #include "cli/link/anchor.h"
+#include "cli/link/join_check.h"
 #include "cli/link/pools.h"
 #include "cli/screen/ask.h"
 #include "cli/screen/render.h"
@@ -228,6 +229,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     if (!r) r = take_up(j, &a);
     if (!r) {
         r = runs ? anchor_renew(&cli->paths, RESTART_S) : start_here(cli);
+        if (!r) r = join_check(cli, a.answer);
         if (r && a.answer->members) say_members(a.answer->members);
     }
     if (!r) {
