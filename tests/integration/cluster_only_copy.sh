@@ -1,5 +1,6 @@
 #!/bin/bash
 # Retiring a node loses no data without --force, and what is stuck blocks nothing else.
+# shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 cluster_new 3 1
 cd "$test_dir" || exit 1
