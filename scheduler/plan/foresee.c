@@ -9,6 +9,7 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/snapshot.h"
+#include "scheduler/state/update.h"
 
 enum { REPORTS_MAX = 1024 };
 
@@ -200,6 +201,7 @@ int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const ch
                         tenant_bare(app));
         quiet = r ? 0 : quiet + 1;
         now_ms += FORESEE_STEP_MS; /* pauses of an update, back-off */
+        if (quiet == 2) now_ms += UPDATE_CANARY_MS;
     }
     map_fini(&apps);
     return r < 0 ? r : 0;

@@ -8,7 +8,9 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/jobs.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_may.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/snaps.h"
 #include "scheduler/state/tables.h"
@@ -29,7 +31,8 @@ static struct gate_seen look(struct gate_memo *m, const struct state *s, const s
     list_each (it, &d->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         n++;
-        if (!rule_current(t) || (rule_final(t) && t->want == ORLOP__WANT__WANT_STOP)) continue;
+        if (!rule_current(t) && !rule_is_left(t)) continue;
+        if (rule_final(t) && t->want == ORLOP__WANT__WANT_STOP) continue;
         v.newest = t;
         v.started |= rule_started(t);
         v.serving |= rule_serving(t);
@@ -49,6 +52,10 @@ static struct gate_seen look(struct gate_memo *m, const struct state *s, const s
 static const char *doing(const struct gate_seen *v, char buf[static 200]) {
     const struct task *t = v->newest;
     if (!t) return "it has no task yet";
+    if (t->node && !t->node->up && !rule_final(t)) {
+        snprintf(buf, 200, "its node %s is down", t->node->name);
+        return buf;
+    }
     if (rule_paused(t)) return "it is paused";
     const char *health = t->status.state != ORLOP__TASK_STATE__RUNNING ? ""
                          : t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY
@@ -118,6 +125,57 @@ static bool is_active(struct gate_memo *m, const struct service *d,
     return m->active[i].is;
 }
 
+bool gate_was_passed(const struct service *svc) {
+    const struct spec_service *wanted = rule_wanted(svc);
+    if (state_spec_of(svc) != state_newest_spec(svc)) return true;
+    list_each (it, &svc->tasks) {
+        const struct task *o = list_entry(it, struct task, service_link);
+        if (rule_started(o) && spec_is_alike(o->def, wanted)) return true;
+    }
+    return false;
+}
+
+/* How far a definition of a service has come. */
+enum standing {
+    STANDING_UNKNOWN,
+    STANDING_NEW,        /* it is being rolled out */
+    STANDING_RESTARTING, /* it has run, and is to start again */
+    STANDING_IN_SERVICE, /* a further task only replaces or adds a replica */
+    STANDING_FALLBACK,   /* the last good one, in place of a blocked or failed update */
+};
+
+static enum standing standing_of(const struct service *svc, const struct spec_service *def) {
+    const struct spec_service *wanted = rule_wanted(svc);
+    if (!wanted || !spec_is_alike(def, wanted) || update_is_advancing(svc)) return STANDING_NEW;
+    if (state_spec_of(svc) != state_newest_spec(svc)) return STANDING_FALLBACK;
+    enum standing standing = STANDING_NEW;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!rule_started(t) || !spec_is_alike(t->def, def) || t->generation < svc->fresh_from)
+            continue;
+        if (rule_current(t) && (t->want == ORLOP__WANT__WANT_RUN || preemption_left_for(t)))
+            return STANDING_IN_SERVICE;
+        standing = STANDING_RESTARTING;
+    }
+    return standing;
+}
+
+/* G judges the tasks that D wants now. During a rollout those may belong to another release than
+ * the dependant: an old dependant needs no new migration, and a new one must not start on an old D. */
+static enum gate across_releases(enum gate g, enum standing standing, const struct service *d,
+                                 const Orlop__Dependency *dep, struct err *why) {
+    if (dep->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED) {
+        bool passed =
+            standing == STANDING_FALLBACK || (standing == STANDING_IN_SERVICE && g == GATE_NEVER);
+        return passed ? GATE_OPEN : g;
+    }
+    bool needs_new = standing == STANDING_NEW || (standing == STANDING_RESTARTING && dep->restart);
+    if (!needs_new || !update_is_blocked(d)) return g;
+    err_say(why, -EAGAIN, "waits for %s to %s: its update waits for a dependency", d->name,
+            dep->condition == ORLOP__DEPENDENCY__CONDITION__HEALTHY ? "be healthy" : "start");
+    return GATE_WAITS;
+}
+
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why) {
     return gate_check_with(NULL, s, svc, def, why);
@@ -131,14 +189,19 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         return GATE_WAITS;
     }
     enum gate worst = svc->oneoff && jobs_waits(svc, why) ? GATE_WAITS : GATE_OPEN;
+    enum standing standing = STANDING_UNKNOWN;
     bool is_restart = false; /* once it has been found to be one */
     for (size_t i = 0; i < def->def->n_depends_on; i++) {
         const Orlop__Dependency *dep = def->def->depends_on[i];
         const struct service *d = map_get(&svc->app->services, dep->service);
         const struct spec_service *wanted = d ? rule_wanted(d) : NULL;
         struct err one = {0};
-        enum gate g = GATE_OPEN;
-        if (wanted && is_active(m, d, wanted)) g = check_one(m, s, d, wanted, dep, &one);
+        if (!wanted || !is_active(m, d, wanted)) continue;
+        enum gate g = check_one(m, s, d, wanted, dep, &one);
+        if (g != GATE_OPEN || update_is_blocked(d)) {
+            if (!standing) standing = standing_of(svc, def);
+            g = across_releases(g, standing, d, dep, &one);
+        }
         if (dep->optional && g == GATE_NEVER) g = GATE_OPEN;
         if (g <= worst) continue;
         /* What stays as it is holds up no restart, whatever state it is in. */

@@ -44,6 +44,9 @@ enum gate gate_check(const struct state *s, const struct service *svc,
 enum gate gate_check_with(struct gate_memo *m, const struct state *s, const struct service *svc,
                           const struct spec_service *def, struct err *why);
 
+/* The wanted definition of SVC is its last good one, or has run before. */
+bool gate_was_passed(const struct service *svc);
+
 /* "pending", "running", ... */
 const char *gate_state_name(Orlop__TaskState state);
 

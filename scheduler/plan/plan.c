@@ -95,17 +95,18 @@ void plan__stop(struct plan *p, const struct task *t, bool forced) {
     e->mod = t->service->mod;
 }
 
-void plan__update(struct plan *p, const struct service *svc, Orlop__UpdatePhase phase,
-                  const char *no_place) {
+Orlop__EntryUpdateStep *plan__update(struct plan *p, const struct service *svc,
+                                     Orlop__UpdatePhase phase, const char *no_place) {
     Orlop__EntryUpdateStep *e =
         plan__add(p, ORLOP__ENTRY__WHAT_UPDATE_STEP, &orlop__entry_update_step__descriptor);
-    if (!e) return;
+    if (!e) return NULL;
     e->app = svc->app->name;
     e->service = svc->name;
     e->phase = phase;
     e->mod = svc->mod;
     if (no_place) e->no_place = arena_strdup(&p->arena, no_place);
     if (!e->no_place) p->error = -ENOMEM;
+    return e;
 }
 
 void plan__remove_oneoff(struct plan *p, const struct service *svc) {

@@ -102,9 +102,9 @@ void plan__drain(struct plan *p, const struct task *t);
 /* The same, though T serves and its successor could run beside it: no node has room for both. */
 void plan__drain_alone(struct plan *p, const struct task *t);
 void plan__stop(struct plan *p, const struct task *t, bool forced);
-/* NO_PLACE (may be NULL): why no node can have a new task. */
-void plan__update(struct plan *p, const struct service *svc, Orlop__UpdatePhase phase,
-                  const char *no_place);
+/* NO_PLACE (may be NULL): why no node can have a new task. Returns the entry, as plan__add(). */
+Orlop__EntryUpdateStep *plan__update(struct plan *p, const struct service *svc,
+                                     Orlop__UpdatePhase phase, const char *no_place);
 void plan__delete_app(struct plan *p, const struct app *a);
 void plan__remove_app(struct plan *p, const struct app *a);
 void plan__remove_oneoff(struct plan *p, const struct service *svc);

@@ -95,7 +95,7 @@ static bool goes_on_elsewhere(const struct task *t) {
 
 /* What has run waits for its dependencies, but not for ever: they may be on a node that is down. */
 static bool waits_no_longer(const struct work *w, const struct task *t) {
-    if (!goes_on_elsewhere(t)) return false;
+    if (!w->gate_passed || !goes_on_elsewhere(t)) return false;
     if (w->p->now_ms >= t->created_ms + PLAN_DEPENDS_MS) return true;
     plan__wake(w->p, t->created_ms + PLAN_DEPENDS_MS);
     return false;
@@ -209,6 +209,7 @@ static void look(struct work *w, bool may_leave) {
     const struct spec_service *wanted = rule_wanted(w->svc);
     if (wanted) w->gate = gate_check_with(&w->p->gates, w->p->s, w->svc, wanted, NULL);
     if (wanted && plan__update_step(w)) return; /* the rest follows from what that changes */
+    w->gate_passed = w->gate == GATE_OPEN || gate_was_passed(w->svc);
     finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
         const struct slot *x = &w->slots[slot];
@@ -222,9 +223,11 @@ static void look(struct work *w, bool may_leave) {
     plan__roll(w);
 }
 
-static int service(struct plan *p, const struct service *svc, bool may_leave) {
+static int service(struct plan *p, const struct service *svc, const struct release *release,
+                   bool may_leave) {
     struct work w = {.p = p,
                      .svc = svc,
+                     .release = release,
                      .wish = rule_wish(svc),
                      .replicas = rule_replicas(svc),
                      .gate = GATE_OPEN};
@@ -321,13 +324,14 @@ static bool is_being_filled(const struct service *svc) {
     return replicas >= PLAN_MANY_MIN && !state_newest(svc, replicas);
 }
 
-static int services(struct plan *p, const struct app *a, const struct map *needed, bool filled) {
+static int services(struct plan *p, const struct app *a, const struct map *needed,
+                    const struct release *release, bool filled) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (is_being_filled(svc) != filled) continue;
-        r = service(p, svc, !leaving(svc) || !map_get(needed, svc->name));
+        r = service(p, svc, release, !leaving(svc) || !map_get(needed, svc->name));
         if (svc->oneoff) remove_ended(p, svc);
     }
     return r;
@@ -335,13 +339,16 @@ static int services(struct plan *p, const struct app *a, const struct map *neede
 
 int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
+    struct release release = {0};
     plan__grow_networks(p, a);
     if (p->full) return p->error;
     int r = mark_needed(a, &needed);
     p->looked += a->n_tasks;
     p->preempting.found = p->preempting.in_vain = p->preempting.all = 0;
-    if (!r) r = services(p, a, &needed, true);
-    if (!r) r = services(p, a, &needed, false);
+    if (!r) r = release_survey(p, a, &release);
+    if (!r) r = services(p, a, &needed, &release, true);
+    if (!r) r = services(p, a, &needed, &release, false);
+    release_fini(&release);
     map_fini(&needed);
     if (!r && a->spec->app->remove_ended && !a->removing) remove_ended_app(p, a);
     if (!r && leftovers_allow_delete(a)) plan__delete_app(p, a);

@@ -12,6 +12,7 @@
  *   serves, no node could have
  *   the new one ................ nothing; after a while the update has failed
  *   of a paused update, serves . stays
+ *   of a failed update, crashes  TaskCreate at once; TaskDrain when the new one is ready
  */
 #include "roll.h"
 
@@ -26,13 +27,55 @@
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/update.h"
 
+/* A wanted slot needs a new task, and not because of the update. */
+static bool needs_replacement(const struct work *w) {
+    for (uint32_t slot = 1; slot <= w->replicas; slot++) {
+        const struct slot *x = &w->slots[slot];
+        const struct task *t = x->beside ? x->beside : x->newest;
+        if (!rule_wishes(&w->wish, slot)) continue;
+        if (!t || !t->node || rule_replaceable(t) || rule_abandoned(t) || rule_displaced(t))
+            return true;
+    }
+    return false;
+}
+
+/* A dependency that fails briefly does not interrupt the trial of a new task without need. */
+static bool must_block(const struct work *w, const struct update_count *c) {
+    const struct service *svc = w->svc;
+    return w->gate != GATE_OPEN && rules_are(svc, RULES_LAST_GOOD) && update_is_advancing(svc) &&
+           !svc->update.fallback && !svc->held && (!c->on_trial || needs_replacement(w));
+}
+
+static bool may_resume(const struct work *w) {
+    return w->svc->update.fallback &&
+           gate_check_with(&w->p->gates, w->p->s, w->svc, update_target(w->svc), NULL) == GATE_OPEN;
+}
+
+static bool set_blocked(struct work *w, bool blocked) {
+    Orlop__EntryUpdateStep *e =
+        plan__update(w->p, w->svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING, NULL);
+    if (e) e->blocked = blocked;
+    return true;
+}
+
+static bool revert_with_release(struct work *w) {
+    Orlop__EntryUpdateStep *e =
+        plan__update(w->p, w->svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK, NULL);
+    if (e) e->failed_peer = w->release->failed->name;
+    return true;
+}
+
 bool plan__update_step(struct work *w) {
+    bool follows = release_has_follower(w->release, w->svc);
+    if (follows && w->release->failed) return revert_with_release(w);
+    if (may_resume(w)) return set_blocked(w, false);
     if (!update_is_under_way(w->svc)) return false;
     struct update_count c;
     update_count(w->p->s, w->svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
     if (c.wake_ms != INT64_MAX) plan__wake(w->p, c.wake_ms);
     Orlop__UpdatePhase next = update_next(w->svc, &c);
-    if (next == w->svc->update.phase) return false;
+    if (next == w->svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && follows && w->release->undecided) return false;
     plan__update(w->p, w->svc, next, NULL);
     return true;
 }
@@ -43,6 +86,8 @@ static void settle_pair(struct work *w, const struct slot *x) {
     const struct task *stays = rule_stays(x->beside, x->newest, w->p->now_ms, &wake_ms);
     if (wake_ms != INT64_MAX) plan__wake(w->p, wake_ms);
     if (stays && !stays->node && w->gate != GATE_OPEN) return; /* it cannot take over yet */
+    if (stays && !stays->node && !w->stuck && update_reverts_crashed(x->beside))
+        return; /* this plan assigns it */
     const struct task *goes = !stays ? NULL : stays == x->newest ? x->beside : x->newest;
     if (goes && goes->node && rule_lives(goes)) plan__drain(w->p, goes);
 }
@@ -134,10 +179,15 @@ static bool look_at_slots(struct work *w) {
         const struct task *t = victim(w, x);
         if (!rule_wishes(&w->wish, slot)) continue;
         if (x->beside && rule_has_slot(x->newest)) settle_pair(w, x);
-        if (t && rule_ready(t))
+        if (t && w->gate == GATE_OPEN && update_reverts_crashed(t) &&
+            plan__room(w->p, t, NULL) == ROOM_BESIDE) {
+            w->doubled++;
+            plan__create(w->p, w->svc, slot, x->newest);
+        } else if (t && rule_ready(t)) {
             x->victim = t;
-        else if (t && (w->gate == GATE_OPEN || rule_displaced(t)))
+        } else if (t && (w->gate == GATE_OPEN || rule_displaced(t))) {
             plan__drain(w->p, t);
+        }
         victims = victims || x->victim;
     }
     return victims;
@@ -148,6 +198,7 @@ static int64_t settled_ms(const struct service *svc) {
     int64_t last = svc->update.since_ms;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
+        if (t->node && !t->node->up) continue; /* it frees no room that could be used */
         if (t->holds && (t->want != ORLOP__WANT__WANT_RUN || rule_final(t))) return INT64_MAX;
         if (t->ended_ms > last) last = t->ended_ms;
     }

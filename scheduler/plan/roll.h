@@ -9,6 +9,7 @@
 
 #include "assign.h"
 #include "gate.h"
+#include "release.h"
 #include "scheduler/state/rules.h"
 
 struct slot {
@@ -25,6 +26,7 @@ struct slot {
 struct work {
     struct plan *p;
     const struct service *svc;
+    const struct release *release;
     struct wish wish;
     uint32_t replicas;
     uint32_t last_slot;
@@ -35,6 +37,7 @@ struct work {
     bool stuck;         /* one could not be placed: so it is for all of this spec */
     bool nowhere;       /* no node could have one of its successors, and somebody was told why */
     enum gate gate;
+    bool gate_passed; /* it is open, or was for this revision */
 };
 
 /* T, the newest of its slot, has ended: that is its own doing, and the answer of what is wanted

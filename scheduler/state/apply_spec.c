@@ -225,7 +225,7 @@ struct taken {
 static bool take_update(struct state *s, struct service *svc, struct spec *old,
                         const struct spec_service *def, bool edited, bool forced) {
     if (svc->removed || svc->app->removing) update_end(svc);
-    if (forced && !edited && svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK)
+    if (forced && !edited && (update_has_failed(svc) || update_is_blocked(svc)))
         update_begin(s, svc, NULL);
     if (edited && update_goes_home(svc, def)) return false;
     /* What is being removed may still serve, but others may have its ports by now. */

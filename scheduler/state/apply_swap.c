@@ -176,7 +176,7 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
     r.n_only = w->kind == ORLOP__SWAP__KIND__MOVE ? w->n_only : w->n_services;
     for (size_t i = 0; *w->manifest && i < w->n_services; i++) {
         struct service *svc = map_get(&a->services, w->services[i]);
-        if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) update_end(svc);
+        if (svc && update_is_advancing(svc)) update_end(svc);
     }
     (void) apply__start_again(s, a, &r);
 }

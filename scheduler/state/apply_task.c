@@ -457,7 +457,7 @@ static int may_go_back(const struct state *s, struct service *svc, struct update
 /* Its addresses and VIPs are those of the revision that counts. */
 static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase phase,
                        struct update_count *c) {
-    bool was_back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    bool was_back = update_has_failed(svc) || update_is_blocked(svc);
     int may = was_back ? 1 : may_go_back(s, svc, c);
     if (may < 0) return may;
     if (!may) {
@@ -467,20 +467,58 @@ static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase 
     }
     net_unreserve(s, svc);
     svc->update.phase = phase;
+    svc->update.fallback = ORLOP__UPDATE_FALLBACK__FALLBACK_NONE;
     svc->update.since_ms = s->now_ms;
     if (!was_back && svc->update.good) svc->current_from = svc->update.good_from;
     int r = net_reserve(s, svc);
     return r < 0 ? r : net_settle_vips(s, svc);
 }
 
+/* No event: most updates of a service with depends_on wait for a moment. */
+static int set_blocked(struct state *s, struct service *svc, bool blocked, struct err *why) {
+    struct update *u = &svc->update;
+    if (blocked == (u->fallback != ORLOP__UPDATE_FALLBACK__FALLBACK_NONE))
+        return err_say(why, -ECANCELED, "the update of %s has another next step", svc->name);
+    int may = blocked ? may_go_back(s, svc, &(struct update_count){0}) : 0;
+    if (may < 0) return may;
+    net_unreserve(s, svc);
+    if (may) {
+        svc->current_from = u->good_from;
+    } else if (update_is_blocked(svc)) {
+        u->good_from = svc->current_from; /* a restart may have raised it */
+        svc->current_from = svc->generation;
+    }
+    u->fallback = !blocked ? ORLOP__UPDATE_FALLBACK__FALLBACK_NONE
+                  : may    ? ORLOP__UPDATE_FALLBACK__FALLBACK_ACTIVE
+                           : ORLOP__UPDATE_FALLBACK__FALLBACK_REFUSED;
+    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
+    state__touch_service(s, svc);
+    int r = net_reserve(s, svc);
+    return r < 0 ? r : net_settle_vips(s, svc);
+}
+
+/* The phase of SVC after the update of PEER, a service of the same release, has failed. */
+static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *peer,
+                                      struct update_count *c) {
+    const struct service *failed = map_get(&svc->app->services, peer);
+    if (!failed || !update_has_failed(failed)) return svc->update.phase;
+    snprintf(c->reason, sizeof c->reason, "the update of %s, in the same release, failed", peer);
+    return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+}
+
 int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct err *why) {
     struct service *svc;
     int r = service_for(s, e->app, e->service, e->mod, &svc, why);
     if (r < 0) return r;
+    bool rolling = s->rules >= RULES_LAST_GOOD && rule_wanted(svc) &&
+                   svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
+    if (rolling && e->phase == svc->update.phase) return set_blocked(s, svc, e->blocked, why);
     struct update_count c;
     update_count(s, svc, s->now_ms, false, &c);
     if (*e->no_place) update_has_no_place(svc, e->no_place, &c);
-    if (!rule_wanted(svc) || e->phase == svc->update.phase || update_next(svc, &c) != e->phase)
+    Orlop__UpdatePhase next =
+        rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
+    if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
         return err_say(why, -ECANCELED, "the update of %s has another next step", svc->name);
     if (e->phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
         update_end(svc);

@@ -15,9 +15,14 @@ static bool may_serve(const struct task *t) {
 const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
                               int64_t *wake_ms) {
     if (rule_abandoned(newer) && rule_settled(old)) return old;
+    if (rule_settled(newer) && newer->node && !rule_ready(newer) && update_reverts_crashed(old))
+        return NULL;
     if (rule_settled(newer))
         return update_stands(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
     if (rule_settled(old)) return rule_ready(old) || !rule_ready(newer) ? old : NULL;
+    if (rules_are(old->service, RULES_LAST_GOOD) && rule_ready(old) && update_is_last_good(old) &&
+        !update_is_last_good(newer))
+        return old; /* NEWER was superseded before it had stood */
     return rule_ready(newer) ? newer : old;
 }
 
@@ -57,6 +62,7 @@ void rule_use_leeway(struct leeway *l) {
 }
 
 bool rule_lets_in(const struct task *old) {
+    if (update_reverts_crashed(old)) return true;
     return !rule_settled(old) && rule_ready(old) && update_starts_first(old);
 }
 
@@ -68,7 +74,7 @@ static int may_create_beside(const struct state *s, const struct task *serves,
     if (!alone || !rule_lets_in(serves))
         return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", serves->slot, svc->name,
                        serves->id);
-    if (l->beside) return 0;
+    if (update_reverts_crashed(serves) || l->beside) return 0;
     uint64_t are = doubled(svc), most = update_budget(s, svc, newest == serves ? NULL : newest);
     if (are >= most)
         return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
@@ -128,6 +134,9 @@ int64_t rule_update_at_ms(const struct service *svc) {
 
 bool rule_is_left(const struct task *t) {
     const struct service *svc = t->service;
+    if (update_is_blocked(svc))
+        return rule_lives(t) && t->node && !rule_displaced(t) && rule_is_as(t, update_target(svc));
+    if (update_reverts_crashed(t)) return false;
     return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED && rule_ready(t) &&
            !rule_displaced(t) && (!svc->update.good || t->generation >= svc->current_from);
 }

@@ -22,7 +22,7 @@ const struct task *rule_stays(const struct task *old, const struct task *newer, 
 /* NEWEST has ended without the last word, as after an update that failed, and the one that was kept in its slot is on a node that is down: that one.
  * NULL: it is not so. */
 struct task *rule_kept_is_abandoned(const struct task *newest);
-/* T is of the revision whose update is paused, and serves: it is left as it is. */
+/* T is of the revision whose update is paused, and serves, or started before its update was blocked: it is left as it is. */
 bool rule_is_left(const struct task *t);
 /* When the next replica may be replaced: the update's pause after the last one began. */
 int64_t rule_update_at_ms(const struct service *svc);

@@ -93,6 +93,36 @@ bool update_starts_first(const struct task *old) {
            update_can_overlap(old, NULL);
 }
 
+bool update_is_stateless(const struct service *svc) {
+    list_each (it, &svc->tasks)
+        if (list_entry(it, struct task, service_link)->status.anonymous) return false;
+    return !keeps_to_itself(update_target(svc), false, true);
+}
+
+bool update_is_last_good(const struct task *t) {
+    const struct spec *good = t->service->update.good;
+    return good && spec_is_alike(state_def_in(good, t->service), t->def);
+}
+
+/* The wanted definition ran in the slot before T did, as after `app rollback`. */
+static bool returns_to_older(const struct task *t, const struct spec_service *wanted) {
+    for (const struct task *o = t->older; o; o = o->older)
+        if (rule_started(o) && spec_is_alike(o->def, wanted)) return true;
+    return false;
+}
+
+bool update_reverts_crashed(const struct task *t) {
+    const struct service *svc = t->service;
+    if (!t->status.failures || !rules_are(svc, RULES_LAST_GOOD) || !rule_lives(t) || !t->node ||
+        !t->node->up || update_is_blocked(svc) || rule_is_oneshot(svc))
+        return false;
+    const struct spec_service *wanted = rule_wanted(svc);
+    if (!wanted || spec_is_alike(t->def, wanted)) return false;
+    bool reverts = update_has_failed(svc) ? svc->update.good != NULL
+                                          : !rule_ready(t) && returns_to_older(t, wanted);
+    return reverts && !rule_displaced(t) && update_can_overlap(t, NULL);
+}
+
 /* --- what the new tasks do ------------------------------------------------------------------- */
 
 bool update_is_silent(const struct task *t) {
@@ -101,27 +131,31 @@ bool update_is_silent(const struct task *t) {
     return old && rule_runs_well(old) && old->status.n_silent_ports < t->status.n_silent_ports;
 }
 
-/* A replica of the new revision has shown that it can run. */
-static bool is_tried(const struct service *svc, int64_t now_ms) {
+/* A replica of the new revision has shown that it can run for WATCH_MS. */
+static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_lives(t) && t->ready_ms && now_ms >= t->ready_ms + DEFAULT_MONITOR_MS &&
-            rule_current(t) && rule_ready(t))
+        if (rule_lives(t) && t->ready_ms && now_ms >= t->ready_ms + watch_ms && rule_current(t) &&
+            rule_ready(t))
             return true;
     }
     return false;
 }
 
 /* How long T, which is ready, is watched. Where the file does not say, only the first of a new
- * revision is watched for long, and not if its own health check speaks for it. */
+ * revision is watched for long, and a single replica not if its own health check speaks for it. */
 static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
     const struct service *svc = t->service;
     const Orlop__UpdateConfig *how = update_config(svc);
-    if (how != &one_by_one || svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
-        now_ms >= t->ready_ms + DEFAULT_MONITOR_MS || !rules_are(svc, RULES_FIRST_IS_TRIED))
+    if (how != &one_by_one || !update_is_advancing(svc) ||
+        now_ms >= t->ready_ms + UPDATE_CANARY_MS || !rules_are(svc, RULES_FIRST_IS_TRIED))
         return (int64_t) how->monitor_ms;
+    if (rules_are(svc, RULES_LAST_GOOD) && rule_replicas(svc) > 1)
+        return is_tried(svc, now_ms, UPDATE_CANARY_MS) ? (int64_t) how->monitor_ms
+                                                       : UPDATE_CANARY_MS;
     bool checked = t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY && !t->status.n_silent_ports;
-    return checked || is_tried(svc, now_ms) ? (int64_t) how->monitor_ms : DEFAULT_MONITOR_MS;
+    return checked || is_tried(svc, now_ms, DEFAULT_MONITOR_MS) ? (int64_t) how->monitor_ms
+                                                                : DEFAULT_MONITOR_MS;
 }
 
 bool update_stands(const struct task *t, int64_t now_ms, int64_t *wake_ms) {
@@ -195,11 +229,19 @@ static bool is_disturbed(struct disturbed *d, const struct task *t, int64_t now_
     return d->is;
 }
 
+/* The node restarts its count of failures after a long run, which may still be too short to stand. */
+static uint32_t crashes(const struct task *t) {
+    const struct task_status *st = &t->status;
+    bool all =
+        st->failures && st->restarts > st->failures && rules_are(t->service, RULES_LAST_GOOD);
+    return all ? st->restarts : st->failures;
+}
+
 static bool fails(const struct state *s, const struct task *t, int64_t now_ms, bool waits,
                   struct disturbed *d, int64_t *wake_ms) {
     const struct task_status *st = &t->status;
     if (rule_final(t)) return !rule_went_with_node(t) && ended_badly(t);
-    if (st->failures >= UPDATE_FAILURES) return true;
+    if (crashes(t) >= UPDATE_FAILURES) return true;
     if (update_is_silent(t) && rule_ready(t)) return now_ms >= t->ready_ms + UPDATE_SILENT_MS;
     if (st->state == ORLOP__TASK_STATE__RUNNING)
         return st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
@@ -220,8 +262,8 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
     state_task_name(t, name);
     const char *next = strstr(st->reason, "; starts again"); /* not when it is told any more */
     int len = next ? (int) (next - st->reason) : 200;
-    if (!rule_final(t) && st->failures >= UPDATE_FAILURES)
-        snprintf(ret, UPDATE_REASON_MAX, "%s ended %u times in a row%s%.*s", name, st->failures,
+    if (!rule_final(t) && crashes(t) >= UPDATE_FAILURES)
+        snprintf(ret, UPDATE_REASON_MAX, "%s ended %u times in a row%s%.*s", name, crashes(t),
                  *st->reason ? ": " : "", len < 200 ? len : 200, st->reason);
     else if (update_is_silent(t) && rule_ready(t))
         snprintf(ret, UPDATE_REASON_MAX, "nothing listens on port %u of %s",
@@ -287,6 +329,8 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
         } else if (t && fails(s, t, now_ms, waits, &disturbed, &ret->wake_ms)) {
             ret->failed += slots_add(&failed, slot);
             done = true;
+        } else if (t && rule_lives(t) && t->node && t->node->up) {
+            ret->on_trial = true;
         }
         if (!ret->left && !done) ret->left = has_outdated(newest, &wish);
     }
@@ -378,7 +422,9 @@ static bool served(const struct service *svc, const struct spec *old) {
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (def && rule_serving(t) && str_eq(t->def->hash, def->hash)) return true;
+        /* A revision is no worse for its node being down. */
+        bool serves = rules_are(svc, RULES_LAST_GOOD) ? rule_runs_well(t) : rule_serving(t);
+        if (def && serves && str_eq(t->def->hash, def->hash)) return true;
     }
     return false;
 }
@@ -387,8 +433,7 @@ bool update_goes_home(struct service *svc, const struct spec_service *def) {
     const struct spec_service *good =
         svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
     if (!good || !str_eq(good->hash, def->hash)) return false;
-    if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
-        svc->current_from = svc->update.good_from;
+    if (update_is_advancing(svc)) svc->current_from = svc->update.good_from;
     update_end(svc);
     return true;
 }
@@ -396,7 +441,7 @@ bool update_goes_home(struct service *svc, const struct spec_service *def) {
 void update_begin(struct state *s, struct service *svc, struct spec *old) {
     struct spec *good = NULL;
     uint64_t from = svc->current_from;
-    if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) { /* cut short by a newer one */
+    if (update_is_advancing(svc)) { /* cut short by a newer one */
         good = svc->update.good;
         from = svc->update.good_from;
     } else if (svc->update.good) {

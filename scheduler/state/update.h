@@ -12,6 +12,8 @@
  *          it served before: else there is nothing to go back to, and nothing to lose. From
  *          ROLLING_BACK on new tasks are of the revision before (state_spec_of); while PAUSED those
  *          of the new one that serve stay. Every new revision of the service begins anew.
+ *          A ROLLING update is blocked while the new revision waits for its depends_on. The service
+ *          then behaves as if PAUSED, and resumes by itself.
  * Thread   [loop]. Pure but for the functions that take a struct state that is not const.
  */
 #ifndef ORLOP_SCHEDULER_STATE_UPDATE_H
@@ -22,7 +24,8 @@
 enum {
     UPDATE_PROGRESS_MS = 600000, /* a task that has not come to run after this has failed */
     UPDATE_SILENT_MS = 60000,    /* to listen where the one before it does */
-    UPDATE_FAILURES = 3,         /* ends in a row, and its node goes on starting it */
+    UPDATE_CANARY_MS = 10000, /* by default, the first of several new replicas is watched so long */
+    UPDATE_FAILURES = 3,      /* ends in a row, and its node goes on starting it */
     UPDATE_REASON_MAX = 400,
 };
 
@@ -60,6 +63,14 @@ bool update_can_overlap(const struct task *old, struct err *why);
 /* OLD leaves when its replacement stands: order start-first, and they can overlap. */
 bool update_starts_first(const struct task *old);
 
+/* The target of SVC writes to no volume and needs no address or device for itself. */
+bool update_is_stateless(const struct service *svc);
+/* T has crashed, and its revision is reverted. It may still serve between crashes, so it stays
+ * until its replacement is ready; and that replacement does not wait for its turn. */
+bool update_reverts_crashed(const struct task *t);
+/* T runs the revision that the update of its service would go back to. */
+bool update_is_last_good(const struct task *t);
+
 /* What T depends on is being replaced, or has come back only just now: that its health check fails
  * is no word about T yet. *WAKE_MS (may be NULL) falls to when it will be. */
 bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms);
@@ -77,6 +88,7 @@ bool update_counts(const struct task *t, int64_t now_ms);
 struct update_count {
     uint32_t standing, failed;
     uint32_t away;   /* on nodes that are down */
+    bool on_trial;   /* a new task has a node, and has neither stood nor failed yet */
     bool left;       /* some of the other revision are still to go */
     int64_t wake_ms; /* count again then */
     char reason[UPDATE_REASON_MAX];

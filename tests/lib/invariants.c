@@ -194,7 +194,7 @@ static bool excused(const struct state *s, const struct service *svc) {
     void *value;
     for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
         const struct service *o = value;
-        const struct spec_service *w = rule_wanted(o);
+        const struct spec_service *w = update_target(o);
         if (o->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED || is_paused(o)) return true;
         if (w && gate_check(s, o, w, NULL) == GATE_NEVER) return true;
     }
@@ -216,6 +216,9 @@ static int settled(const struct state *s, const struct service *svc, struct err 
         return err_say(why, -EAGAIN, "service %s of %s is not gone", svc->name, svc->app->name);
     const struct spec_service *wanted = rule_wanted(svc);
     if (gate_check(s, svc, wanted, NULL) != GATE_OPEN && excused(s, svc)) return 0;
+    if (update_is_blocked(svc) && !excused(s, svc)) /* I23 */
+        return err_say(why, -EAGAIN, "the update of %s in %s is blocked", svc->name,
+                       svc->app->name);
     bool failed = false, paused = false;
     uint32_t ready = 0;
     struct slots seen = {0};
