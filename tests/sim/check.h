@@ -101,6 +101,10 @@ const char *check_next_volume(size_t *pos);
 #ifdef ORLOP_SCHEDULER_STATE_STATE_H
 extern struct state check_truth;
 
+/* check_rollout.c: gates of revisions. */
+void check_rollout_assigned(const struct task *t);
+void check_rollout_draining(const struct task *t); /* T served, and its slot is wanted */
+
 /* check_jobs.c: jobs and priorities. */
 void check_job_due(const Orlop__EntryJobDue *e);
 void check_job_runs(const struct service *run);

@@ -50,7 +50,7 @@ static void within_wanted(const struct change *c) {
     }
     if (!rule_beside(svc, c->task->slot, c->task)) return;
     const struct task *serves = rule_beside(svc, c->task->slot, c->task);
-    if (rule_displaced(serves) || rule_abandoned(serves)) return;
+    if (rule_displaced(serves) || rule_abandoned(serves) || update_reverts_crashed(serves)) return;
     if (!update_starts_first(serves) || doubled > update_budget(&check_truth, svc, NULL))
         sim_violated("I22", "task %s created beside another: %u of %s are", c->task->id, doubled,
                      svc->name);
@@ -130,6 +130,7 @@ static void draining(const struct change *c) {
     struct slots seen = {0};
     if (!served || !rule_wants(c->service, t->slot) || preemption_left_for(t)) return;
     successor_stands(t);
+    check_rollout_draining(t);
     list_each (it, &c->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
         ready +=
@@ -225,6 +226,7 @@ static void on_change(void *ctx, const struct change *c) {
         return;
     case CHANGE_TASK_ASSIGNED:
         assigned(c);
+        check_rollout_assigned(c->task);
         return;
     case CHANGE_TASK_DRAINING:
         draining(c);

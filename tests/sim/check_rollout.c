@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+/* I35: a revision that has not passed its gates never serves. The checks use the history of the
+ * log and do not ask the planner's gate. */
+#include "scheduler/core/sched.h" /* before check.h */
+
+#include "check.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/update.h"
+
+enum { WATCH_MS = 10000 };
+
+static bool definition_was_assigned(const struct task *t) {
+    void *value;
+    for (size_t i = 0; map_next(&check.tasks, &i, NULL, &value);) {
+        const struct check_task *o = value;
+        if (o->service_id == t->service->id && o->assigned_idx && !str_eq(o->id, t->id) &&
+            str_eq(o->hash, t->def->hash))
+            return true;
+    }
+    return false;
+}
+
+/* DEPENDENCY has completed as SPEC defines it. */
+static bool has_completed(const struct service *dependency, const struct spec *spec) {
+    const struct spec_service *def = spec_find(spec, dependency->name);
+    void *value;
+    for (size_t i = 0; def && map_next(&check.tasks, &i, NULL, &value);) {
+        const struct check_task *o = value;
+        if (o->service_id == dependency->id && o->state == ORLOP__TASK_STATE__COMPLETE &&
+            str_eq(o->hash, def->hash))
+            return true;
+    }
+    return false;
+}
+
+/* A later revision may have corrected the dependency and left T's service unchanged. */
+static bool has_completed_since(const struct service *dependency, const struct task *t) {
+    const struct app *a = dependency->app;
+    for (size_t i = 0; i < a->n_history; i++)
+        if (a->history[i]->revision >= t->spec->revision &&
+            has_completed(dependency, a->history[i]))
+            return true;
+    return has_completed(dependency, a->spec);
+}
+
+void check_rollout_assigned(const struct task *t) {
+    const Orlop__Service *def = t->def->def;
+    for (size_t i = 0; i < def->n_depends_on; i++) {
+        const Orlop__Dependency *dep = def->depends_on[i];
+        const struct service *d = map_get(&t->service->app->services, dep->service);
+        if (dep->condition != ORLOP__DEPENDENCY__CONDITION__COMPLETED || !d ||
+            check_service(d->id)->idle || definition_was_assigned(t) || has_completed_since(d, t))
+            continue;
+        sim_violated("I35", "task %s of revision %llu starts before %s has completed", t->id,
+                     (unsigned long long) t->spec->revision, d->name);
+    }
+}
+
+void check_rollout_draining(const struct task *t) {
+    const struct service *svc = t->service;
+    if (!update_is_advancing(svc) || rule_wanted(svc)->def->update || rule_active(svc) < 2 ||
+        !t->newer || !spec_is_alike(t->def, spec_find(svc->update.good, svc->name)))
+        return;
+    const struct task *successor = state_newest(svc, t->slot);
+    if (!rule_ready(successor) || spec_is_alike(successor->def, t->def)) return;
+    list_each (it, &svc->tasks) {
+        const struct task *o = list_entry(it, struct task, service_link);
+        if (rule_current(o) && rule_ready(o) && check_truth.now_ms >= o->ready_ms + WATCH_MS)
+            return;
+    }
+    sim_violated("I35", "task %s is replaced by a revision that has not run for %d s", t->id,
+                 WATCH_MS / 1000);
+}
