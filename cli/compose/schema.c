@@ -232,8 +232,8 @@ static const struct cf_key update_keys[] = {
     {"delay", DURATION, DOES, .why = "measured from the start of the last replacement"},
     {"failure_action", TEXT, ALL("there are no others", "pause", "continue", "rollback")},
     {"monitor", DURATION, DOES,
-     .why = "5 s unless it says otherwise; without this section a second, but 5 s for the first "
-            "new container if it has no health check"},
+     .why = "default 5 s. Without this section: 10 s for the first of several replicas, 5 s for a "
+            "single replica with no health check, otherwise 1 s"},
     {"max_failure_ratio", NUM, DOES},
     {"order", TEXT, .words = WORDS("start-first", "stop-first"), DOES,
      .why = "always start-first, unless both containers need the same volume, device or address"},

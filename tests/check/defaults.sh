@@ -5,7 +5,7 @@ bad=0
 # value NAME [SHIFT]: of the enum in one of these files, with commas between thousands.
 value() {
     local text
-    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/{defaults,limits,check_bounds}.h scheduler/state/{state,slots}.h scheduler/cluster/backup.c \
+    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/{defaults,limits,check_bounds}.h scheduler/state/{state,slots,update}.h scheduler/cluster/backup.c \
         runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
@@ -28,7 +28,8 @@ says cluster "| $(port DEFAULT_IMAGES_PORT)/tcp | all nodes | images"
 says cluster "| $(port DEFAULT_OVERLAY_PORT)/udp | all nodes | traffic"
 says cluster "| $(port DEFAULT_WIREGUARD_PORT)/udp | all nodes | encrypted"
 says reference/keys "default $(value DEFAULT_PIDS_PERCENT)% of the node's"
-says reference/keys "$(seconds DEFAULT_MONITOR_MS) unless it says otherwise"
+says reference/keys "default $(seconds DEFAULT_MONITOR_MS). Without this section: $(seconds UPDATE_CANARY_MS) for the first"
+says reference/updates "| $(seconds UPDATE_CANARY_MS) for the first"
 says reference/limits "$(value CHECK_SERVICES_MAX) services, $(value LIMIT_REPLICAS) containers, $(mib CHECK_APP_BYTES)"
 says reference/limits "$(value CHECK_CONTENT_BYTES 1024) KiB each, $(mib CHECK_CONTENTS_BYTES) per app"
 says reference/limits "$(value LIMIT_SERVICE_MOUNTS) mounts, including secrets and configs; $(value LIMIT_NETWORKS) networks"
