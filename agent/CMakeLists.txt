@@ -27,7 +27,7 @@ add_library(orlop_agent_forward STATIC logs/cursor.c logs/forward.c logs/message
 target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv)
 
 # The IMAGE_* requests.
-add_library(orlop_agent_images STATIC images/arrival.c images/blank.c images/call.c images/care.c images/fetch.c images/images.c images/import.c images/keep.c images/offer.c images/pull.c images/registry.c images/send.c images/shed.c images/source.c images/use.c)
+add_library(orlop_agent_images STATIC images/arrival.c images/blank.c images/call.c images/care.c images/fetch.c images/images.c images/import.c images/keep.c images/offer.c images/pull.c images/registry.c images/send.c images/shed.c images/source.c images/state_usage.c images/use.c)
 target_link_libraries(orlop_agent_images PUBLIC orlop_agent_threads orlop_bus orlop_image orlop_proto PkgConfig::libuv
   PRIVATE PkgConfig::jansson)
 
@@ -39,7 +39,7 @@ target_link_libraries(orlop_agent_cdi PUBLIC orlop_base orlop_proto orlop_image 
 # The shell: libuv, bus, runtime.
 add_library(orlop_agent STATIC
   routes/config.c routes/haproxy.c routes/routes.c routes/steps.c routes/table.c
-  disk_rates.c docker_sockets.c kernel_limits.c network/asker.c
+  disk_check.c disk_rates.c docker_sockets.c kernel_limits.c network/asker.c
   actions.c actions_remove.c core/core.c core/process.c core/writer.c health.c hooks.c keeper_link.c lease.c machines.c main.c mount_server.c oom.c parts.c places.c requests.c schedulers.c tail.c
   network/connections.c network/faults.c network/firewall.c network/kept_ports.c network/kernel.c network/portholder.c network/ports.c network/relink.c network/silent.c network/view.c network/wanted.c
   session/inventory.c session/links.c session/say.c session/session.c session/sets.c session/survey.c

@@ -9,6 +9,7 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "urgency.h"
 
 _Noreturn void sched_die(const char *why) {
     log_error("scheduler.die", "why=\"%s\"", why);
@@ -25,15 +26,6 @@ int64_t sched_now_ms(struct sched *s) {
 }
 
 /* --- proposals ------------------------------------------------------------------------------- */
-
-/* Without these no scheduler answers and no node is connected, however full the disk is. */
-static bool is_vital(const Orlop__Entry *e) {
-    return e->what_case == ORLOP__ENTRY__WHAT_LEADER_START ||
-           e->what_case == ORLOP__ENTRY__WHAT_INCARNATION ||
-           e->what_case == ORLOP__ENTRY__WHAT_NODE_REGISTER ||
-           e->what_case == ORLOP__ENTRY__WHAT_NODE_SYNC ||
-           e->what_case == ORLOP__ENTRY__WHAT_NODE_UP;
-}
 
 /* What the log gets is readable only with STATE/cluster/key. Where the disk has no room for that file,
  * as at the first start after an upgrade, starting matters more. */
@@ -56,8 +48,10 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
     (void) mend_texts(b.base.descriptor, data, len);
     int r = sched__seal(s, &data, &len);
     if (r < 0) return r;
-    return is_vital(entries[0]) ? store_propose_vital(s->store, data, len, cb, ctx)
-                                : store_propose(s->store, data, len, cb, ctx);
+    enum urgency u = urgency_of(&s->state, entries, n);
+    bool vital = u == URGENCY_VITAL || (u == URGENCY_ROUTINE && !store_reserve_is_low(s->store));
+    return vital ? store_propose_vital(s->store, data, len, cb, ctx)
+                 : store_propose(s->store, data, len, cb, ctx);
 }
 
 int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
