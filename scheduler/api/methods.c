@@ -213,7 +213,8 @@ static const struct method rows[] = {
      &orlop__image_prune_request__descriptor, api__image_prune, FLOW_ONE,
      &orlop__image_remove_answer__descriptor},
     {ORLOP__METHOD__IMAGE_USAGE, NEED_READ, METHOD_LOOKS, TENANTS_NEVER, BY_NODE, NODE_SLOW,
-     &orlop__empty__descriptor, api__image_usage, FLOW_ONE, &orlop__image_usage_answer__descriptor},
+     &orlop__image_usage_request__descriptor, api__image_usage, FLOW_ONE,
+     &orlop__image_usage_answer__descriptor},
 
     /* Secrets and configs, networks, volumes. */
     {ORLOP__METHOD__CONTENT_CREATE, NEED_WRITE, METHOD_WRITES, TENANTS_MAY, BY_LEADER, NODE_NONE,
