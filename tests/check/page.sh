@@ -23,7 +23,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 cp -r cli/page/src cli/page/tsconfig.json tests/page/model.test.mjs "$copy" && cd "$copy" || exit 1
 ln -s "$www/../node_modules" .
-node "$tree/cli/page/tools/types.mjs" "$tree"/proto/{manifest,agent,api,http,metrics}.proto >src/link/messages.d.ts || exit 1
+node "$tree/cli/page/tools/types.mjs" "$tree"/proto/{manifest,agent,api,http,metrics,problems}.proto >src/link/messages.d.ts || exit 1
 "$tools/.bin/tsc" || wrong "tsc"
 node_modules/.bin/esbuild model.test.mjs --bundle --platform=node --format=esm --log-level=error --outfile=test.mjs &&
     node test.mjs >said || wrong "tests/page/model.test.mjs: $(cat said)"

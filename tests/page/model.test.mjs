@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { LINES_MAX, withLines } from "./src/model/lines";
 import { composeFiles, ofFolder, withFiles } from "./src/model/project";
-import { ofApp, ofContainer, ofService, remedies } from "./src/model/verdict";
+import { ofApp, ofContainer, ofNode, ofService, remedies, summarize } from "./src/model/verdict";
 import { bytes, naturally, number } from "./src/model/words";
 
 const given = (files) =>
@@ -54,10 +54,18 @@ test("nothing is called well that is not", () => {
   assert.equal(ofContainer({ ...runs, state: "starting", restarts: 3 }).word, "restarting");
   assert.equal(ofContainer({ state: "failed", exit_known: true, exit_code: 3 }).word, "exited (3)");
   assert.equal(ofContainer({ state: "failed", stopped: true }).tone, "idle");
-  const service = { settled: true, running: 1, notes: [], update: "update_rolled_back" };
-  assert.equal(ofService(service).tone, "warn");
-  assert.equal(ofService({ stranded: true }).word, "node lost");
-  assert.equal(ofApp({ state: "running" }, [service]).tone, "warn");
+});
+
+test("services, apps and nodes show the scheduler's problems", () => {
+  const job = { settled: true, schedule: "@daily", notes: [] };
+  const failed = { ...job, problems: [{ code: "job.timed_out", severity: "warning" }] };
+  const full = { state: "up", connected: true, problems: [{ code: "node.disk_full", severity: "critical" }] };
+  assert.equal(ofService(job).word, "scheduled");
+  assert.deepEqual(ofService(failed), { tone: "warn", word: "job timed out" });
+  assert.equal(ofApp({ state: "running" }, [job, failed]).tone, "warn");
+  assert.deepEqual(ofNode(full), { tone: "bad", word: "disk full" });
+  const counts = summarize([ofService(job), ofService(failed), ofNode(full), ofNode({ state: "up" })]);
+  assert.equal(counts.map(({ n, word }) => `${n} ${word}`).join(), "1 degraded,1 unknown,1 failed,1 stopped");
 });
 
 test("the remedy fits the trouble", () => {

@@ -6,14 +6,16 @@ import { Value } from "./value";
 import { naturally } from "./words";
 
 export type Container = M.OverviewContainer;
-/** STRANDED: a container of it is on a node that does not answer. */
-export type Service = M.ServiceStatus & { app: string; image: string; stranded?: boolean };
+export type Service = M.ServiceStatus & { app: string; image: string; problems?: M.Problem[] };
+export type Node = M.NodeInfo & { problems?: M.Problem[] };
 
 export interface Cluster {
   apps: M.AppSummary[];
   services: Service[];
-  nodes: M.NodeInfo[];
+  nodes: Node[];
   containers: Container[];
+  /** Critical ones first, and nodes before services. */
+  problems: M.Problem[];
 }
 
 /** Undefined until it has come whole. */
@@ -61,6 +63,7 @@ const noRows = () => ({
   service: new Rows<Service>(),
   node: new Rows<M.NodeInfo>(),
   container: new Rows<Container>(),
+  problem: new Rows<M.Problem>(),
 });
 
 function take(rows: ReturnType<typeof noRows>, news: M.Overview) {
@@ -69,15 +72,25 @@ function take(rows: ReturnType<typeof noRows>, news: M.Overview) {
   for (const one of news.containers) rows.container.put(one.task, one, `${one.name} ${one.task}`);
   for (const { app, image, status } of news.services)
     if (status) rows.service.put(`${app}/${status.service}`, { ...status, app, image });
+  for (const p of news.problems)
+    rows.problem.put(
+      `${p.code}/${p.app}/${p.service}/${p.node}`,
+      p,
+      `${p.severity} ${p.app ? 1 : 0} ${subjectOf(p)} ${p.code}`,
+    );
   for (const { kind, key } of news.gone) rows[kind as keyof typeof rows]?.remove(key);
 }
 
-function clusterOf({ app, service, node, container }: ReturnType<typeof noRows>): Cluster {
-  const containers = container.list();
-  const stranded = new Set(containers.filter((c) => c.unknown).map((c) => `${c.app}/${c.service}`));
-  const marked = (s: Service) => (stranded.has(`${s.app}/${s.service}`) ? { ...s, stranded: true } : s);
-  const services = stranded.size ? service.list().map(marked) : service.list();
-  return { apps: app.list(), services, nodes: node.list(), containers };
+export const subjectOf = (p: M.Problem) => p.node || `${p.app}/${p.service}`;
+
+function clusterOf({ app, service, node, container, problem }: ReturnType<typeof noRows>): Cluster {
+  const problems = problem.list();
+  const bySubject = groupBy(problems, subjectOf);
+  const withProblems = <T>(rows: T[], keyOf: (row: T) => string) =>
+    problems.length ? rows.map((row) => ({ ...row, problems: bySubject.get(keyOf(row)) ?? [] })) : rows;
+  const services = withProblems(service.list(), (s) => `${s.app}/${s.service}`);
+  const nodes = withProblems(node.list(), (n) => n.name);
+  return { apps: app.list(), services, nodes, containers: container.list(), problems };
 }
 
 export function followCluster() {

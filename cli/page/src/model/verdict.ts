@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // How a thing is, in a word and a tone, and what would mend it. Decisions alone: nothing here draws or asks.
-import type { AppSummary, NodeInfo } from "../link/messages";
-import type { Container, Service } from "./cluster";
+import type { AppSummary, Problem } from "../link/messages";
+import type { Container, Node, Service } from "./cluster";
 
 export type Tone = "good" | "busy" | "warn" | "bad" | "idle";
 export interface Verdict {
@@ -32,12 +32,12 @@ export function ofContainer(c: Container): Verdict {
   return is(c.trouble ? "warn" : "good", c.health === "health_healthy" ? "healthy" : "running");
 }
 
+/** The word comes from the code, so the page needs no change for a new kind of problem. */
+export const ofProblem = ({ code, severity }: Problem) =>
+  is(severity === "critical" ? "bad" : "warn", code.replace(/^(node|service)\./, "").replace(/[._]/g, " "));
+
 export function ofService(s: Service): Verdict {
-  if (s.update === "update_paused") return is("bad", "update paused");
-  if (s.failed) return is("bad", s.blocked ? "blocked" : "failing");
-  if (s.stranded) return is("warn", "node lost");
-  if (s.update === "update_rolling_back") return is("warn", "rolling back");
-  if (s.update === "update_rolled_back") return is("warn", "rolled back");
+  if (s.problems?.[0]) return ofProblem(s.problems[0]);
   if (s.update === "update_rolling") return is("busy", "updating");
   if (!s.settled) return is("busy", s.ready < s.replicas ? "starting" : "changing");
   if (s.notes.length) return is("warn", "running");
@@ -48,19 +48,34 @@ export function ofService(s: Service): Verdict {
 
 const APP_TONES: Record<string, Tone> = { running: "good", degraded: "bad", deploying: "busy", removing: "busy" };
 
-/** An app whose update has failed still runs, but is not as it was written. */
 export function ofApp(app: AppSummary, services: Service[]): Verdict {
-  const goesOn = app.state === "running" || app.state === "deploying";
-  if (goesOn && services.some((s) => isUnwell(ofService(s)))) return is("warn", "needs attention");
+  const problems = services.flatMap((s) => s.problems ?? []);
+  if (problems.length) return is(problems.some((p) => p.severity === "critical") ? "bad" : "warn", "needs attention");
   return is(APP_TONES[app.state] ?? "idle", app.state);
 }
 
-export function ofNode(n: NodeInfo): Verdict {
+export function ofNode(n: Node): Verdict {
+  if (n.problems?.[0]) return ofProblem(n.problems[0]);
   if (n.state === "down") return is("bad", "down");
   if (n.state !== "up") return is("busy", n.state);
-  if (!n.connected) return is("warn", "silent");
+  if (!n.connected) return is("warn", "unknown");
   if (n.mode === "node_draining") return n.tasks ? is("busy", "draining") : is("idle", "drained");
   return n.mode === "node_cordoned" ? is("idle", "cordoned") : is("good", "up");
+}
+
+const SUMMARY = [
+  is("good", "healthy"),
+  is("busy", "in progress"),
+  is("warn", "degraded"),
+  is("warn", "unknown"),
+  is("bad", "failed"),
+  is("idle", "stopped"),
+];
+
+/** The counts for "5 healthy · 1 unknown · 3 failed · 4 stopped". */
+export function summarize(verdicts: Verdict[]) {
+  const alike = (a: Verdict, b: Verdict) => a.tone === b.tone && (a.word === "unknown") === (b.word === "unknown");
+  return SUMMARY.map((part) => ({ ...part, n: verdicts.filter((v) => alike(v, part)).length })).filter(({ n }) => n);
 }
 
 /** The likeliest first. What is blocked is mended at the service that it waits for. */

@@ -107,7 +107,7 @@ export function Bar({ whole, parts }: { whole: number; parts: [tone: string, n: 
   return (
     <span class="bar" aria-hidden="true">
       {parts.map(
-        ([tone, n]) => n > 0 && <i key={tone} class={tone} style={{ width: `${(100 * n) / (whole || n)}%` }} />,
+        ([tone, n], i) => n > 0 && <i key={i} class={tone} style={{ width: `${(100 * n) / (whole || n)}%` }} />,
       )}
     </span>
   );

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { call } from "../link/api";
 import { useRepeated } from "../link/ask";
-import type { WhyLog } from "../link/messages";
+import type { Problem, WhyLog } from "../link/messages";
 import { read } from "../link/stream";
 import type { Cluster, Service } from "../model/cluster";
 import { printable } from "../model/lines";
@@ -62,17 +62,28 @@ export function Why(props: Said & { app: string; subject: string; brief: string;
   return <Sentences {...props} lines={lines.filter(Boolean)} />;
 }
 
-export function WhyService({ service: s, cluster }: { service: Service; cluster: Cluster }) {
+export const problemLines = (problems: Problem[]) => problems.flatMap((p) => [p.text, `Remedy: ${p.remedy}`]);
+
+export function ServiceButtons({ service: s, cluster }: { service: Service; cluster: Cluster }) {
   const app = cluster.apps.find(({ name }) => name === s.app);
   const containers = cluster.containers.filter((c) => c.app === s.app && c.service === s.service);
   const deeds = { rollback: rollback(s.app, s), restart: restart(s.app, s.service), scale: scale(s) };
-  const brief = s.update_text || s.detail || s.notes.join("; ");
   return (
-    <Why app={s.app} subject={s.service} tone={ofService(s).tone} brief={brief} news={JSON.stringify(s)}>
+    <>
       {app && remedies(s, app, containers).map((name, i) => <DeedButton key={name} deed={deeds[name]} first={!i} />)}
       <a class="button" href={href(["apps", s.app, "logs"], { service: s.service })}>
         Read its logs
       </a>
+    </>
+  );
+}
+
+export function WhyService({ service: s, cluster }: { service: Service; cluster: Cluster }) {
+  const brief = s.update_text || s.detail || s.notes.join("; ");
+  const news = JSON.stringify({ ...s, problems: s.problems?.map(({ code }) => code) });
+  return (
+    <Why app={s.app} subject={s.service} tone={ofService(s).tone} brief={brief} news={news}>
+      <ServiceButtons service={s} cluster={cluster} />
     </Why>
   );
 }

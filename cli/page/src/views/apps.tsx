@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first page: how all is, what is not well, and the apps.
+// The first page: a summary, the current problems, and the apps.
 import { useMemo } from "preact/hooks";
-import { useAnswer } from "../link/ask";
 import type { AppSummary } from "../link/messages";
 import { mayWrite, seesMachines } from "../link/session";
 import { type Cluster, groupBy } from "../model/cluster";
 import { href } from "../model/place";
-import { isUnwell, ofApp, ofContainer, ofNode, ofService, type Verdict } from "../model/verdict";
-import { ago, count, number } from "../model/words";
+import { ofApp, ofContainer, ofNode, summarize, type Verdict } from "../model/verdict";
+import { ago, number } from "../model/words";
 import { Bar, Head, State } from "../parts/basics";
 import { Charts } from "../parts/charts";
 import { type Column, Table } from "../parts/table";
-import { Sentences, WhyService } from "../parts/why";
-import { WhyNode } from "./nodes";
+import { Attention } from "./attention";
 
 type Row = AppSummary & { verdict: Verdict };
 
@@ -42,63 +40,15 @@ const COLUMNS: Column<Row>[] = [
   },
 ];
 
-const SHOWN_MAX = 4; // each asks the scheduler why
-
 function Figure({ what, to, verdicts }: { what: string; to: string; verdicts: Verdict[] }) {
-  const tones = groupBy(verdicts, ({ tone }) => tone);
-  const n = (tone: string) => tones.get(tone)?.length ?? 0;
-  const parts = { good: "well", busy: "under way", warn: "in doubt", bad: "not well", idle: "at rest" };
-  const said = Object.entries(parts).filter(([tone]) => n(tone));
+  const counts = summarize(verdicts);
   return (
     <a class="card figure" href={to}>
       <span class="muted">{what}</span>
       <b>{number(verdicts.length)}</b>
-      <Bar whole={verdicts.length} parts={said.map(([tone]) => [tone, n(tone)])} />
-      <small class="muted">{said.map(([tone, word]) => `${number(n(tone))} ${word}`).join(" · ") || "none"}</small>
+      <Bar whole={verdicts.length} parts={counts.map(({ tone, n }) => [tone, n])} />
+      <small class="muted">{counts.map(({ word, n }) => `${number(n)} ${word}`).join(" · ") || "none"}</small>
     </a>
-  );
-}
-
-function Attention({ cluster }: { cluster: Cluster }) {
-  const nodes = cluster.nodes.filter((n) => isUnwell(ofNode(n)));
-  const services = cluster.services.filter((s) => isUnwell(ofService(s))).sort((a, b) => +a.blocked - +b.blocked);
-  const { answer } = useAnswer("route-list", {}, 30_000, `${cluster.apps.length} ${services.length}`);
-  // As in `why`, labels count only where a proxy is named. A route without containers is its service's trouble.
-  const proxies = answer?.proxies.length;
-  const routes = answer?.routes.filter((r) => r.trouble && r.serving && (proxies || !r.route?.of_labels)) ?? [];
-  const more = [nodes, services, routes].reduce((sum, { length }) => sum + Math.max(length - SHOWN_MAX, 0), 0);
-  if (!nodes.length && !services.length && !routes.length) return null;
-  return (
-    <section aria-labelledby="attention">
-      <h2 id="attention">Needs attention</h2>
-      <div class="card stack">
-        {nodes.slice(0, SHOWN_MAX).map((n) => (
-          <article key={n.name}>
-            <h3>
-              <a href={href(["nodes", n.name])}>Node {n.name}</a> <State of={ofNode(n)} />
-            </h3>
-            <WhyNode node={n} />
-          </article>
-        ))}
-        {services.slice(0, SHOWN_MAX).map((s) => (
-          <article key={`${s.app}/${s.service}`}>
-            <h3>
-              <a href={href(["apps", s.app])}>{`${s.app} / ${s.service}`}</a> <State of={ofService(s)} />
-            </h3>
-            <WhyService service={s} cluster={cluster} />
-          </article>
-        ))}
-        {routes.slice(0, SHOWN_MAX).map(({ app, url, trouble }) => (
-          <article key={url}>
-            <h3>
-              <a href={href(["apps", app])}>{`${app}: ${url}`}</a>
-            </h3>
-            <Sentences tone="warn" lines={[trouble]} />
-          </article>
-        ))}
-        {more > 0 && <p class="muted">And {count(more, "other")}: see the lists of apps and nodes.</p>}
-      </div>
-    </section>
   );
 }
 

@@ -29,7 +29,7 @@ const COLUMNS: Column<Container>[] = [
 
 const FILTERS: Record<string, (c: Container) => boolean> = {
   Running: (c) => c.state === "running" && !c.unknown,
-  "Not well": (c) => isUnwell(ofContainer(c)),
+  Unhealthy: (c) => isUnwell(ofContainer(c)),
   Ended: hasEnded,
 };
 

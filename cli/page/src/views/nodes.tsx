@@ -2,16 +2,16 @@
 // The nodes as a map of who runs where, and one of them.
 import { useMemo, useState } from "preact/hooks";
 import type { NodeInfo } from "../link/messages";
-import { type Cluster, type Container, groupBy } from "../model/cluster";
+import { type Cluster, type Container, groupBy, type Node } from "../model/cluster";
 import { href, useQuery } from "../model/place";
 import { hasEnded, isUnwell, ofContainer, ofNode } from "../model/verdict";
-import { bytes, count, matcher, moment, number } from "../model/words";
+import { bytes, count, matcher, number } from "../model/words";
 import { Bar, Empty, Facts, Head, Search, State } from "../parts/basics";
 import { Charts } from "../parts/charts";
 import { DeedButton } from "../parts/deed";
 import { activate, drain } from "../parts/deeds";
 import { Tiles } from "../parts/tiles";
-import { Sentences } from "../parts/why";
+import { problemLines, Sentences } from "../parts/why";
 import { ContainerList } from "./containers";
 import { Missing } from "./missing";
 
@@ -21,14 +21,8 @@ const SERVICES_MAX = 8;
 const deedOf = (n: NodeInfo) => (n.mode === "node_active" ? drain(n) : activate(n));
 const serviceOf = (c: Container) => `${c.app} / ${c.service}`;
 
-function silenceOf(n: NodeInfo) {
-  if (n.state !== "down") return n.connected ? [] : [`${n.name} does not answer just now`];
-  const since = n.down_unix_ms ? ` since ${moment(n.down_unix_ms)}` : "";
-  return [`${n.name} has not answered${since}`, "on that machine, `orlop doctor` says what is wrong"];
-}
-
-export function WhyNode({ node: n }: { node: NodeInfo }) {
-  const lines = [...silenceOf(n), ...n.stays, ...n.notes];
+export function WhyNode({ node: n }: { node: Node }) {
+  const lines = [...problemLines(n.problems ?? []), ...n.stays, ...n.notes];
   if (!lines.length) return null;
   const verdict = ofNode(n);
   return (

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// "Needs attention": the scheduler's list of problems, grouped by node or service.
+import type { Problem } from "../link/messages";
+import { type Cluster, groupBy, subjectOf } from "../model/cluster";
+import { href } from "../model/place";
+import { ofProblem } from "../model/verdict";
+import { ago, count } from "../model/words";
+import { State } from "../parts/basics";
+import { problemLines, Sentences, ServiceButtons } from "../parts/why";
+
+const SUBJECTS_MAX = 8;
+
+function Subject({ problems, cluster }: { problems: Problem[]; cluster: Cluster }) {
+  const [worst] = problems;
+  if (!worst) return null;
+  const { app, service, node } = worst;
+  const s = cluster.services.find((one) => one.app === app && one.service === service);
+  return (
+    <article>
+      <h3>
+        <a href={href(app ? ["apps", app] : ["nodes", node])}>{app ? `${app} / ${service}` : `Node ${node}`}</a>{" "}
+        <State of={ofProblem(worst)} /> <small class="muted">{ago(worst.since_unix_ms)}</small>
+      </h3>
+      <Sentences tone={ofProblem(worst).tone} lines={problemLines(problems)}>
+        {s && <ServiceButtons service={s} cluster={cluster} />}
+      </Sentences>
+    </article>
+  );
+}
+
+export function Attention({ cluster }: { cluster: Cluster }) {
+  const subjects = [...groupBy(cluster.problems, subjectOf)];
+  const more = subjects.length - SUBJECTS_MAX;
+  if (!subjects.length) return null;
+  return (
+    <section aria-labelledby="attention">
+      <h2 id="attention">Needs attention</h2>
+      <div class="card stack">
+        {subjects.slice(0, SUBJECTS_MAX).map(([key, problems]) => (
+          <Subject key={key} problems={problems} cluster={cluster} />
+        ))}
+        {more > 0 && (
+          <p class="muted">
+            And {count(more, "other")}: <code>orlop status</code> lists them.
+          </p>
+        )}
+      </div>
+    </section>
+  );
+}
