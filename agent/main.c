@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "agent/actions.h"
+#include "agent/disk_check.h"
 #include "agent/disk_rates.h"
 #include "agent/health.h"
 #include "agent/images/images.h"
@@ -49,6 +50,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/reserve.h"
 #include "runtime/container/cgroup.h"
 
 struct process {
@@ -260,7 +262,8 @@ static int check_last_run(const struct process *p, struct err *err) {
     struct paths last;
     struct strv left = {0};
     ssize_t n = pread(p->state_lock, run, sizeof run - 1, 0);
-    bool other = n > 0 && !str_eq(run, own->run);
+    if (str_eq(run, own->run)) return 0; /* a rewrite could fail on a full disk */
+    bool other = n > 0;
     int r = other ? paths_init(&last, own->state, run, err) : 0;
     if (r == 0 && other) r = cgroup_list(last.cgroup, &left);
     size_t containers = left.n;
@@ -329,6 +332,7 @@ static int open_store(struct agent *a, const char *node, struct err *err) {
         r = astore_open(paths_state(&a->core.paths, "agent", dir), boot_id, name, &a->core.store,
                         err);
     if (r < 0) return r;
+    astore_preallocate(a->core.store);
     const struct astore_info *i = astore_info(a->core.store);
     log_info("store.open", "node=%s boot=%llu inc=%llu idx=%llu tasks=%zu new=%d", i->node,
              (unsigned long long) i->boot, (unsigned long long) i->inc, (unsigned long long) i->idx,
@@ -410,6 +414,7 @@ static Orlop__ProxyStatus *proxy_status(void *ctx) {
 }
 
 static const struct asession_ops session_ops = {.proxy = proxy_status,
+                                                .disk = disk_check,
                                                 .members = heard_members,
                                                 .answered = heartbeat_answered,
                                                 .tenants = heard_of_tenants,
@@ -474,6 +479,8 @@ static int start(struct process *p, const char *node, struct err *err) {
     struct agent *a = &p->agent;
     int r = take_lock(p, err);
     if (r == 0) r = paths_check_state(&a->core.paths, err);
+    reserve_init(&a->core.paths);
+    if (r == 0) reserve_draw(RESERVE_FOR_START);
     if (r == 0) r = check_last_run(p, err);
     if (r == 0) r = fresh_begin(&a->core.paths, "agent", err);
     if (r == 0) r = load_identity(p, err);
@@ -491,6 +498,7 @@ static int start(struct process *p, const char *node, struct err *err) {
                                            .node = a->core.node,
                                            .address = &a->core.address,
                                            .port = DEFAULT_IMAGES_PORT};
+    agent_images_set_paths(a->image_requests, &a->core.paths);
     if (id) agent_images_meet(a->image_requests, &self);
     return schedulers_new(&a->core, a->bus, id, &schedulers_ops, a, &a->schedulers, err);
 }

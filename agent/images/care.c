@@ -3,8 +3,11 @@
 #include <errno.h>
 
 #include "agent/images/internal.h"
+#include "agent/images/state_usage.h"
 #include "bus.pb-c.h"
+#include "runtime/base/build_cache.h"
 #include "runtime/base/clock.h"
+#include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 
 enum {
@@ -22,6 +25,7 @@ struct care {
     struct image_usage *usage;
     size_t n;
     uint64_t bytes;
+    Orlop__StateUsage *state; /* in ARENA */
     char digest[IMAGE_DIGEST_MAX];
 };
 
@@ -35,9 +39,30 @@ static void care_free(struct images_call *call) {
 
 /* ---- work ---- */
 
+void agent_images_set_paths(struct agent_images *a, const struct paths *p) {
+    a->paths = p;
+}
+
+static void collect_build_cache(const struct paths *p) {
+    struct err err = {0};
+    uint64_t freed;
+    int r = build_cache_remove(p, &freed, &err);
+    if (r < 0 && r != -EBUSY) log_warn("build.collect", "err=\"%s\"", err.text);
+    if (freed) log_info("build.collect", "freed_bytes=%llu", (unsigned long long) freed);
+}
+
+static int measure(struct care *c) {
+    const Orlop__ImageUsageRequest *q = c->request;
+    const struct agent_images *a = c->call.owner;
+    int r = image_usage(a->store, &c->usage, &c->n, &c->bytes, &c->call.err);
+    if (r < 0 || !q->state || !a->paths) return r;
+    return state_usage_measure(a->paths->state, &c->arena, &c->state, &c->call.err);
+}
+
 static int prune(struct care *c) {
     const Orlop__ImagePruneRequest *q = c->request;
     const struct agent_images *a = c->call.owner;
+    if (q->until_roomy && a->paths && image_disk_is_low(a->store)) collect_build_cache(a->paths);
     const struct strv only = {.v = q->only, .n = q->n_only};
     const struct image_prune p = {.in_use = &c->call.in_use,
                                   .takes = c->call.takes,
@@ -45,6 +70,7 @@ static int prune(struct care *c) {
                                   .n_keep = q->n_keep,
                                   .only = q->filtered ? &only : NULL,
                                   .all = q->all,
+                                  .while_low = q->until_roomy,
                                   .unused_ms = q->unused_ms,
                                   .excess_bytes = q->until_roomy ? image_disk_excess(a->store) : 0};
     return image_prune(a->store, &p, &c->removed, &c->call.err);
@@ -66,11 +92,10 @@ static int name(struct care *c) {
 
 static int run(struct images_call *call) {
     struct care *c = container_of(call, struct care, call);
-    struct image_store *s = call->owner->store;
     if (c->method == ORLOP__METHOD__IMAGE_TAG) return tag(c);
     if (c->method == ORLOP__METHOD__IMAGE_NAME) return name(c);
     if (c->method == ORLOP__METHOD__IMAGE_PRUNE) return prune(c);
-    return image_usage(s, &c->usage, &c->n, &c->bytes, &call->err);
+    return measure(c);
 }
 
 /* ---- answers ---- */
@@ -99,6 +124,8 @@ static void answer_usage(struct care *c) {
     m.images = each;
     m.n_images = c->n;
     m.bytes = c->bytes;
+    m.nodes = &c->state;
+    m.n_nodes = c->state ? 1 : 0;
     bus_answer_pb(c->call.stream, &m.base);
 }
 
@@ -123,7 +150,7 @@ static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
     case ORLOP__METHOD__IMAGE_PRUNE:
         return &orlop__image_prune_request__descriptor;
     case ORLOP__METHOD__IMAGE_USAGE:
-        return &orlop__empty__descriptor;
+        return &orlop__image_usage_request__descriptor;
     case ORLOP__METHOD__IMAGE_SAVE:
         return &orlop__image_save_request__descriptor;
     default:
@@ -165,7 +192,7 @@ bool agent_images__care(struct agent_images *a, struct bus_stream *s, uint32_t m
 /* ---- garbage ---- */
 
 /* Only the scheduler knows which images a revision may want again, so it is asked to prune. Images bring
- * garbage, and nothing else does: so there is no timer. */
+ * garbage, so there is no timer. The leader prunes a nearly full disk by itself (scheduler/api/collect.h). */
 void agent_images__collect(struct agent_images *a, struct bus_conn *c) {
     static const struct bus_stream_ops nobody = {0};
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;

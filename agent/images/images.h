@@ -25,6 +25,7 @@
 #include "manifest.pb-c.h"
 #include "proto/bus/bus.h"
 #include "runtime/base/list.h"
+#include "runtime/base/paths.h"
 #include "runtime/base/str.h"
 #include "runtime/image/image.h"
 
@@ -47,6 +48,9 @@ typedef void agent_images_in_use(void *ctx, const char *whose, struct strv *ret)
 /* STORE is borrowed. Images of started tasks are never removed. */
 must_use int agent_images_new(uv_loop_t *loop, struct image_store *store,
                               agent_images_in_use *in_use, void *ctx, struct agent_images **ret);
+
+/* Usage and garbage collection then cover the rest of the state directory. P is borrowed. */
+void agent_images_set_paths(struct agent_images *a, const struct paths *p);
 
 /* There are other machines: images come from them and go to them directly. All is borrowed. */
 struct agent_images_self {

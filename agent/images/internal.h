@@ -23,6 +23,7 @@ struct agent_images {
     /* The same, for what viewers and tenants ask as often as they like. */
     struct threads looks, walks;
     struct image_store *store;
+    const struct paths *paths; /* NULL: the store is in no state directory */
     agent_images_in_use *in_use;
     void *ctx;
     unsigned refs;          /* the user's, and one for every request under way */

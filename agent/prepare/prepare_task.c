@@ -27,6 +27,7 @@
 #include "proto/value.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/reserve.h"
 #include "runtime/base/str.h"
 #include "runtime/base/words.h"
 #include "runtime/container/cgroup.h"
@@ -169,6 +170,8 @@ static int make_root(struct prepare *p, struct err *err) {
     const Orlop__Resources *limits = p->in->task->spec->resources;
     uint64_t bytes = limits ? limits->root_bytes : 0;
     struct writable w;
+    if (p->in->task->spec->oneoff)
+        reserve_draw(RESERVE_FOR_START); /* it may be there to delete files */
     name_writable(p->task_dir, &w);
     int r = make_writable(p->task_dir, &w, err);
     if (r == 0) r = image_layers(p->in->images, p->out->images.v[0], &p->layers, err);

@@ -7,6 +7,7 @@
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/memory.h"
 #include "agent/session/internal.h"
+#include "proto/disk_space.h"
 #include "proto/tenant.h"
 #include "runtime/base/clock.h"
 #include "runtime/base/log.h"
@@ -202,6 +203,10 @@ void say_heartbeat(struct asession *s) {
     h.cert_until_unix_s = s->core->cert_until_s;
     h.cpu_permille = inventory_cpu_permille();
     h.memory_used_bytes = inventory_memory_used();
+    struct disk_space space;
+    Orlop__DiskSpace disk;
+    if (s->ops->disk && s->ops->disk(s->core, &space) == 0)
+        h.disk = disk_space_to_pb(&space, &disk);
     Orlop__Firewall firewall;
     afirewall_tell(s->firewall, &firewall);
     h.firewall = &firewall;

@@ -16,6 +16,7 @@
 #define ORLOP_AGENT_SESSION_SESSION_H
 
 #include "agent/core/core.h"
+#include "runtime/base/disk.h"
 #include "runtime/base/reach.h"
 
 struct afirewall;
@@ -43,6 +44,7 @@ struct asession_ops {
     Orlop__ImageUse *(*image_use)(void *ctx, uint64_t *ret_serial);
     /* May be NULL. As aroutes_status. */
     Orlop__ProxyStatus *(*proxy)(void *ctx);
+    int (*disk)(struct core *c, struct disk_space *ret); /* for each heartbeat; may be NULL */
 };
 
 /* FIREWALL: its news go with the heartbeats; NULL = none. OPS is kept. */

@@ -14,6 +14,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/reserve.h"
 #include "snapshot_api.pb-c.h"
 
 struct trees_sweep {
@@ -53,7 +54,13 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
         folders_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
     const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
     struct snapstore_swept swept = {0};
-    int r = snapstore_sweep(&store, &what, &swept, &j->err);
+    struct err err = {0};
+    int r = snapstore_sweep(&store, &what, &swept, &err);
+    if (r == -ENOSPC) {
+        reserve_draw(RESERVE_FOR_REMOVAL);
+        r = snapstore_sweep(&store, &what, &swept, &err);
+    }
+    if (r < 0) j->err = err;
     j->freed_bytes += swept.freed_bytes;
     return r == 0 && swept.spared ? err_say(&j->err, -EBUSY, "some trees are too new") : r;
 }

@@ -13,9 +13,10 @@
 #include "runtime/base/buf.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/reserve.h"
 #include "runtime/base/storelog.h"
 
-enum { REWRITE_MIN_BYTES = 1 << 20, REWRITE_FACTOR = 4 };
+enum { REWRITE_MIN_BYTES = 1 << 20, REWRITE_FACTOR = 4, PREALLOCATE_BYTES = 1 << 20 };
 static const char log_name[] = "log", attempts_name[] = "attempts",
                   attempts_aside[] = "attempts.damaged";
 
@@ -27,7 +28,8 @@ struct astore {
     struct buf staged, writing;
     struct buf rewrite; /* framed; not empty: this write replaces the file, WRITING is in it */
     uint64_t rewritten; /* size that the last rewrite left */
-    bool busy;
+    uint64_t allocated; /* the log has blocks up to this offset */
+    bool busy, preallocates;
 };
 
 static int stage(struct astore *s, Orlop__StoreItem *item, struct err *err) {
@@ -297,11 +299,32 @@ void astore_write_begin(struct astore *s, struct astore_write *w) {
     *w = (struct astore_write){.store = s};
 }
 
+/* Best effort: where it fails, appends allocate their own blocks. */
+static void preallocate(struct astore *s) {
+    if (!s->preallocates || s->log.end + PREALLOCATE_BYTES / 2 < s->allocated) return;
+    if (fallocate(s->log.fd, FALLOC_FL_KEEP_SIZE, (off_t) s->log.end, PREALLOCATE_BYTES) == 0)
+        s->allocated = s->log.end + PREALLOCATE_BYTES;
+}
+
+void astore_preallocate(struct astore *s) {
+    s->preallocates = true;
+    preallocate(s);
+}
+
+static int write_batch(struct astore *s, struct err *err) {
+    if (s->rewrite.len) {
+        int r = storelog_rewrite(&s->log, &s->rewrite, err);
+        if (r == 0) s->allocated = 0;
+        if (r != -ENOSPC) return r;
+        buf_reset(&s->rewrite); /* no room for a second file, but an append may fit */
+    }
+    return storelog_append(&s->log, s->writing.data, s->writing.len, true, err);
+}
+
 void astore_write_run(struct astore_write *w) {
-    struct astore *s = w->store;
-    w->status = s->rewrite.len
-                    ? storelog_rewrite(&s->log, &s->rewrite, &w->err)
-                    : storelog_append(&s->log, s->writing.data, s->writing.len, true, &w->err);
+    w->status = write_batch(w->store, &w->err);
+    if (w->status == -ENOSPC) reserve_draw(RESERVE_FOR_REMOVAL); /* for the caller's retry */
+    preallocate(w->store);
 }
 
 int astore_write_done(struct astore_write *w, struct err *err) {

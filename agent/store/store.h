@@ -29,6 +29,8 @@ struct astore;
  * disk before this returns. -EBADMSG: damaged, see log.h. Blocks. */
 must_use int astore_open(const char *dir, const char *boot_id, const char *node,
                          struct astore **ret, struct err *err);
+/* From now on, keep blocks allocated past the end of the log, so that a full disk still records stops. */
+void astore_preallocate(struct astore *s);
 void astore_free(struct astore *s);
 
 const struct astore_info *astore_info(const struct astore *s);

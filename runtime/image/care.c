@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "runtime/base/clock.h"
+#include "runtime/base/disk.h"
 #include "runtime/base/fd.h"
 #include "runtime/base/image_name.h"
 #include "runtime/base/map.h"
@@ -153,6 +154,11 @@ static int remove_some(struct image_store *s, const struct prune *p, choose_fn *
     return r < 0 ? r : 1;
 }
 
+bool image_disk_is_low(const struct image_store *s) {
+    struct disk_space d;
+    return disk_space_read(s->path, &d) == 0 && disk_level(&d) != DISK_OK;
+}
+
 int image_prune(struct image_store *s, const struct image_prune *p, struct image_removed *ret,
                 struct err *err) {
     struct image_removed out = {0};
@@ -162,7 +168,7 @@ int image_prune(struct image_store *s, const struct image_prune *p, struct image
     r = r < 0 ? err_set(err, r, "remove images") : remove_some(s, &sets, choose, &out, err);
     /* One by one: what an image frees, once others share its layers, is known when it is gone. */
     bool more = r >= 0;
-    while (more && out.freed_bytes < p->excess_bytes) {
+    while (more && (out.freed_bytes < p->excess_bytes || (p->while_low && image_disk_is_low(s)))) {
         r = remove_some(s, &sets, choose_oldest, &out, err);
         more = r > 0;
     }

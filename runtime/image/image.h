@@ -249,6 +249,7 @@ struct image_prune {
     uint64_t unused_ms;
     uint64_t
         excess_bytes; /* until so many came free, also what has a name and came from its registry */
+    bool while_low;   /* also go on while image_disk_is_low */
 };
 must_use int image_prune(struct image_store *s, const struct image_prune *p,
                          struct image_removed *ret, struct err *err);
@@ -257,6 +258,7 @@ must_use int image_prune(struct image_store *s, const struct image_prune *p,
 uint64_t image_garbage_ms(uint64_t excess_bytes);
 /* What has to come free until the disk is no longer too full; 0: it is not. */
 uint64_t image_disk_excess(const struct image_store *s);
+bool image_disk_is_low(const struct image_store *s); /* on bytes or inodes: runtime/base/disk.h */
 /* Somebody is about to run it: it counts as used now. */
 void image_use(struct image_store *s, const char *digest);
 

@@ -10,6 +10,7 @@
 #include "runtime/base/fd.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
+#include "runtime/base/reserve.h"
 #include "runtime/image/parts.h"
 #include "runtime/image/users.h"
 
@@ -115,6 +116,7 @@ void image__store_set_limits(struct image_store *s, const struct image_limits *l
 }
 
 int image__store_swap(struct image_store *s, struct image_index *x, struct err *err) {
+    if (x->n < s->index.n) reserve_draw(RESERVE_FOR_REMOVAL);
     int r = image__index_save(s->dir, x, err);
     if (r < 0) return r;
     image__index_fini(&s->index);
