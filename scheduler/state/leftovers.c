@@ -28,6 +28,11 @@ bool leftovers_allow_delete(const struct app *a) {
     return a->removing && (!a->n_tasks || (a->remove_volumes && leftovers_node(a)));
 }
 
+const struct app *leftovers_visible_app(const struct state *s, const char *name) {
+    const struct app *a = state_app(s, name);
+    return a && leftovers_only(a) ? NULL : a;
+}
+
 void leftovers_reset(struct app *a) {
     void *svc;
     if (!leftovers_only(a)) return;

@@ -20,6 +20,8 @@ bool leftovers_allow_delete(const struct app *a);
 static inline bool leftovers_only(const struct app *a) {
     return !a->remove_volumes && leftovers_node(a);
 }
+/* state_app as clients see it: NULL if only leftovers remain. */
+const struct app *leftovers_visible_app(const struct state *s, const char *name);
 /* For apply, before A gets a revision: if clients saw it as removed, its one-shot services must complete again. */
 void leftovers_reset(struct app *a);
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "leftovers.h"
 #include "proto/rules.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
@@ -190,7 +191,8 @@ const struct app *volname_user(const struct state *s, const char *volume, const 
     const uint64_t hash = spec_hash_of(volume);
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
-        if (value != but && names_volume(value, volume, hash)) return value;
+        if (value != but && names_volume(value, volume, hash) && !leftovers_only(value))
+            return value;
     return NULL;
 }
 
