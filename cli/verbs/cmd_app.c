@@ -38,11 +38,10 @@ static int app_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static const struct verb verbs[] = {
-    {"ls", "list the apps", app_ls},
-    {"history", "what each revision of an app changed", app_history},
-    {"rollback", "go back to an older revision", app_rollback},
-    {0}};
+static const struct verb verbs[] = {{"ls", "list the apps", app_ls},
+                                    {"history", "list an app's revisions", app_history},
+                                    {"rollback", "roll back to an older revision", app_rollback},
+                                    {0}};
 
 int cmd_app(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

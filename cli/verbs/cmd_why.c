@@ -16,10 +16,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "why [OPTIONS] [SERVICE|CONTAINER]",
-    .summary =
-        "Explain why a service or container does not run, or say that it does. The cause\n"
-        "comes before the effect. CONTAINER is a name like shop-api-1, or an id. Without an\n"
-        "argument: the whole app.",
+    .summary = "Explain why a service or container is not running, root cause first. CONTAINER\n"
+               "is an ID or a name such as shop-api-1. The default is the whole app.",
     .examples = "orlop why\n"
                 "orlop why -p shop api",
     .max = 1,
@@ -68,7 +66,8 @@ int cmd_why(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json;
     struct args args;
-    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "how to print"}, {0}};
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     char *subject = args.operands[0];
