@@ -10,6 +10,7 @@
 #include "lists.h"
 #include "proto/microvm.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/quota_disk.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/stay.h"
@@ -211,7 +212,7 @@ static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why)
     const struct node *n;
     q.app = manifest;
     q.tenant = manifest->tenant;
-    if (state_app(c->s, c->swap->app))
+    if (leftovers_visible_app(c->s, c->swap->app))
         return err_say(why, -EEXIST, "there is an app %s already", manifest->name);
     int r = *c->asked->node ? landing_node(c->s, c->asked->node, &n, why) : 0;
     if (!r) r = tenants_isolate(c->s, manifest, why);

@@ -9,6 +9,7 @@
 #include "proto/join.h"
 #include "proto/microvm.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/quota_disk.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -294,7 +295,7 @@ static int plan_fills(struct rollback *b, struct err *why) {
 
 int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                   Orlop__SwapBeginRequest *ret, struct err *why) {
-    struct rollback b = {.arena = a, .s = s, .snap = m, .app = state_app(s, m->app)};
+    struct rollback b = {.arena = a, .s = s, .snap = m, .app = leftovers_visible_app(s, m->app)};
     b.swap = ret->swap = lists_new(a, &orlop__swap__descriptor);
     ret->manifest = arena_copy(a, &snaps_manifest(s, m->manifest)->base);
     if (!b.swap || !ret->manifest) return err_set(why, -ENOMEM, "rollback");
