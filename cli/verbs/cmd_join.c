@@ -29,9 +29,8 @@ enum { ANSWER_MS = 10000, RESTART_S = 30 };
 
 static const struct usage usage = {
     .line = "join [OPTIONS] ADDRESS --token -",
-    .summary = "Add this machine to the cluster that has a scheduler at ADDRESS. It must have no\n"
-               "apps of its own. 'orlop init' and 'orlop token create' there print the whole\n"
-               "command.",
+    .summary = "Join this machine to the cluster with a scheduler at ADDRESS. The machine must\n"
+               "have no apps. 'orlop init' and 'orlop token create' print the complete command.",
     .min = 1,
     .max = 1};
 
@@ -248,13 +247,13 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {0, "token", "TOKEN", OPT_TEXT, &j.token,
-         "-: type it, or from standard input; other users can read an argument"},
+         "the token, or - for stdin (safer: other users can read arguments)"},
         {0, "name", "NAME", OPT_TEXT, &j.name,
-         "of this node (default: the host name); one that is taken gets a number"},
+         "node name (default: the host name); a number is appended if it is in use"},
         {0, "address", "HOST[:PORT]", OPT_TEXT, &j.address,
-         "by which other machines reach this one, if it schedules"},
+         "address to advertise to other nodes, for a scheduler"},
         {0, "again", NULL, OPT_FLAG, &j.again,
-         "although it was in a cluster, or is a copy of a node"},
+         "join even if this machine was in a cluster or is a clone of a node"},
         {0, "force", NULL, OPT_FLAG, &j.force, "delete the snapshots that only this machine has"},
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);

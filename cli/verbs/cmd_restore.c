@@ -19,10 +19,9 @@ enum { NODES_MS = 15000, POLL_MS = 200 };
 
 static const struct usage usage = {
     .line = "restore [OPTIONS] FILE",
-    .summary =
-        "Restore the cluster's state from the backup FILE. Apps run again as they did then,\n"
-        "and newer ones are removed. The schedulers stay the same. An encrypted file is\n"
-        "checked whole before anything is done.",
+    .summary = "Restore the cluster state from the backup FILE. Apps return to their saved\n"
+               "state, and newer apps are removed. The set of schedulers is unchanged. An\n"
+               "encrypted file is fully verified first.",
     .examples = "orlop restore --force state.backup",
     .min = 1,
     .max = 1};
@@ -169,9 +168,9 @@ int cmd_restore(struct cli *cli, int argc, char **argv) {
         {'f', "force", NULL, OPT_FLAG, &force,
          "replace existing apps, and give up data that the backup does not record"},
         {0, "passphrase-file", "FILE", OPT_TEXT, &choice.passphrase_file,
-         "it is encrypted, with the first line of FILE; -: of the standard input"},
+         "decrypt with the passphrase on the first line of FILE (- for stdin)"},
         {0, "identity", "FILE", OPT_TEXT, &choice.identity,
-         "it is encrypted, for a key that 'age-keygen' has written to FILE"},
+         "decrypt with the age private key in FILE"},
         {0}};
     struct args args;
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);

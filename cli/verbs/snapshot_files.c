@@ -22,23 +22,21 @@
 
 static const struct usage export_usage = {
     .line = "snapshot export SNAPSHOT FILE",
-    .summary =
-        "Write a snapshot's files into FILE; - is the standard output. It is not encrypted,\n"
-        "and has nothing of the Compose file, no image, no secret and no memory.",
+    .summary = "Export a snapshot's data to FILE (- for stdout), unencrypted. The Compose file,\n"
+               "images, secrets and memory are not included.",
     .min = 2,
     .max = 2};
 static const struct usage import_usage = {
     .line = "snapshot import [OPTIONS] FILE",
-    .summary =
-        "Make a snapshot of what 'export' or 'copy' has written; - is the standard input. The app\n"
-        "must be there: the snapshot gets the revision that it has now. Prints the name.",
+    .summary = "Import a file written by 'export' or 'copy' (- for stdin), and print the\n"
+               "snapshot's name. The app must exist; the snapshot is attached to its current\n"
+               "revision.",
     .min = 1,
     .max = 1};
 static const struct usage copy_usage = {
     .line = "snapshot copy SNAPSHOT NODE|s3:SECRET",
-    .summary =
-        "Copy a snapshot to another node, which gets what it lacks; or, encrypted, into the\n"
-        "S3-like store that a secret describes. A store gets no memory.",
+    .summary = "Copy a snapshot incrementally to another node, or upload it to the S3-compatible\n"
+               "bucket that a secret describes. Uploads are encrypted and omit memory.",
     .examples = "orlop snapshot copy before-upgrade node2\n"
                 "orlop snapshot copy before-upgrade s3:offsite",
     .min = 2,
@@ -249,12 +247,13 @@ int snapshot_import(struct cli *cli, int argc, char **argv) {
     struct import_choice o = {0};
     struct args args;
     struct arena a;
-    const struct opt opts[] = {{0, "name", "NAME", OPT_TEXT, &o.name, "else the one that it had"},
-                               {0, "foreign", NULL, OPT_FLAG, &o.foreign,
-                                "believe a file that this cluster has not written"},
-                               {0, "keys", "DIR", OPT_TEXT, &o.keys,
-                                "a copy of /var/lib/orlop/cluster from where it was written"},
-                               {0}};
+    const struct opt opts[] = {
+        {0, "name", "NAME", OPT_TEXT, &o.name, "snapshot name (default: its original name)"},
+        {0, "foreign", NULL, OPT_FLAG, &o.foreign,
+         "accept another cluster's file, skipping signature verification"},
+        {0, "keys", "DIR", OPT_TEXT, &o.keys,
+         "a copy of the source cluster's /var/lib/orlop/cluster"},
+        {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     arena_init(&a, CLIENT_ARENA_MAX);
