@@ -24,6 +24,7 @@ struct periodic {
     size_t from;          /* the place among the apps where the last plan was full; 0: it was not */
     uint64_t started_idx; /* the scheduler's, at the last look */
     int64_t patient_until_ms; /* with nodes that it has not heard since; monotonic */
+    int64_t clock_offset_ms;  /* the scheduler's, at the last tick */
     bool proposing;
 };
 
