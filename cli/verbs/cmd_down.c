@@ -17,10 +17,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "down [OPTIONS] [SERVICE...]",
-    .summary =
-        "Stop an app and remove it. Its named volumes stay, unless --volumes is given.\n"
-        "Services that depend on others stop first. With SERVICEs, only their containers are\n"
-        "removed.",
+    .summary = "Stop and remove an app, in reverse dependency order. Named volumes are kept\n"
+               "unless --volumes is given. With SERVICEs, remove only their containers.",
     .examples = "orlop down\n"
                 "orlop down -p shop -v  # by its name, with its data",
     .max = -1,
@@ -245,15 +243,15 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {'t', "timeout", "SECONDS", OPT_TEXT, &stop.timeout,
-         "until a container is killed (default: its stop_grace_period)"},
+         "time before a container is killed (default: its stop_grace_period)"},
         {'v', "volumes", NULL, OPT_FLAG, &d.volumes,
          "remove the named volumes too, unless another app uses them"},
         {0, "rmi", "local|all", OPT_TEXT, &d.rmi,
-         "remove the images too: all, or those that were built and have no name of their own"},
-        {'d', "detach", NULL, OPT_FLAG, &d.detach, "return once it is written"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &d.wait_s, "wait at most so long"},
+         "also remove images: all, or only built images without a custom tag"},
+        {'d', "detach", NULL, OPT_FLAG, &d.detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &d.wait_s, "maximum time to wait"},
         {0, "remove-orphans", NULL, OPT_FLAG, &orphans,
-         "also end services that the file does not have (the default, but not of 'orlop compose')"},
+         "also remove services not in the file (default, except in 'orlop compose')"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

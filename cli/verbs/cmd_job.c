@@ -14,20 +14,18 @@
 
 static const struct usage ls_usage = {
     .line = "job ls [OPTIONS]",
-    .summary =
-        "List the services with a schedule: of the app at hand; where there is none, of all apps."};
+    .summary = "List the scheduled jobs of the current app, or of all apps if there is none."};
 static const struct usage history_usage = {
     .line = "job history [OPTIONS] SERVICE",
-    .summary =
-        "List the runs of a job that are kept, the newest first. 'orlop logs' and 'orlop why' "
-        "take their names.",
+    .summary = "List a job's retained runs, newest first. 'orlop logs' and 'orlop why' accept\n"
+               "their names.",
     .min = 1,
     .max = 1};
 static const struct usage run_usage = {
     .line = "job run [OPTIONS] SERVICE",
-    .summary = "Run a job now, as it is deployed and as its 'overlap' allows, and print the name "
-               "of the run.\n"
-               "Waits for its end, and ends with its exit code. ^C ends the waiting, not the run.",
+    .summary = "Run a deployed job now, subject to its 'overlap' policy, and print the run's\n"
+               "name. Waits for the run and returns its exit code. Ctrl-C stops waiting; the run\n"
+               "continues.",
     .min = 1,
     .max = 1};
 
@@ -173,7 +171,7 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     bool detach = false;
     struct args args;
     const struct opt opts[] = {
-        {'d', "detach", NULL, OPT_FLAG, &detach, "return once it is written"}, {0}};
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"}, {0}};
     int r = args_parse(cli, &run_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     Orlop__JobRunRequest q = ORLOP__JOB_RUN_REQUEST__INIT;
@@ -205,9 +203,9 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct verb verbs[] = {{"ls", "list the services with a schedule", job_ls},
-                                    {"history", "list the runs of one", job_history},
-                                    {"run", "run one now", job_run},
+static const struct verb verbs[] = {{"ls", "list scheduled jobs", job_ls},
+                                    {"history", "list a job's runs", job_history},
+                                    {"run", "run a job now", job_run},
                                     {0}};
 
 int cmd_job(struct cli *cli, int argc, char **argv) {

@@ -19,37 +19,36 @@ enum {
 
 static const struct usage activate_usage = {
     .line = "node activate NODE...",
-    .summary = "Let a node that was drained or cordoned have containers again. What has left stays "
-               "where it is:\n'orlop node rebalance' moves containers to it.",
+    .summary = "Make a drained or cordoned node schedulable again. Containers do not move back\n"
+               "until you run 'orlop node rebalance'.",
     .min = 1,
     .max = -1};
-static const struct usage cordon_usage = {.line = "node cordon NODE...",
-                                          .summary =
-                                              "Place nothing new on a node; what runs there stays.",
-                                          .min = 1,
-                                          .max = -1};
+static const struct usage cordon_usage = {
+    .line = "node cordon NODE...",
+    .summary = "Mark a node as unschedulable. Its containers keep running.",
+    .min = 1,
+    .max = -1};
 static const struct usage drain_usage = {
     .line = "node drain [OPTIONS] NODE...",
-    .summary =
-        "Move all containers away from a node, and wait until it is empty. Each leaves when\n"
-        "its successor answers. One with a volume stays until 'orlop move' takes both away.\n"
-        "'orlop node activate' undoes the drain.",
+    .summary = "Move all containers off a node and wait until it is empty. Each container stops\n"
+               "once its replacement is ready. One with a volume stays until you run\n"
+               "'orlop move'. 'orlop node activate' undoes the drain.",
     .min = 1,
     .max = -1};
 static const struct usage demote_usage = {
     .line = "node demote NODE...",
-    .summary = "Make a scheduler a plain node. Its containers keep running.",
+    .summary = "Turn a scheduler into a worker node. Its containers keep running.",
     .min = 1,
     .max = -1};
 static const struct usage rm_usage = {
     .line = "node rm [OPTIONS] NODE...",
-    .summary = "Forget a node that does not come back. Its certificate ends.",
+    .summary = "Remove a node from the cluster and revoke its certificate.",
     .min = 1,
     .max = -1};
 static const struct usage rebalance_usage = {
     .line = "node rebalance [OPTIONS]",
-    .summary = "Move containers to nodes that have joined or have come back: a few at a time, each "
-               "once its\nsuccessor answers."};
+    .summary = "Move containers to new or recovered nodes, a few at a time. Each container stops\n"
+               "once its replacement is ready."};
 
 /* --- modes ---------------------------------------------------------------------------------- */
 
@@ -165,7 +164,7 @@ int node_drain(struct cli *cli, int argc, char **argv) {
     struct drain d = {.timeout_s = NO_TIMEOUT};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &d.detach, "do not wait"},
-        {'t', "timeout", "SECONDS", OPT_NUMBER, &d.timeout_s, "wait at most so long (600)"},
+        {'t', "timeout", "SECONDS", OPT_NUMBER, &d.timeout_s, "maximum time to wait (default 600)"},
         {0}};
     int r = each_run(cli, &drain_usage, opts, drain_one, &d, argc, argv);
     strv_fini(&d.said);
@@ -234,8 +233,9 @@ static void print_moves(const Orlop__NodeRebalanceAnswer *a) {
 int node_rebalance(struct cli *cli, int argc, char **argv) {
     Orlop__NodeRebalanceRequest q = ORLOP__NODE_REBALANCE_REQUEST__INIT;
     bool dry_run = false;
-    const struct opt opts[] = {{0, "dry-run", NULL, OPT_FLAG, &dry_run, "only say what would move"},
-                               {0}};
+    const struct opt opts[] = {
+        {0, "dry-run", NULL, OPT_FLAG, &dry_run, "show the planned moves without applying them"},
+        {0}};
     struct args args;
     int r = args_parse(cli, &rebalance_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
