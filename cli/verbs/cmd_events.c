@@ -22,9 +22,8 @@ enum { LINE_MAX_BYTES = 64 << 10, KEY_MAX = 1024, UNLOGGED_MAX = 4096 };
 static const struct usage usage = {
     .dry_run = true,
     .line = "events [OPTIONS] [SERVICE...]",
-    .summary =
-        "Show what happens to the apps (to one with -p or -f), until ^C. 'orlop help events'\n"
-        "lists the kinds.",
+    .summary = "Stream events until Ctrl-C; -p or -f selects one app. 'orlop help events' lists\n"
+               "the event kinds.",
     .examples = "orlop events --since 10m --no-follow",
     .max = -1,
 };
@@ -227,11 +226,11 @@ int cmd_events(struct cli *cli, int argc, char **argv) {
                         .docker = docker};
     struct args args;
     const struct opt opts[] = {
-        {0, "since", "TIME", OPT_TEXT, &since, "from a time or so long ago (10m) on"},
-        {0, "until", "TIME", OPT_TEXT, &until, "up to a time"},
-        {0, "no-follow", NULL, OPT_CLEAR, &follow, "only what has happened"},
-        {0, "json", NULL, OPT_FLAG, &json, "an object a line"},
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the names of what they are about"},
+        {0, "since", "TIME", OPT_TEXT, &since, "start at a timestamp or relative time (10m)"},
+        {0, "until", "TIME", OPT_TEXT, &until, "stop at this time"},
+        {0, "no-follow", NULL, OPT_CLEAR, &follow, "print past events and exit"},
+        {0, "json", NULL, OPT_FLAG, &json, "print one JSON object per line"},
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only the names of the affected objects"},
         ROWS_FORMAT(&ev.rows.format),
         {0},
     };

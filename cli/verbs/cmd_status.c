@@ -66,7 +66,8 @@ int cmd_status(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json;
     struct args args;
-    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "how to print"}, {0}};
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
