@@ -12,6 +12,7 @@
 
 #include "apply_internal.h"
 #include "changes.h"
+#include "leftovers.h"
 #include "quota.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
@@ -267,7 +268,7 @@ static int check_volumes(const struct state *s, const Orlop__Swap *next, struct 
 int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
     if (!r->swap) return err_say(why, -EINVAL, "the request has no swap");
     const Orlop__Swap *w = snaps_swap(s, r->swap->app);
-    const struct app *a = state_app(s, r->swap->app);
+    const struct app *a = leftovers_visible_app(s, r->swap->app);
     if (r->undo || r->accept) return may_end(w, r, why);
     int e = snaps_check_swap(r->swap, why);
     if (!e && (r->manifest || !a)) e = apply__check_manifest(r->manifest, r->swap->app, why);
