@@ -19,16 +19,14 @@
 
 static const struct usage history_usage = {
     .line = "app history [OPTIONS] [APP]",
-    .summary =
-        "List the revisions of an app that are kept, newest first, and what each one changed.",
+    .summary = "List an app's retained revisions, newest first, and what each one changed.",
     .max = 1};
 static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
-    .summary =
-        "Go back to an older revision, and wait until it runs. That is the one that --to\n"
-        "names; else the one that served before updates failed; else the newest that differs\n"
-        "in more than numbers of containers. With SERVICEs: only these. Volumes and their\n"
-        "data stay as they are, unless it is --snapshot.",
+    .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
+               "is the revision that served before a failed update, or else the newest one that\n"
+               "differs in more than replica counts. With SERVICEs, roll back only those. Volume\n"
+               "data is unchanged unless --snapshot is given.",
     .examples = "orlop app rollback shop\n"
                 "orlop app rollback shop api --to 3\n"
                 "orlop app rollback shop --snapshot before-upgrade",
@@ -134,9 +132,10 @@ int app_history(struct cli *cli, int argc, char **argv) {
     struct rows rows = {.usage = &history_usage, .fields = fields};
     bool quiet = false;
     struct args args;
-    const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "only their numbers"},
-                               ROWS_FORMAT(&rows.format),
-                               {0}};
+    const struct opt opts[] = {
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only revision numbers"},
+        ROWS_FORMAT(&rows.format),
+        {0}};
     int r = args_parse(cli, &history_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     auto_free char *app = args.n ? need(mem_strdup(args.operands[0])) : NULL;
@@ -290,14 +289,15 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     uint32_t to = 0;
     struct args args;
     const struct opt opts[] = {
-        {0, "to", "REVISION", OPT_NUMBER, &to, "which one"},
+        {0, "to", "REVISION", OPT_NUMBER, &to, "revision to roll back to"},
         {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
-         "its revision, and its data in the place of what there is"},
+         "restore this snapshot's revision and data, replacing the current data"},
         {0, "undo", NULL, OPT_FLAG, &how.undo,
-         "a --snapshot has not come to run: bring back what it replaced"},
-        {0, "accept", NULL, OPT_FLAG, &how.accept, "the same: let go of what it replaced"},
-        {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once it is written"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &how.timeout_s, "wait at most so long"},
+         "if the restored app failed to start: bring back the previous data"},
+        {0, "accept", NULL, OPT_FLAG, &how.accept,
+         "if the restored app failed to start: delete the previous data"},
+        {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &how.timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
