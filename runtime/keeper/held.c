@@ -25,6 +25,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
+#include "watchdog.h"
 
 struct held {
     struct anchor *anchor;
@@ -42,7 +43,9 @@ static void drop(struct anchor *a, const char *name) {
     struct held *h = map_del(&a->held, name);
     if (!h) return;
     (void) loop_release(&a->loop, &h->process);
+    watchdog_enter(&a->paths, ""); /* the last close of a FIFO takes its lock */
     fd_close(&h->fd);
+    watchdog_leave();
     loop_free_later(&a->loop, &h->garbage, h);
 }
 

@@ -17,6 +17,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "runtime/base/sys.h"
+#include "unblock.h"
 
 enum { EXIT_USAGE = 2, ARGS_MAX = 32 };
 
@@ -111,6 +112,7 @@ static int run_anchor(const struct options *o, char **argv) {
 
 int main(int argc, char **argv) {
     fd_fill_standard();
+    if (argc > 1 && str_eq(argv[1], UNBLOCK_ROLE)) return unblock_main(argc - 2, argv + 2);
     struct options o = {0};
     if (parse(argc, argv, &o)) {
         log_init("orlop-keeper");

@@ -6,8 +6,7 @@
  * writers all lines of a few milliseconds cost one wake-up together. Requests and exits never wait
  * for that.
  *
- * A container that holds its FIFO's lock makes us wait with it. A tenant's has a relay for that (relay.h); for all
- * it would take a process each.
+ * A container can hold its FIFO's lock, so every use of a FIFO is guarded (watchdog.h).
  *
  * A stream is idle (edge-triggered epoll wakes it), ready (has its turn), or waiting (its token
  * bucket is empty, or the disk is full: the bytes stay in the pipe and the container waits:
@@ -32,6 +31,7 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/sys.h"
+#include "watchdog.h"
 
 enum { FINISH_BYTES_MAX = 8 << 20, PUMP_PACE_MS = 4, STREAM_ROUNDS_MAX = 64 };
 
@@ -170,8 +170,10 @@ static int open_stream(struct keeper *k, struct stream *s, struct err *err) {
 
 int keeper__streams_open(struct keeper *k, struct attempt *a, struct err *err) {
     int r = open_sink(k, a, err);
+    watchdog_enter(&k->paths, a->start.cgroup);
     if (r == 0) r = open_stream(k, &a->out[0], err);
     if (r == 0) r = open_stream(k, &a->out[1], err);
+    watchdog_leave();
     return r;
 }
 
@@ -262,7 +264,12 @@ void keeper__pump_turn(struct keeper *k) {
         list_del(it);
         list_add_tail(&turn, it);
     }
-    while (!list_empty(&turn)) step(k, list_entry(turn.next, struct stream, queue));
+    while (!list_empty(&turn)) {
+        struct stream *s = list_entry(turn.next, struct stream, queue);
+        watchdog_enter(&k->paths, s->owner->start.cgroup);
+        step(k, s);
+        watchdog_leave();
+    }
 }
 
 int64_t keeper__pump_deadline_ms(const struct keeper *k) {
@@ -291,8 +298,10 @@ static void close_stream(struct keeper *k, struct stream *s) {
 }
 
 void keeper__streams_close(struct keeper *k, struct attempt *a) {
+    watchdog_enter(&k->paths, a->start.cgroup);
     close_stream(k, &a->out[0]);
     close_stream(k, &a->out[1]);
+    watchdog_leave();
     char path[PATHS_FULL_MAX];
     (void) unlink(keeper__stdin_path(k, a, path));
     keeper__terminal_close(k, a);
@@ -324,7 +333,9 @@ void keeper__streams_finish(struct keeper *k, struct attempt *a) {
     struct task *t = a->task;
     if (a->terminal.asked) return;       /* the answer wakes the stream */
     bool more = keeper__relay_writes(a); /* before the last look at the FIFOs */
+    watchdog_enter(&k->paths, a->start.cgroup);
     bool out = !t->sink_open || drain(k, &a->out[0]), err = !t->sink_open || drain(k, &a->out[1]);
+    watchdog_leave();
     if (more || !out || !err) return; /* step() comes here again, and so does the next keeper */
     keeper__streams_close(k, a);
     if (!t->sink_open || streams_in_use(t)) return;

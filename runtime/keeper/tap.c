@@ -13,6 +13,7 @@
 
 #include "keeper.h"
 #include "runtime/base/fd.h"
+#include "watchdog.h"
 
 void keeper__tap_close(struct stream *s) {
     if (!s->tap.pipe.ready) return;
@@ -102,7 +103,8 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
         keeper__send_failed(p, req->id, r, "keeper", err.text);
         return;
     }
-    auto_fd int input = open_input(k, a); /* most have none */
+    watchdog_enter(&k->paths, a->start.cgroup);
+    int input = open_input(k, a); /* most have none */
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__KeeperExecStarted s = ORLOP__KEEPER_EXEC_STARTED__INIT;
     s.pid = a->start.pid;
@@ -111,4 +113,6 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
     m.what_case = ORLOP__KEEPER_MESSAGE__WHAT_EXEC_STARTED;
     m.exec_started = &s;
     keeper__send(p, &m, input);
+    fd_close(&input);
+    watchdog_leave();
 }
