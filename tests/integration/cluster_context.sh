@@ -1,7 +1,6 @@
 #!/bin/bash
 # A context uses another scheduler when its first one hangs, has no leader or is off. A node that cannot reach the schedulers'
 # advertised addresses does not report that it has joined.
-# shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 cluster_new 3
 export ORLOP_CONFIG_DIR=$test_dir/config

@@ -1,6 +1,5 @@
 #!/bin/bash
 # `orlop dev --kill` ends a node that has a paused container. With cgroup v1, SIGKILL alone does not.
-# shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../lib/node.sh"
 of_node() { ORLOP_RUN_DIR=$ORLOP_RUN_DIR/nodes/$1 "${@:2}"; }
 for node in node1 node2; do LEFTOVERS_CGROUPS+=" $(of_node $node node_cgroup)"; done
@@ -17,6 +16,7 @@ node=$(orlop ps --format '{{.Node}}')
 expect_code 0 orlop pause db
 if ! orlop dev --kill "$node"; then
     for state in $(of_node "$node" node_cgroups -name freezer.state); do echo THAWED >"$state"; done
+    wait_until 30 of_node "$node" node_cgroups -depth -type d -exec rmdir {} +
     fail "dev --kill $node"
 fi
 expect "cgroups of $node" "" "$(of_node "$node" node_cgroups -type d)"

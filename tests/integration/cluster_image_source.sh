@@ -1,7 +1,6 @@
 #!/bin/bash
 # The node that imported an image goes silent just before `up`, so the leader still has its connection. The image is found on
 # the node that runs a copy.
-# shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 cluster_new 2 # only m1 votes
 cd "$test_dir" || exit 1

@@ -1,7 +1,6 @@
 #!/bin/bash
 # Each of three schedulers loses its disk and is replaced under its own name, as the manual describes. A context keeps working
 # throughout. ORLOP_FULL=1 runs 20 rounds instead of one.
-# shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 
 rounds=1

@@ -1,6 +1,5 @@
 #!/bin/bash
 # `app history` names the secrets and configs that changed, and `app rollback` warns when it restores their earlier values.
-# shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../lib/node.sh"
 node_start
 import busybox
