@@ -18,8 +18,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "doctor [OPTIONS]",
-    .summary = "Check this machine. Say what it lacks for Orlop, and which command repairs that.\n"
-               "Changes nothing. Exits with 1 when containers cannot run.",
+    .summary = "Check this machine's prerequisites, and print a command to fix each problem.\n"
+               "Changes nothing. Exits with 1 if containers cannot run.",
 };
 
 struct report {
@@ -78,7 +78,8 @@ int cmd_doctor(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool json = false;
     struct args args;
-    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "how to print"}, {0}};
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);

@@ -17,15 +17,15 @@
 
 static const struct usage ls_usage = {.line = "node ls [OPTIONS]", .summary = "List the nodes."};
 static const struct usage inspect_usage = {.line = "node inspect [OPTIONS] NODE",
-                                           .summary = "Show everything about a node, as JSON.",
+                                           .summary = "Show node details as JSON.",
                                            .min = 1,
                                            .max = 1};
 
 static const struct usage label_usage = {
     .line = "node label NODE KEY=VALUE|KEY-...",
-    .summary =
-        "Give a node labels, or take them away (KEY-). `deploy.placement.constraints` may ask "
-        "for\nnode.labels.KEY; 'orlop node inspect' shows them. What runs stays where it is.",
+    .summary = "Set node labels, or remove them with KEY-. `deploy.placement.constraints` can\n"
+               "match node.labels.KEY, and 'orlop node inspect' shows the labels. Running\n"
+               "containers are not moved.",
     .examples = "orlop node label web2 disk=ssd",
     .min = 2,
     .max = -1};
@@ -198,15 +198,15 @@ static int node_label(struct cli *cli, int argc, char **argv) {
 
 static const struct verb verbs[] = {
     {"ls", "list the nodes", node_ls},
-    {"label", "give a node labels, for constraints", node_label},
-    {"inspect", "show everything about a node", node_inspect},
+    {"label", "set or remove node labels", node_label},
+    {"inspect", "show node details", node_inspect},
     {"drain", "move all containers away from a node", node_drain},
-    {"cordon", "place nothing new on a node", node_cordon},
-    {"activate", "let a node have containers again", node_activate},
+    {"cordon", "mark a node as unschedulable", node_cordon},
+    {"activate", "mark a node as schedulable again", node_activate},
     {"rebalance", "move containers to nodes that have joined", node_rebalance},
     {"placement", "spread or pack containers; overcommit", node_placement},
-    {"demote", "make a scheduler a plain node", node_demote},
-    {"rm", "forget a node that does not come back", node_rm},
+    {"demote", "turn a scheduler into a worker node", node_demote},
+    {"rm", "remove a node from the cluster", node_rm},
     {0}};
 
 int cmd_node(struct cli *cli, int argc, char **argv) {

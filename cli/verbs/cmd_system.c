@@ -166,7 +166,7 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {'v', "verbose", NULL, OPT_FLAG, &each, "each image, and each node's largest volumes"},
-        {0, "format", "table|json", OPT_TEXT, &format, "how to print it"},
+        {0, "format", "table|json", OPT_TEXT, &format, "output format"},
         {0}};
     int r = args_parse(cli, &df_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -196,9 +196,9 @@ static int system_df(struct cli *cli, int argc, char **argv) {
 static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
     static const struct usage usage = {
         .line = "system dial-stdio",
-        .summary = "Be this machine's docker.sock on standard input and output. 'docker -H "
-                   "ssh://HOST' runs\n"
-                   "'docker system dial-stdio' there: a link 'docker' to 'orlop' will do."};
+        .summary =
+            "Connect stdin and stdout to the local docker.sock. 'docker -H ssh://HOST' runs\n"
+            "'docker system dial-stdio' on HOST, where 'docker' can be a link to 'orlop'."};
     char path[PATHS_FULL_MAX];
     struct err err = {0};
     struct args args;

@@ -27,10 +27,10 @@
 
 static const struct usage load_usage = {
     .line = "image load [OPTIONS]",
-    .summary = "Take in the images of a tar that 'orlop image save' or 'docker save' has written."};
+    .summary = "Load images from an archive written by 'orlop image save' or 'docker save'."};
 static const struct usage save_usage = {
     .line = "image save [OPTIONS] IMAGE...",
-    .summary = "Write images with their names into a tar, which 'load' takes, and so does Docker.",
+    .summary = "Save images and their tags to a tar archive for 'load' or 'docker load'.",
     .min = 1,
     .max = -1};
 
@@ -39,7 +39,7 @@ int cmd_image_load(struct cli *cli, int argc, char **argv) {
     bool quiet = false;
     struct args args;
     const struct opt opts[] = {
-        {'i', "input", "FILE", OPT_TEXT, &input, "instead of the standard input"},
+        {'i', "input", "FILE", OPT_TEXT, &input, "read from this file instead of stdin"},
         {'q', "quiet", NULL, OPT_FLAG, &quiet, NULL},
         {0}};
     int r = args_parse(cli, &load_usage, opts, false, argc, argv, &args);
@@ -91,7 +91,7 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
     const char *output = NULL;
     struct args args;
     const struct opt opts[] = {
-        {'o', "output", "FILE", OPT_TEXT, &output, "instead of the standard output"}, {0}};
+        {'o', "output", "FILE", OPT_TEXT, &output, "write to this file instead of stdout"}, {0}};
     int r = args_parse(cli, &save_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     Orlop__ImageSaveRequest q = ORLOP__IMAGE_SAVE_REQUEST__INIT;
@@ -111,7 +111,7 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
 /* ---- tag ---- */
 
 static const struct usage tag_usage = {
-    .line = "image tag IMAGE NAME", .summary = "Give IMAGE one more name.", .min = 2, .max = 2};
+    .line = "image tag IMAGE NAME", .summary = "Add a tag to IMAGE.", .min = 2, .max = 2};
 
 int cmd_image_tag(struct cli *cli, int argc, char **argv) {
     struct args args;
@@ -137,11 +137,11 @@ int cmd_image_tag(struct cli *cli, int argc, char **argv) {
 
 /* ---- history ---- */
 
-static const struct usage history_usage = {
-    .line = "image history [OPTIONS] IMAGE",
-    .summary = "Show the steps that made an image, the newest first.",
-    .min = 1,
-    .max = 1};
+static const struct usage history_usage = {.line = "image history [OPTIONS] IMAGE",
+                                           .summary =
+                                               "Show an image's build history, newest first.",
+                                           .min = 1,
+                                           .max = 1};
 
 struct history {
     bool whole, quiet;
@@ -188,17 +188,17 @@ static int history_one(void *ctx, struct client *c, char *name, struct arena *a)
 
 int cmd_image_history(struct cli *cli, int argc, char **argv) {
     struct history h = {0};
-    const struct opt opts[] = {{0, "no-trunc", NULL, OPT_FLAG, &h.whole, "whole commands"}, {0}};
+    const struct opt opts[] = {
+        {0, "no-trunc", NULL, OPT_FLAG, &h.whole, "do not truncate commands"}, {0}};
     return each_run(cli, &history_usage, opts, history_one, &h, argc, argv);
 }
 
 /* ---- prune ---- */
 
-static const struct usage prune_usage = {.line = "image prune [OPTIONS]",
-                                         .summary =
-                                             "Remove images without a name that no container and "
-                                             "no revision of an app uses; with --all\n"
-                                             "also those with a name."};
+static const struct usage prune_usage = {
+    .line = "image prune [OPTIONS]",
+    .summary = "Remove untagged images that no container or app revision uses. With --all,\n"
+               "remove unused tagged images too."};
 
 struct prune {
     bool all, force, builds, quiet;
@@ -293,13 +293,13 @@ int cmd_image_prune(struct cli *cli, int argc, char **argv) {
     struct prune p = {0};
     struct args args;
     const struct opt opts[] = {
-        {'a', "all", NULL, OPT_FLAG, &p.all, "those with a name, too"},
-        {0, "builds", NULL, OPT_FLAG, &p.builds,
-         "the cache of 'orlop build' on this machine instead"},
-        {0, "unused", "TIME", OPT_TEXT, &p.unused, "for so long, as 72h or 30d"},
-        {'f', "force", NULL, OPT_FLAG, &p.force, "do not ask"},
+        {'a', "all", NULL, OPT_FLAG, &p.all, "also remove unused tagged images"},
+        {0, "builds", NULL, OPT_FLAG, &p.builds, "remove this machine's build cache instead"},
+        {0, "unused", "TIME", OPT_TEXT, &p.unused,
+         "only images unused for this long, such as 72h or 30d"},
+        {'f', "force", NULL, OPT_FLAG, &p.force, "do not prompt for confirmation"},
         {0, "filter", "KEY=VALUE", OPT_LIST, &p.filters,
-         "those made before until=24h; with or without a label=KEY[=VALUE], label!=..."},
+         "filter by creation time (until=24h), label=KEY[=VALUE] or label!=..."},
         {0}};
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (!r) mem_free(args.operands);
