@@ -4,6 +4,7 @@
 #include "runtime/base/clock.h"
 #include "runtime/base/mem.h"
 #include "scheduler/api/problem_list.h"
+#include "scheduler/cluster/timekeeper.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/times.h"
 #include "scheduler/plan/due.h"
@@ -97,10 +98,19 @@ static bool knows_nodes(struct periodic *x) {
     return true;
 }
 
+static void follow_clock(struct periodic *x) {
+    struct sched *s = x->measure.sched;
+    if (s->ready) timekeeper_tick(s);
+    /* The time was set back: samples and trends have timestamps in the future. */
+    if (s->clock_offset_ms < x->clock_offset_ms) figures_fini(&x->measure.figures);
+    x->clock_offset_ms = s->clock_offset_ms;
+}
+
 static void on_second(uv_timer_t *t) {
     enum { MANY_TASKS = 4000 }; /* each plan and each view has arrays of them */
     struct periodic *x = t->data;
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
+    follow_clock(x);
     bool may_plan = x->measure.sched->ready && knows_nodes(x);
     snapshots_tick(&x->snapshots, may_plan);
     if (x->measure.sched->ready) {
