@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "leftovers.h"
 #include "proto/rules.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
@@ -187,11 +186,26 @@ static bool names_volume(const struct app *a, const char *volume, uint64_t hash)
     return false;
 }
 
+/* A is removed, apart from tasks on dead nodes that do not mount VOLUME. */
+static bool has_released(const struct app *a, const char *volume) {
+    void *value;
+    if (!a->removing || a->remove_volumes || !a->n_tasks || a->state->rules < RULES_DEAD_NODES)
+        return false;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (!t->node || t->node->up || volname_of_task(t, volume)) return false;
+        }
+    }
+    return true;
+}
+
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but) {
     const uint64_t hash = spec_hash_of(volume);
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
-        if (value != but && names_volume(value, volume, hash) && !leftovers_only(value))
+        if (value != but && names_volume(value, volume, hash) && !has_released(value, volume))
             return value;
     return NULL;
 }
