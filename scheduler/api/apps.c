@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "app_state.h"
 #include "blank.h"
 #include "describe.h"
 #include "handlers.h"

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "blank.h"
-#include "blocker.h"
 #include "job_words.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
@@ -454,36 +453,4 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     if (!fill_notes(d, svc, out)) return NULL;
     if (!out->detail || !out->update_text || (tasks && !fill_tasks(d, svc, out))) return NULL;
     return out;
-}
-
-/* --- an app ---------------------------------------------------------------------------------- */
-
-static bool is_degraded(struct blockers *b, const struct service *svc,
-                        const Orlop__ServiceStatus *st) {
-    return st->failed || update_has_failed(svc) || *blocker_of_service(b, svc, st);
-}
-
-static const char *state_of_services(struct blockers *b, const struct app *a) {
-    bool settled = true, rests = false, works = false, empty = true;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        empty &= svc->oneoff ? svc->removed || rule_oneoff_over(svc) : !rule_replicas(svc);
-        if (svc->oneoff) continue;
-        const Orlop__ServiceStatus *st = describe_service(b->d, svc, false);
-        if (!st) return "unknown";
-        if (is_degraded(b, svc, st)) return "degraded";
-        settled &= st->settled;
-        rests |= svc->n_resting || svc->job.stopped;
-        works |= st->running || (!str_empty(st->schedule) && !svc->job.stopped);
-    }
-    if (!settled) return "deploying";
-    return (rests || empty) && !works ? "stopped" : "running";
-}
-
-const char *describe_app_state(struct describe *d, const struct app *a) {
-    struct blockers b = {.d = d};
-    const char *state = a->removing ? "removing" : state_of_services(&b, a);
-    blockers_fini(&b);
-    return state;
 }

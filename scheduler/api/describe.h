@@ -87,9 +87,6 @@ bool describe_closed_ports(struct describe *d, const struct service *svc, char *
 /* The same for each that is a program's on some machine. */
 bool describe_taken_ports(struct describe *d, const struct service *svc, char **notes,
                           size_t *n_notes);
-/* "running", "stopped" (by people, and nothing else of it runs), "degraded" (a service or its update has failed,
- * or is blocked), "deploying", "removing" */
-const char *describe_app_state(struct describe *d, const struct app *a);
 
 /* Why a task is not running well, as one sentence; "" = it is. In ERR's text. */
 void describe_trouble(struct describe *d, const struct task *t, struct err *ret);

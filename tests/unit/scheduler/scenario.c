@@ -8,6 +8,7 @@
 
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
+#include "scheduler/api/app_state.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/plan/foresee.h"
