@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "blocker.h"
 #include "describe.h"
 #include "handlers.h"
 #include "jobs.h"
@@ -281,11 +282,21 @@ static void explain_replicas(struct why *w, const struct service *svc) {
                                untold, svc->name));
 }
 
+/* Outdated replicas are not explained one by one, but one of them may block the service. */
+static void explain_blocker(struct why *w, const struct service *svc,
+                            const Orlop__ServiceStatus *st) {
+    struct blockers b = {.d = &w->d};
+    const char *text = update_is_blocked(svc) ? "" : blocker_of_service(&b, svc, st);
+    if (*text) say(w, describe_printf(&w->d, "%s is blocked: %s", svc->name, text));
+    blockers_fini(&b);
+}
+
 static void explain_own(struct why *w, const struct service *svc) {
     Orlop__ServiceStatus *st = describe_service(&w->d, svc, false);
     if (!st) return;
     explain_rest(w, svc);
     explain_replicas(w, svc);
+    if (st->outdated) explain_blocker(w, svc, st);
     if (st->outdated) explain_outdated(w, svc, st->outdated);
     if (*st->update_text) say(w, describe_printf(&w->d, "%s: %s", svc->name, st->update_text));
     if (!st->settled || *st->update_text) w->healthy = false;
