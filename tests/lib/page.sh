@@ -13,7 +13,7 @@
 # A command that only looks, or has "# a moment later", is asked until it says what is shown. PAGE_SHOW=1 prints what each one has said.
 # shellcheck shell=bash
 declare -A page_words
-page_looks='^(curl|docker ps|orlop (ps|why|logs|(node|app|tenant) ls|job history))( |$)|# a moment later'
+page_looks='^(curl|docker ps|orlop (ps|status|why|logs|(node|app|tenant) ls|job history))( |$)|# a moment later'
 
 squeeze() { sed -E 's/[[:space:]]+/ /g; s/^ //; s/ $//; /^$/d'; }
 
