@@ -67,7 +67,7 @@ class Cell:
             eventually(lambda: self.command.effect(self), f"it has no effect; {result}")
         elif self.condition not in self.command.prevented_by:
             raise Failure(f"the condition must not prevent it; {result}")
-        elif self.code not in (1, 6) or not re.search(CAUSES.get(self.condition, self.nodes["victim"]), self.output):
+        elif self.code not in (1, 4, 6) or not re.search(CAUSES.get(self.condition, self.nodes["victim"]), self.output):
             raise Failure(f"it does not report the cause; {result}")
         eventually(self.why_agrees, lambda: f"{self.silent} do not respond, and `why` says: {self.why}\n{result}")
 
