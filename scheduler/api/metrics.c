@@ -101,8 +101,10 @@ static void add_problems(struct gather *g, const char *tenant) {
         all++;
         critical += str_eq(m->severity, PROBLEM_CRITICAL);
     }
-    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "severity", PROBLEM_CRITICAL))) *v = critical;
-    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "severity", PROBLEM_WARNING))) *v = all - critical;
+    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "tenant", tenant, "severity", PROBLEM_CRITICAL)))
+        *v = critical;
+    if ((v = ADD_ROW(g, METRICS_OF_SEVERITIES, "tenant", tenant, "severity", PROBLEM_WARNING)))
+        *v = all - critical;
 }
 
 static void add_node(struct gather *g, const struct node *n) {
