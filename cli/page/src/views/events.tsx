@@ -16,8 +16,8 @@ const DRAW_MS = 100;
 const STEP = /^task\.(created|assigned|preparing|starting|health_starting|draining|stop|stopping|gone|deleted)$/;
 const TONES: [RegExp, Tone][] = [
   [/\.(failed|rejected|unhealthy|oom|down|orphaned)$/, "bad"],
-  [/\.(restarted|silent|unknown|preempted|missed|skipped|limit)$/, "warn"],
-  [/\.(running|healthy|up|completed?)$/, "good"],
+  [/\.(restarted|silent|unknown|preempted|missed|skipped|limit|opened)$/, "warn"],
+  [/\.(running|healthy|up|completed?|resolved)$/, "good"],
   [/^(app|service)\./, "busy"],
 ];
 const toneOf = (kind: string) => TONES.find(([pattern]) => pattern.test(kind))?.[1] ?? "idle";
