@@ -99,21 +99,25 @@ int journal_pack_snapshot(const struct journal *j, ProtobufCBinaryData *ret) {
     return r;
 }
 
-static int apply_journal(struct journal *j, const Orlop__Journal *m) {
+static int apply_journal(struct journal *j, const Orlop__Journal *m, int64_t now_ms) {
     bool own = m->origin == j->origin;
     if (own && m->next_event > j->next_event) j->next_event = m->next_event;
-    for (size_t i = 0; !own && i < m->n_events; i++) events_import(j->events, m->events[i]);
+    for (size_t i = 0; !own && i < m->n_events; i++) {
+        Orlop__Event *e = m->events[i]->event;
+        if (e && e->time_unix_ms > now_ms) e->time_unix_ms = now_ms;
+        events_import(j->events, m->events[i]);
+    }
     for (size_t i = 0; i < m->n_resolved; i++) problem_table_remove(&j->logged, m->resolved[i]);
     for (size_t i = 0; i < m->n_opened; i++)
         if (!problem_table_put(&j->logged, m->opened[i])) return -ENOMEM;
     return 0;
 }
 
-int journal_apply(struct journal *j, ProtobufCBinaryData data) {
+int journal_apply(struct journal *j, ProtobufCBinaryData data, int64_t now_ms) {
     struct arena a;
     arena_init(&a, JOURNAL_BUDGET);
     const Orlop__Journal *m = arena_unpack(&a, &orlop__journal__descriptor, data.data, data.len);
-    int r = m ? apply_journal(j, m) : a.exhausted && !a.over ? -ENOMEM : 0;
+    int r = m ? apply_journal(j, m, now_ms) : a.exhausted && !a.over ? -ENOMEM : 0;
     arena_fini(&a);
     return r;
 }
@@ -122,5 +126,5 @@ int journal_restore(struct journal *j, ProtobufCBinaryData data) {
     problem_table_clear(&j->logged);
     if (!data.len) return 0;
     events_clear(j->events);
-    return journal_apply(j, data);
+    return journal_apply(j, data, INT64_MAX);
 }

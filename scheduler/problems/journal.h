@@ -27,8 +27,9 @@ struct journal {
 must_use int journal_pack_entry(struct journal *j, const struct problem_table *live,
                                 ProtobufCBinaryData *ret);
 must_use int journal_pack_snapshot(const struct journal *j, ProtobufCBinaryData *ret);
-/* Malformed DATA is ignored: the cluster's state does not depend on it. */
-must_use int journal_apply(struct journal *j, ProtobufCBinaryData data);
+/* Malformed DATA is ignored: the cluster's state does not depend on it. No event is dated after NOW_MS: the
+ * cluster's time may have gone back since the entry was proposed. */
+must_use int journal_apply(struct journal *j, ProtobufCBinaryData data, int64_t now_ms);
 must_use int journal_restore(struct journal *j, ProtobufCBinaryData data);
 
 #endif

@@ -79,7 +79,8 @@ void problems_observe(struct sched *s, const struct change *c) {
         clamp_start_times(&s->problems->live, c->time_ms);
         clamp_start_times(&s->problems->journal.logged, c->time_ms);
     }
-    if (c->kind == CHANGE_JOURNAL && journal_apply(&s->problems->journal, c->journal) < 0)
+    if (c->kind == CHANGE_JOURNAL &&
+        journal_apply(&s->problems->journal, c->journal, s->state.now_ms) < 0)
         sched_die("no memory for the journal");
     if (!s->ready) return;
     if (c->kind == CHANGE_APP_DELETED) resolve_app(live_table(s), c->app->name);
@@ -114,6 +115,8 @@ static void derive_nodes(struct sched *s, const struct problem_sink *to) {
         struct node_facts facts = {0};
         if (n->up || info.connected) {
             facts.disk = info.disk;
+            facts.clock_skew_ms = info.clock_known ? info.clock_skew_ms : 0;
+            facts.cert_until_s = info.cert_until_s;
         }
         problems_derive_node(to, n, &facts);
     }

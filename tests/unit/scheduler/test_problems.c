@@ -254,8 +254,8 @@ static unsigned replicate(void) {
         ProtobufCBinaryData entry = {0};
         assert_int_equal(journal_pack_entry(&leader, &live, &entry), 0);
         if (!entry.len) return n;
-        assert_int_equal(journal_apply(&leader, entry), 0);
-        assert_int_equal(journal_apply(&follower, entry), 0);
+        assert_int_equal(journal_apply(&leader, entry, sc.now_ms), 0);
+        assert_int_equal(journal_apply(&follower, entry, sc.now_ms), 0);
         mem_free(entry.data);
     }
 }
@@ -289,11 +289,23 @@ static void test_snapshot_has_each_event_once(void **state) {
     assert_int_equal(journal_restore(&follower, snapshot), 0);
     assert_int_equal(replicate(), 1);
     snapshot.len--;
-    assert_int_equal(journal_apply(&follower, snapshot), 0); /* malformed: ignored */
+    assert_int_equal(journal_apply(&follower, snapshot, sc.now_ms), 0); /* malformed: ignored */
     mem_free(snapshot.data);
     assert_string_equal(events_of(&follower),
                         "problem.opened:node.down scheduler.leader snapshot.failed");
     assert_int_equal(start_of_first(&follower.logged), 1000);
+}
+
+static void test_no_event_stays_in_the_future(void **state) {
+    Orlop__Event e;
+    (void) state;
+    pass(9000, 1, 0);
+    sc.now_ms = 2000;
+    assert_int_equal(replicate(), 1);
+    events_note(leader.events,
+                &(struct change){.kind = CHANGE_CLOCK_SET, .idx = 7, .time_ms = 2000});
+    assert_true(events_get(leader.events, &(uint64_t){0}, &e) && e.time_unix_ms == 2000);
+    assert_true(events_get(follower.events, &(uint64_t){0}, &e) && e.time_unix_ms == 2000);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -311,6 +323,7 @@ int main(void) {
         TEST(test_delay_and_flapping),
         TEST(test_journal_writes_only_changes),
         TEST(test_snapshot_has_each_event_once),
+        TEST(test_no_event_stays_in_the_future),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
