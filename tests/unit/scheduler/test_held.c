@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "scheduler/api/blocker.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/api/routing.h"
@@ -22,6 +23,7 @@ struct bus_stream {
     void *ctx;
     int failed;
     unsigned answers;
+    uint64_t mark; /* of the last answer */
 };
 
 static struct {
@@ -36,7 +38,7 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
     s->ctx = ctx;
 }
 void bus_answer_pb(struct bus_stream *s, const ProtobufCMessage *m) {
-    (void) m;
+    s->mark = ((const Orlop__AppStatusAnswer *) m)->mark;
     s->answers++;
 }
 void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
@@ -86,6 +88,21 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     m->settled = f.settled;
     f.looks++;
     return m;
+}
+char *describe_printf(struct describe *d, const char *fmt, ...) {
+    return arena_strdup(&d->arena, fmt);
+}
+char *blocker_of_service(struct blockers *b, const struct service *svc,
+                         const Orlop__ServiceStatus *st) {
+    (void) b, (void) svc, (void) st;
+    return "";
+}
+char *blocker_of_node(struct blockers *b, const struct task *t) {
+    (void) b, (void) t;
+    return "";
+}
+void blockers_fini(struct blockers *b) {
+    (void) b;
 }
 
 static int setup(void **state) {
@@ -169,15 +186,11 @@ static void test_a_turn_looks_at_an_app_once(void **state) {
     assert_int_equal(state__add_app(&f.sched.state, "shop", &a), 0);
     a->spec = p;
     assert_int_equal(state__add_service(&f.sched.state, a, "web", &svc), 0);
-    f.sched.turning = true; /* the mark, as a client has it from its first answer */
     assert_int_equal(ask(&first, "shop", 1), 0);
-    uint64_t mark = (uintptr_t) map_get(&f.sched.marks, "shop");
-    f.sched.turning = false;
-    map_fini(&f.sched.marks);
     assert_int_equal(first.answers, 1);
     end(&first);
 
-    for (size_t i = 0; i < 3; i++) assert_int_equal(ask(&s[i], "shop", mark), 0);
+    for (size_t i = 0; i < 3; i++) assert_int_equal(ask(&s[i], "shop", first.mark), 0);
     f.looks = 0;
     turn();
     assert_int_equal(f.looks, 1);
