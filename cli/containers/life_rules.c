@@ -95,7 +95,8 @@ enum progress_mark life_look(Orlop__LifeVerb verb, enum life_wait wait, const Or
     case ORLOP__LIFE_VERB__LIFE_PAUSE:
         return !t || !runs(t) || t->paused ? PROGRESS_DONE : PROGRESS_BUSY;
     case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
-        return !t || !t->paused ? PROGRESS_DONE : PROGRESS_BUSY;
+        /* t->paused clears with the request; the status clears when the node has thawed it. */
+        return !t || !(t->paused || (runs(t) && t->status->paused)) ? PROGRESS_DONE : PROGRESS_BUSY;
     case ORLOP__LIFE_VERB__LIFE_REMOVE:
         return t && str_eq(t->task, before) ? PROGRESS_BUSY : PROGRESS_DONE;
     case ORLOP__LIFE_VERB__LIFE_RENAME: /* it is done at once */

@@ -463,8 +463,10 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
         struct container *c = &x->list[i];
         if (c->mark != PROGRESS_BUSY) continue;
         if (c->oneoff || c->older) see_by_id(x, c, arena);
-        c->mark =
-            takes_time(x, verb) ? life_look(verb, wait_of(x, c), c->now, c->before) : PROGRESS_DONE;
+        if (takes_time(x, verb))
+            c->mark = life_look(verb, wait_of(x, c), c->now, c->before);
+        else if (!*blocker_of(c, verb))
+            c->mark = PROGRESS_DONE;
         if (c->mark == PROGRESS_BUSY && ((starts(verb) && is_hopeless(c)) || is_held_back(c, verb)))
             c->mark = PROGRESS_FAILED;
         busy += c->mark == PROGRESS_BUSY && !(x->life->before_removal && *blocker_of(c, verb));

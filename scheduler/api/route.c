@@ -90,7 +90,10 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
         const struct node *n = state_node(&s->state, node);
         char down[TOLD_TEXT_MAX];
         if (n && told_down(n, clock_unix_ms(), down))
-            bus_fail(stream, unheard(s, n, method), "node %s: nobody reaches what is there", down);
+            bus_fail(stream, unheard(s, n, method),
+                     "node %s, so its containers and files are unreachable. Start the node; `orlop "
+                     "status` shows what to do if it is lost",
+                     down);
         else
             bus_fail(stream, n ? unheard(s, n, method) : -ENOENT,
                      n ? "node %s is not connected: is its agent running?" : "there is no node %s",

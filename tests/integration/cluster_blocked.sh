@@ -45,7 +45,8 @@ expect_match "a completed migration is not counted" "shop .*2/2" "$(cli app ls)"
 expect_code 0 site up
 expect_match "a replica runs on m2" m2 "$(site ps web --format '{{.Node}}')"
 expect_code 0 site exec -T cache touch /data/old
-for app in stopped removed; do expect_code 0 cli -f shop.yaml -p $app up db; done
+for app in stopped paused removed; do expect_code 0 cli -f shop.yaml -p $app up db; done
+expect_code 0 cli -p paused pause
 
 machine_kill 2
 is_degraded() { [[ $(cli app ls | grep '^shop ') == *degraded* ]]; }
@@ -67,6 +68,7 @@ expect_blocked 6 shop up web
 expect_blocked 1 cli compose -f shop.yaml -p shop up -d
 expect_blocked 6 shop run -T --no-deps db touch /data/late
 expect_blocked 6 cli -p stopped stop
+expect_blocked 6 cli -p paused unpause
 expect_blocked 1 cli -p removed down
 
 expect_code 0 site down -v
@@ -89,5 +91,5 @@ wait $patient_up || fail "up --wait-timeout gave up: $(cat patient.out)"
 expect_code 1 shop exec -T db test -e /data/late
 is_cleaned_up() { out=$(cli network ls) && ! [[ $out =~ site_default|removed_default ]]; }
 wait_until 60 is_cleaned_up || fail "the removals do not finish: $(cli task ls)"
-for app in shop stopped; do expect_code 0 cli -p $app down -v; done
+for app in shop stopped paused; do expect_code 0 cli -p $app down -v; done
 echo PASSED
