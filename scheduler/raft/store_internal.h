@@ -61,6 +61,9 @@ struct store {
     size_t vital_left;   /* bytes that vital proposals may still take of a full disk */
     uint64_t flight_idx; /* index of the first of FLIGHT */
     uint64_t flight_term;
+    int64_t yield_ms; /* when store__yield last began a transfer */
+    unsigned yields;  /* since its last pause */
+    bool yielding;    /* proposals wait: C-Raft takes none during a transfer */
     bool in_flight;
     bool leading;
     bool closing;
@@ -112,7 +115,8 @@ void store__wake(struct store *s); /* store__turn comes soon */
 /* store_members.c */
 /* No majority without a member whose disk is full: ordinary entries would use up its reserve. */
 bool store__needs_full_peer(struct store *s);
-void store__yield(struct store *s); /* our disk is full: somebody with room leads */
+/* Our disk is full. True: a transfer of the leadership to a member with room has begun. */
+bool store__yield(struct store *s);
 void store__init_members(struct store *s);
 void store__set_times(struct store *s);
 void store__turn(struct store *s);   /* once a loop turn */

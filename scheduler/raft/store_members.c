@@ -242,13 +242,30 @@ bool store__needs_full_peer(struct store *s) {
     return full && usable <= voters / 2;
 }
 
-void store__yield(struct store *s) {
+static void on_yielded(void *ctx) {
+    struct store *s = ctx;
+    s->yielding = false;
+    if (!s->closing) store__wake(s);
+}
+
+/* A member that is still writing ignores the transfer, so it is tried twice. After that, the pause lets the
+ * waiting proposals through. */
+bool store__yield(struct store *s) {
+    enum { ATTEMPTS = 2, PAUSE_MS = 2 * STORE__ELECTION_MAX_MS };
+    int64_t now = clock_mono_ms();
+    if (now - s->yield_ms >= PAUSE_MS) s->yields = 0;
+    if (s->yields == ATTEMPTS) return false;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         if (v->role != RAFT_VOTER || v->id == s->id) continue;
         if (!links_is_up(&s->links, v->id) || !links_has_room(&s->links, v->id)) continue;
-        if (transfer(s, v->id, NULL, NULL) == 0) return;
+        if (transfer(s, v->id, on_yielded, s) < 0) continue;
+        s->yielding = true;
+        s->yields++;
+        s->yield_ms = now;
+        return true;
     }
+    return false;
 }
 
 /* --- what others see ------------------------------------------------------------------------- */

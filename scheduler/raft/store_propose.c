@@ -118,7 +118,8 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf) {
 static void on_pump(uv_idle_t *h);
 
 static void pump_later(struct store *s) {
-    if (!s->closing && !s->in_flight && !list_empty(&s->queue)) uv_idle_start(&s->pump, on_pump);
+    if (!s->closing && !s->in_flight && !s->yielding && !list_empty(&s->queue))
+        uv_idle_start(&s->pump, on_pump);
 }
 
 void store__wake(struct store *s) {
@@ -197,14 +198,14 @@ static void on_pump(uv_idle_t *h) {
     struct store *s = container_of(h, struct store, pump);
     uv_idle_stop(h);
     store__turn(s);
-    if (s->in_flight || s->closing || list_empty(&s->queue)) return;
+    if (s->in_flight || s->yielding || s->closing || list_empty(&s->queue)) return;
     bool full = datadir_is_full(s->dirfd, STORE_RESERVE_BYTES);
+    if (full && store__yield(s)) return; /* the callers retry with the next leader */
     bool peers_full = store__needs_full_peer(s);
     if (!peers_full && (!full || !datadir_is_full(s->dirfd, REFILL_BYTES)))
         s->vital_left = STORE__VITAL_BYTES;
     if (full || peers_full) refuse_queue(s);
     if (!list_empty(&s->queue)) give_batch(s);
-    if (full) store__yield(s); /* behind the batch: who hands over takes no entries */
 }
 
 void store__next_batch(struct store *s) {
