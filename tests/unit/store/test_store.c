@@ -409,7 +409,7 @@ static void propose_vital(struct machine *m, size_t len, int status) {
     if ((m->acked > acked) != (status == 0)) _exit(98);
 }
 
-/* Starts on a disk without a free byte; takes only what is vital, and all when there is room. */
+/* Starts on a disk without a free byte; takes only vital entries, and more of them when there is room. */
 static void start_on_a_full_disk(void) {
     struct machine m;
     if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 ||
@@ -431,12 +431,15 @@ static void start_on_a_full_disk(void) {
         }
         propose(&m, 1);
         while (m.failed == 0) uv_run(&m.loop, UV_RUN_ONCE);
+        if (store_reserve_is_low(m.store)) _exit(90);
         for (int i = 0; i < 3; i++) propose_vital(&m, 300 << 10, 0);
+        if (!store_reserve_is_low(m.store)) _exit(91);
         propose_vital(&m, 300 << 10, -ENOSPC);
         if (m.count != 1 + 3 * (start + 1)) _exit(94);
         if (start < 2) close_machine(&m);
     }
-    if (ftruncate(filler, 0) < 0) _exit(95);
+    /* Still less than STORE_RESERVE_BYTES: vital entries may use that, too. */
+    if (ftruncate(filler, lseek(filler, 0, SEEK_END) - (32 << 20)) < 0) _exit(95);
     for (int i = 0; i < 20; i++) propose_vital(&m, 300 << 10, 0);
     close_machine(&m);
     if (open_machine(&m, NULL) < 0 || m.count != 10 + 20) _exit(96);
