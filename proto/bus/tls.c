@@ -216,15 +216,16 @@ static bool trust(SSL_CTX *c, const struct identity *id) {
     return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_NO_CHECK_TIME) == 1;
 }
 
+/* With our CA as signed by the previous one: a peer that was off during the rotation trusts only that. */
 static bool show(SSL_CTX *c, const struct identity *id) {
-    return SSL_CTX_use_certificate(c, sk_X509_value(id->certs, 0)) == 1 &&
-           SSL_CTX_use_PrivateKey(c, id->key) == 1;
-}
-
-/* With what joins us to an older CA, and the CAs: who joins knows but a digest. */
-static bool show_chain(SSL_CTX *c, const struct identity *id) {
+    if (SSL_CTX_use_certificate(c, sk_X509_value(id->certs, 0)) != 1) return false;
     for (int i = 1; i < sk_X509_num(id->certs); i++)
         if (SSL_CTX_add1_chain_cert(c, sk_X509_value(id->certs, i)) != 1) return false;
+    return SSL_CTX_use_PrivateKey(c, id->key) == 1;
+}
+
+/* A machine that joins knows only the digest of a CA. */
+static bool show_cas(SSL_CTX *c, const struct identity *id) {
     for (int i = 0; i < sk_X509_num(id->cas); i++)
         if (SSL_CTX_add1_chain_cert(c, sk_X509_value(id->cas, i)) != 1) return false;
     return true;
@@ -255,7 +256,7 @@ static bool make_listen(struct tls_contexts *c, const struct identity *id) {
     if (!c->listen) return false;
     /* An expired certificate passes, so that its owner can renew it (tls_peer: no role). */
     SSL_CTX_set_verify(c->listen, SSL_VERIFY_PEER, NULL);
-    return trust(c->listen, id) && show(c->listen, id) && show_chain(c->listen, id);
+    return trust(c->listen, id) && show(c->listen, id) && show_cas(c->listen, id);
 }
 
 static uv_once_t once = UV_ONCE_INIT;

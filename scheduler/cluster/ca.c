@@ -323,6 +323,17 @@ void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
 
 /* --- our own certificate --------------------------------------------------------------------- */
 
+/* After a start the state is that of the last Raft snapshot, which may be from before a rotation. A certificate signed
+ * from it would be of a CA that the others have dropped, or would make us trust that CA again. */
+static bool state_is_behind_files(const struct cluster *c) {
+    const struct state *s = &c->sched->state;
+    const char *issuer = identity_info(c->identity)->issuer;
+    if (c->sched->ready) return false;
+    return !map_get(&s->identities.cas, issuer) ||
+           (str_eq(issuer, identities_ca(s)->name) &&
+            identity_n_cas(c->identity) < map_len(&s->identities.cas));
+}
+
 static bool is_due(const struct cluster *c) {
     const struct cert_info *i = identity_info(c->identity);
     const struct state *s = &c->sched->state;
@@ -377,7 +388,7 @@ void ca_turn(struct cluster *c) {
     const struct cert_info *own = identity_info(c->identity);
     const Orlop__StoredPrincipal *self = identities_find(&s->state, own->name);
     if (own->role != ROLE_SCHEDULER || !self || self->id != own->id) return;
-    if (is_due(c)) renew_own(c, self);
+    if (is_due(c) && !state_is_behind_files(c)) renew_own(c, self);
     own = identity_info(c->identity);
     renew_note(s, self, own->issuer, own->key, true);
     drop_unused(c);
