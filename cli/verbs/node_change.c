@@ -14,7 +14,8 @@
 
 enum {
     LOOK_MS = 500,
-    DRAIN_S = 600, /* without --timeout, for a drain that is slow but not blocked */
+    STALLED_MS = 12000, /* no container has left for this long */
+    DRAIN_S = 600,      /* without --timeout, for a drain that is slow but not blocked */
 };
 
 static const struct usage activate_usage = {
@@ -89,11 +90,22 @@ int node_cordon(struct cli *cli, int argc, char **argv) {
 struct drain {
     bool detach;
     uint32_t timeout_s;
-    struct strv said; /* what does not leave yet, as last printed */
-    uint32_t tasks;   /* that are left */
+    struct strv said;    /* what does not leave yet, as last printed */
+    uint32_t tasks;      /* that are left */
+    int64_t progress_ms; /* when that number last changed */
     struct wait wait;
     bool down; /* what it has is left there until it is back */
 };
+
+/* True: the drain is blocked. The list of containers that cannot leave is truncated, and others may be queued
+ * behind them, so one entry is enough once nothing leaves any more. */
+static bool note_progress(struct drain *d, const Orlop__NodeInfo *n) {
+    if (d->tasks != n->tasks) d->progress_ms = clock_mono_ms();
+    d->tasks = n->tasks;
+    d->down = !n->connected;
+    bool stalled = clock_mono_ms() - d->progress_ms >= STALLED_MS;
+    return d->down || n->n_stays >= n->tasks || (n->n_stays && stalled);
+}
 
 static void say_stays(struct drain *d, const char *node, const Orlop__NodeInfo *n) {
     for (size_t i = 0; i < n->n_stays; i++)
@@ -114,9 +126,7 @@ static int look(struct drain *d, struct client *c, char *name) {
     if (!r) {
         const Orlop__NodeInfo *n = answer;
         say_stays(d, name, n);
-        d->down = !n->connected;
-        d->tasks = n->tasks;
-        bool blocked = d->down || n->n_stays >= n->tasks;
+        bool blocked = note_progress(d, n);
         bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
         r = !n->tasks ? 0 : stuck ? -EBUSY : -EAGAIN;
     }
@@ -130,6 +140,7 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     bool has_data = false;
     if (!r) r = node_data_report(c, name, true, &has_data);
     if (r || d->detach) return r;
+    d->progress_ms = clock_mono_ms();
     uint32_t limit_s = d->timeout_s == NO_TIMEOUT ? DRAIN_S : d->timeout_s;
     d->wait = wait_start(d->timeout_s == NO_TIMEOUT ? 0 : d->timeout_s, clock_mono_ms());
     int64_t deadline_ms = clock_mono_ms() + (int64_t) limit_s * 1000;
