@@ -8,7 +8,7 @@
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/stay.h"
+#include "scheduler/state/rules_place.h"
 
 /* --- score: lower is better ------------------------------------------------------------------ */
 
@@ -159,7 +159,7 @@ bool place_keeps_spread(const struct place *p, const struct task *old, const str
 
 int place_search(const struct place *p, const struct node **ret, struct err *why) {
     char what[STAY_TEXT_MAX];
-    const struct node *home = stay_home(p->s, p->svc, p->spec, p->def, p->slot, what), *best = NULL;
+    const struct node *home = rule_home(p->s, p->svc, p->spec, p->def, p->slot, what), *best = NULL;
     struct err last = {0};
     uint64_t lowest[SCORES] = {0}, now[SCORES];
     struct zones zones = {0};

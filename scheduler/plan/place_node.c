@@ -128,7 +128,7 @@ static int mates_belong(const struct place *p, const struct node *n, struct err 
         char what[STAY_TEXT_MAX];
         const struct service *mate = map_get(&p->svc->app->services, o->def->def->name);
         if (!mate) continue;
-        const struct node *home = stay_home(p->s, mate, spec, o->def, p->slot, what);
+        const struct node *home = rule_home(p->s, mate, spec, o->def, p->slot, what);
         r = rule_allows(n, o->def, why);
         if (!r && home && home != n)
             r = err_say(why, -ENOSPC, "%s shares with %s, and %s is on node %s", mate->name,
@@ -139,12 +139,12 @@ static int mates_belong(const struct place *p, const struct node *n, struct err 
 
 const struct node *place__home(const struct place *p, bool joined) {
     char what[STAY_TEXT_MAX];
-    const struct node *home = stay_home(p->s, p->svc, p->spec, p->def, p->slot, what);
+    const struct node *home = rule_home(p->s, p->svc, p->spec, p->def, p->slot, what);
     const struct spec *spec = p->svc->app->spec;
     for (const struct spec_sharer *o = joined ? sharers_of(p->svc) : NULL; o && !home;
          o = o->next) {
         const struct service *mate = map_get(&p->svc->app->services, o->def->def->name);
-        if (mate) home = stay_home(p->s, mate, spec, o->def, p->slot, what);
+        if (mate) home = rule_home(p->s, mate, spec, o->def, p->slot, what);
     }
     return home;
 }

@@ -11,7 +11,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/host.h"
 #include "runtime/base/str.h"
-#include "stay.h"
+#include "swaps.h"
 #include "update.h"
 
 static int fits(uint64_t want, uint64_t reserved, uint64_t capacity) {
@@ -188,11 +188,31 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
                    svc->name, most, n->name, here);
 }
 
+/* The node on which a swap has put the files of SLOT. A replica without volume data is not pinned to
+ * a node that cannot run it: it starts from its image elsewhere, as after the loss of a node. */
+static const struct node *pinned_by_swap(const struct state *s, const struct service *svc,
+                                         const struct spec_service *def, uint32_t slot) {
+    const struct node *n = spec_is_global(def) ? NULL : snaps_swap_node(s, svc, slot);
+    if (!n || !rules_are(svc, RULES_INDEPENDENT)) return n;
+    if (n->up && rule_belongs(n, svc, def, 0, NULL) == 0 && rule_fits(n, def, NULL) == 0) return n;
+    return swaps_needs_node(svc, slot) ? n : NULL;
+}
+
+const struct node *rule_home(const struct state *s, const struct service *svc,
+                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
+                             char what[static STAY_TEXT_MAX]) {
+    const struct node *pinned = pinned_by_swap(s, svc, def, slot);
+    if (!pinned || stay_volume_home(s, spec, def, slot, what))
+        return stay_home(s, svc, spec, def, slot, what);
+    snprintf(what, STAY_TEXT_MAX, "its restored data");
+    return pinned;
+}
+
 /* What only one node has, and the slot of a global service, which is that of a node. */
 static int is_where_it_must(const struct state *s, const struct task *t, const struct node *n,
                             struct err *why) {
     char what[STAY_TEXT_MAX];
-    const struct node *home = stay_home(s, t->service, t->spec, t->def, t->slot, what);
+    const struct node *home = rule_home(s, t->service, t->spec, t->def, t->slot, what);
     if (home && home != n)
         return err_say(why, -ESTALE, "%s is on node %s, not on %s", what, home->name, n->name);
     if (spec_is_global(t->def) && n->number != t->slot)

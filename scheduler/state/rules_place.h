@@ -8,6 +8,7 @@
 #define ORLOP_SCHEDULER_STATE_RULES_PLACE_H
 
 #include "rules.h"
+#include "stay.h"
 
 /* One address and port of the host. STRANGERS: they are of two tenants, or of one and of none. */
 bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
@@ -42,5 +43,10 @@ must_use int rule_has_networks(const struct state *s, const struct spec *spec,
 must_use int rule_may_assign(const struct state *s, const struct task *t, const struct node *n,
                              Orlop__TaskAddress *const *addresses, size_t n_addresses,
                              struct err *why);
+
+/* The only node on which a new task of SLOT may start: stay_home(), or the one that has the files of a swap. NULL: any. */
+const struct node *rule_home(const struct state *s, const struct service *svc,
+                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
+                             char what[static STAY_TEXT_MAX]);
 
 #endif

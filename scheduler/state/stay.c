@@ -9,7 +9,7 @@
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/str.h"
-#include "swaps.h"
+#include "snaps.h"
 #include "volname.h"
 
 enum { PART = STATE_HOMES_MAX / 8 }; /* of the homes: what one tenant may have */
@@ -103,11 +103,9 @@ static const struct node *host_of(const struct state *s, const struct service *s
     return n;
 }
 
-const struct node *stay_home(const struct state *s, const struct service *svc,
-                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
-                             char what[static STAY_TEXT_MAX]) {
-    *what = '\0';
-    if (spec_is_global(def)) return NULL; /* each node has its own */
+const struct node *stay_volume_home(const struct state *s, const struct spec *spec,
+                                    const struct spec_service *def, uint32_t slot,
+                                    char what[static STAY_TEXT_MAX]) {
     for (size_t i = 0; i < def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(spec, def->def, slot, i, buf);
@@ -115,11 +113,16 @@ const struct node *stay_home(const struct state *s, const struct service *svc,
         if (volume) snprintf(what, STAY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (node && state_node(s, node)) return state_node(s, node);
     }
-    const struct node *swapped = swaps_pinned_node(svc, def, slot);
-    if (swapped) {
-        snprintf(what, STAY_TEXT_MAX, "its restored data");
-        return swapped;
-    }
+    return NULL;
+}
+
+const struct node *stay_home(const struct state *s, const struct service *svc,
+                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
+                             char what[static STAY_TEXT_MAX]) {
+    *what = '\0';
+    if (spec_is_global(def)) return NULL; /* each node has its own */
+    const struct node *n = stay_volume_home(s, spec, def, slot, what);
+    if (n) return n;
     return stay_is_bound(def->def, what) ? host_of(s, svc) : NULL;
 }
 

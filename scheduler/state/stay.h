@@ -44,6 +44,10 @@ bool stay_ties(const struct task *t, char *what);
 const struct node *stay_home(const struct state *s, const struct service *svc,
                              const struct spec *spec, const struct spec_service *def, uint32_t slot,
                              char what[static STAY_TEXT_MAX]);
+/* The same for named volumes only. Placement uses rule_home(), which also considers swaps. */
+const struct node *stay_volume_home(const struct state *s, const struct spec *spec,
+                                    const struct spec_service *def, uint32_t slot,
+                                    char what[static STAY_TEXT_MAX]);
 
 bool stay_is_lost(const struct state *s, const char *volume);
 /* -ENODATA, and what people can do: VOLUME is lost; or one that T mounts. */

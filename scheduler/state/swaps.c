@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "rules.h"
-#include "rules_place.h"
 #include "runtime/base/str.h"
 #include "volname.h"
 
@@ -54,15 +53,9 @@ static bool is_still_moving(const Orlop__Swap *w, const struct task *t) {
     return !t;
 }
 
-const struct node *swaps_pinned_node(const struct service *svc, const struct spec_service *def,
-                                     uint32_t slot) {
-    const struct state *s = svc->app->state;
-    const struct node *n = snaps_swap_node(s, svc, slot);
-    if (!n || !rules_are(svc, RULES_INDEPENDENT)) return n;
-    if (n->up && rule_belongs(n, svc, def, 0, NULL) == 0 && rule_fits(n, def, NULL) == 0) return n;
-    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
-    return restores_anonymous(w, svc, slot) || is_still_moving(w, state_newest(svc, slot)) ? n
-                                                                                           : NULL;
+bool swaps_needs_node(const struct service *svc, uint32_t slot) {
+    const Orlop__Swap *w = snaps_swap(svc->app->state, svc->app->name);
+    return w && (restores_anonymous(w, svc, slot) || is_still_moving(w, state_newest(svc, slot)));
 }
 
 /* A one-off cannot be stopped and started again: it is waited for while the others still run. */

@@ -30,9 +30,7 @@ void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slo
 /* The task of SLOT whose node has the container's files; NULL: none has had a node. */
 const struct task *swaps_placed(const struct service *svc, uint32_t slot);
 bool swaps_has_anonymous(const struct task *t); /* volumes, or one before it has */
-/* The node on which the next task of SLOT must start, because a swap has put its files there. NULL: any node. A replica without
- * volume data is not pinned to a node that cannot run DEF; it starts from its image elsewhere, as after the loss of a node. */
-const struct node *swaps_pinned_node(const struct service *svc, const struct spec_service *def,
-                                     uint32_t slot);
+/* SLOT must wait for the node on which a swap has put its files, even if that node cannot run it. */
+bool swaps_needs_node(const struct service *svc, uint32_t slot);
 
 #endif
