@@ -160,7 +160,8 @@ void check_degraded_cluster(void) {
     static const char *const broken_jobs[] = {"image=bad restart=on-failure", "memory=1000000"};
     unsigned worker = 1 + sim_below(sim.machines - 1);
     bool by_network = sim_below(2);
-    sim.jobs = true; /* the scheduler reads this when it starts */
+    chaos_run_for(60 * SECOND); /* a timer of an earlier fault would reconnect the worker */
+    sim.jobs = true;            /* the scheduler reads this when it starts */
     sim_sched_die();
     sim_sched_start();
     memset(&degraded, 0, sizeof degraded);
