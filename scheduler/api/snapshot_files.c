@@ -48,11 +48,14 @@ static void relay_part(struct sched *s, struct bus_stream *stream, const Orlop__
     o.trees = &p->tree;
     o.n_trees = 1;
     if (conn &&
-        bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &nobody, NULL, &pack) == 0)
+        bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &nobody, NULL, &pack) == 0) {
         bus_relay(stream, pack);
-    else
-        bus_fail(stream, -EHOSTDOWN, "no node that is in reach has %s of the snapshot",
-                 snap_place_name(m->app, p->place, name));
+        return;
+    }
+    struct err why = {0};
+    snap_refuse_unreachable(&s->state, snap_place_name(m->app, p->place, name), p->nodes,
+                            p->n_nodes, &why);
+    bus_fail(stream, why.code, "%s", why.text);
 }
 
 void api__snapshot_read(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -12,6 +12,7 @@
 #include <sys/random.h>
 
 #include "images.pb-c.h"
+#include "info.h"
 #include "lists.h"
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
@@ -151,7 +152,8 @@ static int next_turn(struct bringing *b) {
         if (begin_turn(b) == 0) return 0;
     }
     return b->failure.code ? b->failure.code
-                           : err_say(&b->failure, -EHOSTDOWN, "no node that is up has the files");
+                           : snap_refuse_unreachable(&b->sched->state, "files", t->from, t->n_from,
+                                                     &b->failure);
 }
 
 static void go_on_bringing(struct bringing *b) {

@@ -35,8 +35,8 @@ static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
     const struct node *n;
     bool is_asked = *c->asked->node && !spec_is_global(def);
     if (!snap_holder(c->s, p, NULL))
-        return err_say(why, -EHOSTDOWN, "no node that is up has %.120s of the snapshot",
-                       snap_place_name(c->snap->app, p->place, name));
+        return snap_refuse_unreachable(c->s, snap_place_name(c->snap->app, p->place, name),
+                                       p->nodes, p->n_nodes, why);
     int r = landing_node(c->s, is_asked ? c->asked->node : p->node, &n, why);
     if (r < 0)
         return err_wrap(why, r, "the place of %s, unless --node says another", def->def->name);

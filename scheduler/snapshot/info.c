@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "info.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "lists.h"
@@ -89,6 +90,22 @@ const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
     snprintf(buf, TENANT_FULL_MAX, "%s%s %s%s", is_volume ? "" : "the ", kind_of_place(p),
              is_volume ? "" : "of ", owner_of_place(app, p, owner));
     return buf;
+}
+
+int snap_refuse_unreachable(const struct state *s, const char *what, char *const *holders, size_t n,
+                            struct err *why) {
+    for (size_t i = 0; i < n; i++) {
+        const struct node *node = state_node(s, holders[i]);
+        if (!node) continue;
+        return err_say(why, -EHOSTDOWN,
+                       "the snapshot has %.80s on node %s, which is %s: start that node, or choose "
+                       "another snapshot from `orlop snapshot ls`",
+                       what, node->name, node->up ? "not connected" : "down");
+    }
+    return err_say(why, -EHOSTDOWN,
+                   "the snapshot has lost %.80s with a removed node or a replaced disk: choose "
+                   "another snapshot from `orlop snapshot ls`",
+                   what);
 }
 
 static void add_part_info(struct arena *a, Orlop__SnapInfo *to, const Orlop__Snap *m,

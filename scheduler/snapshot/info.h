@@ -25,6 +25,9 @@ bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node);
 const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m);
 /* The node of a scheduler, which is trusted with everything; NULL: none is up. */
 const struct node *snap_trusted_node(const struct state *s);
+/* -EHOSTDOWN, with the node and the remedy: none of the N HOLDERS of WHAT is reachable. */
+int snap_refuse_unreachable(const struct state *s, const char *what, char *const *holders, size_t n,
+                            struct err *why);
 /* "volume shop_data", "the files of shop-web-1" */
 const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
                             char buf[static TENANT_FULL_MAX]);

@@ -55,9 +55,11 @@ static int refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struc
         return err_say(why, -EHOSTDOWN,
                        "the snapshot has lost %.120s: node %s has another disk now, or was removed",
                        snap_place_name(b->snap->app, p->place, name), p->node);
-    return err_say(why, -EHOSTDOWN,
-                   "no node that is up has %.120s of the snapshot: it was taken on %s",
-                   snap_place_name(b->snap->app, p->place, name), p->node);
+    snap_place_name(b->snap->app, p->place, name);
+    if (snap_holder(b->s, p, NULL)) /* a global service's part can only return to its own node */
+        return err_say(why, -EHOSTDOWN, "cannot restore %.120s while node %s is not up", name,
+                       p->node);
+    return snap_refuse_unreachable(b->s, name, p->nodes, p->n_nodes, why);
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */

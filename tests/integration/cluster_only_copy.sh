@@ -43,6 +43,13 @@ wait_until 60 is_down || fail "$node stays up"
 expect_code 1 o node rm "$node"
 expect_match "rm" "only copy of .*volume $volume.*--force" "$out"
 
+echo "commands that need the node name it"
+for command in "volume rm $volume" "snapshot export files files.snapshot" "snapshot copy files m1" "clone web copy --snapshot files"; do
+    # shellcheck disable=SC2086 # several words
+    expect_code 1 o $command
+    expect_match "$command" "on node $node, which is down: start" "$out"
+done
+
 echo "the other replicas start without it"
 expect_code 0 o -f db.yaml up -d
 wait_until 60 running db 2 || fail "not 2 of 3: $(o why db)"

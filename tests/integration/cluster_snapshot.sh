@@ -56,5 +56,5 @@ machine_kill 2
 is_away() { orlop snapshot ls | grep -q '^round-1 .* away$'; }
 wait_until 60 is_away || fail "ls: $(orlop snapshot ls)"
 expect_code 1 orlop app rollback ledger --snapshot round-1
-expect_match "its node is down" 'no node that is up has volume ledger_data of the snapshot: it was taken on m2' "$out"
+expect_match "its node is down" 'has volume ledger_data on node m2, which is down: start that node' "$out"
 expect "nothing half there" "" "$(orlop snapshot ls -q | grep -v '^round-')"
