@@ -90,6 +90,7 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
         if (str_eq(m->volumes[i]->name, name))
             return inspect_print(&inspect_usage, *format, render_json_of(&m->volumes[i]->base),
                                  docker_volume(m->volumes[i]));
+    verb_say_down(c, a);
     return cli_fail(EXIT_NOT_FOUND, "there is no volume %s", name);
 }
 
