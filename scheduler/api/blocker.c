@@ -11,6 +11,7 @@
 #include "scheduler/state/members.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/snaps.h"
 #include "scheduler/state/stay.h"
 #include "scheduler/state/update.h"
@@ -181,7 +182,7 @@ static char *predecessor_blocker(struct blockers *b, const struct task *t) {
 static char *pending_blocker(struct blockers *b, const struct task *t) {
     char resource[STAY_TEXT_MAX];
     struct err why;
-    const struct node *home = stay_home(b->d->s, t->service, t->spec, t->def, t->slot, resource);
+    const struct node *home = rule_home(b->d->s, t->service, t->spec, t->def, t->slot, resource);
     if (spec_is_global(t->def)) home = state_node_numbered(b->d->s, t->slot);
     if (is_unreachable(home)) return node_is_down(b->d, home, resource);
     char *text = gate_blocker(b, t->service, t->def);
