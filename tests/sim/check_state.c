@@ -190,9 +190,9 @@ static const char *kind_text(enum change_kind k) {
         "told",       "network",   "no network", "paused",       "mode",       "members",
         "joined",     "left",      "removed",    "moving",       "silent",     "restored",
         "run",        "preempted", "placing",    "run of a job", "no run",     "job told",
-        "autoscaled", "limit",
+        "autoscaled",
     };
-    return names[k];
+    return (size_t) k < array_len(names) ? names[k] : "changed";
 }
 
 static const char *state_text(const struct change *c) {
