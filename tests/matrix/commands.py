@@ -103,7 +103,7 @@ COMMANDS = {
     "node-rm": Command("node rm {home}", lacks("node ls", "{home}"), refused="{home}", alone=True),
     "node-rebalance": Command("node rebalance", running(3), DISK, alone=True),
     "ca-rotate": Command("ca rotate", lambda c: c.app.must("ca ls") != c.certificates_before, NODE | DISK, alone=True),
-    "node-drain": Command("node drain {victim}", lacks("ps web --format {{{{.Node}}}}", "{victim}"), VOLUME | DISK | CAPACITY,
+    "node-drain": Command("node drain {victim}", lacks("ps web --format {{{{.Node}}}}", "{victim}"), NODE | DISK | CAPACITY,
                           undo="node activate {victim}", alone=True),
 }
 for kind, create in {"volume": "create {}", "network": "create {}", "secret": "create {} compose.yaml", "tenant": "create {}",
