@@ -599,6 +599,13 @@ static const struct node *node_using(const struct state *s, const char *volume) 
     return NULL;
 }
 
+/* The node that has the volume, if it is down. The others would report that there is no such volume. */
+static const struct node *unreachable_home(const struct state *s, const Orlop__VolumeRef *r) {
+    const char *home = *r->node || stay_is_lost(s, r->name) ? NULL : stay_node(s, r->name);
+    const struct node *n = home ? state_node(s, home) : NULL;
+    return n && !n->up ? n : NULL;
+}
+
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct route_kind kind = {.answer = &orlop__empty__descriptor,
                                            .done = removed,
@@ -609,12 +616,18 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
     if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
     const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
     const struct node *busy = user || *r.node ? NULL : node_using(&s->state, r.name);
+    const struct node *down = unreachable_home(&s->state, &r);
     struct err why;
     if (swaps_check_volume(&s->state, r.name, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else if (user)
         bus_fail(stream, -EBUSY, "volume %s is kept: app %s uses it", tenant_bare(r.name),
                  tenant_bare(user->name));
+    else if (down)
+        bus_fail(stream, -EHOSTDOWN,
+                 "volume %s is on node %s, which is down: start that node, or give up all its data "
+                 "with `orlop node rm --force %s`",
+                 tenant_bare(r.name), down->name, down->name);
     else if (busy)
         bus_fail(stream, -EBUSY,
                  "volume %s is used by a task of node %s; --node removes another node's",
