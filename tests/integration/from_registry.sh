@@ -95,6 +95,8 @@ line $((total - 4000000)) # not enough for who begins anew
 expect_code 0 orlop up --wait
 expect "healthy services" 4 "$(orlop ps | grep -c healthy)"
 expect_code 0 orlop down
+pulled() { orlop image ls | grep -c "^$host/"; }
+before=$(pulled)
 node_stop
 
 # Later the disk gets full: what the registry gives again goes by itself, what was built here stays.
@@ -102,8 +104,6 @@ find "$ORLOP_STATE_DIR/images/blobs" -type f -exec touch -d '2 hours ago' {} +
 mount -o remount,size=400m "$ORLOP_STATE_DIR"
 fallocate -l $(($(stat -f -c '%a * %S' "$ORLOP_STATE_DIR") - (50 << 20))) "$ORLOP_STATE_DIR/ballast" || fail "fallocate"
 node_start
-pulled() { orlop image ls | grep -c "^$host/"; }
-before=$(pulled)
 orlop pull "$host/team/none:1" >/dev/null 2>&1 && fail "there is no such image"
 fewer() { [ "$(pulled)" -lt "$before" ]; }
 wait_until 20 fewer || fail "the disk stays full: $(orlop image ls)"
