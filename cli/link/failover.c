@@ -11,8 +11,7 @@
 #include "runtime/base/mem.h"
 
 enum {
-    CONNECT_DELAY_MS = 200,   /* head start of an attempt over the next one */
-    HANDSHAKE_DELAY_MS = 600, /* the same, once its host has accepted the connection */
+    ATTEMPT_DELAY_MS = 250, /* head start of an attempt over the next one */
     FALLBACK_MS = 1000, /* wait for an attempt when a scheduler without a leader has responded */
     CONNECT_TIMEOUT_MS = 5000,
     HANDSHAKE_TIMEOUT_MS = 10000,
@@ -111,7 +110,7 @@ static struct candidate *best_of(const struct failover *f) {
 /* Starts the attempts that are due. False: no attempt is worth waiting for. */
 static bool continue_attempts(struct failover *f, bool has_fallback) {
     while (f->started < f->n) {
-        if (is_awaited(nth(f, f->started - 1), CONNECT_DELAY_MS, HANDSHAKE_DELAY_MS)) return true;
+        if (is_awaited(nth(f, f->started - 1), ATTEMPT_DELAY_MS, ATTEMPT_DELAY_MS)) return true;
         start_attempt(f, nth(f, f->started++));
     }
     for (size_t i = 0; i < f->n; i++)
