@@ -61,8 +61,8 @@ list_counts() {
         pid=$(holder "$r")
         echo "$r-fds $(find "/proc/$pid/fd" -mindepth 1 | wc -l)"
         threads=$(find "/proc/$pid/task" -mindepth 1 -maxdepth 1 | wc -l)
-        # The keeper's are as many as starts were ever under way at once, and never more than 8 beside its own.
-        [ "$r" != keeper ] || [ "$threads" -gt 9 ] || threads=9
+        # The keeper's are as many as starts were ever under way at once, and never more than 8 beside its own and the watchdog.
+        [ "$r" != keeper ] || [ "$threads" -gt 10 ] || threads=10
         echo "$r-threads $threads"
     done
     echo "mounts $(wc -l <"/proc/$(holder agent)/mountinfo")"
