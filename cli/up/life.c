@@ -213,6 +213,12 @@ static bool is_chosen(struct run *x, const Orlop__TaskInfo *t, bool *ret_by_name
     return false;
 }
 
+/* An earlier command has asked for it already, but `start` succeeds only once it runs. */
+static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
+    return verb == ORLOP__LIFE_VERB__LIFE_START && t->status &&
+           t->status->state == ORLOP__TASK_STATE__PENDING;
+}
+
 static int choose(struct run *x) {
     const struct life *l = x->life;
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
@@ -236,7 +242,7 @@ static int choose(struct run *x) {
         const char *why_not = end_first ? NULL : life_refusal(l->verb, t, by_name);
         if (why_not) x->code = cli_fail(EXIT_FAILED, "container %s %s", t->name, why_not);
         x->by_service |= !by_name;
-        if (end_first || life_concerns(l->verb, t))
+        if (end_first || life_concerns(l->verb, t) || is_start_pending(l->verb, t))
             add(x, (struct container){.app = t->app,
                                       .name = t->name,
                                       .service = t->service,
