@@ -44,7 +44,7 @@ bool life_concerns(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
         return runs(t) && t->paused;
     case ORLOP__LIFE_VERB__LIFE_REMOVE:
-        return has_ended(t);
+        return has_ended(t) || (t->leftover && t->stopped);
     case ORLOP__LIFE_VERB__LIFE_UNSET:
     case _ORLOP__LIFE_VERB_IS_INT_SIZE:
         break;

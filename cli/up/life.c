@@ -427,6 +427,14 @@ static const char *blocker_of(const struct container *c, Orlop__LifeVerb verb) {
     return c->mark == PROGRESS_BUSY ? life_blocker(verb, c->of, c->now, c->before) : "";
 }
 
+/* VERB only prepares a removal, which does not need C's node. */
+static bool can_be_removed_unstopped(const struct run *x, const struct container *c,
+                                     Orlop__LifeVerb verb) {
+    if (x->life->before_removal) return *blocker_of(c, verb);
+    return x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && verb != x->life->verb && c->now &&
+           life_concerns(x->life->verb, c->now);
+}
+
 /* Some containers are not done. -1: keep waiting. */
 static int check_wait(struct run *x, Orlop__LifeVerb verb) {
     size_t i = 0;
@@ -475,7 +483,7 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
             c->mark = PROGRESS_DONE;
         if (c->mark == PROGRESS_BUSY && ((starts(verb) && is_hopeless(c)) || is_held_back(c, verb)))
             c->mark = PROGRESS_FAILED;
-        busy += c->mark == PROGRESS_BUSY && !(x->life->before_removal && *blocker_of(c, verb));
+        busy += c->mark == PROGRESS_BUSY && !can_be_removed_unstopped(x, c, verb);
     }
     if (starts(verb)) blame_unhealthy(x);
     show(x, p, verb);

@@ -16,6 +16,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/images.h"
 #include "scheduler/state/jobs.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_may.h"
 #include "scheduler/state/slots.h"
@@ -216,6 +217,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->image_digest = t->def->def->image_digest;
     out->newest = is_newest(d->s, t) && !t->forget;
     out->stopped = out->newest && slots_has(&t->service->resting, t->slot);
+    out->leftover = leftovers_may_forget(t) && !t->node->returning_idx;
     out->paused = rule_paused(t) && t->status.paused;
     char unknown[TOLD_TEXT_MAX];
     if (told_unknown(t, d->now_ms, unknown)) out->unknown = arena_strdup(&d->arena, unknown);

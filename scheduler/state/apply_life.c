@@ -8,6 +8,7 @@
 
 #include "apply_internal.h"
 #include "jobs.h"
+#include "leftovers.h"
 #include "proto/check.h"
 #include "proto/tenant.h"
 #include "runtime/base/mem.h"
@@ -188,7 +189,8 @@ static int set_paused(struct life *l, bool paused) {
 }
 
 static int remove_ended(struct life *l) {
-    if (!rule_final(l->newest)) return 0;
+    bool left = leftovers_may_forget(l->newest) && slots_has(&l->svc->resting, l->slot);
+    if (!rule_final(l->newest) && !left) return 0;
     for (struct task *t = oldest(l->svc, l->slot); t; t = t->newer) t->forget = true;
     rest(l);
     told(l, "removed by `orlop rm`");

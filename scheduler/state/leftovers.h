@@ -12,6 +12,10 @@
 #include "state.h"
 
 bool leftovers_include(const struct task *t);
+/* T is a leftover replica, which `rm` removes without waiting for its end. */
+static inline bool leftovers_may_forget(const struct task *t) {
+    return !t->service->oneoff && leftovers_include(t);
+}
 /* A is being removed and has only leftovers: the node of one of them. Otherwise NULL. */
 const struct node *leftovers_node(const struct app *a);
 /* An AppDelete entry has work to do: A has no tasks, or it has only leftovers and its volumes are still to be deleted. */
