@@ -134,7 +134,8 @@ static uint32_t mates_staying(const struct place *p, const struct node *n) {
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (t->service != p->svc || !rule_lives(t)) continue;
-        mates += !t->newer || !rule_lives(state_newest(p->svc, t->slot));
+        const struct task *newest = t->newer ? state_newest(p->svc, t->slot) : NULL;
+        mates += !newest || !rule_lives(newest);
     }
     return mates;
 }

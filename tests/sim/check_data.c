@@ -168,8 +168,11 @@ void check_degraded_cluster(void) {
     degraded.replicas = sim.machines + sim_below(sim.machines + 1);
     deploy(NULL);
     run_until(unaffected_replicas_run, "I26", "replicas do not start on a healthy cluster");
-    for (uint32_t slot = 1; slot <= degraded.replicas; slot++)
-        degraded.node_of[slot] = replica(slot)->node;
+    for (uint32_t slot = 1; slot <= degraded.replicas; slot++) {
+        const struct task *t = replica(slot);
+        ensure(t);
+        degraded.node_of[slot] = t->node;
+    }
     command("remove store");
     run_until(app_is_gone, "I30", "an app is not removed from a healthy cluster");
 
