@@ -8,8 +8,8 @@
 #include "runtime/base/str.h"
 #include "scheduler/state/snaps.h"
 
-/* The app no longer has OLD's schedule, and SCHEDULE has replaced it. The last snapshots of a service that has no
- * schedule now are kept: nothing newer takes their place. */
+/* The app no longer has OLD's schedule, and SCHEDULE has replaced it for all of OLD's services. Otherwise
+ * OLD is kept: it may be the last snapshot of a service that the new series does not cover. */
 static bool is_inherited(const Orlop__Snap *old, const Orlop__App *app, const char *schedule) {
     const struct strv services = {.v = old->services, .n = old->n_services};
     bool replaced = false;
@@ -18,8 +18,8 @@ static bool is_inherited(const Orlop__Snap *old, const Orlop__App *app, const ch
         const char *present = def->snapshot ? def->snapshot->schedule : "";
         if (str_eq(present, old->schedule)) return false;
         if (services.n && !strv_has(&services, def->name)) continue;
-        if (!*present) return false;
-        replaced |= str_eq(present, schedule);
+        if (!str_eq(present, schedule)) return false;
+        replaced = true;
     }
     return replaced;
 }

@@ -142,6 +142,28 @@ static void test_a_clock_jump_expires_nothing(void **state) {
     assert_string_equal(take_keeping_3h(f, "@hourly", 13, 3), "s10 s13");
 }
 
+static void test_a_split_schedule_keeps_the_old_series(void **state) {
+    struct fixture *f = *state;
+    Orlop__SnapshotPolicy hourly = ORLOP__SNAPSHOT_POLICY__INIT, weekly = hourly;
+    Orlop__Service cache = ORLOP__SERVICE__INIT, db = cache, *services[] = {&cache, &db};
+    Orlop__App app = ORLOP__APP__INIT;
+    Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
+    struct arena a;
+    take_keeping_3h(f, "@daily", 1, 0);
+    e.snap = (Orlop__Snap *) snaps_next(&f->state, &(size_t){0});
+    e.manifest = &app;
+    app.services = services, app.n_services = 2;
+    hourly.schedule = "@hourly", hourly.keep_count = 1, weekly.schedule = "@weekly";
+    cache.snapshot = &hourly, db.snapshot = &weekly;
+    arena_init(&a, 1 << 20);
+    assert_int_equal(retention_choose(&f->state, &hourly, 0, &a, &e), 0);
+    assert_int_equal(e.n_expired_ids, 0);
+    db.snapshot = &hourly;
+    assert_int_equal(retention_choose(&f->state, &hourly, 0, &a, &e), 0);
+    assert_int_equal(e.n_expired_ids, 1);
+    arena_fini(&a);
+}
+
 static void test_a_new_schedule_inherits_the_old_series(void **state) {
     struct fixture *f = *state;
     assert_int_equal(add(f, (struct order){"", .hour = 1}).code, 0);
@@ -570,6 +592,7 @@ int main(void) {
                                         tenancy_setup, tenancy_teardown),
         TEST(test_a_schedule_drops_its_own_alone),
         TEST(test_a_clock_jump_expires_nothing),
+        TEST(test_a_split_schedule_keeps_the_old_series),
         TEST(test_a_new_schedule_inherits_the_old_series),
         TEST(test_a_tenant_has_its_share),
         TEST(test_a_tenant_begins_few_while_a_sweep_is_due),
