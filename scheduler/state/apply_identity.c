@@ -493,13 +493,15 @@ int identities_forget_tenant(struct state *s, const char *tenant) {
 /* --- a corrected clock ----------------------------------------------------------------------- */
 
 void identities_clamp_times(struct state *s, int64_t back_ms) {
+    enum { SHORT_LIVED_MS = 25 * 3600 * 1000 }; /* a day, with a margin */
     void *row;
     for (size_t i = 0; map_next(&s->identities.tokens, &i, NULL, &row);) {
         Orlop__StoredToken *t = (void *) ((struct identity_row *) row)->m;
         if (t->created_unix_ms < s->now_ms) continue;
+        /* The new time may be the wrong one, and must not permanently expire a token that programs depend on. */
+        if (t->until_unix_ms - t->created_unix_ms <= SHORT_LIVED_MS) t->until_unix_ms -= back_ms;
         /* A token that a rotation has ended must stay older than the CA. */
         t->created_unix_ms = identities_is_of_older_ca(s, t) ? s->now_ms - 1 : s->now_ms;
-        t->until_unix_ms -= back_ms;
     }
     for (size_t i = 0; map_next(&s->identities.cas, &i, NULL, &row);) {
         Orlop__StoredCa *ca = (void *) ((struct identity_row *) row)->m;

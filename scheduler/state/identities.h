@@ -82,7 +82,7 @@ must_use int identities_forget_keys(struct state *s);
 must_use int identities_vacate(struct state *s);
 /* NAME is no scheduler any more; harmless when it has no certificate. -ENOMEM. */
 must_use int identities_demote(struct state *s, const char *name);
-/* The time has gone back by BACK_MS (clock_set.h). A token from the future keeps the lifetime that it had left. */
+/* The time has gone back by BACK_MS (clock_set.h). A short-lived token from the future keeps the lifetime that it had left. */
 void identities_clamp_times(struct state *s, int64_t back_ms);
 
 int apply__ca(struct state *s, const Orlop__EntryCa *e, struct err *why);

@@ -110,7 +110,8 @@ static ProtobufCBinaryData hash_of(char letter, uint8_t buf[static TOKEN_HASH_LE
     return (ProtobufCBinaryData){TOKEN_HASH_LEN, buf};
 }
 
-static struct err add_token(struct fixture *f, char letter, char *role, uint32_t uses) {
+static struct err add_token_for(struct fixture *f, char letter, char *role, uint32_t uses,
+                                uint64_t hours) {
     uint8_t hash[TOKEN_HASH_LEN];
     Orlop__RequestId id = next_request(f);
     Orlop__TokenCreateRequest r = ORLOP__TOKEN_CREATE_REQUEST__INIT;
@@ -118,11 +119,15 @@ static struct err add_token(struct fixture *f, char letter, char *role, uint32_t
     r.request = &id;
     r.role = role;
     r.hash = hash_of(letter, hash);
-    r.ttl_ms = HOUR_MS;
+    r.ttl_ms = hours * HOUR_MS;
     r.uses = uses;
     e.what_case = ORLOP__ENTRY__WHAT_TOKEN_CREATE;
     e.token_create = &r;
     return apply_one(f, &e);
+}
+
+static struct err add_token(struct fixture *f, char letter, char *role, uint32_t uses) {
+    return add_token_for(f, letter, role, uses, 1);
 }
 
 /* TOKEN 0: none. KEY: a letter too. */
@@ -195,6 +200,21 @@ static void test_repeated_join_costs_no_use_and_no_name(void **state) {
     assert_int_equal(join(f, 'x', "beta-2", 3, 'b', "CA 1").code, 0);
     assert_null(identities_find(&f->state, "beta-2"));
     assert_int_equal(identities_find(&f->state, "beta")->id, 2);
+}
+
+static void test_a_clock_that_was_behind_expires_no_long_lived_token(void **state) {
+    struct fixture *f = *state;
+    Orlop__EntryClockSet set = ORLOP__ENTRY_CLOCK_SET__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    e.what_case = ORLOP__ENTRY__WHAT_CLOCK_SET;
+    e.clock_set = &set;
+    set.time_unix_ms = f->now_ms;
+    begin(f);
+    f->state.rules = RULES_CLOCK_HEALS;
+    f->now_ms += INT64_C(1000) * HOUR_MS;
+    assert_int_equal(add_token_for(f, 'x', "node", 0, 100).code, 0);
+    assert_int_equal(apply_one(f, &e).code, 0);
+    assert_int_equal(join(f, 'x', "x", 2, 'x', "CA 1").code, 0); /* at the right time again */
 }
 
 static void test_a_corrected_clock_revives_and_extends_no_token(void **state) {
@@ -609,6 +629,7 @@ int main(void) {
         T(test_tokens_need_a_cluster),
         T(test_token_gives_its_role_so_many_times),
         T(test_repeated_join_costs_no_use_and_no_name),
+        T(test_a_clock_that_was_behind_expires_no_long_lived_token),
         T(test_a_corrected_clock_revives_and_extends_no_token),
         T(test_token_runs_out),
         T(test_token_ends_with_its_ca_by_the_newer_rules),
