@@ -180,9 +180,12 @@ static void forget_deleted(struct sched *s) {
 
 static void note_deleted(struct sched *s, const struct change *c) {
     if (c->kind == CHANGE_APP_APPLIED) mem_free(map_del(&s->deleted, c->app->name));
-    if (c->kind != CHANGE_APP_DELETED) return;
+    /* An app with leftovers on a dead node reports its kept volumes before it is deleted. */
+    bool early = c->kind == CHANGE_APP_REMOVING && c->text;
+    if (c->kind != CHANGE_APP_DELETED && !early) return;
     /* A follower makes no plan that would find it gone. */
-    mem_free(map_del(&s->apps, c->app->name));
+    if (!early) mem_free(map_del(&s->apps, c->app->name));
+    mem_free(map_del(&s->deleted, c->app->name));
     if (map_len(&s->deleted) >= DELETED_MAX) forget_deleted(s);
     size_t len = strlen(c->text) + 1;
     struct sched_deleted *d = mem_alloc(sizeof *d + len);

@@ -110,12 +110,13 @@ static uint64_t mark_of(const Orlop__AppStatusAnswer *m) {
 }
 
 /* A new deployment would cancel the deletion of volumes on a node that has not applied it yet. */
-static bool report_as_removed(struct look *l, const struct app *a) {
+static bool report_as_removed(struct look *l, const struct app *a,
+                              const struct sched_deleted *early) {
     l->m.exists = l->m.removing = l->m.removing_volumes = l->d.acked_idx < a->mod;
     l->m.revision = 0;
-    l->m.volumes_kept =
-        describe_printf(&l->d, "node %s is down: it removes its containers of %s when it returns",
-                        leftovers_node(a)->name, l->m.app);
+    l->m.volumes_kept = describe_printf(
+        &l->d, "%s%snode %s is down: it removes its containers of %s when it returns",
+        early ? early->volumes_kept : "", early ? "; " : "", leftovers_node(a)->name, l->m.app);
     return l->m.volumes_kept != NULL;
 }
 
@@ -142,7 +143,8 @@ static bool look(struct look *l, struct sched *s, char *app, bool tasks, struct 
         l->m.removing_volumes = l->m.removing && deleted->volumes;
         l->m.volumes_kept = (char *) (uintptr_t) deleted->volumes_kept;
     }
-    if (a && !(leftovers_only(a) ? report_as_removed(l, a) : add_services(l, a, tasks)))
+    if (a && !(leftovers_only(a) ? report_as_removed(l, a, sched_deleted(s, app))
+                                 : add_services(l, a, tasks)))
         return false;
     l->m.mark = mark_of(&l->m);
     return true;

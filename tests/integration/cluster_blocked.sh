@@ -83,7 +83,11 @@ expect "its containers are not listed" "" "$(site ps -aq 2>/dev/null)"
 expect_code 0 cli volume rm site_data
 expect_code 0 site app rollback --snapshot saved
 expect_code 0 site exec -T cache test -e /data/saved
+echo 'services: {reader: {image: busybox, command: "true", volumes: ["site_data:/data"]}}
+volumes: {site_data: {external: true}}' >reader.yaml
+expect_code 0 cli -f reader.yaml -p reader up
 expect_code 0 site down -v
+expect_match "down -v names a volume that it keeps" "site_data.*reader" "$out"
 for pid in "${pids[@]}"; do wait "$pid" || fail "a blocked command did not end as expected"; done
 
 machine_boot 2
