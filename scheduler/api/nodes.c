@@ -21,8 +21,19 @@
 
 enum { STAYS_MAX = 32, ONLY_COPIES_MAX = 1000 };
 
+/* blocker_of_drain() walks all replicas, so MOVING remembers the services that it found unblocked. */
+static bool is_drain_blocked(struct service *svc, struct map *moving, struct err *why) {
+    char key[32];
+    snprintf(key, sizeof key, "%p", (void *) svc);
+    if (map_get(moving, key)) return false;
+    if (blocker_of_drain(svc, why) < 0) return true;
+    (void) !map_set(moving, key, svc); /* without memory it is examined again */
+    return false;
+}
+
 /* Why T does not leave its node, which is drained; "": it is on its way. */
-static void explain_stay(const struct state *s, const struct task *t, struct err *ret) {
+static void explain_stay(const struct state *s, const struct task *t, struct map *moving,
+                         struct err *ret) {
     char what[STAY_TEXT_MAX], name[STATE_NAME_MAX], hint[MOVE_HINT_MAX];
     const struct task *next = rule_newest(s, t->service, t->slot);
     struct err why = {0};
@@ -34,7 +45,8 @@ static void explain_stay(const struct state *s, const struct task *t, struct err
     else if (next != t && rule_final(next))
         err_say(ret, -EBUSY, "%s stays: its successor has failed%s%s", name,
                 *next->status.reason ? ": " : "", next->status.reason);
-    else if ((next == t && plan_moves_to(s, t, &why) < 0) || blocker_of_drain(t->service, &why) < 0)
+    else if ((next == t && plan_moves_to(s, t, &why) < 0) ||
+             is_drain_blocked(t->service, moving, &why))
         err_say(ret, -EBUSY, "%s stays: %s", name, why.text);
 }
 
@@ -43,14 +55,17 @@ static int add_stays(const struct state *s, const struct node *n, struct arena *
     if (n->mode != ORLOP__NODE_MODE__NODE_DRAINING) return 0;
     m->stays = arena_alloc(a, STAYS_MAX * sizeof *m->stays);
     if (!m->stays) return -ENOMEM;
+    struct map moving = {0};
+    int r = 0;
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         struct err why;
         if (m->n_stays == STAYS_MAX || !rule_lives(t) || spec_is_global(t->def)) continue;
-        explain_stay(s, t, &why);
-        if (why.code && !(m->stays[m->n_stays++] = arena_strdup(a, why.text))) return -ENOMEM;
+        explain_stay(s, t, &moving, &why);
+        if (why.code && !(m->stays[m->n_stays++] = arena_strdup(a, why.text))) r = -ENOMEM;
     }
-    return 0;
+    map_fini(&moving);
+    return r;
 }
 
 /* Frames between two nodes are encrypted when both can. */
