@@ -10,7 +10,8 @@ enum wait_result wait_check(struct wait *w, bool blocked, int64_t now_ms) {
     if (!blocked)
         w->give_up_at_ms = 0;
     else if (!w->give_up_at_ms)
-        w->give_up_at_ms = now_ms + WAIT_BLOCKED_MS;
+        w->give_up_at_ms =
+            now_ms + (w->blocked_limit_s ? (int64_t) w->blocked_limit_s * 1000 : WAIT_BLOCKED_MS);
     return blocked && now_ms >= w->give_up_at_ms ? WAIT_BLOCKED : WAIT_CONTINUE;
 }
 

@@ -21,6 +21,8 @@ enum {
 struct wait {
     int64_t timeout_at_ms; /* 0: none */
     int64_t give_up_at_ms; /* 0: not blocked */
+    uint32_t
+        blocked_limit_s; /* instead of WAIT_BLOCKED_MS, for work that may itself take any time */
 };
 
 enum wait_result { WAIT_CONTINUE, WAIT_BLOCKED, WAIT_TIMED_OUT };

@@ -216,7 +216,8 @@ static bool is_chosen(struct run *x, const Orlop__TaskInfo *t, bool *ret_by_name
 /* An earlier command has asked for it already, but `start` succeeds only once it runs. */
 static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     return verb == ORLOP__LIFE_VERB__LIFE_START && t->status &&
-           t->status->state == ORLOP__TASK_STATE__PENDING;
+           t->status->state < ORLOP__TASK_STATE__RUNNING && !t->status->started_unix_ms &&
+           !t->status->failures;
 }
 
 static int choose(struct run *x) {

@@ -193,9 +193,13 @@ static int remove_all(struct cli *cli, struct client *c, const struct down *d, c
 }
 
 /* Of services alone: their containers go, the app stays. */
-static int remove_services(struct cli *cli, const char *timeout, const struct args *args) {
-    const struct life l = {
-        .verb = ORLOP__LIFE_VERB__LIFE_REMOVE, .stop = true, .force = true, .timeout = timeout};
+static int remove_services(struct cli *cli, const struct down *d, const char *timeout,
+                           const struct args *args) {
+    const struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_REMOVE,
+                           .stop = true,
+                           .force = true,
+                           .timeout = timeout,
+                           .wait_timeout_s = d->wait_s};
     return life_run(cli, &usage, &l, args);
 }
 
@@ -229,7 +233,7 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     if (*ret_some && (d->volumes || d->rmi))
         fputs("orlop: volumes and images stay as long as those are there\n", stderr);
     if (!r && own.n)
-        r = remove_services(cli, timeout, &(struct args){.operands = own.v, .n = (int) own.n});
+        r = remove_services(cli, d, timeout, &(struct args){.operands = own.v, .n = (int) own.n});
     strv_fini(&own);
     strv_fini(&orphans);
     strv_fini(&file);
@@ -262,7 +266,7 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     else if (d.rmi && (d.detach || some))
         r = args_wrong(&usage, "--rmi waits until the whole app is removed");
     else if (some)
-        r = remove_services(cli, stop.timeout, &args);
+        r = remove_services(cli, &d, stop.timeout, &args);
     else if (!orphans)
         r = leave_orphans(cli, &d, stop.timeout, &some);
     if (!r && !some && stop.timeout && !cli->dry_run) r = life_run(cli, &usage, &stop, &args);

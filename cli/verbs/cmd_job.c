@@ -144,11 +144,11 @@ static int exit_code(const Orlop__TaskInfo *t) {
     return s->exit_known && s->exit_code > 0 ? s->exit_code : EXIT_FAILED;
 }
 
-static int wait_for(struct client *c, char *app, char *name, struct arena *a) {
+static int wait_for(struct client *c, char *app, char *name, uint32_t timeout_s, struct arena *a) {
     const Orlop__TaskInspectAnswer *now;
     struct err err = {0};
     uint64_t seen = CONTAINER_ABSENT;
-    struct wait w = {0};
+    struct wait w = {.blocked_limit_s = timeout_s};
     client_catch_interrupt(c);
     do {
         uint64_t before = seen;
@@ -169,9 +169,13 @@ static int wait_for(struct client *c, char *app, char *name, struct arena *a) {
 
 static int job_run(struct cli *cli, int argc, char **argv) {
     bool detach = false;
+    uint32_t timeout_s = 0;
     struct args args;
     const struct opt opts[] = {
-        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"}, {0}};
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s,
+         "how long to wait while the run is blocked"},
+        {0}};
     int r = args_parse(cli, &run_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     Orlop__JobRunRequest q = ORLOP__JOB_RUN_REQUEST__INIT;
@@ -196,7 +200,7 @@ static int job_run(struct cli *cli, int argc, char **argv) {
         str_make_printable(name, "");
         puts(name);
         fflush(stdout);
-        if (!detach) r = wait_for(c, app, name, &a);
+        if (!detach) r = wait_for(c, app, name, timeout_s, &a);
     }
     arena_fini(&a);
     client_close(c);

@@ -33,6 +33,7 @@ struct run {
     struct oneoff what;
     struct app_images images;
     bool detach, no_tty, want_tty, remove_orphans, quiet;
+    uint32_t wait_timeout_s; /* 0: the default */
     struct client *client;
     struct compose_project *project; /* as the files say */
     Orlop__App *app;
@@ -262,7 +263,7 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
     struct err err = {0};
     enum { SLOW_START_MS = 5000 }; /* the node's steps are noise unless the start is slow */
     char said[ERR_TEXT_MAX] = "";
-    struct wait w = {0};
+    struct wait w = {.blocked_limit_s = x->wait_timeout_s};
     int64_t slow_at_ms = clock_mono_ms() + SLOW_START_MS;
     *ret = NULL;
     for (;;) {
@@ -401,6 +402,8 @@ int cmd_run(struct cli *cli, int argc, char **argv) {
         {0, "no-tty", NULL, OPT_FLAG, &x.no_tty, NULL},
         {0, "build", NULL, OPT_FLAG, &x.images.build, "rebuild the image even if it exists"},
         {0, "pull", "POLICY", OPT_TEXT, &x.images.pull, "always, missing or never"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &x.wait_timeout_s,
+         "how long to wait while the container is blocked"},
         {0, "quiet-pull", NULL, OPT_FLAG, &x.images.quiet, "do not show pull progress"},
         {0, "quiet-build", NULL, OPT_FLAG, &quiet_build, NULL},
         {'q', "quiet", NULL, OPT_FLAG, &x.quiet, "print only the container's output"},

@@ -64,6 +64,8 @@ export V=2
 on 1 orlop -f shop.yaml -p shop up --wait-timeout 600 >patient.out 2>&1 &
 patient_up=$!
 wait_until 60 grep -qs blocked patient.out || fail "up does not show the blocker: $(cat patient.out)"
+on 1 orlop -f shop.yaml -p shop run -T --rm --no-deps --wait-timeout 600 db true >patient-run.out 2>&1 &
+patient_run=$!
 expect_blocked 6 shop up web
 expect_blocked 1 cli compose -f shop.yaml -p shop up -d
 expect_blocked 6 shop run -T --no-deps db touch /data/late
@@ -92,6 +94,7 @@ for pid in "${pids[@]}"; do wait "$pid" || fail "a blocked command did not end a
 
 machine_boot 2
 wait $patient_up || fail "up --wait-timeout gave up: $(cat patient.out)"
+wait $patient_run || fail "run --wait-timeout gave up: $(cat patient-run.out)"
 expect_code 1 shop exec -T db test -e /data/late
 is_cleaned_up() { out=$(cli network ls) && ! [[ $out =~ site_default|removed_default ]]; }
 wait_until 60 is_cleaned_up || fail "the removals do not finish: $(cli task ls)"
