@@ -33,7 +33,10 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Node {{ $labels.node }} does not tell its figures in time"}
       - alert: OrlopNodeDiskFull
-        expr: min without (code, severity) (orlop_problem_start_time_seconds{code=~"node.(disk|inodes)_(low|full)"})
+        # On a large disk the ratio warns long before Orlop reports a problem.
+        expr: >-
+          min without (code, severity) (orlop_problem_start_time_seconds{code=~"node.(disk|inodes)_(low|full)"})
+          or orlop_node_disk_free_bytes / orlop_node_disk_size_bytes < 0.1
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The disk of {{ $labels.node }} is full or nearly full: orlop system df"}
