@@ -246,8 +246,15 @@ static char *removal_blocker(struct blockers *b, const struct service *svc) {
     return no_blocker;
 }
 
+/* Not only the next task of its slot: that one may have been lost with the same node. */
+static bool has_replacement(const struct task *t) {
+    for (t = t->newer; t; t = t->newer)
+        if (rule_lives(t)) return true;
+    return false;
+}
+
 static bool is_needed_to_settle(const struct task *t) {
-    if (rule_out(t) || (t->newer && rule_lives(t->newer))) return false;
+    if (rule_out(t) || has_replacement(t)) return false;
     if (!spec_is_global(t->def) || !rule_current(t)) return true;
     const struct node *n = state_node_numbered(t->service->app->state, t->slot);
     return n && n->up; /* a global service wants no replica on a node that is down */
@@ -266,7 +273,7 @@ char *blocker_of_service(struct blockers *b, const struct service *svc,
         return or_no_blocker(gate_blocker(b, svc, update_target(svc)));
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        starting |= rule_lives(t) && t->newer && rule_lives(t->newer);
+        starting |= rule_lives(t) && has_replacement(t);
         if (!is_needed_to_settle(t) || (!t->node && ++pending > PENDING_EXAMINED_MAX)) continue;
         char *text = blocker_of_task(b, t);
         if (*text) return text;
