@@ -52,7 +52,16 @@ scraped() { curl -s -G --data-urlencode 'query=sum(visits{service="web"})' http:
 wait_until 90 scraped || fail "Prometheus: $(curl -s http://127.0.0.1:9090/api/v1/targets; orlop logs --tail 10 prometheus)"
 quiet orlop down -v
 
-devcontainer() { node "$NODE_PATH/@devcontainers/cli/devcontainer.js" "$1" --workspace-folder . "${@:2}"; }
+# Dev Containers starts `docker events` and `docker run` together, and waits for ever if the container starts before the
+# former has subscribed. On a busy machine that happens, so this docker also asks for the events since the command began.
+mkdir "$test_dir/bin" && cat >"$test_dir/bin/docker" <<SH && chmod +x "$test_dir/bin/docker" || fail "a wrapper"
+#!/bin/sh
+[ "\$1" != events ] || set -- "\$@" --since "\$BEGAN"
+exec "$(command -v docker)" "\$@"
+SH
+devcontainer() {
+    BEGAN=$EPOCHREALTIME PATH=$test_dir/bin:$PATH node "$NODE_PATH/@devcontainers/cli/devcontainer.js" "$1" --workspace-folder . "${@:2}"
+}
 # project NAME SETTINGS: a folder with that .devcontainer/devcontainer.json is the current one.
 project() {
     mkdir -p "$test_dir/$1/.devcontainer" && cd "$test_dir/$1" || fail "a folder"
