@@ -204,8 +204,9 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         }
         if (dep->optional && g == GATE_NEVER) g = GATE_OPEN;
         if (g <= worst) continue;
-        /* What stays as it is holds up no restart, whatever state it is in. */
-        if (d->restarted_idx != svc->restarted_idx && !update_is_under_way(d)) {
+        /* What stays as it is holds up no restart, whatever state it is in. But each `up` runs a
+         * migration again, and it would only fail without its dependencies. */
+        if (!def->awaited && d->restarted_idx != svc->restarted_idx && !update_is_under_way(d)) {
             is_restart = is_restart || restarts(svc, def);
             if (is_restart) continue;
         }

@@ -34,8 +34,15 @@ const struct app *leftovers_visible_app(const struct state *s, const char *name)
 }
 
 void leftovers_reset(struct app *a) {
-    void *svc;
-    if (!leftovers_only(a)) return;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
-        ((struct service *) svc)->n_facts = 0;
+    void *value;
+    for (size_t i = 0; a->removing && map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        bool runs_again = rules_are(svc, RULES_DEAD_NODES);
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (t->status.state == ORLOP__TASK_STATE__COMPLETE && !leftovers_include(t))
+                runs_again = false;
+        }
+        if (runs_again) svc->n_facts = 0;
+    }
 }

@@ -26,7 +26,7 @@ static inline bool leftovers_only(const struct app *a) {
 }
 /* state_app as clients see it: NULL if only leftovers remain. */
 const struct app *leftovers_visible_app(const struct state *s, const char *name);
-/* For apply, before A gets a revision: if clients saw it as removed, its one-shot services must complete again. */
+/* For apply, before A gets a revision: one-shot services that its removal has deleted must complete again. */
 void leftovers_reset(struct app *a);
 
 #endif
