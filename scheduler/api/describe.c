@@ -444,7 +444,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
                    !updating && !(out->awaited && c.running);
     out->update = svc->update.phase;
     out->update_text = describe_update(d, svc);
-    if (svc->update.good && out->update_text && *out->update_text)
+    if (svc->update.good && (!str_empty(out->update_text) || update_is_blocked(svc)))
         out->good_revision = svc->update.good->revision;
     out->oneshot_done = wanted && state__has_fact(svc, wanted->hash);
     if (wanted) {
