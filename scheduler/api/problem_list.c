@@ -153,7 +153,7 @@ static void fill_counts(struct sched *s, const char *tenant, Orlop__ClusterStatu
     out->schedulers_up = schedulers.n - schedulers.n_down;
     out->nodes = (uint32_t) map_len(&s->state.nodes);
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);)
-        out->nodes_up += ((const struct node *) value)->up;
+        out->nodes_up += out->has_leader && ((const struct node *) value)->up;
 }
 
 void api__cluster_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -12,9 +12,9 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_SCHEDULER_DOWN] =
         {"scheduler.down", PROBLEM_WARNING,
          "check that Orlop runs on NODE and that the other schedulers can reach it"},
-    [PROBLEM_NODE_DOWN] =
-        {"node.down", PROBLEM_CRITICAL,
-         "start or reconnect NODE; if it is permanently lost, run `orlop node rm NODE`"},
+    [PROBLEM_NODE_DOWN] = {"node.down", PROBLEM_CRITICAL,
+                           "start or reconnect NODE; if it is permanently lost, run `orlop node rm "
+                           "NODE` (for a scheduler, `orlop node demote NODE` first)"},
     [PROBLEM_DISK_LOW] = {"node.disk_low", PROBLEM_WARNING, free_disk},
     [PROBLEM_DISK_FULL] = {"node.disk_full", PROBLEM_CRITICAL, free_disk},
     [PROBLEM_INODES_LOW] = {"node.inodes_low", PROBLEM_WARNING, free_disk},
@@ -35,7 +35,8 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
         {"service.oom_killed", PROBLEM_WARNING,
          "raise the service's memory limit or reduce its memory use, then run `orlop up`"},
     [PROBLEM_JOB_FAILED] = {"job.failed", PROBLEM_WARNING,
-                            "fix the error in `orlop -p APP logs SERVICE`, then run `orlop up`"},
+                            "fix the error in `orlop -p APP logs SERVICE`, then run `orlop up`; "
+                            "the next successful run clears this"},
     [PROBLEM_JOB_TIMED_OUT] =
         {"job.timed_out", PROBLEM_WARNING,
          "raise the job's timeout, or find the delay in `orlop -p APP logs SERVICE`"},
