@@ -17,6 +17,7 @@ class Command:
     stops: str = ""  # the services that are then meant not to respond
     discards: bool = False  # its purpose is to discard writes
     refused: str = ""  # it must always fail, with this in its message
+    cause: str = ""  # a cause that its message may name instead of the condition
     alone: bool = False  # it affects other apps, so it runs after their cells
 
 
@@ -105,7 +106,7 @@ COMMANDS = {
     "node-rebalance": Command("node rebalance", running(3), DISK, alone=True),
     "ca-rotate": Command("ca rotate", lambda c: c.app.must("ca ls") != c.certificates_before, NODE | DISK, alone=True),
     "node-drain": Command("node drain {victim}", lacks("ps web --format {{{{.Node}}}}", "{victim}"), NODE | DISK | CAPACITY,
-                          undo="node activate {victim}", alone=True),
+                          undo="node activate {victim}", cause="stays: volume", alone=True),
 }
 for kind, create in {"volume": "create {}", "network": "create {}", "secret": "create {} compose.yaml", "tenant": "create {}",
                      "webhook": "add {} http://127.0.0.1:9/ --kind node.down"}.items():

@@ -55,6 +55,10 @@ class Cell:
             return excused and not healthy and self.nodes["victim"] in self.why
         return True
 
+    def names_cause(self):
+        causes = CAUSES.get(self.condition, self.nodes["victim"]), self.command.cause
+        return any(cause and re.search(cause, self.output) for cause in causes)
+
     def run(self):
         started = time.monotonic()
         self.code, self.output = self.app.orlop(self.expand(self.command.line))
@@ -67,7 +71,7 @@ class Cell:
             eventually(lambda: self.command.effect(self), f"it has no effect; {result}")
         elif self.condition not in self.command.prevented_by:
             raise Failure(f"the condition must not prevent it; {result}")
-        elif self.code not in (1, 4, 6) or not re.search(CAUSES.get(self.condition, self.nodes["victim"]), self.output):
+        elif self.code not in (1, 4, 6) or not self.names_cause():
             raise Failure(f"it does not report the cause; {result}")
         eventually(self.why_agrees, lambda: f"{self.silent} do not respond, and `why` says: {self.why}\n{result}")
 
