@@ -131,6 +131,7 @@ static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_ev
 }
 
 static void on_start_failed(struct rec *r, struct task *t, const struct rec_event *ev) {
+    enum { DISK_FULL_RETRY_MS = 5000 }; /* each attempt adds to the stores on that disk */
     if (t->state != TASK_STARTING) return;
     if (ev->error == -EALREADY) { /* an earlier request of the same attempt */
         rec__act(r, REC_RELIST, NULL, 0);
@@ -153,6 +154,11 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
     /* Whose namespace it shares has ended meanwhile; or a snapshot's memory was not loaded, which no later attempt gets. */
     if (ev->error == -ESRCH || str_eq(ev->phase, "memory")) {
         rec__next_attempt(r, t, REC_BACKOFF_MIN_MS);
+        return;
+    }
+    /* Nothing has run, so a full disk is no verdict on the program. A one-off reports it to its client instead. */
+    if (ev->error == -ENOSPC && str_eq(ev->phase, "log") && !t->st->spec->spec->oneoff) {
+        rec__next_attempt(r, t, DISK_FULL_RETRY_MS);
         return;
     }
     bool exec = str_eq(ev->phase, "exec");

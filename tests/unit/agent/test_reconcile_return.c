@@ -90,6 +90,22 @@ static void test_agent_restart_repeats_the_same_attempt(void **state) {
                      "1.1.0 = 1.1 RUNNING\n");
 }
 
+static void test_start_on_a_full_disk_is_retried_without_a_restart_policy(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_want(&w, &(struct world_task){.id = "1.1.0", .service = "migrate"});
+    world_simple(&w, REC_EV_PREPARED, "1.1.0");
+    world_event(&w, (struct rec_event){.kind = REC_EV_START_FAILED,
+                                       .task = "1.1.0",
+                                       .attempt = 1,
+                                       .error = -ENOSPC,
+                                       .phase = "log",
+                                       .text = "No space left on device"});
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_WAITING);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->attempt, 2);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->restarts, 0);
+}
+
 static void test_agent_restart_after_close_never_starts_again(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -684,6 +700,7 @@ int main(void) {
         T(test_crash_does_not_wait_for_a_dependency_that_has_ended),
         T(test_crash_waits_for_a_dependency_that_is_still_to_come),
         T(test_crash_does_not_wait_for_a_dependency_without_replicas),
+        T(test_start_on_a_full_disk_is_retried_without_a_restart_policy),
         T(test_reboot_ends_restart_no),
         T(test_reboot_tenants_tasks_with_much_to_look_at_take_turns),
         T(test_reboot_tenants_tasks_with_borrowed_volumes_take_turns),
