@@ -111,7 +111,7 @@ static ProtobufCBinaryData hash_of(char letter, uint8_t buf[static TOKEN_HASH_LE
 }
 
 static struct err add_token_for(struct fixture *f, char letter, char *role, uint32_t uses,
-                                uint64_t hours) {
+                                int64_t hours) {
     uint8_t hash[TOKEN_HASH_LEN];
     Orlop__RequestId id = next_request(f);
     Orlop__TokenCreateRequest r = ORLOP__TOKEN_CREATE_REQUEST__INIT;
