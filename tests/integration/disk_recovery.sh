@@ -31,6 +31,7 @@ says() { orlop "${@:2}" 2>&1 | grep -Eq -- "$1"; }
 eventually() { wait_until 60 says "$@" || fail "$resource: no '$1' in orlop ${*:2}: $(orlop "${@:2}" 2>&1)"; }
 serves() { [ "$(curl -s -m 2 http://127.0.0.1:8080/index.html)" = hello ]; }
 snapshots_freed() { [ "$(du -sk "$S/snapshots" | cut -f1)" -lt 1024 ]; }
+no_new_tasks() { ! find "$S/tasks" -mindepth 1 -maxdepth 1 -printf '%f\n' | grep -vxF "$tasks"; }
 reserve_is_whole() { [ "$(du -sk "$S/reserve" | cut -f1)" -ge $((12 << 10)) ]; }
 accounts_for_all() {
     local told actual
@@ -73,8 +74,10 @@ for resource in bytes inodes; do
     when_full snapshot rm before
     wait_until 60 snapshots_freed || fail "$resource: the snapshot's data stays: $(du -k "$S/snapshots")"
     when_full stop web
+    tasks=$(ls "$S/tasks")
     when_full run --rm web rm /data/old
     if [ $resource = inodes ] && [ "${ORLOP_FULL-}" = 1 ]; then # with the reserve used up, commands still end
+        wait_until 60 no_new_tasks || fail "the one-off's files stay" # their inodes would be free again after the fill
         rm -f "$S"/reserve/*
         disk_fill_inodes "$volume"
         for command in "run --rm web true" "up -d --wait"; do
