@@ -223,8 +223,8 @@ cpu=$(sed -n 's/^Cpus_allowed_list:.*[^0-9]//p' /proc/self/status)
 on 1 orlop tenant update acme "${rates[@]}" --cpuset "$cpu" >/dev/null && as_tenant acme up -d --force-recreate >out 2>&1 || fail "up with rates: $(cat out)"
 limited() { [ -n "$(as 1 node_cgroups \( -name io.max -o -name 'blkio.throttle.*_bps_device' \) -exec grep -l 33554432 {} +)" ]; }
 [ ${#rates[@]} = 2 ] || wait_until 30 limited || fail "no limit of the disk: $(as_tenant acme why web)"
-expect "its processors, whichever it asks for" "$cpu" \
-    "$(as_tenant acme exec -T web taskset ffffffff sed -n 's/^Cpus_allowed_list:\t//p' /proc/self/status)"
+pinned() { [ "$(as_tenant acme exec -T web taskset ffffffff sed -n 's/^Cpus_allowed_list:\t//p' /proc/self/status)" = "$cpu" ]; }
+wait_until 30 pinned || fail "the container is not limited to CPU $cpu: $(as_tenant acme why web)"
 on 1 orlop tenant update acme --cpuset all >/dev/null || fail "all processors again"
 expect "rates" "67108864" "$(on 1 orlop tenant inspect acme | tr -d ' ' | sed -n 's/^"link_bytes":"*\([0-9]*\).*/\1/p' | head -n 1)"
 
