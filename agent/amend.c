@@ -20,6 +20,8 @@
 #include "runtime/base/log.h"
 #include "runtime/base/mem.h"
 #include "runtime/base/sys.h"
+#include "runtime/net/link_remove.h"
+#include "runtime/net/names.h"
 #include "runtime/net/net.h"
 
 enum { ARENA_MAX = 64 << 20, TEXT_MAX = 1 << 20 };
@@ -43,7 +45,9 @@ struct job {
 static int cut(const struct job *j, uint32_t network, struct err *err) {
     char name[NET_IFNAME_MAX];
     net_link_name(j->sandbox, network, name);
-    return net_link_exists(name) ? net_link_delete(name, err) : 0;
+    unsigned index = names_index(name);
+    int r = index ? link_remove_fully(index) : 0;
+    return r < 0 ? err_set(err, r, "delete the link %s", name) : 0;
 }
 
 /* When the link with the way out has gone, the next one is made anew, with that. Its connections go on. */

@@ -84,3 +84,13 @@ int link_remove(uint32_t index) {
     removal_free(r);
     return status;
 }
+
+/* The kernel holds the RTNL lock until the link is unregistered, so a second request waits just that long. */
+int link_remove_fully(uint32_t index) {
+    struct netlink rt = {0};
+    int r = netlink_open(&rt, NETLINK_ROUTE, NULL);
+    if (r == 0) r = link_remove(index);
+    if (r == 0) r = link_delete(&rt, index);
+    netlink_close(&rt);
+    return r == -ENODEV ? 0 : r;
+}

@@ -16,5 +16,7 @@
 must_use int link_delete(struct netlink *rt, uint32_t index);
 /* 0: nobody finds the link (any more), nor routes by it. Its addresses go a little later. */
 must_use int link_remove(uint32_t index);
+/* The same, and its addresses and its entries in /sys are gone too, also those of a veth's peer. */
+must_use int link_remove_fully(uint32_t index);
 
 #endif

@@ -17,6 +17,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -77,6 +78,21 @@ static void test_a_removed_link_is_out_of_sight(void **state) {
     assert_int_equal(link_remove(index), 0);
     auto_fd int next = new_link(); /* its name and its address are free */
     assert_int_equal(link_remove(if_nametoindex("olvtest")), 0);
+}
+
+static void test_a_fully_removed_link_has_left_sysfs(void **state) {
+    (void) state;
+    for (int i = 0; i < 30; i++) {
+        auto_fd int task = new_link();
+        world_enter(task);
+        auto_fd int context = fsopen("sysfs", FSOPEN_CLOEXEC);
+        world_enter(host);
+        assert_int_equal(fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0), 0);
+        auto_fd int sys = fsmount(context, FSMOUNT_CLOEXEC, 0);
+        assert_int_equal(faccessat(sys, "class/net/eth0", F_OK, 0), 0);
+        assert_int_equal(link_remove_fully(if_nametoindex("olvtest")), 0);
+        assert_int_equal(faccessat(sys, "class/net/eth0", F_OK, 0), -1);
+    }
 }
 
 /* ms until BYTES have come from FROM to TO. */
@@ -241,6 +257,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_task_fills_no_table_of_neighbours, make_host,
                                         leave_host),
         cmocka_unit_test_setup_teardown(test_a_task_chooses_no_route, make_host, leave_host),
+        cmocka_unit_test_setup_teardown(test_a_fully_removed_link_has_left_sysfs, make_host,
+                                        leave_host),
         cmocka_unit_test(test_no_ioctl_asks_for_a_link_that_may_be_missing),
     };
     return run_net_tests(tests, array_len(tests));
