@@ -26,18 +26,35 @@ struct cloning {
     struct map taken;   /* landing.h */
     struct map volumes; /* names of those that were looked at */
     Orlop__Swap *swap;
+    const char *substitute;
 };
+
+/* The node for what the original has on node WAS. All that is on cordoned or drained nodes goes to one substitute, so that
+ * containers stay with their volumes. */
+static const char *target_node(struct cloning *c, const struct spec_service *def, const char *was) {
+    if (spec_is_global(def)) return was;
+    if (*c->asked->node) return c->asked->node;
+    const struct node *n = state_node(c->s, was);
+    if (!n || n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return was;
+    void *value;
+    for (size_t i = 0; !c->substitute && map_next(&c->s->nodes, &i, NULL, &value);) {
+        n = value;
+        if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && rule_allows(n, def, NULL) == 0 &&
+            rule_fits(n, def, NULL) == 0)
+            c->substitute = n->name;
+    }
+    return c->substitute ? c->substitute : was;
+}
 
 /* P of the snapshot, for DEF. */
 static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
                           const struct spec_service *def, Orlop__SwapFill **ret, struct err *why) {
     char name[TENANT_FULL_MAX];
     const struct node *n;
-    bool is_asked = *c->asked->node && !spec_is_global(def);
     if (!snap_holder(c->s, p, NULL))
         return snap_refuse_unreachable(c->s, snap_place_name(c->snap->app, p->place, name),
                                        p->nodes, p->n_nodes, why);
-    int r = landing_node(c->s, is_asked ? c->asked->node : p->node, &n, why);
+    int r = landing_node(c->s, target_node(c, def, p->node), &n, why);
     if (r < 0)
         return err_wrap(why, r, "the place of %s, unless --node says another", def->def->name);
     Orlop__SwapFill *f = *ret = lists_new(c->arena, &orlop__swap_fill__descriptor);
@@ -160,8 +177,7 @@ static int clone_container(struct cloning *c, const struct spec_service *def, ui
         was = p->node;
     }
     if (!r && !was && is_asked) r = pin_container(c, def, slot);
-    const struct node *n =
-        is_asked || was ? state_node(c->s, is_asked ? c->asked->node : was) : NULL;
+    const struct node *n = is_asked || was ? state_node(c->s, target_node(c, def, was)) : NULL;
     return r < 0 || !n ? r : check_clone_lands(c, def, n, was, is_asked ? slot - 1 : 0, why);
 }
 
