@@ -259,7 +259,7 @@ static bool hopeless(const struct task *t, int64_t now_ms) {
     if (!rule_final(t))
         return (t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
                 !update_is_disturbed(t, now_ms, NULL)) ||
-               told_loops(t, now_ms);
+               told_loops(t, now_ms) || update_never_listened(t, now_ms);
     return !rule_replaceable(t) || t->tries >= TRIES_HOPELESS;
 }
 
@@ -274,7 +274,9 @@ static void count(struct census *c, const struct describe *d, const struct task 
     if (counts && ended && t->want == ORLOP__WANT__WANT_RUN && slots_add(&c->served, t->slot))
         c->ended++;
     if (counts && !ended && ready && slots_add(&c->served, t->slot)) c->ready++;
-    if (counts && rule_serving(t) && st->n_silent_ports) c->silent = t;
+    if (counts && rule_serving(t) && st->n_silent_ports &&
+        !(c->silent && update_never_listened(c->silent, d->now_ms)))
+        c->silent = t;
     if (wanted && newest) c->restarts += st->restarts;
     if (!wanted && !rule_out(t)) {
         c->outdated++;
@@ -343,6 +345,9 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
     }
     if (!why.code && svc->update.phase > ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return describe_update(d, svc);
+    if (!why.code && c->silent && update_never_listened(c->silent, d->now_ms))
+        err_say(&why, -ETIMEDOUT, "the new container did not listen on port %u within %d s",
+                c->silent->more->silent_ports[0], UPDATE_SILENT_MS / 1000);
     if (!why.code && c->silent && update_is_under_way(svc))
         err_say(&why, -EAGAIN, "%s", told_deaf(c->silent, deaf));
     int64_t watched = !why.code && c->outdated && update_is_under_way(svc) ? watched_s(d, svc) : 0;

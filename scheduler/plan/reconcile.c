@@ -76,7 +76,7 @@ static void ended(struct work *w, const struct slot *x) {
     int64_t at = t->ended_ms + rule_backoff_ms(t);
     if (w->p->now_ms < at)
         plan__wake(w->p, at);
-    else if (!x->beside || w->doubled++ < update_budget(w->p->s, w->svc, t))
+    else if (!x->beside || w->doubled++ < update_budget(w->p->s, w->svc, w->p->s->now_ms, t))
         plan__create(w->p, w->svc, t->slot, t);
 }
 

@@ -262,7 +262,7 @@ void plan__roll(struct work *w) {
         plan__wake(w->p, at);
         return;
     }
-    uint64_t most = update_budget(w->p->s, w->svc, NULL);
+    uint64_t most = update_budget(w->p->s, w->svc, w->p->now_ms, NULL);
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         const struct task *t = w->slots[slot].victim, *newest = w->slots[slot].newest;
         if (!t) continue;

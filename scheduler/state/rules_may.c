@@ -75,7 +75,8 @@ static int may_create_beside(const struct state *s, const struct task *serves,
         return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", serves->slot, svc->name,
                        serves->id);
     if (update_reverts_crashed(serves) || l->beside) return 0;
-    uint64_t are = doubled(svc), most = update_budget(s, svc, newest == serves ? NULL : newest);
+    uint64_t are = doubled(svc),
+             most = update_budget(s, svc, s->now_ms, newest == serves ? NULL : newest);
     if (are >= most)
         return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
     if (s->now_ms < rule_update_at_ms(svc))
@@ -153,7 +154,7 @@ static int64_t spare_beside(const struct state *s, const struct task *victim) {
             slots_add(&seen, t->slot))
             ready++;
     }
-    return (int64_t) (ready + update_budget(s, victim->service, NULL)) -
+    return (int64_t) (ready + update_budget(s, victim->service, s->now_ms, NULL)) -
            rule_active(victim->service);
 }
 

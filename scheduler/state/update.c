@@ -131,6 +131,10 @@ bool update_is_silent(const struct task *t) {
     return old && rule_runs_well(old) && old->status.n_silent_ports < t->status.n_silent_ports;
 }
 
+bool update_never_listened(const struct task *t, int64_t now_ms) {
+    return update_is_silent(t) && rule_ready(t) && now_ms >= t->ready_ms + UPDATE_SILENT_MS;
+}
+
 /* A replica of the new revision has shown that it can run for WATCH_MS. */
 static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms) {
     list_each (it, &svc->tasks) {
@@ -242,7 +246,7 @@ static bool fails(const struct state *s, const struct task *t, int64_t now_ms, b
     const struct task_status *st = &t->status;
     if (rule_final(t)) return !rule_went_with_node(t) && ended_badly(t);
     if (crashes(t) >= UPDATE_FAILURES) return true;
-    if (update_is_silent(t) && rule_ready(t)) return now_ms >= t->ready_ms + UPDATE_SILENT_MS;
+    if (update_is_silent(t) && rule_ready(t)) return update_never_listened(t, now_ms);
     if (st->state == ORLOP__TASK_STATE__RUNNING)
         return st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
                !(rules_are(t->service, RULES_SERVING_STAYS) &&
@@ -351,13 +355,14 @@ static bool has_failed(const struct state *s, const struct task *t) {
            fails(s, t, s->now_ms, false, &(struct disturbed){0}, &wake_ms);
 }
 
-uint64_t update_budget(const struct state *s, const struct service *svc, const struct task *but) {
+uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
+                       const struct task *but) {
     const Orlop__UpdateConfig *how = update_config(svc);
     uint64_t most = how->parallelism ? how->parallelism : UINT32_MAX;
     bool goes_on = failure_action(svc) == ORLOP__UPDATE_CONFIG__ACTION__CONTINUE;
     if (!update_is_under_way(svc) || (!goes_on && !how->max_failure_permille)) return most;
     struct update_count c;
-    update_count(s, svc, s->now_ms, false, &c);
+    update_count(s, svc, now_ms, false, &c);
     if (but && c.failed && rules_are(svc, RULES_SERVING_STAYS) && has_failed(s, but)) c.failed--;
     return most + c.failed;
 }

@@ -78,6 +78,8 @@ bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms)
 /* T listens on fewer of its ports than the one beside it: it is not as good, and has failed after
  * UPDATE_SILENT_MS. */
 bool update_is_silent(const struct task *t);
+/* T has been silent for UPDATE_SILENT_MS, so it has failed. */
+bool update_never_listened(const struct task *t, int64_t now_ms);
 
 /* Ready for as long as it is watched. *WAKE_MS (may be NULL) falls to when that will be. */
 bool update_stands(const struct task *t, int64_t now_ms, int64_t *wake_ms);
@@ -100,7 +102,8 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
 void update_has_no_place(const struct service *svc, const char *why, struct update_count *c);
 /* How many replicas may be on their way at once; those that have failed, and are let, do not
  * count. BUT (may be NULL): one that is about to have a successor, and so is on its way again. */
-uint64_t update_budget(const struct state *s, const struct service *svc, const struct task *but);
+uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
+                       const struct task *but);
 /* The phase that follows from C; the present one: none. */
 Orlop__UpdatePhase update_next(const struct service *svc, const struct update_count *c);
 

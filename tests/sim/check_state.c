@@ -51,7 +51,8 @@ static void within_wanted(const struct change *c) {
     if (!rule_beside(svc, c->task->slot, c->task)) return;
     const struct task *serves = rule_beside(svc, c->task->slot, c->task);
     if (rule_displaced(serves) || rule_abandoned(serves) || update_reverts_crashed(serves)) return;
-    if (!update_starts_first(serves) || doubled > update_budget(&check_truth, svc, NULL))
+    if (!update_starts_first(serves) ||
+        doubled > update_budget(&check_truth, svc, check_truth.now_ms, NULL))
         sim_violated("I22", "task %s created beside another: %u of %s are", c->task->id, doubled,
                      svc->name);
 }
@@ -137,7 +138,7 @@ static void draining(const struct change *c) {
             o != t && rule_wants(c->service, o->slot) && rule_ready(o) && slots_add(&seen, o->slot);
     }
     if (slots_has(&seen, t->slot)) return;
-    if (ready + update_budget(&check_truth, c->service, NULL) < replicas)
+    if (ready + update_budget(&check_truth, c->service, check_truth.now_ms, NULL) < replicas)
         sim_violated("I22", "task %s drained: %u of %u replicas of %s are left", t->id, ready,
                      replicas, c->service->name);
 }
