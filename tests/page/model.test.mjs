@@ -11,7 +11,7 @@ const given = (files) =>
   Object.entries(files).map(([path, text]) => ({ path, size: text.length, text: async () => text }));
 const COMPOSE = "include: [db/db.yaml]\nconfigs:\n  site: {file: ./web/site.conf} # not id_rsa\n";
 
-test("of a folder only what the project names is sent", async () => {
+test("only the files that the project references are uploaded", async () => {
   const named = {
     "compose.yaml": COMPOSE,
     ".env": "A=1",
@@ -23,7 +23,7 @@ test("of a folder only what the project names is sent", async () => {
   await assert.rejects(ofFolder(given({ "a.txt": "" })), /no compose.yaml/);
 });
 
-test("files by themselves go where the project names them, and a new project begins anew", async () => {
+test("single files get their referenced paths, and a new Compose file resets the project", async () => {
   const files = await withFiles({}, given({ "site.conf": "x", "compose.yaml": COMPOSE }));
   assert.deepEqual(Object.keys(files), ["compose.yaml", "web/site.conf"]);
   assert.deepEqual(await withFiles(files, given({ "compose.yml": "" })), { "compose.yml": "" });
@@ -31,8 +31,8 @@ test("files by themselves go where the project names them, and a new project beg
   assert.deepEqual(composeFiles({ ".env": "", "stack.yml": "" }), ["stack.yml"]);
 });
 
-test("what would arrive changed is refused", async () => {
-  await assert.rejects(withFiles({}, given({ "key.der": "\ufffd" })), /key.der is no text/);
+test("binary and oversized files are rejected", async () => {
+  await assert.rejects(withFiles({}, given({ "key.der": "\ufffd" })), /key.der is not a text file/);
   await assert.rejects(withFiles({}, given({ big: "x".repeat(1 << 20) })), /big is too large/);
 });
 
@@ -47,7 +47,7 @@ test("lines are joined, cleaned and bounded", () => {
   assert.deepEqual([flood.length, flood[0].text.length], [LINES_MAX, 4001]);
 });
 
-test("nothing is called well that is not", () => {
+test("container status reflects failures", () => {
   const runs = { state: "running", health: "health_healthy", trouble: "" };
   assert.equal(ofContainer(runs).tone, "good");
   assert.equal(ofContainer({ ...runs, unknown: true }).word, "unknown");
@@ -68,7 +68,7 @@ test("services, apps and nodes show the scheduler's problems", () => {
   assert.equal(counts.map(({ n, word }) => `${n} ${word}`).join(), "1 degraded,1 unknown,1 failed,1 stopped");
 });
 
-test("the remedy fits the trouble", () => {
+test("the remedy fits the problem", () => {
   assert.deepEqual(remedies({ good_revision: 2 }, { revision: 3 }, []), ["rollback"]);
   assert.deepEqual(remedies({ failed: true }, { revision: 1 }, []), ["restart"]);
   assert.deepEqual(remedies({ failed: true }, { revision: 2 }, [{ state: "pending" }]), ["scale", "rollback"]);

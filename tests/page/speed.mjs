@@ -57,7 +57,7 @@ async function changes(page, all) {
   for (let n = 1; n <= ROUNDS; n++) {
     await page.evaluate(
       (text) => Object.assign(window, { next: window.drawn(text) }) && 0,
-      `${(all + n).toLocaleString("en")} in all`,
+      `${(all + n).toLocaleString("en")} total`,
     );
     await page.waitForTimeout(500); // each change by itself
     const began = Date.now();
@@ -65,7 +65,7 @@ async function changes(page, all) {
     times.push((await page.evaluate(() => window.next)) - began);
   }
   orlop("scale -d -p probe one=1");
-  await see(page, `${all.toLocaleString("en")} in all`);
+  await see(page, `${all.toLocaleString("en")} total`);
   return times;
 }
 
@@ -93,7 +93,7 @@ try {
   result("change-seen", await changes(page, containers + 1), 300);
 
   up("-d", "waits", never(waiting));
-  await see(page, `${(containers + waiting + 1).toLocaleString("en")} in all`);
+  await see(page, `${(containers + waiting + 1).toLocaleString("en")} total`);
   result("many-shown", (await loads(page)).lists, 2000);
   result("many-change-seen", await changes(page, containers + waiting + 1), 300);
   const searches = [];

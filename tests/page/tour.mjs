@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A day with the dashboard: tests/integration/dashboard.sh. What the page says is held against the command line.
+// The browser test of tests/integration/dashboard.sh. It checks the dashboard against the command line.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { browser, complaints, examine, expectComplaints, go, open, orlop, press, see } from "./browser.mjs";
@@ -15,7 +15,7 @@ const service = (name) => page.getByRole("article", { name, exact: true });
 const running = (args) => orlop(`ps -q ${args}`).split("\n").filter(Boolean).length;
 
 async function logIn() {
-  await see(page, "No app runs here yet");
+  await see(page, "No apps are deployed yet");
   assert.ok(!page.url().includes("login"), "the link stays in the address");
   const late = await open(link);
   await late.getByRole("alert").waitFor();
@@ -46,13 +46,13 @@ async function mistake() {
 
 async function chooseShop() {
   await go(page, "deploy");
-  await page.getByLabel("Choose a folder").setInputFiles(SHOP);
+  await page.getByLabel("Choose a directory").setInputFiles(SHOP);
   await page.getByRole("button", { name: "Deploy shop" }).waitFor();
 }
 
 async function deploy() {
   await chooseShop();
-  const sent = await page.getByRole("region", { name: "Files that are sent" }).getByRole("button").allTextContents();
+  const sent = await page.getByRole("region", { name: "Files to upload" }).getByRole("button").allTextContents();
   assert.deepEqual(sent.sort(), ["compose.yaml", "web/index.html", "web/site.conf"]);
   await see(page, "3 containers");
   assert.doesNotMatch(orlop("ls"), /shop/, "the dry run has written");
@@ -76,7 +76,7 @@ async function scaleByKeyboard() {
   assert.equal(running("-p shop"), 6);
 }
 
-async function breakAndMend() {
+async function breakAndRollBack() {
   await chooseShop();
   const broken = 'image: nginx\n    entrypoint: [sh, -c, "echo the disk is on fire; exit 3"]\n';
   await editor.fill((await editor.inputValue()).replace("image: nginx\n", broken));
@@ -89,7 +89,7 @@ async function breakAndMend() {
   await examine(page, "app");
   await go(page, "");
   await see(page.getByRole("region", { name: "Needs attention" }), /exited with code 3/);
-  await page.getByRole("img", { name: /^Memory in the last hour: at most/ }).waitFor();
+  await page.getByRole("img", { name: /^Memory in the last hour: peak/ }).waitFor();
   await examine(page, "overview", "dark");
   await press(page, "Roll back web");
   await press(dialog, "Roll back");
@@ -111,7 +111,7 @@ async function terminalAndLogs() {
   assert.equal(await pong.evaluate((span) => getComputedStyle(span).color), "rgb(255, 128, 0)");
   await examine(page, "terminal");
   await page.keyboard.type("exit 7\n");
-  await see(page, "sh has ended with code 7");
+  await see(page, "sh exited with code 7");
 
   await go(page, "apps/shop/logs");
   await see(page.getByRole("log"), "Ready to accept connections");
@@ -182,7 +182,7 @@ async function manyContainers() {
   orlop("up -d -f", JSON.stringify({ name: "many", services: { idle: { image: "redis", deploy } } }));
   await go(page, "containers");
   await see(page, "many-idle-1");
-  await page.getByText(/^30\d in all/).waitFor();
+  await page.getByText(/^30\d total/).waitFor();
   assert.ok((await page.getByRole("row").count()) < 60, "all rows are in the document");
   await page.keyboard.press("End");
   await see(page, "many-idle-300");
@@ -222,19 +222,19 @@ async function viewer() {
   await other.close();
 }
 
-async function lossIsSaid() {
+async function connectionLoss() {
   await go(page, "apps/shop");
   await see(service("api"), "ready");
   assert.deepEqual(complaints, []);
   orlop("dev --stop");
-  await see(page.getByRole("alert"), "What you see is old");
+  await see(page.getByRole("alert"), "Showing stale data");
   assert.ok(await page.getByRole("button", { name: "Scale api" }).isDisabled());
   orlop("dev --detach");
   orlop("dashboard");
   await see(page, /^live$/);
   await go(page, "");
   orlop("down -p shop");
-  await see(page, "No app runs here yet");
+  await see(page, "No apps are deployed yet");
   expectComplaints(/net::ERR_|status of (404|503)/);
 }
 
@@ -244,14 +244,14 @@ try {
   await mistake();
   await deploy();
   await scaleByKeyboard();
-  await breakAndMend();
+  await breakAndRollBack();
   await terminalAndLogs();
   await markupStaysText();
   await lists();
   await manyContainers();
   await drain();
   await viewer();
-  await lossIsSaid();
+  await connectionLoss();
   assert.deepEqual(complaints, []);
 } catch (error) {
   console.log("the page shows:", await page.locator("body").innerText(), "\nthe console:", complaints);

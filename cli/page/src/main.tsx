@@ -23,7 +23,7 @@ async function takeLink() {
   try {
     signIn((await call("login", { link })).token);
   } catch (error) {
-    if (token.get()) tell(`The link was not taken: ${textOf(error)}. You are logged in as before.`, true);
+    if (token.get()) tell(`Cannot use the login link: ${textOf(error)}. You are still logged in.`, true);
     else refusal.set(textOf(error));
   }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One request, one answer. messages.d.ts is made of the .proto files for the type check.
+// Request/response calls to the HTTP API. messages.d.ts is generated from the .proto files for the type check.
 import type * as M from "./messages";
 import { actsFor, signOut, token } from "./session";
 
@@ -41,7 +41,7 @@ export class Refused extends Error {
   }
 }
 
-export const textOf = (error: unknown) => (error instanceof Refused ? error.message : "Orlop does not answer");
+export const textOf = (error: unknown) => (error instanceof Refused ? error.message : "Orlop is not responding");
 
 export async function post(method: string, body: object, signal?: AbortSignal, own = false): Promise<Response> {
   const sent = token.get();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a view asks for while it is shown, and no stream tells of.
+// Polling hooks, for data that no stream provides.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Answer, call, type Method, type Question, textOf } from "./api";
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Who the page is in as. The token is no cookie: another site cannot make the browser send it.
+// The login session. The token is not a cookie, which prevents cross-site request forgery.
 import { Value } from "../model/value";
 import type { TokenInfo } from "./messages";
 

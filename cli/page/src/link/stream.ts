@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Server-sent events, read by fetch: EventSource sends no token, and does not tell of a link that has gone silent.
+// Server-sent events, read with fetch: EventSource cannot send a token or detect a stalled connection.
 import { post, Refused, textOf } from "./api";
 import type * as M from "./messages";
 
@@ -72,7 +72,7 @@ export function follow<K extends Name>(name: K, request: Partial<Streams[K][0]>,
 
   function expectSign() {
     clearTimeout(timer);
-    timer = setTimeout(() => lose("Orlop does not answer"), SILENT_MS);
+    timer = setTimeout(() => lose("Orlop is not responding"), SILENT_MS);
   }
 
   async function open() {

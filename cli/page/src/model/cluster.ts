@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The page's copy of the cluster, kept by the stream `overview`, and whether it is still true.
+// The local copy of the cluster state, updated by the `overview` stream, and whether it is stale.
 import type * as M from "../link/messages";
 import { follow } from "../link/stream";
 import { Value } from "./value";

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What containers print, as lines to show.
+// Converts container output to sanitized log lines.
 import type { LogLine } from "../link/messages";
 
 export interface Line {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Where the page is: #/apps/shop/logs?service=api. All that a view shows follows from it, so each can be linked to.
+// The URL fragment (#/apps/shop/logs?service=api). It determines what a view shows, so every view can be linked to.
 import { useValue, Value } from "./value";
 
 export interface Place {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Which of the files that people give make a Compose project. A folder holds much that is nobody's business:
-// only what the project names is read and sent.
+// Selects a Compose project's files. A directory may hold private files, so only referenced ones are read and sent.
 
 export interface Given {
   path: string;
@@ -27,16 +26,16 @@ function pathsIn(files: Files) {
 }
 
 async function add(files: Files, path: string, given: Given) {
-  if (JSON.stringify(files).length + given.size > BYTES_MAX) throw new Error(`${path} is too large: 900 kB in all`);
+  if (JSON.stringify(files).length + given.size > BYTES_MAX) throw new Error(`${path} is too large (900 kB in total)`);
   const text = await given.text();
-  if (/[\0\ufffd]/.test(text)) throw new Error(`${path} is no text`);
+  if (/[\0\ufffd]/.test(text)) throw new Error(`${path} is not a text file`);
   files[path] = text;
 }
 
 export async function ofFolder(all: Given[]): Promise<Files> {
   const files: Files = {};
   let next = all.filter(({ path }) => USUAL.test(path));
-  if (!next.length) throw new Error("this folder has no compose.yaml");
+  if (!next.length) throw new Error("this directory has no compose.yaml");
   while (next.length) {
     for (const given of next) await add(files, given.path, given);
     const named = new Set([".env", ...pathsIn(files)]);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Dark or light: as the system is, until people choose the other.
+// The dark or light theme. It follows the system unless the user overrides it.
 import { Value } from "./value";
 
 const system = matchMedia("(prefers-color-scheme: dark)");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// How a thing is, in a word and a tone, and what would mend it. Decisions alone: nothing here draws or asks.
+// Pure functions that derive an object's status label, colour and remedies.
 import type { AppSummary, Problem } from "../link/messages";
 import type { Container, Node, Service } from "./cluster";
 

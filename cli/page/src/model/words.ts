@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Numbers and times as people read them.
+// Formats numbers and times.
 import type { Port } from "../link/messages";
 
 /** Sorts web-9 before web-10. */

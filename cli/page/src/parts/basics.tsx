@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The small things that all views are made of.
+// Small components shared by all views.
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { useQuery } from "../model/place";
@@ -45,7 +45,7 @@ export function Head({ title, above, state, note, children }: HeadProps) {
 
 export function Tabs({ tabs, now }: { tabs: [text: string, href: string][]; now: string }) {
   return (
-    <nav class="tabs" aria-label="Parts of this page">
+    <nav class="tabs" aria-label="Sections">
       {tabs.map(([text, to]) => (
         <a key={to} href={to} aria-current={text.toLowerCase() === now ? "page" : undefined}>
           {text}
@@ -64,7 +64,7 @@ export function Failure({ error, old }: { error?: string; old?: unknown }) {
   if (!error) return null;
   return (
     <p class="notice warn" role="status">
-      {sentence(error)} {old ? "What is shown here is old." : ""}
+      {sentence(error)} {old ? "The data shown may be out of date." : ""}
     </p>
   );
 }

@@ -41,7 +41,7 @@ function Chart({ title, scale, seconds, lines }: Props) {
     return typeof value === "number" ? scale.words(value) : "–";
   };
   const most = Math.max(-1, ...lines.flatMap(([, all = []]) => all));
-  const summary = most < 0 ? "nothing was measured yet" : `at most ${scale.words(most)}`;
+  const summary = most < 0 ? "no metrics yet" : `peak ${scale.words(most)}`;
   return (
     <figure class="card chart">
       <figcaption>
@@ -75,7 +75,7 @@ export function Charts({ of }: { of: Question<"usage-history"> }) {
   return (
     <>
       <Failure error={error} old={answer} />
-      <Failure error={silent && `these charts lack what runs on ${silent}: no answer came from there`} />
+      <Failure error={silent && `these charts are incomplete: no response from ${silent}`} />
       <div class="charts">
         <Chart title="CPU" scale={CPU} seconds={seconds} lines={[["", series?.cpu_millis]]} />
         <Chart title="Memory" scale={MEMORY} seconds={seconds} lines={[["", series?.memory_bytes]]} />

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// How anything is changed: a button, the question before it, and the word of how it went.
+// An action's button, confirmation dialog and result notification.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Refused } from "../link/api";
@@ -30,7 +30,7 @@ export function tell(text: string, failed = false) {
 }
 
 export const failureOf = (error: unknown) =>
-  error instanceof Refused ? sentence(error.message) : "Orlop has not answered. It may have been done all the same.";
+  error instanceof Refused ? sentence(error.message) : "Orlop did not respond. The action may still have succeeded.";
 
 /** Viewers get none; while what is shown is old, nobody acts on it. */
 export function DeedButton({ deed, first }: { deed: Deed; first?: boolean }) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// All that the page can change, but for deploying.
+// All actions of the dashboard except deploying.
 import { call } from "../link/api";
 import type { LifeVerb, NodeInfo } from "../link/messages";
 import type { Service } from "../model/cluster";
@@ -12,7 +12,7 @@ function life(verb: LifeVerb, does: string, app: string, name?: string) {
   async function run() {
     const answer = await call("app-life", { app, verb, names: name ? [name] : [] });
     const n = answer.containers.length + answer.unlisted;
-    return n ? `${subject}: ${does} ${count(n, "container")}` : `${subject}: there was nothing to do`;
+    return n ? `${subject}: ${does} ${count(n, "container")}` : `${subject}: nothing to do`;
   }
   return { subject, run };
 }
@@ -24,14 +24,14 @@ export const start = (app: string, name?: string): Deed => ({
 
 export const stop = (app: string, name?: string): Deed => ({
   verb: "Stop",
-  question: "It answers nobody until it is started again. Its files stay.",
+  question: "It will be unavailable until you start it again. Its files are kept.",
   danger: true,
   ...life("life_stop", "stopping", app, name),
 });
 
 export const restart = (app: string, name?: string): Deed => ({
   verb: "Restart",
-  question: "All of it stops and starts again, and answers nobody meanwhile. Its files stay.",
+  question: "It will be unavailable during the restart. Its files are kept.",
   ...life("life_restart", "restarting", app, name),
 });
 
@@ -43,7 +43,7 @@ export const unpause = (app: string, name: string): Deed => ({
 export const scale = ({ app, service, replicas }: Service): Deed => ({
   verb: "Scale",
   subject: service,
-  question: `It has ${count(replicas, "replica")}. Those above the new number are removed.`,
+  question: `It has ${count(replicas, "replica")}. Scaling down removes the excess replicas.`,
   fields: (
     <label class="field">
       Replicas
@@ -65,10 +65,10 @@ export function rollback(app: string, service?: Service): Deed {
   return {
     verb: "Roll back",
     subject,
-    question: `It goes back to ${to}. Volumes and their data stay as they are.`,
+    question: `This rolls back to ${to}. Volume data is unchanged.`,
     async run() {
       const answer = await call("rollback", { app, services: service ? [subject] : [] });
-      return `${subject}: ${answer.changed ? "going back to" : "was already as"} revision ${answer.as_revision}`;
+      return `${subject}: ${answer.changed ? "rolling back to" : "already matches"} revision ${answer.as_revision}`;
     },
   };
 }
@@ -76,8 +76,8 @@ export function rollback(app: string, service?: Service): Deed {
 export const runJob = ({ app, service }: Service): Deed => ({
   verb: "Run",
   subject: service,
-  question: "The job runs once, now, whatever its schedule says.",
-  run: async () => `${service}: its run is ${(await call("job-run", { app, service })).name}`,
+  question: "The job runs once, now, regardless of its schedule.",
+  run: async () => `${service}: created run ${(await call("job-run", { app, service })).name}`,
 });
 
 export const remove = (app: string): Deed => ({
@@ -87,7 +87,7 @@ export const remove = (app: string): Deed => ({
   danger: true,
   fields: (
     <label class="check">
-      <input name="volumes" type="checkbox" /> Delete its volumes and their data, too
+      <input name="volumes" type="checkbox" /> Also delete its volumes and their data
     </label>
   ),
   async run(form) {
@@ -99,7 +99,7 @@ export const remove = (app: string): Deed => ({
 export const drain = ({ name, tasks }: NodeInfo): Deed => ({
   verb: "Drain",
   subject: name,
-  question: `It gets nothing new, and what it has (${count(tasks, "container")}) moves to other nodes where that can be.`,
+  question: `The node becomes unschedulable, and its ${count(tasks, "container")} will move to other nodes if possible.`,
   danger: true,
   run: () => call("node-mode", { node: name, mode: "node_draining" }).then(() => `${name}: draining`),
 });
@@ -107,5 +107,5 @@ export const drain = ({ name, tasks }: NodeInfo): Deed => ({
 export const activate = ({ name }: NodeInfo): Deed => ({
   verb: "Activate",
   subject: name,
-  run: () => call("node-mode", { node: name, mode: "node_active" }).then(() => `${name}: takes containers again`),
+  run: () => call("node-mode", { node: name, mode: "node_active" }).then(() => `${name}: schedulable again`),
 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Files and folders as a browser hands them over.
+// Reads dropped or selected files and directories.
 import { type Files, type Given, ofFolder, withFiles } from "../model/project";
 
 const FILES_MAX = 5000;
@@ -13,7 +13,7 @@ async function walk(folder: FileSystemDirectoryEntry, above: string, all: Given[
     const entries = await new Promise<FileSystemEntry[]>((got, failed) => reader.readEntries(got, failed));
     if (!entries.length) return all;
     for (const entry of entries.filter(({ name }) => !NEVER.includes(name))) {
-      if (all.length === FILES_MAX) throw new Error("this folder has too many files: drop those that are needed");
+      if (all.length === FILES_MAX) throw new Error("this directory has too many files: drop only the required ones");
       const path = above + entry.name;
       if (entry.isDirectory) await walk(entry as FileSystemDirectoryEntry, `${path}/`, all);
       else
@@ -48,6 +48,6 @@ export async function ofDropped(old: Files, data: DataTransfer): Promise<Taken> 
   const entries = [...data.items].map((item) => item.webkitGetAsEntry());
   const folder = entries.find((entry) => entry?.isDirectory) as FileSystemDirectoryEntry | undefined;
   if (!folder) return ofChosen(old, data.files);
-  if (entries.length > 1) throw new Error("drop one folder, or files alone");
+  if (entries.length > 1) throw new Error("drop either one directory or individual files");
   return { files: await ofFolder(await walk(folder, "", [])), folder: folder.name };
 }

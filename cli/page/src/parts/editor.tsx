@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A text with numbered lines, and what is wrong with it at its place. The browser's own text field lies over a copy
-// that has the marks, in the same letters.
+// An editor with line numbers and inline errors: a textarea laid over an annotated copy in the same font.
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Issue } from "../link/api";
 
@@ -13,7 +12,7 @@ interface Props {
   onInput(text: string): void;
 }
 
-const EXAMPLE = `Drop a Compose file or its folder here, or paste:
+const EXAMPLE = `Drop a Compose file or its directory here, or paste:
 
 name: hello
 services:

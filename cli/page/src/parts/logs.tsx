@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What containers print, as they print it.
+// The live log viewer.
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { follow } from "../link/stream";
@@ -48,7 +48,8 @@ function useLines({ app, of, containers }: Props) {
         opened: () => hear({ lines: [], state: { tone: "good", word: "following" }, trouble: "" }),
         data: ({ lines, notes }) =>
           hear({ lines: withLines(heard.lines, lines), trouble: notes.join("; ") || heard.trouble }),
-        lost: (trouble, since) => hear({ state: { tone: "warn", word: `nothing since ${clock(since)}` }, trouble }),
+        lost: (trouble, since) =>
+          hear({ state: { tone: "warn", word: `disconnected since ${clock(since)}` }, trouble }),
         ended: () => hear({ state: { tone: "idle", word: "ended" } }),
       },
     );
@@ -90,13 +91,13 @@ export function Logs(props: Props) {
   return (
     <>
       <div class="tools">
-        <Search what="these lines" />
+        <Search what="logs" />
         {props.children}
         <span class="total">
           {lines.length === LINES_MAX && <span class="muted">the last {number(LINES_MAX)} lines</span>}
           {held ? (
             <button type="button" class="button" onClick={() => setHeld(undefined)}>
-              Held. Follow again
+              Paused. Resume
             </button>
           ) : (
             <State of={state} />
@@ -117,7 +118,7 @@ export function Logs(props: Props) {
         {shown.map((line) => (
           <Row key={line.key} line={line} named={line.name !== props.of && props.containers > 1} />
         ))}
-        {!shown.length && <div class="line nothing">{lines.length ? "No line matches." : "No lines so far."}</div>}
+        {!shown.length && <div class="line nothing">{lines.length ? "No matching lines." : "No logs yet."}</div>}
       </div>
     </>
   );

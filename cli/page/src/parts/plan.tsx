@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a dry run says.
+// The result of a dry run.
 import type { DeployAnswer, DryRunChange } from "../link/messages";
 import { groupBy } from "../model/cluster";
 import type { Tone } from "../model/verdict";
@@ -37,7 +37,7 @@ export function Plan({ plan: { app, changes, pulls } }: { plan: DeployAnswer }) 
   return (
     <>
       <p>
-        {same ? "No container of " : "This is what would happen to "}
+        {same ? "No container of " : "Planned changes to "}
         <b>{app}</b>
         {same ? " would change." : ". Nothing has changed yet."}
       </p>
@@ -46,7 +46,7 @@ export function Plan({ plan: { app, changes, pulls } }: { plan: DeployAnswer }) 
           <Changes key={key} same={alike} />
         ))}
       </ul>
-      {pulls.length > 0 && <p class="muted">To be pulled first: {pulls.join(", ")}</p>}
+      {pulls.length > 0 && <p class="muted">Images to pull: {pulls.join(", ")}</p>}
     </>
   );
 }

@@ -19,7 +19,7 @@ export function Routes({ app, news }: { app: string; news: string }) {
               <a href={/^https?:\/\//.test(url) ? url : undefined} rel="noreferrer">
                 {url}
               </a>{" "}
-              <span class="muted">{`leads to ${count(serving, "container")} of ${service}`}</span>
+              <span class="muted">{`served by ${count(serving, "container")} of ${service}`}</span>
             </p>
             {trouble && <Sentences tone="warn" lines={[trouble]} />}
           </div>

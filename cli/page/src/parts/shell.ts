@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A program in a container, at an xterm. Loaded when the first terminal opens.
+// Connects xterm to a command in a container. Loaded when the first terminal opens.
 import "./sheet";
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
@@ -38,7 +38,7 @@ export function openShell(
 ) {
   const { screen, sizes } = screenIn(box);
   const send = (data: string | Uint8Array<ArrayBuffer>) => socket.readyState === WebSocket.OPEN && socket.send(data);
-  let end: Verdict = { tone: "bad", word: "the connection is lost" };
+  let end: Verdict = { tone: "bad", word: "connection lost" };
   socket.binaryType = "arraybuffer";
   socket.onopen = () => {
     const { rows, cols } = screen;
@@ -49,7 +49,7 @@ export function openShell(
     if (typeof data !== "string") return screen.write(new Uint8Array(data, 1));
     const { started, exit, error } = JSON.parse(data);
     if (error) end = { tone: "bad", word: error.message };
-    else if (exit) end = { tone: exit.code ? "warn" : "idle", word: `${argv[0]} has ended with code ${exit.code}` };
+    else if (exit) end = { tone: exit.code ? "warn" : "idle", word: `${argv[0]} exited with code ${exit.code}` };
     else if (started) say({ tone: "good", word: "connected" });
   };
   socket.onclose = () => say(end);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A list of any length: searched, sorted, and of a long one only the rows near the window are in the document.
+// A searchable, sortable table. Long tables render only the rows near the viewport.
 import type { ComponentChildren, RefObject } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useQuery } from "../model/place";
@@ -97,7 +97,7 @@ export function Table<T extends object>({ what, rows, columns, keyOf, none, chil
         <Search what={what} />
         {children}
         <span class="muted total" role={search ? "status" : undefined}>
-          {search ? `${number(list.length)} of ${number(rows.length)}` : `${number(rows.length)} in all`}
+          {search ? `${number(list.length)} of ${number(rows.length)}` : `${number(rows.length)} total`}
         </span>
       </div>
       <div class="card list">

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Containers as small squares. A picture: the lists lead to the same places, for keyboards and fingers.
+// Containers as small squares. The tables offer the same links for keyboard and touch users.
 import { type Container, groupBy } from "../model/cluster";
 import { href } from "../model/place";
 import { isUnwell, ofContainer } from "../model/verdict";
@@ -17,7 +17,7 @@ export function Tiles({ containers, most = 24 }: { containers: Container[]; most
         <i
           key={one.task}
           class={one.current ? verdict.tone : `${verdict.tone} older`}
-          title={`${one.name}: ${verdict.word}${one.current ? "" : `, of revision ${one.revision}`}`}
+          title={`${one.name}: ${verdict.word}${one.current ? "" : `, revision ${one.revision}`}`}
           onClick={() => location.assign(href(["containers", one.name], { task: one.task }))}
         />
       ))}

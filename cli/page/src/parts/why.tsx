@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What `orlop why` says, beside the buttons that may mend it.
+// The output of `orlop why`, with buttons for the remedies.
 import type { ComponentChildren } from "preact";
 import { call } from "../link/api";
 import { useRepeated } from "../link/ask";
@@ -58,7 +58,7 @@ export function Sentences({ tone, lines, children }: Said & { lines: string[] })
 export function Why(props: Said & { app: string; subject: string; brief: string; news: string }) {
   const { app, subject, brief, news } = props;
   const { answer, error } = useRepeated(`${app}/${subject}`, (signal) => explain(app, subject, signal), 10_000, news);
-  const lines = error ? [brief, `No more is known now: ${error}`] : (answer ?? [brief]);
+  const lines = error ? [brief, `Cannot load details: ${error}`] : (answer ?? [brief]);
   return <Sentences {...props} lines={lines.filter(Boolean)} />;
 }
 
@@ -72,7 +72,7 @@ export function ServiceButtons({ service: s, cluster }: { service: Service; clus
     <>
       {app && remedies(s, app, containers).map((name, i) => <DeedButton key={name} deed={deeds[name]} first={!i} />)}
       <a class="button" href={href(["apps", s.app, "logs"], { service: s.service })}>
-        Read its logs
+        View logs
       </a>
     </>
   );

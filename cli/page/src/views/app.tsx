@@ -22,7 +22,7 @@ function Rollout({ service: s }: { service: Service }) {
     ["busy", s.older_ready],
     ["idle", s.ended],
   ];
-  const older = s.outdated ? `, ${number(s.older_ready)} older still serve${s.older_ready === 1 ? "s" : ""}` : "";
+  const older = s.outdated ? `, ${number(s.older_ready)} outdated still serving` : "";
   return (
     <div class="rollout">
       <span>{s.schedule ? sentence(s.schedule) : `${number(s.ready)} of ${number(s.replicas)} ready${older}`}</span>

@@ -32,7 +32,7 @@ const COLUMNS: Column<Row>[] = [
   { name: "Services", width: 6, look: "right wider", text: (a) => String(a.services) },
   { name: "Revision", width: 6, look: "right wider", text: (a) => String(a.revision) },
   {
-    name: "Changed",
+    name: "Updated",
     width: 8,
     look: "right muted wide",
     text: (a) => ago(a.updated_unix_ms),
@@ -57,7 +57,7 @@ export function Apps({ cluster }: { cluster: Cluster }) {
     const services = groupBy(cluster.services, ({ app }) => app);
     return cluster.apps.map((app) => ({ ...app, verdict: ofApp(app, services.get(app.name) ?? []) }));
   }, [cluster.apps, cluster.services]);
-  const none = <>No app runs here yet. {mayWrite() && <a href="#/deploy">Deploy a Compose file</a>}</>;
+  const none = <>No apps are deployed yet. {mayWrite() && <a href="#/deploy">Deploy a Compose file</a>}</>;
   return (
     <>
       <Head title="Overview" />

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One container: what it takes and is made of, its logs, a terminal.
+// One container: its metrics, configuration, logs and terminal.
 import { useAnswer } from "../link/ask";
 import { mayWrite, seesMachines } from "../link/session";
 import type { Cluster, Container } from "../model/cluster";
@@ -45,7 +45,7 @@ function Details({ c }: { c: Container }) {
             ["Ports", mono(info?.ports.filter(({ slot }) => !slot || slot === c.slot).map(port))],
             ["Mounts", mono(answer?.spec?.mounts.map((m) => `${m.source || m.kind} → ${m.target}`))],
             ["Labels", mono(info?.labels.map(({ key, value }) => `${key}=${value}`))],
-            ["Id", mono([info?.container.slice(0, 12)])],
+            ["ID", mono([info?.container.slice(0, 12)])],
           ]}
         />
       </div>

@@ -9,7 +9,7 @@ import { Choice, Head, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 
 export function statusOf(c: Container) {
-  if (hasEnded(c)) return c.ended_unix_ms ? `ended ${ago(c.ended_unix_ms)}` : "";
+  if (hasEnded(c)) return c.ended_unix_ms ? `exited ${ago(c.ended_unix_ms)}` : "";
   return c.state === "running" && !c.unknown ? `up ${span(Date.now() - c.started_unix_ms)}` : "";
 }
 
@@ -30,7 +30,7 @@ const COLUMNS: Column<Container>[] = [
 const FILTERS: Record<string, (c: Container) => boolean> = {
   Running: (c) => c.state === "running" && !c.unknown,
   Unhealthy: (c) => isUnwell(ofContainer(c)),
-  Ended: hasEnded,
+  Exited: hasEnded,
 };
 
 export function ContainerList({ containers, children }: { containers: Container[]; children?: ComponentChildren }) {

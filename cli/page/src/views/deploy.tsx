@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A Compose project is given, tried, and only then deployed: what is written is what the dry run was about.
+// Uploads a Compose project. Only a draft that has passed a dry run can be deployed.
 import { useState } from "preact/hooks";
 import { call, type Issue, Refused, textOf } from "../link/api";
 import type { DeployAnswer } from "../link/messages";
@@ -48,7 +48,7 @@ function nameOf({ name, folder = "", files }: Draft) {
 }
 
 function enter({ app, revision, changed }: DeployAnswer) {
-  tell(changed ? `${app}: revision ${revision} is written` : `${app}: nothing has changed`);
+  tell(changed ? `${app}: deploying revision ${revision}` : `${app}: nothing has changed`);
   forgetDraft();
   const isThere = () => cluster.get()?.apps.some(({ name }) => name === app);
   const go = () => location.hash.startsWith("#/deploy") && location.assign(href(["apps", app]));
@@ -71,7 +71,7 @@ async function send(dry_run: boolean) {
     remove_orphans: true,
   };
   const say = (news: Outcome) => draft.get() === of && outcome.set({ of, ...news });
-  say({ busy: dry_run ? "Trying…" : "Deploying. Images that no node has are looked up first…" });
+  say({ busy: dry_run ? "Checking…" : "Resolving images and deploying…" });
   try {
     const answer = await call("deploy", { ...request, dry_run });
     if (dry_run) say({ plan: answer, issues: answer.issues });
@@ -89,7 +89,7 @@ async function take(taken: Promise<Taken>) {
     draft.set({ ...draft.get(), files, folder: folder ?? draft.get().folder });
     await send(true);
   } catch (error) {
-    outcome.set({ of: draft.get(), failure: `These files were not taken: ${(error as Error).message}.` });
+    outcome.set({ of: draft.get(), failure: `Cannot load the files: ${(error as Error).message}.` });
   }
 }
 
@@ -138,11 +138,11 @@ function Steps({ now, said, go }: { now: Draft; said: Outcome; go(issue: Issue):
   return (
     <section class="card steps" aria-label="Dry run">
       <div class="settings">
-        <Setting label="App's name" name="name" hint={nameOf(now) || "as the file says"} />
+        <Setting label="App name" name="name" hint={nameOf(now) || "from the file"} />
         <Setting label="Profiles" name="profiles" hint="none" />
       </div>
       <div role="status">
-        {!said.of && <p class="muted">A dry run comes first. It checks the files, and says what would change.</p>}
+        {!said.of && <p class="muted">Start with a dry run to validate the files and preview the changes.</p>}
         {said.busy && <p class="muted">{said.busy}</p>}
         {said.failure && <p class="notice bad">{said.failure}</p>}
         {said.issues?.map((issue, i) => (
@@ -188,13 +188,13 @@ export function Deploy() {
     <>
       <Head title="Deploy">
         <Chooser text="Choose files" />
-        <Chooser text="Choose a folder" folder />
+        <Chooser text="Choose a directory" folder />
         <button type="button" class="button" disabled={now === NO_DRAFT} onClick={forgetDraft}>
           Clear
         </button>
       </Head>
       <div class="deploy">
-        <section class="card" aria-label="Files that are sent">
+        <section class="card" aria-label="Files to upload">
           <div class="tabs">
             {paths.map((path) => (
               <button

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What happens, the newest first.
+// The event list, newest first.
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Event } from "../link/messages";
 import { follow } from "../link/stream";
@@ -36,7 +36,7 @@ const COLUMNS: Column<Row>[] = [
     text: (e) => e.kind,
     cell: (e) => <State of={{ tone: toneOf(e.kind), word: e.kind }} />,
   },
-  { name: "Of", look: "quarter", text: (e) => e.name || [e.app, e.service].filter(Boolean).join(" / ") },
+  { name: "Object", look: "quarter", text: (e) => e.name || [e.app, e.service].filter(Boolean).join(" / ") },
   { name: "Details", look: "muted wide", text: (e) => e.text },
 ];
 
@@ -78,14 +78,14 @@ export function EventList({ app }: { app: string }) {
   const [all] = useQuery("steps");
   const rows = useMemo(() => (all ? events : events.filter(({ kind }) => !STEP.test(kind))), [events, all]);
   const options: [string, string][] = [
-    ["", "Without small steps"],
-    ["all", "Every step"],
+    ["", "Main events"],
+    ["all", "All events"],
   ];
   return (
     <>
       <Failure error={trouble} old={events.length} />
-      <Table what="events" rows={rows} columns={COLUMNS} keyOf={({ key }) => String(key)} none="No events so far.">
-        <Choice name="steps" label="Which events" options={options} />
+      <Table what="events" rows={rows} columns={COLUMNS} keyOf={({ key }) => String(key)} none="No events yet.">
+        <Choice name="steps" label="Event filter" options={options} />
       </Table>
     </>
   );

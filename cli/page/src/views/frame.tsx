@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The page of one who is logged in: which view a place means, and what all views have around them.
+// The layout after login, and the selection of a view by URL.
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAnswer } from "../link/ask";
 import { mayWrite, me } from "../link/session";
@@ -32,7 +32,7 @@ function View({ path: [kind = "apps", ...rest] }: { path: string[] }) {
   const [error] = useErrorBoundary((caught) => console.error(caught));
   const [name, tab] = rest;
   const Plain = PLAIN.get(kind);
-  if (error) return <Failure error={`this view has failed: ${error}`} />;
+  if (error) return <Failure error={`cannot display this page: ${error}`} />;
   if (!isOffered(kind)) return <Missing what="such page for your role" />;
   if (kind === "manual") return <Manual name={rest.join("/") || "dashboard"} />;
   if (Plain) return <Plain />;
@@ -95,15 +95,15 @@ export function Frame() {
   return (
     <div class="frame">
       <button type="button" class="button skip" onClick={() => main.current?.focus()}>
-        Skip to the content
+        Skip to content
       </button>
       <Side />
       <main ref={main} tabIndex={-1} class={old && "old"}>
         <div class="lost" role="alert">
           {old && (
             <p class="notice warn">
-              <b>Not live. {cluster.get() && `What you see is old: it was so at ${moment(old.since)}.`}</b>{" "}
-              {sentence(old.why)} The page keeps trying.
+              <b>Not live. {cluster.get() && `Showing stale data from ${moment(old.since)}.`}</b> {sentence(old.why)}{" "}
+              Reconnecting…
             </p>
           )}
         </div>

@@ -22,8 +22,8 @@ export function Login() {
           </p>
         )}
         <p class="muted">
-          <code>orlop dashboard</code> prints a link that logs you in. Or paste what{" "}
-          <code>orlop token create --api</code> prints.
+          <code>orlop dashboard</code> prints a link that logs you in. Or paste a token from{" "}
+          <code>orlop token create --api</code>.
         </p>
         <label class="field">
           Token

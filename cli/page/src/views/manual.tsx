@@ -54,7 +54,7 @@ export function Manual({ name }: { name: string }) {
         {links(false)}
         <b>Reference</b>
         {links(true)}
-        <b>This page</b>
+        <b>About</b>
         <a href="licenses.txt">Licences</a>
       </nav>
     </div>

@@ -4,10 +4,10 @@ import { Empty, Head } from "../parts/basics";
 export function Missing({ what }: { what: string }) {
   return (
     <>
-      <Head title="Not here" />
+      <Head title="Not found" />
       <div class="card">
         <Empty>
-          There is no {what}. <a href="#/">To the overview</a>
+          There is no {what}. <a href="#/">Go to the overview</a>
         </Empty>
       </div>
     </>

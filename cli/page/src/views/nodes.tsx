@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The nodes as a map of who runs where, and one of them.
+// The map of nodes and their containers, and the node details.
 import { useMemo, useState } from "preact/hooks";
 import type { NodeInfo } from "../link/messages";
 import { type Cluster, type Container, groupBy, type Node } from "../model/cluster";
@@ -48,7 +48,7 @@ function Reserved({ node: n }: { node: NodeInfo }) {
   return (
     <div class="meters">
       <Meter
-        what="Cores reserved"
+        what="CPUs reserved"
         taken={n.cpu_reserved_millis}
         of={n.inventory.cpu_millis}
         words={(m) => number(m / 1000)}
@@ -121,7 +121,7 @@ export function Nodes({ cluster }: { cluster: Cluster }) {
       {!found.length && <Empty>No node matches.</Empty>}
       {found.length > most && (
         <button type="button" class="button" onClick={() => setMost(most + NODES_AT_ONCE)}>
-          Show more: {number(found.length - most)} are left
+          Show more ({number(found.length - most)} remaining)
         </button>
       )}
     </>
@@ -143,7 +143,7 @@ export function OneNode({ cluster, name }: { cluster: Cluster; name: string }) {
       <div class="card">
         <Facts
           facts={[
-            ["Machine", has && `${count(has.cpu_millis / 1000, "core")}, ${bytes(has.memory_bytes)}, ${has.arch}`],
+            ["Hardware", has && `${count(has.cpu_millis / 1000, "CPU")}, ${bytes(has.memory_bytes)}, ${has.arch}`],
             ["Software", has && `Orlop ${has.version}, Linux ${has.kernel}`],
             ["Scheduler", n.scheduler],
             ["Network", n.network],

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What is beside every view: where to go, whether the page is live, and who is in.
+// The sidebar: navigation, connection status and current user.
 import { useEffect, useState } from "preact/hooks";
 import { call } from "../link/api";
 import { useAnswer } from "../link/ask";
@@ -34,8 +34,8 @@ function Tenants() {
   const names = new Set([actsFor, ...(answer?.tenants.map(({ wanted }) => wanted?.name ?? "") ?? [])].filter(Boolean));
   if (!names.size) return null;
   return (
-    <select aria-label="Whose apps" value={actsFor} onChange={(event) => actFor(event.currentTarget.value)}>
-      <option value="">The cluster's own</option>
+    <select aria-label="Tenant" value={actsFor} onChange={(event) => actFor(event.currentTarget.value)}>
+      <option value="">No tenant</option>
       {[...names].map((name) => (
         <option key={name} value={name}>{`Tenant ${name}`}</option>
       ))}
@@ -53,7 +53,7 @@ function Pulse() {
 const logOut = () =>
   call("logout", {}).then(
     () => signOut(""),
-    () => signOut("this browser has forgotten the token, but Orlop has not ended it"),
+    () => signOut("logged out of this browser, but the token could not be revoked"),
   );
 
 export function Side() {
@@ -90,8 +90,8 @@ export function Side() {
         <button
           type="button"
           class="plain"
-          aria-label={`${other} colours`}
-          title={`${other} colours`}
+          aria-label={`${other} theme`}
+          title={`${other} theme`}
           onClick={switchTheme}
         >
           <Icon name="theme" />

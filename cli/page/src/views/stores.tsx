@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Images, volumes, and the names of secrets and configs. No stream tells of these: they are asked for.
+// Images, volumes, and the names of secrets and configs. These lists are polled.
 import { useAnswer } from "../link/ask";
 import type { ContentInfo, ImageInfo, VolumeInfo } from "../link/messages";
 import { ago, bytes } from "../model/words";
@@ -9,7 +9,7 @@ import { type Column, Table } from "../parts/table";
 const EVERY_MS = 10_000;
 
 const USE: Column<{ in_use: boolean }> = {
-  name: "Use",
+  name: "Status",
   width: 6.5,
   text: ({ in_use }) => (in_use ? "in use" : "unused"),
   cell: (row) => <State of={{ tone: row.in_use ? "good" : "idle", word: USE.text(row) }} />,
@@ -21,8 +21,8 @@ const SIZE: Column<{ size_bytes: number }> = {
   text: (row) => bytes(row.size_bytes),
   order: (row) => row.size_bytes,
 };
-const MADE: Column<{ created_unix_ms: number }> = {
-  name: "Made",
+const CREATED: Column<{ created_unix_ms: number }> = {
+  name: "Created",
   width: 9,
   look: "right muted wide",
   text: (row) => ago(row.created_unix_ms),
@@ -31,25 +31,25 @@ const MADE: Column<{ created_unix_ms: number }> = {
 
 const shortName = (name: string) => name.replace(/^docker\.io\/(library\/)?/, "");
 const IMAGES: Column<ImageInfo>[] = [
-  { name: "Image", text: (i) => i.names.map(shortName).join(", ") || "without a name" },
+  { name: "Image", text: (i) => i.names.map(shortName).join(", ") || "untagged" },
   USE,
   { name: "Digest", width: 9, look: "mono muted wider", text: (i) => i.digest.replace("sha256:", "").slice(0, 12) },
-  { name: "Nodes", look: "wider", text: (i) => i.nodes.join(", ") || "this one" },
+  { name: "Nodes", look: "wider", text: (i) => i.nodes.join(", ") || "this node" },
   SIZE,
-  MADE,
+  CREATED,
 ];
 const VOLUMES: Column<VolumeInfo>[] = [
   { name: "Volume", text: (v) => v.name },
   USE,
   { name: "App", look: "wide", text: (v) => v.app },
-  { name: "Node", look: "wider", text: (v) => v.node || "this one" },
-  MADE,
+  { name: "Node", look: "wider", text: (v) => v.node || "this node" },
+  CREATED,
 ];
 const SECRETS: Column<ContentInfo>[] = [
   { name: "Name", text: (c) => c.name },
   { name: "Kind", width: 6, text: (c) => c.kind },
   { name: "Used by", look: "wide", text: (c) => c.apps.join(", ") },
-  MADE,
+  CREATED,
 ];
 
 interface Props<T> {
@@ -92,7 +92,7 @@ export function Volumes() {
 
 export function Secrets() {
   const { answer, error } = useAnswer("content-list", {}, EVERY_MS);
-  const note = "and configs of the cluster's store, by their names alone";
+  const note = "External secrets and configs. Values are not shown.";
   return (
     <Store
       title="Secrets"
