@@ -2,10 +2,10 @@
 // The decisions of cli/page/src/model, without a browser. tests/check/page.sh bundles this beside `src`.
 import assert from "node:assert/strict";
 import test from "node:test";
+import { bytes, naturally, number } from "./src/model/format";
 import { LINES_MAX, withLines } from "./src/model/lines";
 import { composeFiles, ofFolder, withFiles } from "./src/model/project";
-import { ofApp, ofContainer, ofNode, ofService, remedies, summarize } from "./src/model/verdict";
-import { bytes, naturally, number } from "./src/model/words";
+import { ofApp, ofContainer, ofNode, ofService, remedies, summarize } from "./src/model/status";
 
 const given = (files) =>
   Object.entries(files).map(([path, text]) => ({ path, size: text.length, text: async () => text }));

@@ -9,9 +9,9 @@ import "./style/views.css";
 import { render } from "preact";
 import { call, textOf } from "./link/api";
 import { refusal, signIn, token } from "./link/session";
-import { replacePlace } from "./model/place";
+import { replacePlace } from "./model/location";
 import { useValue } from "./model/value";
-import { tell } from "./parts/deed";
+import { tell } from "./parts/action";
 import { Frame } from "./views/frame";
 import { Login } from "./views/login";
 

@@ -33,4 +33,4 @@ export function actFor(tenant: string) {
 
 export const mayWrite = () => me.get()?.role === "admin" || me.get()?.role === "tenant";
 /** Nodes and images are no tenant's. */
-export const seesMachines = () => !actsFor && !me.get()?.tenant;
+export const seesNodes = () => !actsFor && !me.get()?.tenant;

@@ -2,8 +2,8 @@
 // The local copy of the cluster state, updated by the `overview` stream, and whether it is stale.
 import type * as M from "../link/messages";
 import { follow } from "../link/stream";
+import { naturally } from "./format";
 import { Value } from "./value";
-import { naturally } from "./words";
 
 export type Container = M.OverviewContainer;
 export type Service = M.ServiceStatus & { app: string; image: string; problems?: M.Problem[] };

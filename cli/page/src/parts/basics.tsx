@@ -2,23 +2,23 @@
 // Small components shared by all views.
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { useQuery } from "../model/place";
-import type { Verdict } from "../model/verdict";
-import { sentence } from "../model/words";
+import { sentence } from "../model/format";
+import { useQuery } from "../model/location";
+import type { Status } from "../model/status";
 import { Icon } from "./icon";
 
 interface Parent {
   children?: ComponentChildren;
 }
 
-export function State({ of }: { of: Verdict }) {
+export function State({ of }: { of: Status }) {
   return <span class={`state ${of.tone}`}>{of.word}</span>;
 }
 
 interface HeadProps extends Parent {
   title: string;
   above?: [text: string, href: string][];
-  state?: Verdict;
+  state?: Status;
   note?: string;
 }
 

@@ -2,10 +2,10 @@
 // CPU, memory and network of the last hour.
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Question } from "../link/api";
-import { useAnswer } from "../link/ask";
+import { useAnswer } from "../link/poll";
+import { bytes, clock, percent } from "../model/format";
 import { theme } from "../model/theme";
 import { useValue } from "../model/value";
-import { bytes, clock, percent } from "../model/words";
 import { Failure } from "./basics";
 import type { plot, Scale } from "./plot";
 

@@ -3,10 +3,10 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { follow } from "../link/stream";
+import { clock, matcher, number } from "../model/format";
 import { LINES_MAX, type Line, withLines } from "../model/lines";
-import { useQuery } from "../model/place";
-import type { Verdict } from "../model/verdict";
-import { clock, matcher, number } from "../model/words";
+import { useQuery } from "../model/location";
+import type { Status } from "../model/status";
 import { Failure, Search, State } from "./basics";
 
 interface Props {
@@ -20,7 +20,7 @@ interface Props {
 
 interface Heard {
   lines: Line[];
-  state: Verdict;
+  state: Status;
   trouble?: string;
 }
 

@@ -2,8 +2,8 @@
 // The result of a dry run.
 import type { DeployAnswer, DryRunChange } from "../link/messages";
 import { groupBy } from "../model/cluster";
-import type { Tone } from "../model/verdict";
-import { count } from "../model/words";
+import { count } from "../model/format";
+import type { Tone } from "../model/status";
 import { State } from "./basics";
 
 const TONES: Record<DryRunChange["what"], Tone> = {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lines over time, by uPlot. Loaded with the first chart.
 import uPlot from "uplot";
-import { clock } from "../model/words";
+import { clock } from "../model/format";
 
 export interface Scale {
   words(value: number): string;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The host names by which an app is reached.
-import { useAnswer } from "../link/ask";
-import { count } from "../model/words";
+import { useAnswer } from "../link/poll";
+import { count } from "../model/format";
 import { Failure } from "./basics";
 import { Sentences } from "./why";
 

@@ -3,7 +3,7 @@
 import "./sheet";
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
-import type { Verdict } from "../model/verdict";
+import type { Status } from "../model/status";
 
 function screenIn(box: HTMLElement) {
   const { fontFamily, color, backgroundColor } = getComputedStyle(box);
@@ -34,11 +34,11 @@ export function openShell(
   socket: WebSocket,
   task: string,
   argv: string[],
-  say: (state: Verdict) => void,
+  say: (state: Status) => void,
 ) {
   const { screen, sizes } = screenIn(box);
   const send = (data: string | Uint8Array<ArrayBuffer>) => socket.readyState === WebSocket.OPEN && socket.send(data);
-  let end: Verdict = { tone: "bad", word: "connection lost" };
+  let end: Status = { tone: "bad", word: "connection lost" };
   socket.binaryType = "arraybuffer";
   socket.onopen = () => {
     const { rows, cols } = screen;

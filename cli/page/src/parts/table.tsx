@@ -2,8 +2,8 @@
 // A searchable, sortable table. Long tables render only the rows near the viewport.
 import type { ComponentChildren, RefObject } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { useQuery } from "../model/place";
-import { matcher, naturally, number } from "../model/words";
+import { matcher, naturally, number } from "../model/format";
+import { useQuery } from "../model/location";
 import { Empty, Search } from "./basics";
 
 export interface Column<T> {

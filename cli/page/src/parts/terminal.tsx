@@ -2,13 +2,13 @@
 // Nothing runs until the user presses Open: an external link must not start a command.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { socketOf } from "../link/api";
-import type { Verdict } from "../model/verdict";
+import type { Status } from "../model/status";
 import { State } from "./basics";
 
 export function Terminal({ task }: { task: string }) {
   const box = useRef<HTMLDivElement>(null);
   const [argv, setArgv] = useState<string[]>();
-  const [state, setState] = useState<Verdict>({ tone: "idle", word: "not connected" });
+  const [state, setState] = useState<Status>({ tone: "idle", word: "not connected" });
   useEffect(() => {
     if (!argv) return;
     setState({ tone: "busy", word: "connecting" });

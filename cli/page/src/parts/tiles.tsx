@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // Containers as small squares. The tables offer the same links for keyboard and touch users.
 import { type Container, groupBy } from "../model/cluster";
-import { href } from "../model/place";
-import { isUnwell, ofContainer } from "../model/verdict";
-import { number } from "../model/words";
+import { number } from "../model/format";
+import { href } from "../model/location";
+import { isUnhealthy, ofContainer } from "../model/status";
 
 export function Tiles({ containers, most = 24 }: { containers: Container[]; most?: number }) {
-  const all = containers.map((one) => ({ one, verdict: ofContainer(one) }));
-  const said = [...groupBy(all, ({ verdict }) => verdict.word)].map(([word, { length }]) => `${length} ${word}`);
+  const all = containers.map((one) => ({ one, status: ofContainer(one) }));
+  const said = [...groupBy(all, ({ status }) => status.word)].map(([word, { length }]) => `${length} ${word}`);
   // What is not well is never among those that are left out.
-  if (all.length > most) all.sort((a, b) => +isUnwell(b.verdict) - +isUnwell(a.verdict));
+  if (all.length > most) all.sort((a, b) => +isUnhealthy(b.status) - +isUnhealthy(a.status));
   return (
     <span class="tiles" role="img" aria-label={said.join(", ") || "no containers"}>
-      {all.slice(0, most).map(({ one, verdict }) => (
+      {all.slice(0, most).map(({ one, status }) => (
         // biome-ignore lint/a11y: see the head of this file
         <i
           key={one.task}
-          class={one.current ? verdict.tone : `${verdict.tone} older`}
-          title={`${one.name}: ${verdict.word}${one.current ? "" : `, revision ${one.revision}`}`}
+          class={one.current ? status.tone : `${status.tone} older`}
+          title={`${one.name}: ${status.word}${one.current ? "" : `, revision ${one.revision}`}`}
           onClick={() => location.assign(href(["containers", one.name], { task: one.task }))}
         />
       ))}

@@ -2,16 +2,16 @@
 // The output of `orlop why`, with buttons for the remedies.
 import type { ComponentChildren } from "preact";
 import { call } from "../link/api";
-import { useRepeated } from "../link/ask";
 import type { Problem, WhyLog } from "../link/messages";
+import { useRepeated } from "../link/poll";
 import { read } from "../link/stream";
 import type { Cluster, Service } from "../model/cluster";
+import { count } from "../model/format";
 import { printable } from "../model/lines";
-import { href } from "../model/place";
-import { ofService, remedies, type Tone } from "../model/verdict";
-import { count } from "../model/words";
-import { DeedButton } from "./deed";
-import { restart, rollback, scale } from "./deeds";
+import { href } from "../model/location";
+import { ofService, remedies, type Tone } from "../model/status";
+import { ActionButton } from "./action";
+import { restart, rollback, scale } from "./actions";
 
 const LINES_MAX = 8;
 const LATE_MS = 50; // as in cli/screen/last_words.c
@@ -67,10 +67,11 @@ export const problemLines = (problems: Problem[]) => problems.flatMap((p) => [p.
 export function ServiceButtons({ service: s, cluster }: { service: Service; cluster: Cluster }) {
   const app = cluster.apps.find(({ name }) => name === s.app);
   const containers = cluster.containers.filter((c) => c.app === s.app && c.service === s.service);
-  const deeds = { rollback: rollback(s.app, s), restart: restart(s.app, s.service), scale: scale(s) };
+  const actions = { rollback: rollback(s.app, s), restart: restart(s.app, s.service), scale: scale(s) };
   return (
     <>
-      {app && remedies(s, app, containers).map((name, i) => <DeedButton key={name} deed={deeds[name]} first={!i} />)}
+      {app &&
+        remedies(s, app, containers).map((name, i) => <ActionButton key={name} action={actions[name]} first={!i} />)}
       <a class="button" href={href(["apps", s.app, "logs"], { service: s.service })}>
         View logs
       </a>

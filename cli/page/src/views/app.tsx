@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // One app: its services with their rollouts, and its containers, logs and events.
 import { type Cluster, type Container, groupBy, type Service } from "../model/cluster";
-import { href, useQuery } from "../model/place";
-import { hasEnded, isUnwell, ofApp, ofContainer, ofService } from "../model/verdict";
-import { ago, number, port, sentence } from "../model/words";
+import { ago, number, port, sentence } from "../model/format";
+import { href, useQuery } from "../model/location";
+import { hasEnded, isUnhealthy, ofApp, ofContainer, ofService } from "../model/status";
+import { ActionButton } from "../parts/action";
+import { remove, restart, rollback, runJob, scale, start, stop } from "../parts/actions";
 import { Bar, Choice, Head, State, Tabs } from "../parts/basics";
 import { Charts } from "../parts/charts";
-import { DeedButton } from "../parts/deed";
-import { remove, restart, rollback, runJob, scale, start, stop } from "../parts/deeds";
 import { Logs } from "../parts/logs";
 import { Routes } from "../parts/routes";
 import { Tiles } from "../parts/tiles";
@@ -32,15 +32,15 @@ function Rollout({ service: s }: { service: Service }) {
 }
 
 function ServiceRow({ s, containers, cluster }: { s: Service; containers: Container[]; cluster: Cluster }) {
-  const verdict = ofService(s);
+  const status = ofService(s);
   const stopped = containers.some((c) => c.stopped) || (containers.length > 0 && containers.every(hasEnded));
-  const waits = !s.settled && containers.some((c) => isUnwell(ofContainer(c)));
+  const waits = !s.settled && containers.some((c) => isUnhealthy(ofContainer(c)));
   return (
     <article aria-label={s.service}>
       <div class="service">
         <div>
           <h3>
-            <a href={href(["apps", s.app, "containers"], { service: s.service })}>{s.service}</a> <State of={verdict} />
+            <a href={href(["apps", s.app, "containers"], { service: s.service })}>{s.service}</a> <State of={status} />
           </h3>
           <p class="muted mono">
             {[s.image, ...s.ports.slice(0, 4).map(port)].join("  ·  ")}
@@ -50,11 +50,11 @@ function ServiceRow({ s, containers, cluster }: { s: Service; containers: Contai
         <Rollout service={s} />
         <Tiles containers={containers} />
         <div class="buttons">
-          {s.schedule ? <DeedButton deed={runJob(s)} /> : <DeedButton deed={scale(s)} />}
-          {!s.schedule && <DeedButton deed={(stopped ? start : restart)(s.app, s.service)} />}
+          {s.schedule ? <ActionButton action={runJob(s)} /> : <ActionButton action={scale(s)} />}
+          {!s.schedule && <ActionButton action={(stopped ? start : restart)(s.app, s.service)} />}
         </div>
       </div>
-      {isUnwell(verdict) || waits ? (
+      {isUnhealthy(status) || waits ? (
         <WhyService service={s} cluster={cluster} />
       ) : (
         s.detail && <p class="muted">{s.detail}</p>
@@ -81,9 +81,9 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
         state={ofApp(app, services)}
         note={`revision ${app.revision}, ${ago(app.updated_unix_ms)}`}
       >
-        {app.revision > 1 && <DeedButton deed={rollback(name)} />}
-        <DeedButton deed={app.state === "stopped" ? start(name) : stop(name)} />
-        <DeedButton deed={remove(name)} />
+        {app.revision > 1 && <ActionButton action={rollback(name)} />}
+        <ActionButton action={app.state === "stopped" ? start(name) : stop(name)} />
+        <ActionButton action={remove(name)} />
       </Head>
       <Tabs
         now={tab}

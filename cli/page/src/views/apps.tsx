@@ -2,21 +2,21 @@
 // The first page: a summary, the current problems, and the apps.
 import { useMemo } from "preact/hooks";
 import type { AppSummary } from "../link/messages";
-import { mayWrite, seesMachines } from "../link/session";
+import { mayWrite, seesNodes } from "../link/session";
 import { type Cluster, groupBy } from "../model/cluster";
-import { href } from "../model/place";
-import { ofApp, ofContainer, ofNode, summarize, type Verdict } from "../model/verdict";
-import { ago, number } from "../model/words";
+import { ago, number } from "../model/format";
+import { href } from "../model/location";
+import { ofApp, ofContainer, ofNode, type Status, summarize } from "../model/status";
 import { Bar, Head, State } from "../parts/basics";
 import { Charts } from "../parts/charts";
 import { type Column, Table } from "../parts/table";
 import { Attention } from "./attention";
 
-type Row = AppSummary & { verdict: Verdict };
+type Row = AppSummary & { status: Status };
 
 const COLUMNS: Column<Row>[] = [
   { name: "App", text: (a) => a.name, cell: (a) => <a href={href(["apps", a.name])}>{a.name}</a> },
-  { name: "State", width: 9.5, text: (a) => a.verdict.word, cell: (a) => <State of={a.verdict} /> },
+  { name: "State", width: 9.5, text: (a) => a.status.word, cell: (a) => <State of={a.status} /> },
   {
     name: "Running",
     look: "wide",
@@ -40,13 +40,13 @@ const COLUMNS: Column<Row>[] = [
   },
 ];
 
-function Figure({ what, to, verdicts }: { what: string; to: string; verdicts: Verdict[] }) {
-  const counts = summarize(verdicts);
+function Figure({ what, to, statuses }: { what: string; to: string; statuses: Status[] }) {
+  const counts = summarize(statuses);
   return (
     <a class="card figure" href={to}>
       <span class="muted">{what}</span>
-      <b>{number(verdicts.length)}</b>
-      <Bar whole={verdicts.length} parts={counts.map(({ tone, n }) => [tone, n])} />
+      <b>{number(statuses.length)}</b>
+      <Bar whole={statuses.length} parts={counts.map(({ tone, n }) => [tone, n])} />
       <small class="muted">{counts.map(({ word, n }) => `${number(n)} ${word}`).join(" · ") || "none"}</small>
     </a>
   );
@@ -55,16 +55,16 @@ function Figure({ what, to, verdicts }: { what: string; to: string; verdicts: Ve
 export function Apps({ cluster }: { cluster: Cluster }) {
   const rows = useMemo(() => {
     const services = groupBy(cluster.services, ({ app }) => app);
-    return cluster.apps.map((app) => ({ ...app, verdict: ofApp(app, services.get(app.name) ?? []) }));
+    return cluster.apps.map((app) => ({ ...app, status: ofApp(app, services.get(app.name) ?? []) }));
   }, [cluster.apps, cluster.services]);
   const none = <>No apps are deployed yet. {mayWrite() && <a href="#/deploy">Deploy a Compose file</a>}</>;
   return (
     <>
       <Head title="Overview" />
       <div class="figures">
-        <Figure what="Apps" to="#/" verdicts={rows.map(({ verdict }) => verdict)} />
-        <Figure what="Containers" to="#/containers" verdicts={cluster.containers.map(ofContainer)} />
-        {seesMachines() && <Figure what="Nodes" to="#/nodes" verdicts={cluster.nodes.map(ofNode)} />}
+        <Figure what="Apps" to="#/" statuses={rows.map(({ status }) => status)} />
+        <Figure what="Containers" to="#/containers" statuses={cluster.containers.map(ofContainer)} />
+        {seesNodes() && <Figure what="Nodes" to="#/nodes" statuses={cluster.nodes.map(ofNode)} />}
       </div>
       <Attention cluster={cluster} />
       {rows.length > 0 && <Charts of={{}} />}

@@ -2,9 +2,9 @@
 // "Needs attention": the scheduler's list of problems, grouped by node or service.
 import type { Problem } from "../link/messages";
 import { type Cluster, groupBy, subjectOf } from "../model/cluster";
-import { href } from "../model/place";
-import { ofProblem } from "../model/verdict";
-import { ago, count } from "../model/words";
+import { ago, count } from "../model/format";
+import { href } from "../model/location";
+import { ofProblem } from "../model/status";
 import { State } from "../parts/basics";
 import { problemLines, Sentences, ServiceButtons } from "../parts/why";
 

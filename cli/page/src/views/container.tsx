@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // One container: its metrics, configuration, logs and terminal.
-import { useAnswer } from "../link/ask";
-import { mayWrite, seesMachines } from "../link/session";
+import { useAnswer } from "../link/poll";
+import { mayWrite, seesNodes } from "../link/session";
 import type { Cluster, Container } from "../model/cluster";
-import { href, useQuery } from "../model/place";
-import { hasEnded, isUnwell, ofContainer } from "../model/verdict";
-import { moment, port } from "../model/words";
+import { moment, port } from "../model/format";
+import { href, useQuery } from "../model/location";
+import { hasEnded, isUnhealthy, ofContainer } from "../model/status";
+import { ActionButton } from "../parts/action";
+import { restart, rollback, scale, start, stop, unpause } from "../parts/actions";
 import { Facts, Failure, Head, Tabs } from "../parts/basics";
 import { Charts } from "../parts/charts";
-import { DeedButton } from "../parts/deed";
-import { restart, rollback, scale, start, stop, unpause } from "../parts/deeds";
 import { Logs } from "../parts/logs";
 import { Terminal } from "../parts/terminal";
 import { Why } from "../parts/why";
@@ -30,7 +30,7 @@ function Details({ c }: { c: Container }) {
             ["Command", mono([info?.command])],
             [
               "Node",
-              seesMachines() && c.node ? (
+              seesNodes() && c.node ? (
                 <a key="node" href={href(["nodes", c.node])}>
                   {c.node}
                 </a>
@@ -57,10 +57,10 @@ function Trouble({ c, cluster }: { c: Container; cluster: Cluster }) {
   const service = cluster.services.find((s) => s.app === c.app && s.service === c.service);
   const again = (hasEnded(c) ? start : restart)(c.app, c.name);
   const waiting = c.state === "pending";
-  const deed = service?.good_revision ? rollback(c.app, service) : waiting ? service && scale(service) : again;
+  const action = service?.good_revision ? rollback(c.app, service) : waiting ? service && scale(service) : again;
   return (
     <Why app={c.app} subject={c.task} tone={ofContainer(c).tone} brief={c.trouble} news={JSON.stringify(c)}>
-      {deed && !c.unknown && <DeedButton deed={deed} first />}
+      {action && !c.unknown && <ActionButton action={action} first />}
     </Why>
   );
 }
@@ -84,11 +84,11 @@ export function OneContainer({ cluster, name, tab }: { cluster: Cluster; name: s
   return (
     <>
       <Head title={name} above={above} state={ofContainer(c)} note={statusOf(c)}>
-        {c.paused && <DeedButton deed={unpause(c.app, name)} />}
-        {!hasEnded(c) && <DeedButton deed={restart(c.app, name)} />}
-        <DeedButton deed={(hasEnded(c) ? start : stop)(c.app, name)} />
+        {c.paused && <ActionButton action={unpause(c.app, name)} />}
+        {!hasEnded(c) && <ActionButton action={restart(c.app, name)} />}
+        <ActionButton action={(hasEnded(c) ? start : stop)(c.app, name)} />
       </Head>
-      {isUnwell(ofContainer(c)) && <Trouble c={c} cluster={cluster} />}
+      {isUnhealthy(ofContainer(c)) && <Trouble c={c} cluster={cluster} />}
       <Tabs now={tab} tabs={mayWrite() ? tabs : tabs.slice(0, 2)} />
       {tab === "details" && (
         <>

@@ -2,9 +2,9 @@
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
 import type { Cluster, Container } from "../model/cluster";
-import { href, useQuery } from "../model/place";
-import { hasEnded, isUnwell, ofContainer } from "../model/verdict";
-import { ago, span } from "../model/words";
+import { ago, span } from "../model/format";
+import { href, useQuery } from "../model/location";
+import { hasEnded, isUnhealthy, ofContainer } from "../model/status";
 import { Choice, Head, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 
@@ -29,7 +29,7 @@ const COLUMNS: Column<Container>[] = [
 
 const FILTERS: Record<string, (c: Container) => boolean> = {
   Running: (c) => c.state === "running" && !c.unknown,
-  Unhealthy: (c) => isUnwell(ofContainer(c)),
+  Unhealthy: (c) => isUnhealthy(ofContainer(c)),
   Exited: hasEnded,
 };
 

@@ -3,9 +3,9 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Event } from "../link/messages";
 import { follow } from "../link/stream";
-import { useQuery } from "../model/place";
-import type { Tone } from "../model/verdict";
-import { moment } from "../model/words";
+import { moment } from "../model/format";
+import { useQuery } from "../model/location";
+import type { Tone } from "../model/status";
 import { Choice, Failure, Head, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 

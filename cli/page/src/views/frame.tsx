@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The layout after login, and the selection of a view by URL.
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { useAnswer } from "../link/ask";
+import { useAnswer } from "../link/poll";
 import { mayWrite, me } from "../link/session";
 import { cluster, followCluster, lost } from "../model/cluster";
-import { place } from "../model/place";
+import { moment, sentence } from "../model/format";
+import { place } from "../model/location";
 import { useValue } from "../model/value";
-import { moment, sentence } from "../model/words";
+import { Actions } from "../parts/action";
 import { Empty, Failure } from "../parts/basics";
-import { Deeds } from "../parts/deed";
 import { App } from "./app";
 import { Apps } from "./apps";
 import { OneContainer } from "./container";
@@ -18,8 +18,8 @@ import { Events } from "./events";
 import { Manual } from "./manual";
 import { Missing } from "./missing";
 import { Nodes, OneNode } from "./nodes";
-import { isOffered, Side } from "./side";
-import { Images, Secrets, Volumes } from "./stores";
+import { Images, Secrets, Volumes } from "./resources";
+import { isOffered, Sidebar } from "./sidebar";
 
 const PLAIN = new Map(
   Object.entries({ events: Events, images: Images, volumes: Volumes, secrets: Secrets, deploy: Deploy }),
@@ -97,7 +97,7 @@ export function Frame() {
       <button type="button" class="button skip" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
-      <Side />
+      <Sidebar />
       <main ref={main} tabIndex={-1} class={old && "old"}>
         <div class="lost" role="alert">
           {old && (
@@ -109,7 +109,7 @@ export function Frame() {
         </div>
         <div class="view">{who && <View key={subject} path={path} />}</div>
       </main>
-      <Deeds />
+      <Actions />
     </div>
   );
 }

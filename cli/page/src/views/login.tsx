@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { refusal, signIn } from "../link/session";
+import { sentence } from "../model/format";
 import { useValue } from "../model/value";
-import { sentence } from "../model/words";
 
 export function Login() {
   const why = useValue(refusal);

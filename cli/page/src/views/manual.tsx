@@ -2,8 +2,8 @@
 // The manual, as tools/manual.mjs has prepared it.
 import { type ComponentChild, h } from "preact";
 import { useEffect } from "preact/hooks";
-import { useRepeated } from "../link/ask";
-import { href, useQuery } from "../model/place";
+import { useRepeated } from "../link/poll";
+import { href, useQuery } from "../model/location";
 import { Failure } from "../parts/basics";
 import { Missing } from "./missing";
 

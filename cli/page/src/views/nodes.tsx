@@ -3,13 +3,13 @@
 import { useMemo, useState } from "preact/hooks";
 import type { NodeInfo } from "../link/messages";
 import { type Cluster, type Container, groupBy, type Node } from "../model/cluster";
-import { href, useQuery } from "../model/place";
-import { hasEnded, isUnwell, ofContainer, ofNode } from "../model/verdict";
-import { bytes, count, matcher, number } from "../model/words";
+import { bytes, count, matcher, number } from "../model/format";
+import { href, useQuery } from "../model/location";
+import { hasEnded, isUnhealthy, ofContainer, ofNode } from "../model/status";
+import { ActionButton } from "../parts/action";
+import { activate, drain } from "../parts/actions";
 import { Bar, Empty, Facts, Head, Search, State } from "../parts/basics";
 import { Charts } from "../parts/charts";
-import { DeedButton } from "../parts/deed";
-import { activate, drain } from "../parts/deeds";
 import { Tiles } from "../parts/tiles";
 import { problemLines, Sentences } from "../parts/why";
 import { ContainerList } from "./containers";
@@ -18,16 +18,16 @@ import { Missing } from "./missing";
 const NODES_AT_ONCE = 24;
 const SERVICES_MAX = 8;
 
-const deedOf = (n: NodeInfo) => (n.mode === "node_active" ? drain(n) : activate(n));
+const actionOf = (n: NodeInfo) => (n.mode === "node_active" ? drain(n) : activate(n));
 const serviceOf = (c: Container) => `${c.app} / ${c.service}`;
 
 export function WhyNode({ node: n }: { node: Node }) {
   const lines = [...problemLines(n.problems ?? []), ...n.stays, ...n.notes];
   if (!lines.length) return null;
-  const verdict = ofNode(n);
+  const status = ofNode(n);
   return (
-    <Sentences tone={isUnwell(verdict) ? verdict.tone : "idle"} lines={lines.slice(0, 8)}>
-      {isUnwell(verdict) && n.mode !== "node_draining" && <DeedButton deed={drain(n)} first />}
+    <Sentences tone={isUnhealthy(status) ? status.tone : "idle"} lines={lines.slice(0, 8)}>
+      {isUnhealthy(status) && n.mode !== "node_draining" && <ActionButton action={drain(n)} first />}
     </Sentences>
   );
 }
@@ -59,7 +59,7 @@ function Reserved({ node: n }: { node: NodeInfo }) {
 }
 
 function NodeCard({ node: n, containers }: { node: NodeInfo; containers: Container[] }) {
-  const ill = (some: Container[]) => +some.some((c) => isUnwell(ofContainer(c)));
+  const ill = (some: Container[]) => +some.some((c) => isUnhealthy(ofContainer(c)));
   const services = [...groupBy(containers, serviceOf)].sort(([, a], [, b]) => ill(b) - ill(a));
   const more = services.length - SERVICES_MAX;
   return (
@@ -68,7 +68,7 @@ function NodeCard({ node: n, containers }: { node: NodeInfo; containers: Contain
         <h2>
           <a href={href(["nodes", n.name])}>{n.name}</a> <State of={ofNode(n)} />
         </h2>
-        {(!isUnwell(ofNode(n)) || n.mode !== "node_active") && <DeedButton deed={deedOf(n)} />}
+        {(!isUnhealthy(ofNode(n)) || n.mode !== "node_active") && <ActionButton action={actionOf(n)} />}
       </header>
       <p class="muted">
         {[count(containers.length, "container"), n.scheduler && `scheduler (${n.scheduler})`]
@@ -103,7 +103,7 @@ export function Nodes({ cluster }: { cluster: Cluster }) {
     const on = groupBy(live, ({ node }) => node);
     return cluster.nodes
       .filter(({ name }) => on.has(name) || matches(name))
-      .sort((a, b) => +isUnwell(ofNode(b)) - +isUnwell(ofNode(a)))
+      .sort((a, b) => +isUnhealthy(ofNode(b)) - +isUnhealthy(ofNode(a)))
       .map((node) => ({ node, containers: on.get(node.name) ?? [] }));
   }, [cluster.nodes, cluster.containers, search]);
   return (
@@ -136,7 +136,7 @@ export function OneNode({ cluster, name }: { cluster: Cluster; name: string }) {
   return (
     <>
       <Head title={name} above={[["Nodes", "#/nodes"]]} state={ofNode(n)}>
-        <DeedButton deed={deedOf(n)} />
+        <ActionButton action={actionOf(n)} />
       </Head>
       <WhyNode node={n} />
       <Charts of={{ by: "nodes", node: name }} />

@@ -4,14 +4,14 @@ import type { AppSummary, Problem } from "../link/messages";
 import type { Container, Node, Service } from "./cluster";
 
 export type Tone = "good" | "busy" | "warn" | "bad" | "idle";
-export interface Verdict {
+export interface Status {
   tone: Tone;
   word: string;
 }
 export type Remedy = "rollback" | "restart" | "scale";
 
-const is = (tone: Tone, word: string): Verdict => ({ tone, word });
-export const isUnwell = ({ tone }: Verdict) => tone === "bad" || tone === "warn";
+const is = (tone: Tone, word: string): Status => ({ tone, word });
+export const isUnhealthy = ({ tone }: Status) => tone === "bad" || tone === "warn";
 export const hasEnded = (c: Container) => ["complete", "failed", "shutdown", "rejected", "orphaned"].includes(c.state);
 
 function ofEnded(c: Container) {
@@ -20,7 +20,7 @@ function ofEnded(c: Container) {
   return is("bad", c.exit_known ? `exited (${c.exit_code})` : c.state);
 }
 
-export function ofContainer(c: Container): Verdict {
+export function ofContainer(c: Container): Status {
   if (hasEnded(c)) return ofEnded(c);
   if (c.unknown) return is("warn", "unknown");
   if (c.state === "pending") return is("warn", "waiting");
@@ -36,7 +36,7 @@ export function ofContainer(c: Container): Verdict {
 export const ofProblem = ({ code, severity }: Problem) =>
   is(severity === "critical" ? "bad" : "warn", code.replace(/^(node|service)\./, "").replace(/[._]/g, " "));
 
-export function ofService(s: Service): Verdict {
+export function ofService(s: Service): Status {
   if (s.problems?.[0]) return ofProblem(s.problems[0]);
   if (s.update === "update_rolling") return is("busy", "updating");
   if (!s.settled) return is("busy", s.ready < s.replicas ? "starting" : "changing");
@@ -48,13 +48,13 @@ export function ofService(s: Service): Verdict {
 
 const APP_TONES: Record<string, Tone> = { running: "good", degraded: "bad", deploying: "busy", removing: "busy" };
 
-export function ofApp(app: AppSummary, services: Service[]): Verdict {
+export function ofApp(app: AppSummary, services: Service[]): Status {
   const problems = services.flatMap((s) => s.problems ?? []);
   if (problems.length) return is(problems.some((p) => p.severity === "critical") ? "bad" : "warn", "needs attention");
   return is(APP_TONES[app.state] ?? "idle", app.state);
 }
 
-export function ofNode(n: Node): Verdict {
+export function ofNode(n: Node): Status {
   if (n.problems?.[0]) return ofProblem(n.problems[0]);
   if (n.state === "down") return is("bad", "down");
   if (n.state !== "up") return is("busy", n.state);
@@ -73,9 +73,9 @@ const SUMMARY = [
 ];
 
 /** The counts for "5 healthy · 1 unknown · 3 failed · 4 stopped". */
-export function summarize(verdicts: Verdict[]) {
-  const alike = (a: Verdict, b: Verdict) => a.tone === b.tone && (a.word === "unknown") === (b.word === "unknown");
-  return SUMMARY.map((part) => ({ ...part, n: verdicts.filter((v) => alike(v, part)).length })).filter(({ n }) => n);
+export function summarize(statuses: Status[]) {
+  const alike = (a: Status, b: Status) => a.tone === b.tone && (a.word === "unknown") === (b.word === "unknown");
+  return SUMMARY.map((part) => ({ ...part, n: statuses.filter((v) => alike(v, part)).length })).filter(({ n }) => n);
 }
 
 /** The likeliest first. What is blocked is mended at the service that it waits for. */

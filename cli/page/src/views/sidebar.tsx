@@ -2,13 +2,13 @@
 // The sidebar: navigation, connection status and current user.
 import { useEffect, useState } from "preact/hooks";
 import { call } from "../link/api";
-import { useAnswer } from "../link/ask";
-import { actFor, actsFor, mayWrite, me, seesMachines, signOut } from "../link/session";
+import { useAnswer } from "../link/poll";
+import { actFor, actsFor, mayWrite, me, seesNodes, signOut } from "../link/session";
 import { cluster, lost } from "../model/cluster";
-import { place } from "../model/place";
+import { place } from "../model/location";
+import type { Status } from "../model/status";
 import { switchTheme, theme } from "../model/theme";
 import { useValue } from "../model/value";
-import type { Verdict } from "../model/verdict";
 import { State } from "../parts/basics";
 import { Icon, type IconName } from "../parts/icon";
 
@@ -26,7 +26,7 @@ const PLACES: [IconName, string][] = [
 
 export function isOffered(name: string) {
   if (name === "deploy") return mayWrite();
-  return seesMachines() || (name !== "nodes" && name !== "images");
+  return seesNodes() || (name !== "nodes" && name !== "images");
 }
 
 function Tenants() {
@@ -46,7 +46,7 @@ function Tenants() {
 function Pulse() {
   const old = useValue(lost);
   const known = useValue(cluster);
-  const live: Verdict = known ? { tone: "good", word: "live" } : { tone: "busy", word: "connecting" };
+  const live: Status = known ? { tone: "good", word: "live" } : { tone: "busy", word: "connecting" };
   return <State of={old ? { tone: "warn", word: "not live" } : live} />;
 }
 
@@ -56,7 +56,7 @@ const logOut = () =>
     () => signOut("logged out of this browser, but the token could not be revoked"),
   );
 
-export function Side() {
+export function Sidebar() {
   const now = useValue(place);
   const who = useValue(me);
   const [open, setOpen] = useState(false);

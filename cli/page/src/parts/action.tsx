@@ -5,10 +5,10 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Refused } from "../link/api";
 import { mayWrite } from "../link/session";
 import { lost } from "../model/cluster";
+import { sentence } from "../model/format";
 import { useValue, Value } from "../model/value";
-import { sentence } from "../model/words";
 
-export interface Deed {
+export interface Action {
   verb: string;
   subject: string;
   /** What follows from it. With this, people are asked first. */
@@ -19,7 +19,7 @@ export interface Deed {
   run(form: FormData): Promise<string>;
 }
 
-const asked = new Value<Deed | undefined>(undefined);
+const asked = new Value<Action | undefined>(undefined);
 const told = new Value<{ text: string; failed: boolean } | undefined>(undefined);
 let toldTimer = 0;
 
@@ -33,27 +33,27 @@ export const failureOf = (error: unknown) =>
   error instanceof Refused ? sentence(error.message) : "Orlop did not respond. The action may still have succeeded.";
 
 /** Viewers get none; while what is shown is old, nobody acts on it. */
-export function DeedButton({ deed, first }: { deed: Deed; first?: boolean }) {
+export function ActionButton({ action, first }: { action: Action; first?: boolean }) {
   const old = useValue(lost);
   if (!mayWrite()) return null;
   function press() {
-    if (deed.question) asked.set(deed);
-    else deed.run(new FormData()).then(tell, (error) => tell(failureOf(error), true));
+    if (action.question) asked.set(action);
+    else action.run(new FormData()).then(tell, (error) => tell(failureOf(error), true));
   }
   return (
     <button
       type="button"
       class={first ? "button first" : "button"}
-      aria-label={`${deed.verb} ${deed.subject}`}
+      aria-label={`${action.verb} ${action.subject}`}
       disabled={!!old}
       onClick={press}
     >
-      {deed.verb}
+      {action.verb}
     </button>
   );
 }
 
-function Question({ deed }: { deed: Deed }) {
+function Question({ action }: { action: Action }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [{ busy, failure }, setState] = useState({ busy: false, failure: "" });
   useLayoutEffect(() => {
@@ -63,7 +63,7 @@ function Question({ deed }: { deed: Deed }) {
   async function submit(form: HTMLFormElement) {
     setState({ busy: true, failure: "" });
     try {
-      tell(await deed.run(new FormData(form)));
+      tell(await action.run(new FormData(form)));
       dialog.current?.close();
     } catch (error) {
       if (!dialog.current) tell(failureOf(error), true);
@@ -78,9 +78,9 @@ function Question({ deed }: { deed: Deed }) {
           if (!busy) void submit(event.currentTarget);
         }}
       >
-        <h2 id="asked">{`${deed.verb} ${deed.subject}?`}</h2>
-        <p id="follows">{deed.question}</p>
-        {deed.fields}
+        <h2 id="asked">{`${action.verb} ${action.subject}?`}</h2>
+        <p id="follows">{action.question}</p>
+        {action.fields}
         {failure && (
           <p class="notice bad" role="alert">
             {failure}
@@ -90,8 +90,8 @@ function Question({ deed }: { deed: Deed }) {
           <button type="button" class="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
-          <button type="submit" class={deed.danger ? "button danger" : "button first"} aria-disabled={busy}>
-            {deed.verb}
+          <button type="submit" class={action.danger ? "button danger" : "button first"} aria-disabled={busy}>
+            {action.verb}
           </button>
         </div>
       </form>
@@ -100,12 +100,12 @@ function Question({ deed }: { deed: Deed }) {
 }
 
 /** Once in the page. */
-export function Deeds() {
-  const deed = useValue(asked);
+export function Actions() {
+  const action = useValue(asked);
   const word = useValue(told);
   return (
     <>
-      {deed && <Question key={deed} deed={deed} />}
+      {action && <Question key={action} action={action} />}
       <div class="told" role="status">
         {word && <p class={word.failed ? "bad" : "good"}>{word.text}</p>}
       </div>

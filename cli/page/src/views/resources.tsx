@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Images, volumes, and the names of secrets and configs. These lists are polled.
-import { useAnswer } from "../link/ask";
+
 import type { ContentInfo, ImageInfo, VolumeInfo } from "../link/messages";
-import { ago, bytes } from "../model/words";
+import { useAnswer } from "../link/poll";
+import { ago, bytes } from "../model/format";
 import { Failure, Head, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 

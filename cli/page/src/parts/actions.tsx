@@ -3,8 +3,8 @@
 import { call } from "../link/api";
 import type { LifeVerb, NodeInfo } from "../link/messages";
 import type { Service } from "../model/cluster";
-import { count } from "../model/words";
-import type { Deed } from "./deed";
+import { count } from "../model/format";
+import type { Action } from "./action";
 
 /** NAME is a service or a container; without one, the app is meant. */
 function life(verb: LifeVerb, does: string, app: string, name?: string) {
@@ -17,30 +17,30 @@ function life(verb: LifeVerb, does: string, app: string, name?: string) {
   return { subject, run };
 }
 
-export const start = (app: string, name?: string): Deed => ({
+export const start = (app: string, name?: string): Action => ({
   verb: "Start",
   ...life("life_start", "starting", app, name),
 });
 
-export const stop = (app: string, name?: string): Deed => ({
+export const stop = (app: string, name?: string): Action => ({
   verb: "Stop",
   question: "It will be unavailable until you start it again. Its files are kept.",
   danger: true,
   ...life("life_stop", "stopping", app, name),
 });
 
-export const restart = (app: string, name?: string): Deed => ({
+export const restart = (app: string, name?: string): Action => ({
   verb: "Restart",
   question: "It will be unavailable during the restart. Its files are kept.",
   ...life("life_restart", "restarting", app, name),
 });
 
-export const unpause = (app: string, name: string): Deed => ({
+export const unpause = (app: string, name: string): Action => ({
   verb: "Unpause",
   ...life("life_unpause", "unpausing", app, name),
 });
 
-export const scale = ({ app, service, replicas }: Service): Deed => ({
+export const scale = ({ app, service, replicas }: Service): Action => ({
   verb: "Scale",
   subject: service,
   question: `It has ${count(replicas, "replica")}. Scaling down removes the excess replicas.`,
@@ -57,7 +57,7 @@ export const scale = ({ app, service, replicas }: Service): Deed => ({
   },
 });
 
-export function rollback(app: string, service?: Service): Deed {
+export function rollback(app: string, service?: Service): Action {
   const subject = service?.service ?? app;
   const to = service?.good_revision
     ? `revision ${service.good_revision}, which served before`
@@ -73,14 +73,14 @@ export function rollback(app: string, service?: Service): Deed {
   };
 }
 
-export const runJob = ({ app, service }: Service): Deed => ({
+export const runJob = ({ app, service }: Service): Action => ({
   verb: "Run",
   subject: service,
   question: "The job runs once, now, regardless of its schedule.",
   run: async () => `${service}: created run ${(await call("job-run", { app, service })).name}`,
 });
 
-export const remove = (app: string): Deed => ({
+export const remove = (app: string): Action => ({
   verb: "Remove",
   subject: app,
   question: "Its containers and revisions are deleted. This cannot be undone.",
@@ -96,7 +96,7 @@ export const remove = (app: string): Deed => ({
   },
 });
 
-export const drain = ({ name, tasks }: NodeInfo): Deed => ({
+export const drain = ({ name, tasks }: NodeInfo): Action => ({
   verb: "Drain",
   subject: name,
   question: `The node becomes unschedulable, and its ${count(tasks, "container")} will move to other nodes if possible.`,
@@ -104,7 +104,7 @@ export const drain = ({ name, tasks }: NodeInfo): Deed => ({
   run: () => call("node-mode", { node: name, mode: "node_draining" }).then(() => `${name}: draining`),
 });
 
-export const activate = ({ name }: NodeInfo): Deed => ({
+export const activate = ({ name }: NodeInfo): Action => ({
   verb: "Activate",
   subject: name,
   run: () => call("node-mode", { node: name, mode: "node_active" }).then(() => `${name}: schedulable again`),
