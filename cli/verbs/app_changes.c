@@ -14,9 +14,11 @@ struct kind {
 };
 
 static const struct kind kinds[] = {
-    {"network", "networks", "key", false},      {"volume", "volumes", "key", false},
-    {"secret", "secrets", "name", true},        {"config", "configs", "name", true},
-    {"login for", "logins", "registry", false},
+    {"network", "networks", "key", false},
+    {"volume", "volumes", "key", false},
+    {"secret", "secrets", "name", true},
+    {"config", "configs", "name", true},
+    {"credentials for", "logins", "registry", false},
 };
 
 /* NULL: past the last one. */

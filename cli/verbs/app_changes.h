@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/app_changes.h - how two revisions of an app differ outside their services. Prints names, never values. */
+/* Compares two revisions of an app, apart from their services. Prints names, never values. */
 #ifndef ORLOP_CLI_APP_CHANGES_H
 #define ORLOP_CLI_APP_CHANGES_H
 
 #include "cli/link/client.h"
 #include "runtime/base/buf.h"
 
-/* REVISION 0: the newest. The result lives in A. NULL: it cannot be read; nothing is printed. */
+/* REVISION 0 is the newest. The result is allocated in A. Returns NULL on failure, without printing. */
 const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,
                                     struct arena *a);
 bool app_changes_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);

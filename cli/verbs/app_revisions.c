@@ -106,10 +106,10 @@ static json_t *row(const Orlop__AppSpecAnswer *now, const Orlop__AppSpecAnswer *
     struct buf text;
     buf_init(&text, 64 << 10);
     describe(before ? before->app : NULL, now->app, &text);
-    if (!before) buf_puts(&text, "the oldest that is kept");
+    if (!before) buf_puts(&text, "oldest retained revision");
     json_t *j = need(json_pack("{s:I, s:I, s:s}", "revision", (json_int_t) now->revision,
                                "services", (json_int_t) now->app->n_services, "changes",
-                               text.len ? buf_str(&text) : "tried again"));
+                               text.len ? buf_str(&text) : "retried"));
     buf_fini(&text);
     return j;
 }
@@ -195,12 +195,10 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
     if (r) return r;
     for (int i = 0; i < names->n; i++)
         if (!service_of(newest->app, names->operands[i]))
-            return cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", names->operands[i]);
-    return cli_fail(
-        EXIT_NOT_FOUND,
-        "no revision of %s that is kept has %s other than now: 'orlop app history' lists "
-        "them",
-        app, names->n ? names->operands[0] : "anything");
+            return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", names->operands[i]);
+    return cli_fail(EXIT_NOT_FOUND,
+                    "no retained revision of %s differs in %s; see 'orlop app history'", app,
+                    names->n ? names->operands[0] : "anything");
 }
 
 /* The first of NAMES is the app's, unless the app at hand has a service that is called so. */
@@ -237,7 +235,7 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
     const Orlop__AppApplyAnswer *done = answer;
     *ret_revision = done->revision;
     fprintf(stderr, "%s: revision %llu %s revision %llu\n", old->app->name,
-            (unsigned long long) done->revision, done->changed ? "is as" : "was already as",
+            (unsigned long long) done->revision, done->changed ? "restores" : "already matches",
             (unsigned long long) old->revision);
     return 0;
 }
@@ -307,11 +305,12 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     if (!with_files)
         r = to_revision(cli, args, to, how.detach, how.timeout_s);
     else if (with_files > 1 || to)
-        r = args_wrong(&rollback_usage, "give one of --to, --snapshot, --undo and --accept");
+        r = args_wrong(&rollback_usage,
+                       "--to, --snapshot, --undo and --accept are mutually exclusive");
     else if (args.n > 1)
-        r = args_wrong(&rollback_usage, "a snapshot comes back whole: name no services");
+        r = args_wrong(&rollback_usage, "cannot restore individual services from a snapshot");
     else if ((how.snapshot && !*how.snapshot) || (how.app && !*how.app))
-        r = args_wrong(&rollback_usage, "a name is empty");
+        r = args_wrong(&rollback_usage, "a name must not be empty");
     else
         r = app_snapshot_rollback(cli, &how);
     mem_free(args.operands);

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/app_revisions.h - `orlop app history` and `orlop app rollback`.
- *
- * Role     older revisions come from the scheduler as they were applied, and go back as a new one.
- * Thread   one.
- */
+/* `orlop app history` and `orlop app rollback`. A rollback fetches an older revision from the scheduler and applies
+ * it as a new one. */
 #ifndef ORLOP_CLI_APP_REVISIONS_H
 #define ORLOP_CLI_APP_REVISIONS_H
 
@@ -13,12 +10,12 @@
 int app_history(struct cli *cli, int argc, char **argv);
 int app_rollback(struct cli *cli, int argc, char **argv);
 
-/* What a rollback decides, for the HTTP API too. NAMES: of services; none: all. */
+/* Selection of the rollback target, shared with the HTTP API. NAMES lists services; empty means all. */
 struct args;
-/* In more than numbers of containers: of the services named, or of all and what they use. */
+/* Whether the named services (or the whole apps) differ in more than replica counts. */
 bool app_revisions_differ(const Orlop__App *a, const Orlop__App *b, const struct args *names);
-/* Of services whose update failed, the oldest revision that served before, if NEWEST says that it is kept; else 0. Those in
- * between have never come up. */
+/* The oldest last-good revision among the services whose update failed, or 0 if there is none or NEWEST shows that
+ * it is no longer retained. The revisions after it never became ready. */
 uint64_t app_revisions_good(const Orlop__AppStatusAnswer *now, const Orlop__AppSpecAnswer *newest,
                             const struct args *names);
 

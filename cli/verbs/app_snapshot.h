@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/app_snapshot.h - `orlop app rollback` with --snapshot, --undo or --accept.
- *
- * Thread   one.
- */
+/* `orlop app rollback` with --snapshot, --undo or --accept. */
 #ifndef ORLOP_CLI_APP_SNAPSHOT_H
 #define ORLOP_CLI_APP_SNAPSHOT_H
 
 #include "cli/cli.h"
 
 struct app_snapshot {
-    const char *app;      /* NULL: the one at hand, else the snapshot's */
-    const char *snapshot; /* NULL: one of the next two */
+    const char *app;      /* NULL: the current app, or else the snapshot's */
+    const char *snapshot; /* NULL with undo or accept */
     bool undo, accept, detach;
     uint32_t timeout_s;
 };

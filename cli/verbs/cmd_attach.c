@@ -100,7 +100,8 @@ int cmd_attach(struct cli *cli, int argc, char **argv) {
     char keys[16];
     size_t n;
     if (!console_keys(x.keys, keys, sizeof keys, &n))
-        r = args_wrong(&usage, "--detach-keys: '%s' is no list of keys as ctrl-p,ctrl-q", x.keys);
+        r = args_wrong(&usage, "--detach-keys: invalid key sequence '%s' (example: ctrl-p,ctrl-q)",
+                       x.keys);
     auto_free char *app = NULL;
     arena_init(&x.arena, CLIENT_ARENA_MAX);
     if (!r) r = project_app(cli, true, &app);

@@ -59,7 +59,7 @@ static int backup(struct cli *cli, const char *path, const struct age_who *who) 
     char size[RENDER_BYTES_MAX];
     bool to_output = str_eq(path, "-");
     if (to_output && isatty(STDOUT_FILENO))
-        return args_wrong(&usage, "a backup is not for a terminal: name a file, or a pipe");
+        return args_wrong(&usage, "cannot write a backup to a terminal; use a file or a pipe");
     int code = client_open(cli, &c);
     if (code) return code;
     int r = to_output ? 0 : part_file_open(&f, path, 0600, &err);
@@ -88,7 +88,7 @@ static int choose(const struct choice *choice, struct age_who *ret, char **ret_p
     struct err err = {0};
     bool words = choice->ask || choice->file;
     if (words && choice->keys.n)
-        return args_wrong(&usage, "a backup is encrypted with a passphrase or for keys, not both");
+        return args_wrong(&usage, "cannot combine --recipient with a passphrase");
     for (size_t i = 0; i < choice->keys.n; i++)
         if (age_add_public(ret, choice->keys.v[i], &err) < 0)
             return cli_fail(EXIT_USAGE, "%s", err.text);

@@ -40,7 +40,7 @@ static int build_all(struct cli *cli, struct client *c, struct compose_project *
     struct strv services = {0};
     const char *missing;
     int r = deps && args->n ? compose_select(p, args->operands, (size_t) args->n, &missing) : 0;
-    if (r == -ENOENT) return cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", missing);
+    if (r == -ENOENT) return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing);
     for (int i = 0; !deps && i < args->n; i++) ensure(strv_add(&services, args->operands[i]) == 0);
     if (deps || !args->n) ensure(compose_services(p, &services) == 0);
     for (size_t i = 0; !r && i < services.n; i++) r = build_service(cli, c, p, services.v[i], o);
@@ -66,7 +66,8 @@ static int build_folder(struct cli *cli, const struct folder_options *f, const s
     const struct strv *files = &cli->project.files;
     struct client *c = NULL;
     if (args->n != 1 || files->n > 1)
-        return args_wrong(&usage, "these options are for one folder: 'orlop build -t NAME .'");
+        return args_wrong(&usage,
+                          "these options require exactly one directory: 'orlop build -t NAME .'");
     int r = client_open(cli, &c);
     if (!r) r = folder_build(cli, c, args->operands[0], files->n ? files->v[0] : NULL, f, o);
     client_close(c);
@@ -83,7 +84,7 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
     extra.alone = !deps;
     int r = project_load(cli, &extra, &p);
     if (r && cli->no_file && !args->n && access("Dockerfile", F_OK) == 0)
-        fputs("orlop: 'orlop build -t NAME .' builds the Dockerfile that is here\n", stderr);
+        fputs("orlop: to build ./Dockerfile, run 'orlop build -t NAME .'\n", stderr);
     if (!r) r = client_open(cli, &c);
     if (!r) r = build_all(cli, c, p, args, deps, o);
     client_close(c);
@@ -113,7 +114,7 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
         {0, "platform", "PLATFORM", OPT_TEXT, &f.platform,
          "with DIR: target platform; must match this machine"},
         {0, "secret", "id=NAME,src=FILE", OPT_LIST, &f.secrets,
-         "of DIR: for RUN --mount=type=secret; or id=NAME,env=VARIABLE"},
+         "with DIR: secret for RUN --mount=type=secret; or id=NAME,env=VARIABLE"},
         {0, "label", "NAME=VALUE", OPT_LIST, &f.labels, "with DIR: set an image label"},
         {0, "build-context", "NAME=DIR", OPT_LIST, &f.contexts,
          "with DIR: context for COPY --from=NAME; or NAME=docker-image://IMAGE"},
@@ -131,7 +132,8 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     enum folder_choice choice = choose(cli, &f, &args);
     if (choice == FOLDER_BOTH)
-        fprintf(stderr, "orlop: %s is a service of the Compose file: './%s' means the folder\n",
+        fprintf(stderr,
+                "orlop: %s is a service of the Compose file; use './%s' for the directory\n",
                 args.operands[0], args.operands[0]);
     r = choice == FOLDER_YES ? build_folder(cli, &f, &args, &o)
                              : build_services(cli, &args, deps, &o);

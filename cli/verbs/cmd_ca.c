@@ -74,14 +74,13 @@ static int ca_ls(struct cli *cli, int argc, char **argv) {
 static void print_rotation(const Orlop__Cluster *m) {
     if (m->n_cas < 2) return;
     unsigned n = 0;
-    printf("%s takes over from %s.", m->cas[1]->name, m->cas[0]->name);
+    printf("%s is replacing %s.", m->cas[1]->name, m->cas[0]->name);
     for (size_t i = 0; i < m->n_principals; i++)
         if (str_eq(m->principals[i]->ca, m->cas[0]->name))
-            printf("%s%s", n++ ? ", " : " These have a certificate of the old one: ",
-                   m->principals[i]->name);
-    puts(n ? ".\nMachines change by themselves while they are up, people with their next command. "
-             "Who "
-             "is not to be waited for\nleaves with 'orlop ca revoke NAME', or 'orlop node rm NAME'."
+            printf("%s%s", n++ ? ", " : " Still using the old CA: ", m->principals[i]->name);
+    puts(n ? ".\nRunning nodes switch automatically, users with their next command. To stop "
+             "waiting\n"
+             "for one, run 'orlop ca revoke NAME' or 'orlop node rm NAME'."
            : "");
 }
 

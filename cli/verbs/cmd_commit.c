@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop commit: what `export` writes, as the one layer of an OCI layout whose config says how the
- * container was started; imported like any other. */
+/* orlop commit: exports the container's files as the single layer of an OCI layout, adds the container's
+ * configuration, and imports the result. */
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -61,7 +61,7 @@ static int find(struct commit *x, char *app, char *name) {
         if (!one->newest || (x->index && one->slot != x->index)) continue;
         if (!t || one->slot < t->slot) t = one;
     }
-    if (!r && !t) return cli_fail(EXIT_NOT_FOUND, "there is no container of %s", name);
+    if (!r && !t) return cli_fail(EXIT_NOT_FOUND, "no container found for %s", name);
     uint64_t seen = 0;
     struct err err = {0};
     if (!r) r = container_step(x->client, t->task, &seen, &x->arena, &x->from, &err);
@@ -137,7 +137,8 @@ static int write_layout(const struct commit *x, json_t *config, const char *laye
     json_int_t size = 0;
     int r = files_put(x->dir, version, sizeof version - 1, &err, "oci-layout");
     if (r == 0) r = files_put(x->dir, "", 0, &err, "blobs/sha256/none");
-    if (r == 0 && (r = rename_layer(x, layer, hex, &size)) < 0) err_set(&err, r, "the layer");
+    if (r == 0 && (r = rename_layer(x, layer, hex, &size)) < 0)
+        err_set(&err, r, "cannot store the layer");
     if (r < 0) {
         json_decref(config);
         return cli_fail(EXIT_FAILED, "%s", err.text);
@@ -194,14 +195,14 @@ static int commit(struct cli *cli, struct commit *x, const struct args *args) {
     if (!x->dir) return cli_fail(EXIT_FAILED, "%s: %s", dir, err_text(errno));
     r = make_image(cli, x, args->operands[1]);
     int left = fd_remove_tree(AT_FDCWD, x->dir);
-    if (left < 0) fprintf(stderr, "orlop: %s is left: %s\n", x->dir, err_text(left));
+    if (left < 0) fprintf(stderr, "orlop: cannot remove %s: %s\n", x->dir, err_text(left));
     return r;
 }
 
 /* An image's config is JSON. */
 static int check_text(const char *option, const char *text) {
     if (!text || str_is_utf8(text, strlen(text))) return 0;
-    return args_wrong(&usage, "%s: this is not UTF-8", option);
+    return args_wrong(&usage, "%s: the value is not UTF-8", option);
 }
 
 int cmd_commit(struct cli *cli, int argc, char **argv) {

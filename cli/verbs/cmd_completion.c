@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop completion: the shells' side is a few lines each, which ask `orlop completion words` at each key. */
+/* orlop completion: small shell scripts that call `orlop completion words` for the candidates. */
 #include <stdio.h>
 
 #include "cli/args.h"
@@ -72,13 +72,13 @@ static int run(struct cli *cli, const struct args *a) {
     const char *what = a->operands[0];
     if (str_eq(what, "words")) return print_words(cli, a);
     if (str_eq(what, "man") && a->n == 2) return man_write(cli, a->operands[1]);
-    if (str_eq(what, "man")) return args_wrong(&usage, "into which folder?");
+    if (str_eq(what, "man")) return args_wrong(&usage, "'man' requires an output directory");
     if (a->n > 1) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
     const char *script = str_eq(what, "bash")   ? bash
                          : str_eq(what, "zsh")  ? zsh
                          : str_eq(what, "fish") ? fish
                                                 : NULL;
-    if (!script) return args_wrong(&usage, "there is nothing for '%s'", what);
+    if (!script) return args_wrong(&usage, "unsupported shell '%s'", what);
     fputs(script, stdout);
     return 0;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop compose [OPTIONS] VERB ...: the same verbs, called as Docker Compose calls them (mode.h). */
+/* orlop compose: runs a command in Docker Compose compatibility mode (mode.h). */
 #include <stdio.h>
 
 #include "cli/args.h"
@@ -8,7 +8,7 @@
 #include "runtime/base/mem.h"
 
 static int help(FILE *out, enum exit_code code) {
-    fprintf(out, "usage: orlop compose [OPTIONS] VERB ...\n\n%s\n", help_compose);
+    fprintf(out, "usage: orlop compose [OPTIONS] COMMAND ...\n\n%s\n", help_compose);
     return (int) code;
 }
 
@@ -30,7 +30,7 @@ int cmd_compose(struct cli *cli, int argc, char **argv) {
         cli->unknown_option = !v->name;
         const char *why = mode_missing_verb(args.operands[0]);
         r = v->name ? v->run(cli, args.n, args.operands)
-                    : cli_fail(EXIT_USAGE, "there is no verb '%s'%s%s", args.operands[0],
+                    : cli_fail(EXIT_USAGE, "unknown command '%s'%s%s", args.operands[0],
                                why ? ": " : "", why ? why : "");
     }
     mem_free(args.operands);

@@ -71,7 +71,8 @@ static int print_profiles(const struct compose_project *p) {
     int r = compose_profiles(p, &list);
     for (size_t i = 0; i < list.n && !r; i++) puts(list.v[i]);
     strv_fini(&list);
-    return r < 0 ? cli_fail(EXIT_FAILED, "cannot print it: %s", err_text(r)) : EXIT_OK;
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot print the configuration: %s", err_text(r))
+                 : EXIT_OK;
 }
 
 /* SHA-256 of what makes a container of the service another one: not how many there are, what it
@@ -86,7 +87,7 @@ static int print_hash(const char *name, json_t *service) {
     char *text = need(json_dumps(service, JSON_COMPACT | JSON_SORT_KEYS));
     bool done = EVP_Digest(text, strlen(text), sum, &len, EVP_sha256(), NULL) == 1;
     free(text);
-    if (!done) return cli_fail(EXIT_FAILED, "cannot make a digest");
+    if (!done) return cli_fail(EXIT_FAILED, "cannot compute the configuration hash");
     printf("%s ", name);
     for (unsigned i = 0; i < len; i++) printf("%02x", sum[i]);
     putchar('\n');
@@ -107,7 +108,7 @@ static int print_hashes(json_t *tree, const char *list) {
         auto_free char *one = need(mem_strndup(at, n));
         service = json_object_get(services, one);
         r = service ? print_hash(one, service)
-                    : cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", one);
+                    : cli_fail(EXIT_NOT_FOUND, "no such service '%s'", one);
         at += n + (at[n] ? 1 : 0);
     }
     return r;
@@ -152,13 +153,14 @@ static int print_environment(const struct compose_project *p) {
     int r = compose_environment(p, &list);
     for (size_t i = 0; i < list.n && !r; i++) puts(list.v[i]);
     strv_fini(&list);
-    return r < 0 ? cli_fail(EXIT_FAILED, "cannot print it: %s", err_text(r)) : EXIT_OK;
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot print the configuration: %s", err_text(r))
+                 : EXIT_OK;
 }
 
 static int print_parts(const struct config *c, const struct compose_project *p) {
     int r = EXIT_OK;
     json_t *tree = tree_of(p);
-    if (!tree) return cli_fail(EXIT_FAILED, "cannot print it");
+    if (!tree) return cli_fail(EXIT_FAILED, "cannot print the configuration");
     if (c->services) print_keys(tree, "services");
     if (c->images) print_images(tree);
     if (c->volumes) print_keys(tree, "volumes");
@@ -177,7 +179,9 @@ static bool wants_parts(const struct config *c) {
 
 /* A stream that takes no more is looked at where it ends: print_to, main.c. */
 static int printed(int r) {
-    return r < 0 && r != -EIO ? cli_fail(EXIT_FAILED, "cannot print it: %s", err_text(r)) : EXIT_OK;
+    return r < 0 && r != -EIO
+               ? cli_fail(EXIT_FAILED, "cannot print the configuration: %s", err_text(r))
+               : EXIT_OK;
 }
 
 static int print(const struct config *c, const struct compose_options *o,
@@ -241,7 +245,7 @@ static int pin_images(struct cli *cli, const struct config *c, struct compose_pr
     json_t *tree = need(tree_of(p));
     arena_init(&a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &client);
-    if (!r && compose_services(p, &services) < 0) r = cli_fail(EXIT_FAILED, "no memory");
+    if (!r && compose_services(p, &services) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
     for (size_t i = 0; !r && i < services.n; i++) {
         const char *image = json_string_value(json_object_get(
             json_object_get(json_object_get(tree, "services"), services.v[i]), "image"));
@@ -251,15 +255,15 @@ static int pin_images(struct cli *cli, const struct config *c, struct compose_pr
         q.name = need(arena_strdup(&a, image));
         if (client_try(client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
                        &orlop__image_info__descriptor, &a, &answer, NULL) < 0) {
-            fprintf(stderr, "orlop: image %s is not here: it keeps its tag; 'orlop pull' gets it\n",
+            fprintf(stderr, "orlop: image %s not found, so it is not pinned; run 'orlop pull'\n",
                     image);
             continue;
         }
         auto_free char *pinned =
             need(mem_printf("%s@%s", image, ((const Orlop__ImageInfo *) answer)->digest));
-        if (compose_pin(p, services.v[i], pinned) < 0) r = cli_fail(EXIT_FAILED, "no memory");
+        if (compose_pin(p, services.v[i], pinned) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
     }
-    if (!r && c->lock && compose_keep_images(p) < 0) r = cli_fail(EXIT_FAILED, "no memory");
+    if (!r && c->lock && compose_keep_images(p) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
     json_decref(tree);
     strv_fini(&services);
     arena_fini(&a);
@@ -277,7 +281,7 @@ static int run(struct cli *cli, const struct config *c, const struct compose_opt
     if (loaded) {
         r = refuse(c, p, loaded);
     } else if (missing) {
-        r = cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", missing);
+        r = cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing);
     } else if (r < 0) {
         r = cli_fail(EXIT_MANIFEST, "cannot select services: %s", err_text(r));
     } else {
@@ -335,7 +339,7 @@ int cmd_config(struct cli *cli, int argc, char **argv) {
     if (c.format && !str_eq(c.format, "yaml") && !str_eq(c.format, "json")) {
         r = args_wrong(&usage, "--format: '%s' is neither 'yaml' nor 'json'", c.format);
     } else if (c.read_env && extra.no_env_resolution) {
-        r = args_wrong(&usage, "--env-resolution and --no-env-resolution exclude each other");
+        r = args_wrong(&usage, "--env-resolution and --no-env-resolution are mutually exclusive");
     } else if (c.schema) {
         r = printed(compose_print_schema(stdout));
     } else {

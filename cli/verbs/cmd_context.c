@@ -55,7 +55,8 @@ static const struct usage import_usage = {
 
 static int find_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
     if (context_path(name, dir)) return 0;
-    return cli_fail(EXIT_FAILED, "there is no place for contexts: set HOME or ORLOP_CONFIG_DIR");
+    return cli_fail(EXIT_FAILED,
+                    "cannot locate the context directory: set HOME or ORLOP_CONFIG_DIR");
 }
 
 /* --- create ---------------------------------------------------------------------------------- */
@@ -94,8 +95,7 @@ static int save(const char *dir, const char *host, const struct admission *a) {
     enum role role = role_of_name(a->answer->role);
     if (role == ROLE_NONE || role == ROLE_NODE || role == ROLE_SCHEDULER) {
         admission_forget(dir);
-        return cli_fail(EXIT_FAILED,
-                        "this token is for machines (role %s): use it with 'orlop join'",
+        return cli_fail(EXIT_FAILED, "this token is for nodes (role %s): use it with 'orlop join'",
                         a->answer->role);
     }
     if (!a->answer->members || save_members(dir, host, a->answer->members, &err) < 0)
@@ -106,12 +106,12 @@ static int save(const char *dir, const char *host, const struct admission *a) {
 static int find_new_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
     char file[CONTEXT_PATH_MAX + 16];
     int r = context_check_name(name);
-    if (!r && str_eq(name, "default")) r = cli_fail(EXIT_USAGE, "'default' is this machine");
+    if (!r && str_eq(name, "default")) r = cli_fail(EXIT_USAGE, "the name 'default' is reserved");
     if (!r) r = find_dir(name, dir);
     if (r) return r;
     snprintf(file, sizeof file, "%s/node.pem", dir);
     if (access(file, F_OK) == 0)
-        return cli_fail(EXIT_FAILED, "there is a context %s already: 'orlop context rm %s' first",
+        return cli_fail(EXIT_FAILED, "context %s already exists; run 'orlop context rm %s' first",
                         name, name);
     return 0;
 }
@@ -125,8 +125,8 @@ static int create(const char *name, const char *host, const char *token) {
     r = admission_ask(dir, host, token, who, &a);
     if (!r) r = save(dir, host, &a);
     if (!r)
-        printf("%s: %s, as %s\n'orlop context use %s' makes it the one that is meant; "
-               "'--context %s' does for one command\n",
+        printf("%s: %s, as %s\n'orlop context use %s' makes it the default; '--context %s' selects "
+               "it for one command\n",
                name, a.answer->role, a.answer->name, name, name);
     admission_fini(&a);
     return r;
@@ -144,7 +144,7 @@ static int context_create(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     char *own = NULL;
     r = host && token ? ask_token(token, &own)
-                      : args_wrong(&create_usage, "--host and --token are needed");
+                      : args_wrong(&create_usage, "--host and --token are required");
     if (!r) r = create(args.operands[0], host, own);
     ask_forget(own);
     mem_free(args.operands);
@@ -174,18 +174,16 @@ static int export(struct cli *cli, const char *name, const char *as, const char 
     if (!as) as = here ? "orlop" : name;
     int r = context_check_name(name);
     if (!r) r = context_check_name(as);
-    if (!r && str_eq(as, "default")) r = cli_fail(EXIT_USAGE, "'default' is Docker's own");
+    if (!r && str_eq(as, "default")) r = cli_fail(EXIT_USAGE, "Docker reserves the name 'default'");
     if (!r) r = here ? cli_paths(cli) : find_dir(name, dir);
     if (r) return r;
     auto_free char *host =
         here ? need(mem_printf("unix://%s", paths_run(&cli->paths, "docker.sock", path)))
              : docker_host_of(dir, port);
-    if (!host)
-        return cli_fail(EXIT_NOT_FOUND, "there is no context %s: 'orlop context ls' lists them",
-                        name);
+    if (!host) return cli_fail(EXIT_NOT_FOUND, "no such context %s; see 'orlop context ls'", name);
     if (docker_context_write(as, host, here ? NULL : dir, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    printf("%s: %s\n'docker context use %s' makes it the one that is meant\n", as, host, as);
+    printf("%s: %s\n'docker context use %s' makes it the default\n", as, host, as);
     return 0;
 }
 
@@ -201,7 +199,7 @@ static int context_export(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     r = str_to_u32(port, UINT16_MAX, &number) == 0 && number
             ? export(cli, args.operands[0], as, port)
-            : args_wrong(&export_usage, "--port is 1 to 65535");
+            : args_wrong(&export_usage, "--port must be between 1 and 65535");
     mem_free(args.operands);
     return r;
 }
@@ -215,9 +213,9 @@ static int save_imported(const char *dir, const struct docker_context *c, const 
     int r = cert_look(c->cert, &info, err);
     if (r < 0) return r;
     if (info.role == ROLE_NONE || info.role == ROLE_NODE || info.role == ROLE_SCHEDULER)
-        return err_say(err, -EINVAL, "its certificate is none that an Orlop cluster gives people");
+        return err_say(err, -EINVAL, "the Docker context has no Orlop user certificate");
     r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
     r = save_members(dir, host ? host : host_of(c->host, its, NULL), &none, err);
     return r < 0 ? r : identity_save(dir, c->cas, c->cert, c->key, err);
 }
@@ -261,8 +259,7 @@ static int use(const char *name) {
     if (r) return r;
     if (!str_eq(name, "default")) {
         if (identity_load(dir, &id, &err) < 0)
-            return cli_fail(EXIT_NOT_FOUND, "there is no context %s: 'orlop context ls' lists them",
-                            name);
+            return cli_fail(EXIT_NOT_FOUND, "no such context %s; see 'orlop context ls'", name);
         identity_free(id);
     }
     (void) context_chosen(file); /* there is a place: find_dir has said so */
@@ -360,7 +357,7 @@ static bool unuse(const char *name) {
     if (!context_chosen(file) || fd_read_file(AT_FDCWD, file, CONTEXT_NAME_MAX, &chosen, NULL) < 0)
         return false;
     if (!str_eq(chosen, name) || unlink(file) < 0) return false;
-    fputs("orlop: it was in use; now this machine is\n", stderr);
+    fputs("orlop: removed the current context; now using 'default' (this machine)\n", stderr);
     return true;
 }
 
@@ -373,7 +370,7 @@ static int forget(const char *name) {
     bool there = access(file, F_OK) == 0; /* `create` leaves a key when nobody answers it */
     r = access(dir, F_OK) == 0 ? fd_remove_tree(AT_FDCWD, dir) : 0;
     if (r < 0) return cli_fail(EXIT_FAILED, "remove %s: %s", dir, err_text(r));
-    if (!unuse(name) && !there) return cli_fail(EXIT_NOT_FOUND, "there is no context %s", name);
+    if (!unuse(name) && !there) return cli_fail(EXIT_NOT_FOUND, "no such context %s", name);
     puts(name);
     return 0;
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop cp: one COPY stream of a container, and a tar between that and our files, our standard streams, or
- * another container. */
+/* orlop cp: streams a tar archive between a container and local files, stdin/stdout or another container. */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -77,7 +76,7 @@ static int between(struct cli *cli, const struct cp *x, const char *remote, bool
 static int from_container(struct cli *cli, const struct cp *x, const char *from, const char *to) {
     struct transfer t;
     if (str_eq(to, "-") && isatty(STDOUT_FILENO))
-        return cli_fail(EXIT_USAGE, "a tar is nothing for a terminal: '> FILE'");
+        return cli_fail(EXIT_USAGE, "cannot write a tar archive to a terminal; use '> FILE'");
     if (str_eq(to, "-")) return copy(cli, x, from, false, STDOUT_FILENO);
     int r = transfer_write(remote_path(from), to, x->owners, &t);
     return r ? r : between(cli, x, from, false, &t);
@@ -117,7 +116,7 @@ int cmd_cp(struct cli *cli, int argc, char **argv) {
         {'L', "follow-link", NULL, OPT_FLAG, &x.follow,
          "follow a symbolic link in the source path"},
         {0, "index", "NUM", OPT_NUMBER, &x.index, "replica number, from 1"},
-        {0, "all", NULL, OPT_REFUSED, NULL, "name one container after the other"},
+        {0, "all", NULL, OPT_REFUSED, NULL, "run the command once per container"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -27,8 +27,7 @@ int cmd_dashboard(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     printf("%s/#login=%s\n", d.url, d.token);
     if (d.elsewhere)
-        fputs(
-            "That is on the scheduler's machine: reach it by 'ssh -L', or set ORLOP_HTTPS there.\n",
-            stderr);
+        fputs("This address is local to the scheduler: use 'ssh -L', or set ORLOP_HTTPS there.\n",
+              stderr);
     return EXIT_OK;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop dev: all of Orlop on this machine. The anchor is the parent of everything else and runs in
- * a session of its own; in the foreground we only watch it, and ^C ends it as --stop does. */
+/* orlop dev: runs Orlop without systemd. The supervisor runs in its own session and starts the other processes. In
+ * the foreground this command only monitors it, and Ctrl-C acts like --stop. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -82,10 +82,10 @@ static bool waits_for_others(const struct cli *cli, struct client *c) {
         }
         if (!leaders && votes && heard <= votes / 2 && list->n_members > 1 &&
             anchor_holder(&cli->paths, "agent") > 0)
-            fprintf(stderr,
-                    "orlop: this scheduler waits for the others: %u of %u are in reach, "
-                    "changes need %u\n",
-                    heard, votes, votes / 2 + 1);
+            fprintf(
+                stderr,
+                "orlop: waiting for a quorum: %u of %u schedulers are reachable, changes need %u\n",
+                heard, votes, votes / 2 + 1);
         else
             votes = 0;
     }
@@ -140,9 +140,9 @@ static int say_not_ready(const struct cli *cli, bool ended, int64_t since_unix_m
     anchor_print_logs(&cli->paths, since_unix_ms);
     if (ended)
         return cli_fail(EXIT_FAILED,
-                        "orlop ended right after its start; what it said, if anything, is above");
+                        "orlop exited during startup; its log output, if any, is above");
     return cli_fail(EXIT_FAILED,
-                    "orlop is not ready after %d s; above are its last words (%s/logs)",
+                    "orlop is not ready after %d s; its last log lines are above (%s/logs)",
                     READY_MS / 1000, cli->paths.run);
 }
 
@@ -164,7 +164,7 @@ static int start(struct cli *cli, struct ends *e) {
     if (r) return r;
     e->anchor = sys_pidfd_open(pid, 0);
     if (e->anchor < 0)
-        return cli_fail(EXIT_FAILED, "cannot watch the anchor: %s", err_text(e->anchor));
+        return cli_fail(EXIT_FAILED, "cannot monitor the supervisor: %s", err_text(e->anchor));
     r = wait_ready(cli, e);
     if (!r) return 0;
     if (signals_readable(e->signals)) {
@@ -185,7 +185,7 @@ static int stay(struct cli *cli, const struct ends *e, uint32_t timeout_s) {
         siginfo_t info = {0};
         (void) waitid(P_PIDFD, (id_t) e->anchor, &info,
                       WEXITED); /* it is our child; its state is not needed */
-        fprintf(stderr, "orlop: it was stopped\n");
+        fprintf(stderr, "orlop: the supervisor was stopped\n");
         return EXIT_OK;
     }
     fprintf(stderr, "\norlop: stopping\n");
@@ -202,7 +202,7 @@ static int run_new(struct cli *cli, const struct dev *d, struct ends *e) {
         int stopped = anchor_stop(&cli->paths, false, d->timeout_s);
         return stopped ? stopped : r;
     }
-    say_ready(cli, d->detach ? "is running" : "is running; ^C stops it");
+    say_ready(cli, d->detach ? "is running" : "is running; Ctrl-C stops it");
     dashboard_greet(cli);
     return d->detach ? EXIT_OK : stay(cli, e, d->timeout_s);
 }
@@ -220,12 +220,12 @@ static int run(struct cli *cli, const struct dev *d) {
         if (wait_ready(cli, &e)) return say_not_ready(cli, false, 0);
         if (state_holder(cli) != anchor_holder(&cli->paths, "scheduler"))
             return cli_fail(EXIT_FAILED,
-                            "orlop is running already (pid %d, %s), with another state",
+                            "orlop is running already (pid %d, %s), with another state directory",
                             (int) holder, cli->paths.run);
         if (d->docker && anchor_holder(&cli->paths, "http") <= 0)
             return cli_fail(EXIT_FAILED,
-                            "orlop is running already (pid %d), without Docker's API; 'orlop dev "
-                            "--stop --keep' and the same again starts it with that",
+                            "orlop is running already (pid %d), without Docker's API; run 'orlop "
+                            "dev --stop --keep', then retry",
                             (int) holder);
         say_ready(cli, "is running already");
         return pools_set_here(cli, &d->pools);
@@ -237,7 +237,7 @@ static int run(struct cli *cli, const struct dev *d) {
     pid_t other = state_holder(cli);
     if (other > 0 && other != anchor_holder(&cli->paths, "scheduler"))
         return cli_fail(EXIT_FAILED,
-                        "%s is of an orlop that runs with another run directory (pid %d); choose "
+                        "%s is in use by an instance with another run directory (pid %d); choose "
                         "another --state-dir as well",
                         cli->paths.state, (int) other);
     int r = run_new(cli, d, &e);
@@ -252,7 +252,7 @@ static int run(struct cli *cli, const struct dev *d) {
  * can take them down properly, so there must be one first. */
 static int stop_kept(struct cli *cli, uint32_t timeout_s) {
     struct ends e = {.anchor = -1, .signals = -1};
-    fprintf(stderr, "orlop: only its containers may be running; starting orlop to stop them\n");
+    fprintf(stderr, "orlop: containers may still be running; starting orlop to stop them\n");
     int r = start(cli, &e);
     fd_close(&e.anchor);
     return r ? r : anchor_stop(&cli->paths, false, timeout_s);
@@ -273,7 +273,7 @@ static int stop(struct cli *cli, const struct dev *d) {
                         (int) holder);
     int r = anchor ? anchor_stop(&cli->paths, d->keep, d->timeout_s) : stop_kept(cli, d->timeout_s);
     if (r) return r;
-    printf(d->keep ? "orlop is stopped; its containers go on running\n" : "orlop is stopped\n");
+    printf(d->keep ? "orlop is stopped; its containers keep running\n" : "orlop is stopped\n");
     return EXIT_OK;
 }
 
@@ -303,11 +303,11 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (d.keep && !d.stop) return args_wrong(&usage, "--keep goes with --stop only");
-    if (d.docker && d.stop) return args_wrong(&usage, "--docker-api is for a start");
+    if (d.keep && !d.stop) return args_wrong(&usage, "--keep requires --stop");
+    if (d.docker && d.stop) return args_wrong(&usage, "--docker-api conflicts with --stop");
     if (d.shutdown && (!d.stop || d.keep))
-        return args_wrong(&usage, "--shutdown goes with --stop only");
-    if (d.stop && d.detach) return args_wrong(&usage, "--stop and --detach exclude each other");
+        return args_wrong(&usage, "--shutdown requires --stop, without --keep");
+    if (d.stop && d.detach) return args_wrong(&usage, "--stop conflicts with --detach");
     r = pools_check_wish(&d.pools, &usage);
     d.cluster.pools = d.pools;
     if (!r) r = dev_cluster_check(&d.cluster, &usage, d.stop);
@@ -315,13 +315,12 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
     r = cli_paths(cli);
     if (r) return r;
     if (d.emulation && setenv("ORLOP_MICROVM_EMULATION", "1", 1) < 0)
-        return cli_fail(EXIT_FAILED, "no memory");
+        return cli_fail(EXIT_FAILED, "out of memory");
     if (d.docker && setenv("ORLOP_DOCKER_API", "1", 1) < 0)
-        return cli_fail(EXIT_FAILED, "no memory");
+        return cli_fail(EXIT_FAILED, "out of memory");
     if (geteuid() != 0)
         return cli_fail(EXIT_NOT_PERMITTED,
-                        "orlop dev needs root: it makes namespaces, mounts and network "
-                        "devices; run it as root");
+                        "orlop dev needs root to create namespaces, mounts and network devices");
     if (dev_cluster_is_meant(cli, &d.cluster))
         return dev_cluster_run(cli, &d.cluster, d.detach, d.stop);
     return d.stop ? stop(cli, &d) : run(cli, &d);

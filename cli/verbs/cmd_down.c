@@ -157,7 +157,7 @@ static void remove_images(struct client *c, const struct strv *images) {
         if (r == 0)
             fprintf(stderr, " Image %s  Removed\n", q.name);
         else if (r != -ENOENT)
-            render_say("orlop: image %s stays: %s", q.name, err.text);
+            render_say("orlop: cannot remove image %s: %s", q.name, err.text);
         arena_fini(&a);
     }
 }
@@ -181,7 +181,7 @@ static int remove_all(struct cli *cli, struct client *c, const struct down *d, c
         r = d->volumes ? remove_left_volumes(c, app, a, &left) : EXIT_OK;
         if (!r) remove_images(c, &images);
         if (!r && !left && !images.n)
-            fprintf(stderr, "orlop: there is no app %s: nothing to remove\n", app);
+            fprintf(stderr, "orlop: no such app %s: nothing to remove\n", app);
     } else if (r == 0 && !d->detach) {
         r = deploy_follow_removal(c, app, d->wait_s);
         if (r == EXIT_OK) fprintf(stderr, "%s: removed\n", app);
@@ -231,7 +231,7 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     orphans_say(&orphans);
     *ret_some = orphans.n > 0;
     if (*ret_some && (d->volumes || d->rmi))
-        fputs("orlop: volumes and images stay as long as those are there\n", stderr);
+        fputs("orlop: volumes and images are kept while orphan containers exist\n", stderr);
     if (!r && own.n)
         r = remove_services(cli, d, timeout, &(struct args){.operands = own.v, .n = (int) own.n});
     strv_fini(&own);
@@ -264,7 +264,7 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     if (d.rmi && !str_eq(d.rmi, "local") && !str_eq(d.rmi, "all"))
         r = args_wrong(&usage, "--rmi: '%s' is neither 'local' nor 'all'", d.rmi);
     else if (d.rmi && (d.detach || some))
-        r = args_wrong(&usage, "--rmi waits until the whole app is removed");
+        r = args_wrong(&usage, "--rmi cannot be combined with --detach or service names");
     else if (some)
         r = remove_services(cli, &d, stop.timeout, &args);
     else if (!orphans)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop exec: one EXEC stream, with a console at this end. */
+/* orlop exec: connects the local console to an EXEC stream. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -78,7 +78,7 @@ static int connect_and_run(struct cli *cli, struct exec *x, const struct args *a
     const struct console console = {.tty = x->tty, .no_stdin = x->detach || !x->interactive};
     enum console_end end = console_run(c, &console, ORLOP__METHOD__EXEC, &q.base, &r);
     if (end == CONSOLE_CLOSED && !x->detach)
-        r = cli_fail(EXIT_FAILED, "the command's end was not reported");
+        r = cli_fail(EXIT_FAILED, "the connection closed without the command's exit code");
     cli->code_is_the_commands = end == CONSOLE_EXITED;
     client_close(c);
     return r;
@@ -101,7 +101,7 @@ int cmd_exec(struct cli *cli, int argc, char **argv) {
         {0, "no-TTY", NULL, OPT_FLAG, &x.no_tty, NULL},
         {'d', "detach", NULL, OPT_FLAG, &x.detach, "run in the background and discard the output"},
         {0, "privileged", NULL, OPT_FLAG, &x.privileged, "grant all capabilities"},
-        {0, "detach-keys", NULL, OPT_REFUSED, NULL, "all keys are for the command"},
+        {0, "detach-keys", NULL, OPT_REFUSED, NULL, "all keys are sent to the command"},
         {0, "dry-run", NULL, OPT_REFUSED, NULL, "'orlop ps' shows whether the container runs"},
         {0},
     };

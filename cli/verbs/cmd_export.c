@@ -59,7 +59,7 @@ int cmd_export(struct cli *cli, int argc, char **argv) {
     if (file)
         r = export_to(cli, args.operands[0], index, file);
     else if (isatty(STDOUT_FILENO))
-        r = args_wrong(&usage, "a tar is nothing for a terminal: '-o FILE'");
+        r = args_wrong(&usage, "cannot write a tar archive to a terminal; use '-o FILE'");
     else
         r = export(cli, args.operands[0], index, STDOUT_FILENO);
     mem_free(args.operands);

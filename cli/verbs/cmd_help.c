@@ -12,7 +12,7 @@
 enum { WIDTH_LEAST = 50, WIDTH_MOST = 100, NAMES_MAX = 128 };
 
 static const struct usage usage = {
-    .line = "help [TOPIC|VERB...]",
+    .line = "help [TOPIC|COMMAND...]",
     .summary = "Show a manual page or a command's help. Without an argument, list the pages.",
     .examples = "orlop help cluster | less\n"
                 "orlop help node drain",
@@ -29,13 +29,13 @@ static size_t width(void) {
 }
 
 static int list_topics(void) {
-    puts("usage: orlop help TOPIC\n\nthe manual; begin with 'install' and 'apps':");
+    puts("usage: orlop help TOPIC\n\nmanual (start with 'install' and 'apps'):");
     for (const struct help_topic *t = help_topics; t->name; t++) {
         const char *title = t->markdown + strspn(t->markdown, "# ");
-        if (t->reference && (t == help_topics || !t[-1].reference)) puts("\nto look things up:");
+        if (t->reference && (t == help_topics || !t[-1].reference)) puts("\nreference:");
         printf("  %-12s %.*s\n", t->name, (int) strcspn(title, "\n"), title);
     }
-    puts("\n'orlop --help' lists the verbs.");
+    puts("\n'orlop --help' lists the commands.");
     return EXIT_OK;
 }
 
@@ -52,9 +52,8 @@ static int no_topic(const char *name) {
         names[n++] = t->name;
     for (const struct verb *v = cli_verbs; v->name && n < NAMES_MAX; v++) names[n++] = v->name;
     const char *near = nearest_name(name, names, n);
-    if (near)
-        return cli_fail(EXIT_USAGE, "there is no help for '%s'; did you mean '%s'?", name, near);
-    return cli_fail(EXIT_USAGE, "there is no help for '%s'; 'orlop help' lists the pages", name);
+    if (near) return cli_fail(EXIT_USAGE, "no help for '%s'; did you mean '%s'?", name, near);
+    return cli_fail(EXIT_USAGE, "no help for '%s'; 'orlop help' lists the pages", name);
 }
 
 /* --- of a verb --------------------------------------------------------------------------------- */
@@ -89,7 +88,7 @@ static int show(struct cli *cli, const struct args *a) {
     if (!t) return no_topic(name);
     if (a->n > 1) return args_wrong(&usage, "unexpected argument '%s'", a->operands[1]);
     page_print(stdout, t->markdown, width());
-    if (v) printf("\n'orlop %s --help' explains the verb of this name.\n", name);
+    if (v) printf("\n'orlop %s --help' explains the command of this name.\n", name);
     return EXIT_OK;
 }
 

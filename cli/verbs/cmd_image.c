@@ -91,7 +91,7 @@ static size_t names_shown(const json_t *list) {
     size_t i, n = 0;
     json_array_foreach(list, i, image) n += json_array_size(json_object_get(image, "names"));
     if (n <= NAMES_MAX) return SIZE_MAX;
-    render_say("orlop: this is not all: the images have %zu names; --format json has each", n);
+    render_say("orlop: list truncated: the images have %zu names; --format json shows all", n);
     return NAMES_MAX / json_array_size(list) + 1;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop images: of the containers of an app. Those of the machine are in `orlop image ls`. */
+/* orlop images: the images of an app's containers. `orlop image ls` lists all stored images. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -116,7 +116,7 @@ int cmd_images(struct cli *cli, int argc, char **argv) {
     bool quiet = false;
     struct args args;
     const struct opt opts[] = {
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the ids"}, ROWS_FORMAT(&q.rows.format), {0}};
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only IDs"}, ROWS_FORMAT(&q.rows.format), {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     q.of.names = &args;

@@ -82,9 +82,8 @@ static int own_address(char ret[static ADDRESS_MAX]) {
     freeifaddrs(all);
     int r = 0;
     if (n != 1)
-        r = cli_fail(EXIT_USAGE,
-                     "say by which address other machines reach this one, with --address%s%s",
-                     n ? ": it has " : "", buf_str(&list));
+        r = cli_fail(EXIT_USAGE, "use --address to specify how other nodes reach this one%s%s",
+                     n ? "; candidates: " : "", buf_str(&list));
     buf_fini(&list);
     return r;
 }
@@ -108,8 +107,8 @@ static void check_given(const char *address) {
     char host[HOST_MAX];
     if (!host_is_here(host_of(address, host, NULL)))
         fprintf(stderr,
-                "orlop: %s is no address of this machine: others can join only if they reach it by "
-                "that all the same; 'orlop init --address' with another one corrects it\n",
+                "orlop: %s is not a local address; if other nodes cannot reach this one there, "
+                "correct it with 'orlop init --address'\n",
                 host);
 }
 
@@ -132,20 +131,18 @@ static int init(struct client *c, const char *address, bool given, const struct 
                         &answer);
     const Orlop__Cluster *cluster = answer;
     if (!r && cluster->was_there && given && !has_address(cluster, address))
-        fprintf(
-            stderr,
-            "orlop: --address changes nothing: this cluster has several schedulers, and one that "
-            "has moved tells the others by itself\n");
+        fprintf(stderr, "orlop: --address is ignored: with several schedulers, address changes are "
+                        "announced automatically\n");
     if (!r && !cluster->was_there && given) check_given(address);
     if (!r) {
-        puts(cluster->was_there ? "Other machines can join this cluster already."
-                                : "Other machines can join this one now. What it runs goes on.");
-        r = print_command(c, cluster, "node", "To add a machine that runs containers");
+        puts(cluster->was_there ? "The cluster is already initialized."
+                                : "Cluster initialized. Existing apps keep running.");
+        r = print_command(c, cluster, "node", "To add a worker node");
     }
     if (!r)
         r = print_command(c, cluster, "scheduler",
-                          "To add one that schedules as well (of three, one may fail)");
-    if (!r) puts("\nBoth are valid for 24 hours; 'orlop token create' makes others.");
+                          "To add a scheduler (three tolerate one failure)");
+    if (!r) puts("\nBoth tokens are valid for 24 hours; 'orlop token create' creates more.");
     arena_fini(&a);
     return r;
 }
@@ -167,7 +164,7 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     if (!r && !given) r = own_address(own);
     if (r) return r;
     if (!*address_full(given ? given : own, full))
-        return args_wrong(&usage, "--address: '%s' is no HOST or HOST:PORT", given);
+        return args_wrong(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);
     r = client_open(cli, &c);
     if (!r) r = init(c, full, given != NULL, &pools);
     client_close(c);

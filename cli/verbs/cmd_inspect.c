@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop inspect: whatever has that name, as `docker inspect` shows it. All that Orlop knows is in `orlop task inspect`,
- * `volume inspect` and the like. */
+/* orlop inspect: shows any named object in the format of `docker inspect`. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -117,7 +116,7 @@ static json_t *find(struct inspect *x, const char *type, char *name) {
 static int check_type(const char *type) {
     for (size_t i = 0; i < array_len(kinds); i++)
         if (!type || str_eq(type, kinds[i].type)) return 0;
-    return args_wrong(&usage, "--type: '%s' is none of container, service, volume, network, node",
+    return args_wrong(&usage, "--type: '%s' is not container, service, volume, network or node",
                       type);
 }
 
@@ -131,7 +130,7 @@ static int show(struct inspect *x, const char *type, const char *format, const s
         if (!found && x->err.code)
             e = cli_fail(cli_exit_of(x->err.code), "%s", x->err.text);
         else if (!found)
-            e = cli_fail(EXIT_NOT_FOUND, "there is no %s '%s'",
+            e = cli_fail(EXIT_NOT_FOUND, "no such %s '%s'",
                          type ? type : "container, service, volume, network or node",
                          args->operands[i]);
         else if (format)

@@ -84,8 +84,9 @@ static int print(struct rows *rows, const Orlop__JobListRequest *q, const Orlop_
 static int list(struct cli *cli, struct rows *rows, const char *name, int argc, char **argv) {
     bool quiet = false;
     struct args args;
-    const struct opt opts[] = {
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the names"}, ROWS_FORMAT(&rows->format), {0}};
+    const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
+                               ROWS_FORMAT(&rows->format),
+                               {0}};
     int r = args_parse(cli, rows->usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
@@ -158,7 +159,7 @@ static int wait_for(struct client *c, char *app, char *name, uint32_t timeout_s,
             return cli_fail(EXIT_DEPLOYMENT, "no longer waiting; 'orlop stop %s' cancels the run",
                             name);
         }
-        if (r == -EINTR) return cli_fail(EXIT_INTERRUPTED, "no longer waiting; %s goes on", name);
+        if (r == -EINTR) return cli_fail(EXIT_INTERRUPTED, "no longer waiting; %s continues", name);
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
         if (seen != before && *now->info->waiting) render_say("%s: %s", name, now->info->waiting);
     } while (!container_has_ended(now->info));

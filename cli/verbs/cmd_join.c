@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Before anything is asked: this machine runs no apps of its own. Then the scheduler says who we are;
- * then STATE/cluster; then scheduler and agent begin anew as that. Whatever is cut short, the next
- * `orlop join` asks with the same key and goes on. */
+/* orlop join: checks that this machine has no apps, obtains an identity from a scheduler, stores it in
+ * STATE/cluster, and restarts the scheduler and agent. An interrupted join resumes with the same key. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -45,11 +44,11 @@ struct join {
 static int check_identity(const struct join *j) {
     struct identity *id;
     if (j->again || identity_load(j->dir, &id, NULL) < 0) return 0;
-    int r = cli_fail(
-        EXIT_FAILED,
-        "this machine is %s %s of a cluster already. To leave that one, run 'orlop node rm "
-        "%s' there, and this with --again",
-        role_name(identity_info(id)->role), identity_info(id)->name, identity_info(id)->name);
+    int r = cli_fail(EXIT_FAILED,
+                     "this machine is already %s %s of a cluster; run 'orlop node rm %s' in that "
+                     "cluster, then retry with --again",
+                     role_name(identity_info(id)->role), identity_info(id)->name,
+                     identity_info(id)->name);
     identity_free(id);
     return r;
 }
@@ -121,7 +120,7 @@ static int check_apps(struct cli *cli, const struct join *j) {
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
     q.everybody = true;
     int r = client_try_open(cli, ANSWER_MS, &c, &err);
-    if (r < 0) return cli_fail(EXIT_FAILED, "orlop does not answer here: %s", err.text);
+    if (r < 0) return cli_fail(EXIT_FAILED, "cannot reach the local Orlop: %s", err.text);
     arena_init(&a, CLIENT_ARENA_MAX);
     r = client_try(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor, &a,
                    &answer, &err);
@@ -185,7 +184,7 @@ static int take_up(const struct join *j, const struct admission *a) {
     if (role != ROLE_NODE && role != ROLE_SCHEDULER) {
         admission_forget(j->dir);
         return cli_fail(EXIT_FAILED,
-                        "this token is for people (role %s): use it with 'orlop context create'",
+                        "this token is for users (role %s): use it with 'orlop context create'",
                         m->role);
     }
     int r = fresh_mark(j->dir, &err);
@@ -197,8 +196,7 @@ static int take_up(const struct join *j, const struct admission *a) {
 
 /* It was let in by the address that was typed; from then on it uses those that the cluster has. */
 static void say_members(const Orlop__Members *m) {
-    fprintf(stderr,
-            "orlop: this machine was let in. Does it reach the cluster's schedulers? They are:");
+    fprintf(stderr, "orlop: this node was admitted; check that it can reach the schedulers:");
     for (size_t i = 0; i < m->n_members; i++)
         fprintf(stderr, "%s %s", i ? "," : "", m->members[i]->address);
     fprintf(stderr, m->n_members == 1 ? ". If that is wrong, correct it there with 'orlop init "
@@ -210,8 +208,8 @@ static void say_members(const Orlop__Members *m) {
 static void say_taken(const char *wanted, const char *got) {
     if (!wanted || !str_starts(got, wanted) || got[strlen(wanted)] != '-') return;
     fprintf(stderr,
-            "orlop: the name %s is taken. If that was this machine before, the old node stays "
-            "until 'orlop node rm' removes it: see 'orlop help cluster'\n",
+            "orlop: the name %s is taken. If this machine used it before, remove the old node with "
+            "'orlop node rm'; see 'orlop help cluster'\n",
             wanted);
 }
 
@@ -233,7 +231,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     }
     if (!r) {
         struct pools pools = pools_take(a.answer->pools);
-        printf("This machine is %s %s of the cluster now.\n", a.answer->role, a.answer->name);
+        printf("This machine joined the cluster as %s %s.\n", a.answer->role, a.answer->name);
         fflush(stdout);
         say_taken(j->name, a.answer->name);
         pools_warn(&pools);
@@ -264,7 +262,7 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
                              "--token is missing: 'orlop token create' on a scheduler prints one");
     j.token = token;
     if (!r && j.address && !*address_full(j.address, own))
-        r = args_wrong(&usage, "--address: '%s' is no HOST or HOST:PORT", j.address);
+        r = args_wrong(&usage, "--address: '%s' is not a valid HOST[:PORT]", j.address);
     if (!r) r = cli_paths(cli);
     if (!r && geteuid() != 0) r = cli_fail(EXIT_NOT_PERMITTED, "orlop join needs root");
     cli->context = "default"; /* it is about this machine */

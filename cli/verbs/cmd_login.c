@@ -18,7 +18,7 @@ enum { WORD_MAX = 64 << 10 };
 
 static const struct opt others[] = {
     {'p', "password", NULL, OPT_REFUSED, NULL,
-     "whoever lists the processes could read it: use --password-stdin, or type it"},
+     "it would be visible in the process list: use --password-stdin or the prompt"},
     {0}};
 
 static const struct usage usage = {
@@ -39,7 +39,7 @@ static int read_stdin(char **ret) {
     }
     while (n > 0 && strchr("\r\n", text[n - 1])) text[--n] = 0;
     *ret = text;
-    return *text ? 0 : cli_fail(EXIT_USAGE, "the standard input has no password");
+    return *text ? 0 : cli_fail(EXIT_USAGE, "no password on stdin");
 }
 
 /* Does the registry take it? Asked from a node: that is who will pull. */
@@ -69,7 +69,7 @@ static int ask_for(const char *key, const char *user, bool from_stdin, struct re
         l->user = need(mem_strdup(user));
     else
         r = ask_line("Username: ", false, otherwise, &l->user);
-    if (!r && !*l->user) r = cli_fail(EXIT_USAGE, "a login for %s needs a user", key);
+    if (!r && !*l->user) r = cli_fail(EXIT_USAGE, "a user name is required for %s", key);
     if (!r)
         r = from_stdin ? read_stdin(&l->secret)
                        : ask_line("Password: ", true, otherwise, &l->secret);
@@ -85,12 +85,12 @@ static int keep(struct registry_auths *auths, const char *key, const struct regi
         return cli_fail(EXIT_FAILED, "%s", err.text);
     if (plain)
         fprintf(stderr,
-                "orlop: the password lies in %s, not encrypted: a credential helper "
-                "(credsStore) would keep it better\n",
+                "orlop: the password is stored in %s, not encrypted; consider a credential helper "
+                "(credsStore)\n",
                 home);
     const char *used = registry_auths_where(auths, key);
     if (used && !str_eq(used, home))
-        fprintf(stderr, "orlop: warning: %s has another login for %s, which goes before this one\n",
+        fprintf(stderr, "orlop: warning: %s has other credentials for %s, which take precedence\n",
                 used, key);
     puts("Login Succeeded");
     return 0;

@@ -30,7 +30,7 @@ int cmd_logout(struct cli *cli, int argc, char **argv) {
     if (r == -ENOENT) printf("Not logged in to %s\n", key);
     if (r < 0 && r != -ENOENT) r = cli_fail(EXIT_FAILED, "%s", err.text);
     const char *other = r == 0 || r == -ENOENT ? registry_auths_where(&auths, key) : NULL;
-    if (other) fprintf(stderr, "orlop: %s still has a login for %s\n", other, key);
+    if (other) fprintf(stderr, "orlop: %s still has credentials for %s\n", other, key);
     registry_auths_close(&auths);
     mem_free(args.operands);
     return r == -ENOENT ? 0 : r;

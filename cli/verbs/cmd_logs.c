@@ -54,7 +54,7 @@ static int choose_replica(struct cli *cli, uint32_t index, char *app, const stru
     struct client *c = NULL;
     struct arena a;
     void *answer;
-    if (args->n != 1) return args_wrong(&usage, "--index is for one service");
+    if (args->n != 1) return args_wrong(&usage, "--index requires exactly one service");
     int r = client_open(cli, &c);
     if (r) return r;
     arena_init(&a, CLIENT_ARENA_MAX);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop ls: the apps as `docker compose ls` has them. `orlop app ls` says how they are. */
+/* orlop ls: lists apps in the format of `docker compose ls`. */
 #include <regex.h>
 #include <stdio.h>
 
@@ -84,10 +84,10 @@ static int take_filter(struct ls *q, const char *text) {
     static const char key[] = "name=";
     if (!text) return 0;
     if (!str_starts(text, key))
-        return args_wrong(&usage, "--filter '%s': there is name=EXPRESSION alone", text);
+        return args_wrong(&usage, "--filter '%s': only name=EXPRESSION is supported", text);
     q->filtered = regcomp(&q->name, text + sizeof key - 1, REG_EXTENDED | REG_NOSUB) == 0;
     return q->filtered ? 0
-                       : args_wrong(&usage, "--filter: '%s' is no regular expression",
+                       : args_wrong(&usage, "--filter: invalid regular expression '%s'",
                                     text + sizeof key - 1);
 }
 

@@ -21,7 +21,7 @@ static const struct usage usage = {
                "and volumes. Differences in behaviour are listed first. If the app does not\n"
                "become ready, it is restarted in Docker. Without NAME, list the apps that can be\n"
                "migrated.",
-    .examples = "orlop migrate --dry-run shop  # only say what will differ\n"
+    .examples = "orlop migrate --dry-run shop  # only list the differences\n"
                 "orlop migrate shop\n"
                 "orlop migrate --undo shop     # back to Docker\n"
                 "orlop migrate --confirm shop  # remove Docker's containers",
@@ -48,7 +48,7 @@ static void print_apps(json_t *apps, json_t *moves) {
         table_cell(&t, "%s", !app ? "gone" : shape_flag(app, "Stack") ? "stack" : "compose");
         table_cell(&t, "%zu", json_array_size(json_object_get(app, "Services")));
         table_cell(&t, "%lld", (long long) shape_integer(app, "Running"));
-        table_cell(&t, "%s", *phase ? phase : "not begun");
+        table_cell(&t, "%s", *phase ? phase : "not started");
     }
     table_print(&t);
     strv_fini(&names);
@@ -69,20 +69,20 @@ static int check_here(struct cli *cli) {
     char context[CONTEXT_NAME_MAX];
     if (context_current(cli, context) || !str_empty(cli->tenant) ||
         !str_empty(getenv("ORLOP_TENANT")))
-        return cli_fail(EXIT_USAGE,
-                        "volumes are copied from folder to folder: run this on the node "
-                        "that has Docker, without a context or a tenant");
+        return cli_fail(EXIT_USAGE, "volumes are copied locally: run this on the node that has "
+                                    "Docker, without a context or a tenant");
     if (geteuid() != 0) return cli_fail(EXIT_NOT_PERMITTED, "only root can read Docker's volumes");
     return cli_paths(cli);
 }
 
 static int move_named(struct move *m, const char *host, bool undo, bool confirm) {
     if (!check_is_app_name(m->name))
-        return args_wrong(&usage, "'%s' is no name for an app: up to %d of [a-z0-9][a-z0-9_-]",
+        return args_wrong(&usage,
+                          "invalid app name '%s': use up to %d characters of [a-z0-9][a-z0-9_-]",
                           m->name, CHECK_NAME_MAX);
     int r = journal_open(&m->journal, &m->cli->paths, m->name);
     if (!r && (undo || confirm) && !m->journal.phase)
-        r = cli_fail(EXIT_NOT_FOUND, "there is no move of %s to %s", m->name,
+        r = cli_fail(EXIT_NOT_FOUND, "no migration of %s to %s", m->name,
                      undo ? "undo" : "confirm");
     if (!r && m->journal.phase && !host) host = shape_text(m->journal.steps, "Host");
     if (!r) r = engine_open(&m->engine, host, &m->cli->paths);
@@ -117,16 +117,17 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
     }
     m.name = args.n ? args.operands[0] : cli->project.name;
     if (undo + confirm + cli->dry_run > 1)
-        r = args_wrong(&usage, "--undo, --confirm and --dry-run exclude each other");
+        r = args_wrong(&usage, "--undo, --confirm and --dry-run are mutually exclusive");
     else if ((undo || confirm) && !m.name)
-        r = args_wrong(&usage, "which app? 'orlop migrate' lists them");
+        r = args_wrong(&usage, "an app name is required; 'orlop migrate' lists the apps");
     else if (args.n && cli->project.name && !str_eq(m.name, cli->project.name))
-        r = args_wrong(&usage, "-p: an app keeps its name");
+        r = args_wrong(&usage, "-p: cannot rename an app during migration");
     else if (cli->project.profiles.n)
         r = args_wrong(
-            &usage, "--profile: the services that Docker has are moved, whatever their profiles");
+            &usage,
+            "--profile: all services deployed in Docker are migrated, regardless of profiles");
     else if (!cli->project.files.n && (cli->project.env_files.n || cli->project.directory))
-        r = args_wrong(&usage, "--env-file and --project-directory are for files that -f names");
+        r = args_wrong(&usage, "--env-file and --project-directory require -f");
     if (!r) r = check_here(cli);
     if (!r) r = m.name ? move_named(&m, host, undo, confirm) : list_movable(cli, host);
     strv_fini(&m.skipped);

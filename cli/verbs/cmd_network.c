@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `network create` takes what `docker network create` does: people's instructions have its
- * options. What would change who reaches whom is done or refused. */
+/* `network create` accepts the options of `docker network create`, so that existing instructions work. An option
+ * that affects connectivity is implemented or rejected, never ignored. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -62,20 +62,20 @@ static bool is_word(const char *s, const char *a, const char *b, const char *c) 
 /* Why not, or NULL. */
 static const char *unsupported(const struct creation *k, const char *name) {
     if (!is_word(k->driver, "bridge", "overlay", "default"))
-        return "--driver: bridge and overlay are there, and mean Orlop's own network";
+        return "--driver: only bridge and overlay are supported";
     if (!is_word(k->scope, "local", "swarm", "global"))
-        return "--scope is local, swarm or global: a network is on all nodes";
+        return "--scope must be local, swarm or global";
     if (!is_word(k->ipam_driver, "default", "", "") || k->ipam_options.n)
         return "--ipam-driver, --ipam-opt: addresses come from Orlop's own pool";
     if (k->ipv6 || is_v6(&k->subnets) || is_v6(&k->gateways) || is_v6(&k->ranges))
         return "containers have IPv4 addresses only";
-    if (k->subnets.n > 1 || k->gateways.n > 1 || k->ranges.n > 1) return "a network has one subnet";
+    if (k->subnets.n > 1 || k->gateways.n > 1 || k->ranges.n > 1)
+        return "a network can have only one subnet";
     if (k->ingress) return "--ingress: published ports are reached on every node without it";
     if (k->config_only || k->config_from)
         return "--config-only, --config-from: give each network its options";
     if (str_eq(name, "host") || str_eq(name, "none") || str_eq(name, "bridge"))
-        return "host, none and bridge are Docker's own networks: write `network_mode` at the "
-               "service";
+        return "host, none and bridge are reserved names: set `network_mode` on the service";
     return NULL;
 }
 
@@ -299,7 +299,7 @@ static int network_prune(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (!force && !verb_confirm("all networks made by hand that no app uses")) return 0;
+    if (!force && !verb_confirm("all unused manually created networks")) return 0;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
     r = prune(cli, &a);

@@ -111,7 +111,7 @@ int cmd_port(struct cli *cli, int argc, char **argv) {
     if (!str_eq(q.protocol, "tcp") && !str_eq(q.protocol, "udp"))
         r = args_wrong(&usage, "--protocol: '%s' is neither tcp nor udp", q.protocol);
     else if (args.n > 1 && (str_to_u32(args.operands[1], UINT16_MAX, &q.target) < 0 || !q.target))
-        r = args_wrong(&usage, "'%s' is no port", args.operands[1]);
+        r = args_wrong(&usage, "invalid port '%s'", args.operands[1]);
     else
         r = rows_check(&usage, q.rows.format);
     if (!q.rows.format)

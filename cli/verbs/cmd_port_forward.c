@@ -40,7 +40,7 @@ static int listen_at(const char *address, uint32_t port, int *ret) {
     char service[12];
     snprintf(service, sizeof service, "%u", port);
     if (getaddrinfo(address, service, &hints, &a) != 0)
-        return args_wrong(&usage, "--address: '%s' is no IP address", address);
+        return args_wrong(&usage, "--address: invalid IP address '%s'", address);
     *ret = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     bool listens = *ret >= 0 &&
                    setsockopt(*ret, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
@@ -49,7 +49,7 @@ static int listen_at(const char *address, uint32_t port, int *ret) {
     freeaddrinfo(a);
     if (listens) return 0;
     return cli_fail(EXIT_FAILED, "listen on port %u of %s: %s%s", port, address, err_text(e),
-                    e == -EADDRINUSE || e == -EACCES ? "; LOCAL:PORT names another one" : "");
+                    e == -EADDRINUSE || e == -EACCES ? "; choose another with LOCAL:PORT" : "");
 }
 
 static void tell_way(int listener, const char *address, const char *container, uint32_t port) {
@@ -85,13 +85,13 @@ static int probe_way(struct client *c, Orlop__PortForwardRequest q, int listener
 /* New connections wait in the kernel meanwhile. */
 static int find_scheduler(struct cli *cli, struct client **ret) {
     int64_t until_ms = clock_mono_ms() + FORWARD_REOPEN_MS;
-    cli_fail(EXIT_FAILED, "lost the connection to the scheduler, and those that were forwarded");
+    cli_fail(EXIT_FAILED, "lost the connection to the scheduler; forwarded connections closed");
     client_close(steal_ptr(ret));
     for (int r = 0; r != -ESHUTDOWN && clock_mono_ms() < until_ms;) {
         (void) poll(NULL, 0, FORWARD_PAUSE_MS);
         if ((r = client_reopen(cli, ret)) == 0) return 0;
     }
-    return cli_fail(EXIT_NOT_RUNNING, "no scheduler answers");
+    return cli_fail(EXIT_NOT_RUNNING, "no scheduler is reachable");
 }
 
 static int forward_port(struct cli *cli, const Orlop__PortForwardRequest *q, const char *address,

@@ -19,7 +19,7 @@ static const struct usage usage = {
     .line = "ps [OPTIONS] [SERVICE|CONTAINER...]",
     .summary = "List the containers of an app, or of all apps if there is no Compose file.\n"
                "'orlop task ls -a' also lists replaced containers.",
-    .examples = "orlop ps -a  # also those that have ended\n"
+    .examples = "orlop ps -a  # include exited containers\n"
                 "orlop ps --format '{{.Name}} {{.Node}}'",
     .max = -1,
 };
@@ -82,7 +82,7 @@ static void note_unknown(struct cli *cli, struct client *c, const struct ps *ps,
     q.app = ps->app;
     if (client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
                    &answer, NULL) == -ENOENT)
-        fprintf(stderr, "orlop: there is no app %s; 'orlop ls' has all\n", ps->app);
+        fprintf(stderr, "orlop: no such app %s; see 'orlop ls'\n", ps->app);
 }
 
 static int list(struct cli *cli, struct ps *ps) {
@@ -117,7 +117,7 @@ static int take_status(struct ps *ps, const struct strv *filters) {
     }
     for (size_t i = 0; i < ps->status.n; i++)
         if (!render_is_container_state(ps->status.v[i]))
-            return args_wrong(&usage, "--status: '%s' is none of " RENDER_CONTAINER_STATES,
+            return args_wrong(&usage, "--status: '%s' is not one of " RENDER_CONTAINER_STATES,
                               ps->status.v[i]);
     return 0;
 }
@@ -138,7 +138,7 @@ int cmd_ps(struct cli *cli, int argc, char **argv) {
         {0, "services", NULL, OPT_FLAG, &services, "only the names of services"},
         {0, "no-trunc", NULL, OPT_FLAG, &ps.rows.whole, "do not truncate commands"},
         {0, "status", "STATUS", OPT_LIST, &ps.status,
-         "only those that are " RENDER_CONTAINER_STATES "; may be given again"},
+         "only those that are " RENDER_CONTAINER_STATES " (repeatable)"},
         {0, "filter", "status=STATUS", OPT_LIST, &filters, "same as --status"},
         {0, "orphans", NULL, OPT_FLAG, &orphans, NULL}, /* there are none: `up` removes them */
         ROWS_FORMAT(&ps.rows.format),

@@ -9,7 +9,7 @@
 static const struct opt others[] = {
     {'a', "all-tags", NULL, OPT_REFUSED, NULL, "name the tags that you want"},
     {0, "creds", NULL, OPT_REFUSED, NULL,
-     "whoever lists the processes could read it: use 'orlop login', or --authfile"},
+     "it would be visible in the process list: use 'orlop login' or --authfile"},
     {0, "disable-content-trust", NULL, OPT_FLAG, &(bool){0}, NULL},
     {0}};
 

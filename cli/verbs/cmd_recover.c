@@ -31,7 +31,8 @@ static int wait_until_it_leads(struct client *c) {
                         &a, &answer);
     arena_fini(&a);
     if (!r)
-        puts("this scheduler leads a cluster of its own: 'orlop token create' lets others join");
+        puts("this scheduler is now the only one, and the leader; add others with 'orlop token "
+             "create'");
     return r;
 }
 

@@ -21,7 +21,7 @@ int cmd_restart(struct cli *cli, int argc, char **argv) {
         {0, "time", NULL, OPT_TEXT, &l.timeout, NULL},
         {0, "no-deps", NULL, OPT_FLAG, &l.no_deps, "do not restart dependent services"},
         {0, "wait", NULL, OPT_FLAG, &wait, "fail if a container exits with an error; overrides -d"},
-        {'s', "signal", NULL, OPT_REFUSED, NULL, "say stop_signal in the Compose file"},
+        {'s', "signal", NULL, OPT_REFUSED, NULL, "set stop_signal in the Compose file"},
         {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once the change is stored"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "maximum time to wait"},
         {0},

@@ -75,7 +75,7 @@ static void wait_for_nodes(struct client *c) {
     size_t n;
     while ((n = count_unheard(c)) && clock_mono_ms() < deadline) (void) client_wait(c, POLL_MS);
     if (n)
-        fprintf(stderr, "orlop: %zu node%s not been heard since the restore\n", n,
+        fprintf(stderr, "orlop: %zu node%s not reconnected since the restore\n", n,
                 n == 1 ? " has" : "s have");
 }
 
@@ -89,7 +89,7 @@ static int upload(struct client *c, struct upload *u, bool force) {
     while (!u->over) client_turn(c);
     if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
     wait_for_nodes(c);
-    puts("restored: containers start as there is room for them; 'orlop ps' shows them");
+    puts("restored: containers start as capacity allows; 'orlop ps' shows them");
     return EXIT_OK;
 }
 
@@ -114,7 +114,8 @@ static int read_keys(const char *file, struct age_who *ret) {
 static int find_key(const char *file, enum age_lock lock, const struct choice *choice,
                     struct age_who *ret, char **ret_passphrase) {
     if (lock == AGE_KEY && !choice->identity)
-        return cli_fail(EXIT_USAGE, "%s is encrypted for a key: --identity names its file", file);
+        return cli_fail(EXIT_USAGE, "%s is encrypted to a key: pass the key file with --identity",
+                        file);
     if (lock == AGE_KEY) return read_keys(choice->identity, ret);
     int r = ask_passphrase(choice->passphrase_file, false, ret_passphrase);
     ret->passphrase = *ret_passphrase;
@@ -132,8 +133,8 @@ static int decrypt(const char *file, const struct choice *choice, struct upload 
     if (lock == AGE_OPEN && !choice->passphrase_file && !choice->identity) return 0;
     if (lock == AGE_OPEN)
         return cli_fail(EXIT_FAILED,
-                        "%s is not encrypted, so nothing proves who wrote it; without "
-                        "--passphrase-file and --identity it is taken as it is",
+                        "%s is not encrypted, so it cannot be verified; to restore it anyway, omit "
+                        "--passphrase-file and --identity",
                         file);
     int r = find_key(file, lock, choice, &who, &passphrase);
     int e = r ? 0 : age_open((const uint8_t *) *data, u->len, &who, &plain, &u->len, &err);

@@ -61,7 +61,7 @@ static void say_proxies(FILE *out, const Orlop__RouteListAnswer *m, bool all) {
         str_make_printable(p->trouble, "");
         if (all || *p->trouble)
             fprintf(out, "the proxy on node %s: %s\n", p->node,
-                    *p->trouble ? p->trouble : "it serves");
+                    *p->trouble ? p->trouble : "serving");
     }
 }
 
@@ -99,14 +99,14 @@ static int take_root(const char *file, struct arena *a, Orlop__Routing *to) {
     int r = str_eq(file, "none") ? 0 : fd_read_file(AT_FDCWD, file, ACME_ROOT_MAX - 1, &text, &n);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot read %s: %s", file, err_text(r));
     if (text && (!n || !str_is_utf8(text, n)))
-        return cli_fail(EXIT_FAILED, "%s is not in PEM", file);
+        return cli_fail(EXIT_FAILED, "%s is not a PEM file", file);
     to->acme_root = need(arena_strdup(a, text ? text : ""));
     return 0;
 }
 
 static int take_port(const char *option, const char *text, uint32_t *to) {
     if (!text || (str_to_u32(text, UINT16_MAX, to) == 0 && *to)) return 0;
-    return args_wrong(&route_set_usage, "--%s: '%s' is no port", option, text);
+    return args_wrong(&route_set_usage, "--%s: invalid port '%s'", option, text);
 }
 
 static int take_wish(const struct routing_wish *w, struct arena *a, Orlop__Routing *to) {
@@ -134,7 +134,7 @@ static void say_routing(const Orlop__RouteListAnswer *m) {
     say_proxies(stdout, m, true);
     printf("ports: %u for HTTP, %u for HTTPS\n", r->http_port, r->https_port);
     printf("ACME server: %s%s%s%s\n", *r->acme_server ? r->acme_server : "none",
-           *r->acme_root ? ", with a root of its own" : "", *r->acme_email ? "; e-mail: " : "",
+           *r->acme_root ? ", with a custom CA" : "", *r->acme_email ? "; e-mail: " : "",
            r->acme_email);
 }
 
@@ -146,12 +146,11 @@ static void say_routing_losses(const struct routing_wish *w, const Orlop__Routin
         for (size_t k = 0; k < is->n_nodes; k++) stays |= str_eq(is->nodes[k], was->nodes[i]);
         if (stays) continue;
         str_make_printable(was->nodes[i], "");
-        fprintf(stderr, "orlop: %s serves routes no more: --node names all that do\n",
+        fprintf(stderr, "orlop: %s no longer serves routes: --node replaces the list\n",
                 was->nodes[i]);
     }
     if (*was->acme_root && !*is->acme_root && !w->root && *is->acme_server)
-        fputs("orlop: the root of the ACME server before is forgotten: --acme-root names one\n",
-              stderr);
+        fputs("orlop: cleared the previous ACME server's CA; set one with --acme-root\n", stderr);
 }
 
 /* W: NULL, they are shown. */
@@ -165,7 +164,7 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
     if (r) return r;
     const Orlop__RouteListAnswer *now = answer;
     if (!now->routing)
-        return cli_fail(EXIT_FAILED, "this is of the whole cluster, not of a tenant");
+        return cli_fail(EXIT_FAILED, "tenants cannot access the cluster's route settings");
     if (!w) say_routing(now);
     const Orlop__Routing was = *now->routing;
     if (!w || (r = take_wish(w, a, now->routing))) return r;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop run: what the service depends on is started as `up` does it; then a container of its own, which
- * starts when we are attached, so that nothing that it prints is missed. */
+/* orlop run: starts the service's dependencies as `up` does, then a one-off container. That container starts only
+ * once the client is attached, so no output is lost. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -64,7 +64,7 @@ static int load(struct cli *cli, struct run *x) {
     int r = project_load(cli, &o, &x->project);
     if (!r) find_new_volumes(x, x->project);
     if (!r) r = compose_select(x->project, &service, 1, &missing);
-    if (r == -ENOENT) r = cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", service);
+    if (r == -ENOENT) r = cli_fail(EXIT_NOT_FOUND, "no such service '%s'", service);
     if (r < 0) r = cli_fail(EXIT_MANIFEST, "cannot select the service: %s", err_text(r));
     if (!r && compose_to_manifest(x->project, &x->arena, &x->app) < 0) r = EXIT_MANIFEST;
     if (x->project && r != EXIT_NOT_FOUND) compose_print_issues(x->project, stderr);
@@ -242,7 +242,7 @@ static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, stru
 static void remove_it(struct run *x, const char *name) {
     struct err err = {0};
     int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_REMOVE, &err);
-    if (r < 0 && r != -ENOENT) render_say("orlop: %s is removed later: %s", name, err.text);
+    if (r < 0 && r != -ENOENT) render_say("orlop: %s will be removed later: %s", name, err.text);
 }
 
 /* A command that was reported as failed must not start unattended when the blocker is lifted. */
@@ -272,7 +272,7 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
         if (r == -EDEADLK) return cancel_blocked(x, a->info);
         if (r == -ENOENT && *seen == CONTAINER_ABSENT) {
             if (will_come(x)) continue;
-            fprintf(stderr, "orlop: %s has ended and is removed already\n", name);
+            fprintf(stderr, "orlop: %s has already exited and been removed\n", name);
             return 0;
         }
         if (r == -EINTR) return EXIT_INTERRUPTED;
@@ -304,8 +304,8 @@ static int attach(struct cli *cli, struct run *x, char *name) {
             console_run(x->client, &console, ORLOP__METHOD__ATTACH, &q.base, &code);
         /* As with Docker: it may be in the midst of work that is worth more than its output. */
         if (unread && !x->quiet)
-            render_say("orlop: the output was closed, which does not end the container: 'orlop rm "
-                       "-f %s' does",
+            render_say("orlop: the output was closed, but the container keeps running; remove it "
+                       "with 'orlop rm -f %s'",
                        name);
         r = end == CONSOLE_FAILED ? code
                                   : wait_for(x, name, ORLOP__TASK_STATE__COMPLETE, &seen, &t);

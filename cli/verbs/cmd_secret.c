@@ -37,7 +37,7 @@ static int read_content(const char *path, char **ret, size_t *ret_len) {
     bool in = !path || strcmp(path, "-") == 0;
     int r = fd_read_file(AT_FDCWD, in ? "/dev/stdin" : path, CHECK_CONTENT_BYTES, ret, ret_len);
     if (r == -EFBIG)
-        return cli_fail(EXIT_USAGE, "a secret has at most %d KiB", CHECK_CONTENT_BYTES >> 10);
+        return cli_fail(EXIT_USAGE, "a secret can be at most %d KiB", CHECK_CONTENT_BYTES >> 10);
     if (r < 0)
         return cli_fail(EXIT_USAGE, "read %s: %s", in ? "the standard input" : path, err_text(r));
     return 0;
@@ -80,7 +80,7 @@ static int secret_create(struct cli *cli, int argc, char **argv) {
     arena_init(&a, CLIENT_ARENA_MAX);
     r = read_content(args.operands[1], &data, &content.data.len);
     if (!r && !content.data.len && !config)
-        r = cli_fail(EXIT_USAGE, "the secret is empty: did what should write it fail?");
+        r = cli_fail(EXIT_USAGE, "the secret is empty; check the file or command that supplies it");
     if (!r) {
         content.name = args.operands[0];
         content.config = config;

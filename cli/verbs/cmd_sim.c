@@ -144,14 +144,13 @@ static int take_step(struct run *r, const char *line, const char *where) {
     if (line && step_parse(line, &r->arena, &s, &why) < 0)
         return cli_fail(EXIT_USAGE, "%s: %s", where, why.text);
     int code = s.what.what_case == ORLOP__SIM_STEP__WHAT_UP ? load_app(r, &s) : 0;
-    if (code) return cli_fail((enum exit_code) code, "%s: its app cannot be read", where);
+    if (code) return cli_fail((enum exit_code) code, "%s: cannot load the app", where);
     bool empty = line && !r->last.nodes;
     int e = r->cli->simulator->step(r->sim, &s.what, &r->arena, &r->last, &why);
     if (e < 0)
         return cli_fail(cli_exit_of(e), "%s: %s%s", where, why.text,
-                        e == -ENOENT && empty
-                            ? "; a simulation begins empty, unless you say --from-cluster"
-                            : "");
+                        e == -ENOENT && empty ? "; a simulation starts empty without --from-cluster"
+                                              : "");
     keep_outcome(r, line ? line : "(as it is)");
     return 0;
 }
@@ -166,7 +165,7 @@ static int take_file(struct run *r, const char *path) {
     size_t len = 0, number = 0;
     int code = read_file(path, STEPS_FILE_MAX, &text, &len);
     if (code) return code;
-    if (strlen(text) != len) return cli_fail(EXIT_USAGE, "%s is no text in UTF-8", path);
+    if (strlen(text) != len) return cli_fail(EXIT_USAGE, "%s is not UTF-8 text", path);
     char *next = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0);
     while (!code && next) {
         char *line = strsep(&next, "\n");
@@ -221,7 +220,7 @@ static int print(struct run *r, const char *format) {
 
 static int simulate(struct cli *cli, const struct wish *w, const struct args *args) {
     static const char *const head[] = {"STEP",     "PLACED",     "STOPPED", "LOST",  "RUNNING",
-                                       "NO PLACE", "NODES USED", "CPU",     "MEMORY"};
+                                       "UNPLACED", "NODES USED", "CPU",     "MEMORY"};
     struct run r = {.cli = cli, .steps = str_eq(w->format, "json") ? need(json_array()) : NULL};
     arena_init(&r.arena, SIZE_MAX / 2);
     table_begin(&r.table, head, array_len(head));
@@ -238,13 +237,12 @@ static int simulate(struct cli *cli, const struct wish *w, const struct args *ar
 
 static int check(const struct cli *cli, const struct wish *w, const struct args *args) {
     if (!str_eq(w->format, "table") && !str_eq(w->format, "json") && !str_eq(w->format, "svg"))
-        return args_wrong(&usage, "--format is table, json or svg");
+        return args_wrong(&usage, "--format must be table, json or svg");
     if (w->from_cluster && w->backup)
-        return args_wrong(&usage, "it begins with the cluster or with a backup, not with both");
+        return args_wrong(&usage, "--from-cluster and --from-backup are mutually exclusive");
     if (!w->from_cluster && !w->backup && !w->nodes && !w->steps && !args->n)
-        return args_wrong(&usage, "on which nodes? Say --nodes N, or --from-cluster");
-    return cli->tenant ? args_wrong(&usage, "a simulation is of all the cluster, not of a tenant")
-                       : 0;
+        return args_wrong(&usage, "no nodes to simulate; use --nodes N or --from-cluster");
+    return cli->tenant ? args_wrong(&usage, "cannot simulate a single tenant; omit --tenant") : 0;
 }
 
 int cmd_sim(struct cli *cli, int argc, char **argv) {

@@ -38,10 +38,10 @@ static void tell_of_snapshot(const Orlop__SnapInfo *m) {
     char all[RENDER_BYTES_MAX], added[RENDER_BYTES_MAX];
     str_make_printable(m->name, "");
     str_make_printable(m->app, "");
-    fprintf(stderr, "%s: %s kept%s, %s of it new; it stood still for %u ms\n", m->app,
+    fprintf(stderr, "%s: %s saved%s, %s of it new; paused for %u ms\n", m->app,
             render_bytes(m->bytes, all), m->memory ? " with memory" : "",
             render_bytes(m->new_bytes, added), (m->still_us + 999) / 1000);
-    for (size_t i = 0; i < m->n_left_out; i++) render_say("not in it: %s", m->left_out[i]);
+    for (size_t i = 0; i < m->n_left_out; i++) render_say("not included: %s", m->left_out[i]);
     puts(m->name);
 }
 
@@ -61,7 +61,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     if (args.n) q.subject = args.operands[0];
     mem_free(args.operands);
     if ((args.n && !*q.subject) || (name && !*name))
-        return args_wrong(&create_usage, "a name is empty");
+        return args_wrong(&create_usage, "a name must not be empty");
     auto_free char *app = NULL;
     struct client *c = NULL;
     r = project_app(cli, args.n > 0, &app);
@@ -120,7 +120,7 @@ static int inspect_snapshot(void *ctx, struct client *c, char *name, struct aren
     const char *const *format = ctx;
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     void *answer;
-    if (!*name) return args_wrong(&inspect_usage, "a name is empty");
+    if (!*name) return args_wrong(&inspect_usage, "a name must not be empty");
     q.name = name;
     int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
                         &orlop__snap_list_answer__descriptor, a, &answer);

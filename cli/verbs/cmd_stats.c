@@ -92,9 +92,9 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
     struct args args;
     const struct opt opts[] = {
         {'a', "all", NULL, OPT_FLAG, &q.live.of.all, "include those that are not running"},
-        {0, "no-stream", NULL, OPT_CLEAR, &q.live.stream, "once"},
+        {0, "no-stream", NULL, OPT_CLEAR, &q.live.stream, "print one sample and exit"},
         ROWS_FORMAT(&q.rows.format),
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the ids"},
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only IDs"},
         {0, "no-trunc", NULL, OPT_FLAG, &no_trunc, NULL}, /* nothing is cut */
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

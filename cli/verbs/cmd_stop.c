@@ -17,7 +17,7 @@ int cmd_stop(struct cli *cli, int argc, char **argv) {
         {'t', "timeout", "SECONDS", OPT_TEXT, &l.timeout,
          "time before a container is killed (default: its stop_grace_period)"},
         {0, "time", NULL, OPT_TEXT, &l.timeout, NULL},
-        {'s', "signal", NULL, OPT_REFUSED, NULL, "say stop_signal in the Compose file"},
+        {'s', "signal", NULL, OPT_REFUSED, NULL, "set stop_signal in the Compose file"},
         {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once the change is stored"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "maximum time to wait"},
         {0},

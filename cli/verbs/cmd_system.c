@@ -206,7 +206,7 @@ static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     mem_free(args.operands);
     if (cli->context || cli->tenant)
-        return args_wrong(&usage, "it is of this machine, and of no tenant");
+        return args_wrong(&usage, "dial-stdio does not support --context or --tenant");
     r = cli_paths(cli);
     if (r) return r;
     r = dial_stdio(paths_run(&cli->paths, "docker.sock", path), &err);
@@ -217,7 +217,7 @@ static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
 
 static const struct verb verbs[] = {
     {"df", "show disk use", system_df},
-    {"dial-stdio", "be docker.sock, for Docker's clients that come by ssh", system_dial_stdio},
+    {"dial-stdio", "proxy stdio to docker.sock, for Docker clients using SSH", system_dial_stdio},
     {0}};
 
 int cmd_system(struct cli *cli, int argc, char **argv) {

@@ -35,7 +35,7 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
     bool all = false, quiet = false;
     struct args args;
     const struct opt opts[] = {{'a', "all", NULL, OPT_FLAG, &all, "include finished tasks"},
-                               {'q', "quiet", NULL, OPT_FLAG, &quiet, "only the ids"},
+                               {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only IDs"},
                                ROWS_FORMAT(&rows.format),
                                {0}};
     int r = args_parse(cli, &ls_usage, opts, true, argc, argv, &args);

@@ -63,22 +63,22 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
                   {"connections", w->connections, &t->connections}};
     if (w->isolation)
         t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
-    if (w->cpuset && !*w->cpuset) return args_wrong(u, "--cpuset: say which: 0-2,5, or all");
+    if (w->cpuset && !*w->cpuset) return args_wrong(u, "--cpuset needs a list (0-2,5) or 'all'");
     if (w->cpuset) t->cpuset = (char *) (uintptr_t) (str_eq(w->cpuset, "all") ? "" : w->cpuset);
     if (w->hosts.n) {
         t->hosts = w->hosts.v;
         t->n_hosts = w->hosts.n == 1 && str_eq(w->hosts.v[0], "none") ? 0 : w->hosts.n;
     }
     if (w->cpus && amount_cpus(w->cpus, &t->cpu_millis) < 0)
-        return args_wrong(u, "--cpus: '%s' is no number of CPUs: 2, 0.5", w->cpus);
+        return args_wrong(u, "--cpus: invalid number '%s' (examples: 2, 0.5)", w->cpus);
     if (w->memory && amount_bytes(w->memory, &t->memory_bytes) < 0)
-        return args_wrong(u, "--memory: '%s' is no size: 512m, 4g", w->memory);
+        return args_wrong(u, "--memory: invalid size '%s' (examples: 512m, 4g)", w->memory);
     if (w->disk && amount_bytes(w->disk, &t->disk_bytes) < 0)
-        return args_wrong(u, "--disk: '%s' is no size: 500m, 20g", w->disk);
+        return args_wrong(u, "--disk: invalid size '%s' (examples: 500m, 20g)", w->disk);
     if (w->bandwidth && amount_bytes(w->bandwidth, &t->link_bytes) < 0)
-        return args_wrong(u, "--bandwidth: '%s' is no size: 10m, 1g", w->bandwidth);
+        return args_wrong(u, "--bandwidth: invalid size '%s' (examples: 10m, 1g)", w->bandwidth);
     if (w->disk_rate && amount_bytes(w->disk_rate, &t->device_bytes) < 0)
-        return args_wrong(u, "--disk-rate: '%s' is no size: 50m, 1g", w->disk_rate);
+        return args_wrong(u, "--disk-rate: invalid size '%s' (examples: 50m, 1g)", w->disk_rate);
     for (size_t i = 0; i < array_len(counts); i++)
         if (counts[i].text && str_to_u32(counts[i].text, UINT32_MAX, counts[i].to) < 0)
             return args_wrong(u, "--%s: '%s' is not a number", counts[i].option, counts[i].text);
@@ -90,12 +90,13 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
 static int find(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
     Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
     void *answer;
-    if (!*name) return cli_fail(EXIT_USAGE, "a name is empty"); /* that would ask for all */
+    if (!*name)
+        return cli_fail(EXIT_USAGE, "a name must not be empty"); /* that would ask for all */
     q.name = name;
     int r = client_call(c, ORLOP__METHOD__TENANT_LIST, &q.base,
                         &orlop__tenant_list_answer__descriptor, a, &answer);
     const Orlop__TenantListAnswer *m = answer;
-    if (!r && !m->n_tenants) r = cli_fail(EXIT_NOT_FOUND, "there is no tenant %s", name);
+    if (!r && !m->n_tenants) r = cli_fail(EXIT_NOT_FOUND, "no such tenant %s", name);
     if (!r) *ret = m->tenants[0];
     return r;
 }
@@ -105,11 +106,10 @@ static int say_shared_kernel(struct client *c, char *name, struct arena *a) {
     Orlop__TenantInfo *m = NULL;
     int r = find(c, name, a, &m);
     for (size_t i = 0; m && i < m->n_apps_on_shared_kernel; i++)
-        fprintf(
-            stderr,
-            "orlop: containers of app %s go on sharing the kernel of their node, also when they "
-            "are restarted, until the app's next `orlop up`\n",
-            m->apps_on_shared_kernel[i]);
+        fprintf(stderr,
+                "orlop: containers of app %s keep sharing their node's kernel, even after a "
+                "restart, until the app's next `orlop up`\n",
+                m->apps_on_shared_kernel[i]);
     return r;
 }
 
@@ -185,10 +185,7 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
     int r = args_parse(cli, u, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (!create && is_empty(&w))
-        r = args_wrong(
-            u, "say what is to change: --isolation, --cpus, --cpuset, --memory, --disk, --tasks, "
-               "--volumes, --ports, --requests, --connections, --bandwidth, --disk-rate or --host; "
-               "'orlop tenant inspect' shows what there is");
+        r = args_wrong(u, "nothing to update: specify at least one option, such as --cpus");
     else
         r = set(cli, u, &w, args.operands[0], create);
     mem_free(args.operands);

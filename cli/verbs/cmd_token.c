@@ -117,12 +117,13 @@ static int token_create(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     mem_free(args.operands);
     if (cli->tenant && !*cli->tenant) return args_wrong(&create_usage, "--tenant needs a name");
-    if (api && wish.uses != 1) return args_wrong(&create_usage, "--uses does not go with --api");
+    if (api && wish.uses != 1) return args_wrong(&create_usage, "--uses conflicts with --api");
     if (api && !wish.role) wish.role = "viewer";
     if (!wish.role)
         wish.role = cli->tenant || !str_empty(getenv("ORLOP_TENANT")) ? "admin" : "node";
     if (duration_parse(ttl, &ns) < 0)
-        return args_wrong(&create_usage, "--ttl: '%s' is no time: 30m, 24h, 7d", ttl);
+        return args_wrong(&create_usage, "--ttl: invalid duration '%s' (examples: 30m, 24h, 7d)",
+                          ttl);
     wish.ttl_ms = ns / 1000000;
     return api ? create_for_api(cli, &wish) : create(cli, &wish);
 }
@@ -153,9 +154,9 @@ static json_t *valid_for(json_t *value, const struct field_of *of) {
     int64_t left = json_integer_value(value) - clock_unix_ms();
     bool used_up = number(of, "uses") && number(of, "used") >= number(of, "uses");
     bool is_void = json_is_true(json_object_get(of->row, "of_older_ca"));
-    return need(json_string(is_void     ? "ended by ca rotate"
+    return need(json_string(is_void     ? "revoked by ca rotate"
                             : used_up   ? "used up"
-                            : left <= 0 ? "has run out"
+                            : left <= 0 ? "expired"
                                         : duration_text(left, buf)));
 }
 

@@ -34,8 +34,7 @@ static json_t *processes(const Orlop__TaskInfo *task, const Orlop__TaskUsage *u)
 static void say_rest(FILE *to, const Orlop__TaskInfo *task, const Orlop__TaskUsage *u) {
     if (u->own_kernel)
         fprintf(to,
-                "%s has a kernel of its own, so its node does not see its processes: 'orlop exec "
-                "%s ps' asks there, if its image has ps\n",
+                "%s is a micro-VM, so its node cannot list its processes; try 'orlop exec %s ps'\n",
                 task->name, task->name);
     else if (u->unlisted)
         fprintf(to, "and %u more\n", u->unlisted);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop up: Compose file -> manifest -> images pinned by digest -> written -> followed until ready.
- */
+/* orlop up: converts the Compose file to a manifest, pins its images, applies it and waits until it is ready. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -46,8 +45,8 @@ static int apply_scale(const struct strv *scale, Orlop__App *app) {
             return args_wrong(&usage, "--scale: '%s' is not SERVICE=NUMBER", text);
         Orlop__Service *s = up_find_service(app, text, (size_t) (eq - text));
         if (!s)
-            return cli_fail(EXIT_NOT_FOUND, "there is no service '%.*s' to start",
-                            (int) (eq - text), text);
+            return cli_fail(EXIT_NOT_FOUND, "no such service '%.*s' to start", (int) (eq - text),
+                            text);
         struct err err;
         if (check_may_scale(s, &err) < 0) return cli_fail(EXIT_USAGE, "--scale: %s", err.text);
         s->replicas = n;
@@ -62,9 +61,9 @@ static int select_services(const struct args *args, bool no_deps, struct compose
     const char *missing;
     if (!args->n) return 0;
     int r = compose_select(p, args->operands, (size_t) args->n, &missing);
-    if (r == -ENOENT) return cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", missing);
+    if (r == -ENOENT) return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing);
     if (r < 0) return cli_fail(EXIT_MANIFEST, "cannot select services: %s", err_text(r));
-    if (!no_deps) return compose_services(p, ret) < 0 ? cli_fail(EXIT_FAILED, "no memory") : 0;
+    if (!no_deps) return compose_services(p, ret) < 0 ? cli_fail(EXIT_FAILED, "out of memory") : 0;
     for (int i = 0; i < args->n; i++)
         if (!strv_has(ret, args->operands[i])) ensure(strv_add(ret, args->operands[i]) == 0);
     return 0;
@@ -125,22 +124,24 @@ static int settle(const struct cli *cli, struct up *up) {
     bool ends = up->any_exit || up->any_failure || up->attached.code_from;
     bool attaches = ends || up->attach.n || up->no_attach.n || up->attach_deps;
     if (up->detach && (attaches || up->follow))
-        return args_wrong(&usage, "--detach and %s exclude each other",
-                          up->follow ? "--follow" : "what is for attached containers");
+        return args_wrong(&usage, "--detach and %s are mutually exclusive",
+                          up->follow ? "--follow" : "options that attach to containers");
     if (up->wait && attaches)
-        return args_wrong(&usage, "--wait and what is for attached containers exclude each other");
+        return args_wrong(&usage,
+                          "--wait and options that attach to containers are mutually exclusive");
     if (up->any_exit && up->any_failure)
         return args_wrong(
             &usage,
-            "--abort-on-container-exit and --abort-on-container-failure exclude each other");
+            "--abort-on-container-exit and --abort-on-container-failure are mutually exclusive");
     if (up->recreate_deps && up->no_recreate)
-        return args_wrong(&usage, "--always-recreate-deps and --no-recreate exclude each other");
+        return args_wrong(&usage,
+                          "--always-recreate-deps and --no-recreate are mutually exclusive");
     if (up->force_recreate && up->no_recreate)
-        return args_wrong(&usage, "--force-recreate and --no-recreate exclude each other");
+        return args_wrong(&usage, "--force-recreate and --no-recreate are mutually exclusive");
     if (up->watch && (up->detach || up->creates))
-        return args_wrong(&usage, "--watch goes on until ^C: it excludes --detach and --no-start");
+        return args_wrong(&usage, "--watch conflicts with --detach and --no-start");
     if (up->creates && (attaches || up->wait || up->follow))
-        return args_wrong(&usage, "--no-start leaves nothing to wait for, or to be attached to");
+        return args_wrong(&usage, "--no-start conflicts with options that wait, follow or attach");
     if (life_timeout(&usage, up->attached.timeout, &up->timeout_ms)) return EXIT_USAGE;
     if (up->creates) up->detach = true;
     if (!mode_of(cli)->by_file) up->remove_orphans = true;
@@ -215,7 +216,7 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
     if (pull && !str_eq(pull, "always") && !str_eq(pull, "missing") && !str_eq(pull, "never"))
         r = args_wrong(&usage, "--pull: '%s' is not always, missing or never", pull);
     if (up.images.build && up.images.no_build)
-        r = args_wrong(&usage, "--build and --no-build exclude each other");
+        r = args_wrong(&usage, "--build and --no-build are mutually exclusive");
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     bool beside = up.watch && !cli->dry_run && (up.attaches || up.follow);
     struct compose_project *p = NULL;

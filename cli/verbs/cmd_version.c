@@ -20,7 +20,7 @@ static int print_docker(const char *version, bool json, bool brief) {
     else if (brief)
         puts(version);
     else
-        printf("Docker Compose version %s, as orlop " ORLOP_VERSION " does it\n", version);
+        printf("Docker Compose version %s, emulated by orlop " ORLOP_VERSION "\n", version);
     return EXIT_OK;
 }
 

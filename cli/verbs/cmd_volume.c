@@ -91,7 +91,7 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
             return inspect_print(&inspect_usage, *format, render_json_of(&m->volumes[i]->base),
                                  docker_volume(m->volumes[i]));
     verb_say_down(c, a);
-    return cli_fail(EXIT_NOT_FOUND, "there is no volume %s", name);
+    return cli_fail(EXIT_NOT_FOUND, "no such volume %s", name);
 }
 
 static int volume_inspect(struct cli *cli, int argc, char **argv) {
@@ -148,7 +148,7 @@ static int volume_create(struct cli *cli, int argc, char **argv) {
         if (args.n) name = args.operands[0];
         r = str_eq(driver, "local")
                 ? create(cli, name, &labels, &options)
-                : cli_fail(EXIT_USAGE, "--driver %s is not there: local is", driver);
+                : cli_fail(EXIT_USAGE, "--driver %s is not supported; use local", driver);
         mem_free(args.operands);
     }
     strv_fini(&labels);
@@ -229,8 +229,8 @@ static int volume_prune(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     mem_free(args.operands);
-    if (!force && !verb_confirm(all ? "all volumes that no app names, with what is in them"
-                                    : "all volumes without a name that no app names"))
+    if (!force && !verb_confirm(all ? "all volumes that no app refers to, with their data"
+                                    : "all unnamed volumes that no app refers to"))
         return 0;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);

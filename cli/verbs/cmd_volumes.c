@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop volumes: of an app. Those of all are in `orlop volume ls`. */
+/* orlop volumes: the volumes of an app. `orlop volume ls` lists all volumes. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -59,7 +59,7 @@ static int find_services(struct client *c, struct volumes *q, const struct args 
     void *answer;
     Orlop__AppSpecRequest m = ORLOP__APP_SPEC_REQUEST__INIT;
     if (!services->n) return 0;
-    if (!q->app) return args_wrong(&usage, "which app? Name it with -p");
+    if (!q->app) return args_wrong(&usage, "no app selected; specify one with -p");
     m.app = q->app;
     int r = client_call(c, ORLOP__METHOD__APP_SPEC, &m.base, &orlop__app_spec_answer__descriptor, a,
                         &answer);

@@ -73,7 +73,7 @@ static int wait_all(struct client *c, char *app, const struct args *args, struct
         q.all = true; /* what is short has ended before anybody can wait for it */
         r = list(c, &q, a, &tasks);
     }
-    if (!r && !tasks->n_tasks) return cli_fail(EXIT_FAILED, "these have no containers");
+    if (!r && !tasks->n_tasks) return cli_fail(EXIT_FAILED, "no containers to wait for");
     for (size_t i = 0; !r && i < tasks->n_tasks; i++)
         if (is_meant(tasks, tasks->tasks[i]))
             r = wait_for(c, tasks->tasks[i]->task, tasks->tasks[i]->name, ret_code);

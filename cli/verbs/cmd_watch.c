@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop watch: what changes in folders of `develop.watch` gets into containers, or into a new image.
- *
- * Up (unless --no-up) -> what changed since the images were made -> wait for changes -> each trigger that wants some of
- * them acts: files are copied first, then services are restarted, commands run, images built. */
+/* orlop watch: syncs changes under the `develop.watch` paths to containers, or rebuilds their images.
+ * It runs `up` (unless --no-up), catches up on changes since the images were built, then waits for more. Matching
+ * triggers run in this order: copy files, restart services, run commands, build images. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -72,7 +71,7 @@ static int add_service(struct watch *w, const char *service) {
     }
     for (size_t i = 0; i < n; i++) {
         if (w->n == TRIGGERS_MAX)
-            return cli_fail(EXIT_USAGE, "at most %d are watched", TRIGGERS_MAX);
+            return cli_fail(EXIT_USAGE, "too many watch rules (limit %d)", TRIGGERS_MAX);
         if (list[i].action == COMPOSE_WATCH_REBUILD && !build)
             return cli_fail(EXIT_MANIFEST, "service %s is not built: 'rebuild' needs a 'build'",
                             service);
@@ -90,7 +89,7 @@ static int add_services(struct watch *w, const struct args *only) {
     ensure(compose_services(w->project, &all) == 0);
     for (int i = 0; i < only->n && !r; i++)
         if (!strv_has(&all, only->operands[i]))
-            r = cli_fail(EXIT_NOT_FOUND, "there is no service %s", only->operands[i]);
+            r = cli_fail(EXIT_NOT_FOUND, "no such service %s", only->operands[i]);
     for (size_t i = 0; i < all.n && !r; i++) {
         bool wanted = only->n == 0;
         for (int k = 0; k < only->n; k++) wanted |= str_eq(only->operands[k], all.v[i]);
@@ -207,7 +206,8 @@ static int find_containers(struct watch *w, const char *service, struct found *r
 static void say_owed(const struct watch *w, const struct trigger *t, const struct strv *files) {
     char more[32] = "";
     if (files->n > 1) snprintf(more, sizeof more, " and %zu more", files->n - 1);
-    (void) cli_fail(EXIT_FAILED, "%s%s reached no container of %s; the next change takes %s along",
+    (void) cli_fail(EXIT_FAILED,
+                    "%s%s reached no container of %s; will retry %s on the next change",
                     files->v[0], more, t->service, files->n > 1 ? "them" : "it");
     struct strv *owed = &w->owed[t - w->triggers];
     for (size_t i = 0; i < files->n; i++)
@@ -234,8 +234,7 @@ static int copy_to_all(struct watch *w, const struct trigger *t, const struct st
         if (!r) r = sync_files(w->cli, t, changed, &found->all, ret_reached);
         if (r != SYNC_AGAIN) return r;
     }
-    return cli_fail(EXIT_FAILED,
-                    "a container of %s starts and ends too often to copy files into it",
+    return cli_fail(EXIT_FAILED, "a container of %s restarts too often to copy files into it",
                     t->service);
 }
 

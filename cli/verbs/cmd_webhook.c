@@ -49,7 +49,8 @@ static int read_secret(const char *path, ProtobufCBinaryData *ret) {
     bool readable = text != line && n > 2 && padding <= 2;
     explicit_bzero(line, strlen(line));
     if (!readable)
-        return cli_fail(EXIT_USAGE, "%s has no secret: one is " SECRET_PREFIX " and Base64", path);
+        return cli_fail(EXIT_USAGE, "invalid secret in %s: expected " SECRET_PREFIX " and Base64",
+                        path);
     ret->len = (size_t) n - padding;
     return 0;
 }

@@ -36,10 +36,10 @@ static void correct_for_move(Orlop__WhyAnswer *why, const char *app, struct aren
     for (size_t i = 0; i < why->n_lines; i++) {
         const char *line = why->lines[i], *advice = strstr(line, ": stopped by `orlop stop`");
         if (!advice || !str_starts(line, app) || line[strlen(app)] != '-') continue;
-        auto_free char *text = need(mem_printf(
-            "%.*s: `orlop migrate` has not copied all volumes yet: do not start it. If that was "
-            "cut short, run `orlop migrate %s` again, or with --undo",
-            (int) (advice - line), line, app));
+        auto_free char *text = need(
+            mem_printf("%.*s: `orlop migrate` has not copied all volumes yet: do not start it. If "
+                       "it was interrupted, run `orlop migrate %s` again, or with --undo",
+                       (int) (advice - line), line, app));
         why->lines[i] = need(arena_strdup(a, text));
         why->healthy = false;
     }

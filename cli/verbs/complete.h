@@ -1,23 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/complete.h - what may come next on a command line.
- *
- * Role     walks the tables that --help is made of; asks for names of services, apps, containers and others.
- * Thread   one.
- */
+/* Shell completion. Candidates come from the tables behind --help, and from the names of existing objects. */
 #ifndef ORLOP_CLI_COMPLETE_H
 #define ORLOP_CLI_COMPLETE_H
 
 #include "cli/cli.h"
 
 struct complete_found {
-    struct strv list; /* "word", or "word\twhat it is" */
-    bool files;       /* and names of files */
+    struct strv list; /* "word" or "word\tdescription" */
+    bool files;       /* also complete file names */
 };
 
-/* WORDS: those behind `orlop`; the last one is being typed. Whatever cannot be found out is not there. */
+/* WORDS are the arguments after `orlop`; the last is incomplete. Failed lookups are silently omitted. */
 void complete(struct cli *cli, int n, char **words, struct complete_found *ret);
 
-/* complete_names.c: what WHAT stands for in a usage line: "SERVICE|CONTAINER", "table|json", "FILE". */
+/* Adds the candidates for WHAT, a placeholder of a usage line: "SERVICE|CONTAINER", "table|json", "FILE". */
 void complete_names(struct cli *cli, const char *what, struct complete_found *ret);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Names of what there is: from the Compose file, the scheduler. Without an answer there are none. */
+/* Completes object names from the Compose file and the scheduler. A failed request yields no names. */
 #include <ctype.h>
 #include <string.h>
 

@@ -88,8 +88,8 @@ static void look_at_modules(const struct look *l) {
         {"nf_tables", "services have no addresses, and ports are not published", true},
         {"nf_nat", "services have no addresses, and ports are not published", true},
         {"nf_conntrack", "services have no addresses, and ports are not published", true},
-        {"vxlan", "containers on several machines do not reach each other", false},
-        {"wireguard", "what containers say between machines is not encrypted", false},
+        {"vxlan", "containers on different nodes cannot reach each other", false},
+        {"wireguard", "container traffic between nodes is not encrypted", false},
     };
     auto_free char *built_in = need(mem_printf("/lib/modules/%s/modules.builtin", l->m->release));
     auto_free char *loadable = need(mem_printf("/lib/modules/%s/modules.dep", l->m->release));
@@ -100,7 +100,7 @@ static void look_at_modules(const struct look *l) {
     size_t missing = 0;
     if (!*b && !*c) {
         say(l, DOCTOR_NOTE, "modules", "",
-            "/lib/modules/%s is not there: what this kernel can do is not known", l->m->release);
+            "/lib/modules/%s is missing: cannot check the kernel modules", l->m->release);
         return;
     }
     for (size_t i = 0; i < array_len(modules); i++) {
@@ -110,7 +110,7 @@ static void look_at_modules(const struct look *l) {
             "apt-get install linux-image-$(dpkg --print-architecture)", "this kernel has no %s: %s",
             modules[i].name, modules[i].what);
     }
-    if (!missing) say(l, DOCTOR_FINE, "modules", "", "all that containers need");
+    if (!missing) say(l, DOCTOR_FINE, "modules", "", "all required modules are available");
 }
 
 /* A line "memory 4 162 1" of /proc/cgroups: the last number says whether it is on. */
@@ -138,7 +138,7 @@ static void look_at_cgroups(const struct look *l) {
             on < 0 ? mem_strdup("")
                    : mem_printf("add cgroup_enable=%s to the kernel's command line", names[i]));
         say(l, DOCTOR_LACKS, "cgroups", mend, "the %s controller is %s", names[i],
-            on < 0 ? "not in this kernel" : "switched off");
+            on < 0 ? "not in this kernel" : "disabled");
     }
     if (fine)
         say(l, DOCTOR_FINE, "cgroups", "",
@@ -169,9 +169,9 @@ static void look_at_settings(const struct look *l) {
         {"user.max_net_namespaces", "no container gets a network", 1, 10000, true},
         {"user.max_pid_namespaces", "no container can start", 1, 10000, true},
         {"user.max_mnt_namespaces", "no container can start", 1, 10000, true},
-        {"fs.inotify.max_user_watches", "'orlop watch' may not see all folders of a large project",
+        {"fs.inotify.max_user_watches", "'orlop watch' may miss directories of a large project",
          WATCHES_WANTED, 524288, false},
-        {"kernel.pid_max", "there are few processes for containers", 32768, 4194304, false},
+        {"kernel.pid_max", "containers may run out of PIDs", 32768, 4194304, false},
     };
     bool fine = true;
     for (size_t i = 0; i < array_len(settings); i++) {
@@ -186,9 +186,9 @@ static void look_at_settings(const struct look *l) {
     if (!exists(l, "/proc/sys/kernel/seccomp")) {
         fine = false;
         say(l, DOCTOR_LACKS, "sysctls", "apt-get install linux-image-$(dpkg --print-architecture)",
-            "this kernel has no seccomp filters, which keep containers in");
+            "this kernel has no seccomp filters, which container isolation requires");
     }
-    if (fine) say(l, DOCTOR_FINE, "sysctls", "", "nothing is in the way");
+    if (fine) say(l, DOCTOR_FINE, "sysctls", "", "limits are sufficient");
 }
 
 /* --- programs --------------------------------------------------------------------------------- */
@@ -208,29 +208,28 @@ static void look_at_programs(const struct look *l) {
         const char *program, *what;
     } programs[] = {
         {"buildah", "'build:' of a Compose file needs it"},
-        {"crun", "steps of a build run by it"},
-        {"slirp4netns", "steps of a build have no network without it"},
+        {"crun", "it runs the build steps"},
+        {"slirp4netns", "build steps have no network without it"},
     };
     bool fine = true;
     for (size_t i = 0; i < array_len(programs); i++) {
         if (has_program(l, programs[i].program)) continue;
         fine = false;
         auto_free char *mend = need(mem_printf("apt-get install %s", programs[i].program));
-        say(l, DOCTOR_NOTE, "packages", mend, "there is no %s: %s", programs[i].program,
+        say(l, DOCTOR_NOTE, "packages", mend, "%s is not installed: %s", programs[i].program,
             programs[i].what);
     }
-    if (fine) say(l, DOCTOR_FINE, "packages", "", "builds have what they need");
+    if (fine) say(l, DOCTOR_FINE, "packages", "", "the build tools are installed");
 }
 
 /* --- time, disk ------------------------------------------------------------------------------- */
 
 static void look_at_clock(const struct look *l) {
     if (l->m->clock_is_set)
-        say(l, DOCTOR_FINE, "time", "", "the clock is kept right");
+        say(l, DOCTOR_FINE, "time", "", "the clock is synchronized");
     else
         say(l, DOCTOR_NOTE, "time", "apt-get install systemd-timesyncd",
-            "nobody keeps the clock right: certificates of a cluster, and logs of several machines "
-            "need it");
+            "the clock is not synchronized: certificates and log timestamps depend on it");
 }
 
 static void look_at_disk(const struct look *l) {
@@ -240,14 +239,14 @@ static void look_at_disk(const struct look *l) {
     unsigned long long mib = d->free_bytes >> 20;
     if (l->m->state_on_overlay)
         say(l, DOCTOR_LACKS, "disk", "mount a volume or a tmpfs there",
-            "%s is on overlayfs, on which the kernel puts no container", state);
+            "%s is on overlayfs, which cannot hold container file systems", state);
     else if (disk_level(d) != DISK_OK)
         say(l, disk_level(d) == DISK_FULL ? DOCTOR_LACKS : DOCTOR_NOTE, "disk", "orlop system df",
             "the disk of %s is %s: %s", state, disk_level_name(disk_level(d)),
             disk_describe(d, text));
     else if (d->free_bytes < FREE_WANTED)
         say(l, DOCTOR_NOTE, "disk", "orlop system df",
-            "%s has %llu MiB left, which images take soon", state, mib);
+            "%s has %llu MiB left, which images will soon fill", state, mib);
     else
         say(l, DOCTOR_FINE, "disk", "", "%llu GiB left for %s", mib >> 10, state);
 }
@@ -270,10 +269,10 @@ static void look_at_ports(const struct look *l) {
         unsigned port;
         bool tcp;
         const char *what;
-    } ports[] = {{7670, true, "schedulers tell each other things by it"},
-                 {7671, true, "images go from machine to machine by it"},
-                 {7671, false, "containers on several machines talk by it"},
-                 {7672, false, "containers on several machines talk by it, encrypted"}};
+    } ports[] = {{7670, true, "schedulers need it"},
+                 {7671, true, "image transfers between nodes need it"},
+                 {7671, false, "the overlay network needs it"},
+                 {7672, false, "the encrypted overlay network needs it"}};
     bool fine = true;
     for (size_t i = 0; i < array_len(ports) && !l->m->orlop_runs; i++) {
         const char *protocol = ports[i].tcp ? "tcp" : "udp";
@@ -285,10 +284,10 @@ static void look_at_ports(const struct look *l) {
             continue;
         fine = false;
         auto_free char *mend = need(mem_printf("ss -lnp%c sport = :%u", *protocol, ports[i].port));
-        say(l, DOCTOR_NOTE, "ports", mend, "%u/%s is taken: %s; the command says by whom",
+        say(l, DOCTOR_NOTE, "ports", mend, "%u/%s is in use: %s; this command shows the process",
             ports[i].port, protocol, ports[i].what);
     }
-    if (fine) say(l, DOCTOR_FINE, "ports", "", "those of a cluster are free, or Orlop's");
+    if (fine) say(l, DOCTOR_FINE, "ports", "", "cluster ports are free or used by Orlop");
 }
 
 static void look_at_firewalls(const struct look *l) {
@@ -297,14 +296,13 @@ static void look_at_firewalls(const struct look *l) {
     bool firewalld = exists(l, "/run/firewalld");
     if (closed)
         say(l, DOCTOR_NOTE, "firewall", "ufw allow 7670:7671/tcp",
-            "ufw keeps other machines out: open what a cluster needs; for published ports 'orlop "
-            "up' "
-            "names the command");
+            "ufw blocks incoming connections: open the cluster ports; 'orlop up' prints the "
+            "command for published ports");
     if (firewalld)
         say(l, DOCTOR_NOTE, "firewall",
             "firewall-cmd --add-port=7670-7671/tcp --add-port=7671-7672/udp",
-            "firewalld keeps other machines out: open what a cluster needs; for published ports "
-            "'orlop up' names the command");
+            "firewalld blocks incoming connections: open the cluster ports; 'orlop up' prints the "
+            "command for published ports");
     if (!closed && !firewalld) say(l, DOCTOR_FINE, "firewall", "", "neither ufw nor firewalld");
 }
 
@@ -316,9 +314,8 @@ static void look_at_pools(const struct look *l) {
     if (!l->m->reaches) return;
     if (!p && !pools_choose(l->m->reaches, &next)) {
         say(l, DOCTOR_NOTE, "addresses", "orlop dev --pool CIDR --vip-pool CIDR",
-            "this machine has routes to all ranges for private use: say which addresses containers "
-            "may "
-            "have");
+            "this machine has IP routes to all private ranges: specify the container address "
+            "pools");
         return;
     }
     for (size_t i = 0; p && i < l->m->reaches->n; i++) {
@@ -328,7 +325,7 @@ static void look_at_pools(const struct look *l) {
     }
     if (!p) p = &next;
     if (fine)
-        say(l, DOCTOR_FINE, "addresses", "", "nobody is in reach where containers have theirs, %s",
+        say(l, DOCTOR_FINE, "addresses", "", "no conflicts with the container address pool %s",
             pools_cidr(p->networks, p->networks_len, cidr));
 }
 

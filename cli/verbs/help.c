@@ -42,7 +42,7 @@ static void print_code(void *out, const struct page_part *part) {
 void help_print(struct cli *cli, FILE *out) {
     struct args none;
     char *argv[] = {(char[]){"orlop"}, NULL};
-    fprintf(out, "usage: orlop [OPTIONS] VERB ...\n\n%s\n", help_about);
+    fprintf(out, "usage: orlop [OPTIONS] COMMAND ...\n\n%s\n", help_about);
     for (const struct verb *v = cli_verbs; v->name; v++) {
         if (help_heading(v)) fprintf(out, "\n%s:\n", help_heading(v));
         fprintf(out, "  %-10s %s\n", v->name, v->summary);
@@ -53,6 +53,6 @@ void help_print(struct cli *cli, FILE *out) {
     args_print_examples(out, help_examples);
     fputs("\nexit codes ('orlop help exit-codes' has the exceptions):\n", out);
     page_read(need(help_topic("exit-codes"))->markdown, print_code, out);
-    fputs("\n'orlop VERB --help' explains a verb. 'orlop help' lists the pages of the manual.\n",
+    fputs("\n'orlop COMMAND --help' explains a command. 'orlop help' lists the manual pages.\n",
           out);
 }

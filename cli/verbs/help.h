@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/help.h - what `orlop --help`, `orlop help` and `man orlop` say of Orlop as a whole.
- *
- * Role     the pages of deploy/manual are built in (topics.cmake), so that they are wherever `orlop` is. Exit codes and
- *          variables are said by their pages alone; options by the tables of args.h, verbs by table.c.
- * Thread   one.
- */
+/* The top-level text of `orlop --help`, `orlop help` and `man orlop`. The manual is compiled in (topics.cmake), and
+ * is the only source for exit codes and environment variables. Options come from the tables of args.h, commands from
+ * table.c. */
 #ifndef ORLOP_CLI_HELP_H
 #define ORLOP_CLI_HELP_H
 
@@ -15,14 +12,14 @@
 
 struct help_topic {
     const char *name, *markdown;
-    bool reference; /* to look things up in; those come last */
+    bool reference; /* reference pages are listed last */
 };
 
 extern const struct help_topic help_topics[]; /* ends with a NULL name */
 extern const char help_about[], help_examples[], help_compose[];
 
-const struct help_topic *help_topic(const char *name); /* NULL: there is none */
-/* Of the group of verbs that begins with V, one of cli_verbs; NULL: none does. */
+const struct help_topic *help_topic(const char *name); /* NULL if not found */
+/* The heading of the command group that starts at V, an element of cli_verbs; NULL if none starts there. */
 const char *help_heading(const struct verb *v);
 
 /* `orlop --help` */

@@ -47,7 +47,7 @@ int cmd_image_load(struct cli *cli, int argc, char **argv) {
     struct client *c = NULL;
     auto_free char *source = need(mem_strdup(input));
     if (str_eq(input, "-") && isatty(STDIN_FILENO))
-        r = args_wrong(&load_usage, "the standard input is a terminal: say --input FILE");
+        r = args_wrong(&load_usage, "the standard input is a terminal: use --input FILE");
     if (!r) r = client_open(cli, &c);
     if (!r) r = image_import_run(c, source, NULL, IMPORT_SAYS_LOADED);
     client_close(c);
@@ -99,7 +99,7 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
     q.n_names = (size_t) args.n;
     struct client *c = NULL;
     if (!output && isatty(STDOUT_FILENO))
-        r = args_wrong(&save_usage, "the standard output is a terminal: say --output FILE");
+        r = args_wrong(&save_usage, "the standard output is a terminal: use --output FILE");
     if (!r) r = client_open(cli, &c);
     if (!r) r = save_to(c, &q, output);
     if (!r) say_platforms(c, &q);
@@ -267,15 +267,15 @@ static int prune(struct cli *cli, const struct prune *p) {
     int r = image_filter_check(&prune_usage, &p->filters, true);
     if (r) return r;
     if (p->unused && duration_parse(p->unused, &unused_ns) < 0)
-        return args_wrong(&prune_usage, "--unused: '%s' is no time", p->unused);
+        return args_wrong(&prune_usage, "--unused: invalid duration '%s'", p->unused);
     if (p->unused && !p->unused[strspn(p->unused, "0123456789")])
         fprintf(stderr, "orlop: --unused %s is %s seconds: %sd would be days\n", p->unused,
                 p->unused, p->unused);
     if (p->builds && p->filters.n)
         return args_wrong(&prune_usage, "--filter is for images, not for --builds");
-    const char *what = p->builds ? "the cache of builds"
-                       : p->all  ? "all images that nothing uses"
-                                 : "all images without a name that nothing uses";
+    const char *what = p->builds ? "the build cache"
+                       : p->all  ? "all unused images"
+                                 : "all unused untagged images";
     if (!p->force && !verb_confirm(what)) return EXIT_OK;
     r = p->builds ? prune_builds(cli, &freed)
                   : prune_images(cli, p, (uint64_t) (unused_ns / 1000000), &freed);

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/image_store.h - `orlop image load|save|tag|history|prune`: verbs as Docker has them, for images that are here.
- *
- * Thread   one.
- */
+/* `orlop image load|save|tag|history|prune`: Docker-compatible commands for stored images. */
 #ifndef ORLOP_CLI_IMAGE_STORE_H
 #define ORLOP_CLI_IMAGE_STORE_H
 
@@ -14,7 +11,7 @@ int cmd_image_tag(struct cli *cli, int argc, char **argv);
 int cmd_image_history(struct cli *cli, int argc, char **argv);
 int cmd_image_prune(struct cli *cli, int argc, char **argv);
 
-/* Remove images that have lost their name to a newer one and that nothing uses, without a word. An exit code. */
+/* Silently removes unused images whose tag has moved to a newer image. Returns an exit code. */
 int image_prune_replaced(struct cli *cli);
 
 #endif

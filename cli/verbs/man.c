@@ -167,7 +167,7 @@ static void on_group(void *ctx, const struct verb *verbs) {
     if (!f) return;
     section(f, "SYNOPSIS");
     for (const char *p = m->name; *p; p++) fputc(*p == '-' ? ' ' : *p, f);
-    fputs(" VERB [OPTIONS]\n", f);
+    fputs(" COMMAND [OPTIONS]\n", f);
     if (verbs == cli_verbs)
         put_text(f, "DESCRIPTION", help_compose);
     else

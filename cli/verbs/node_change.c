@@ -148,24 +148,24 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     while ((r = look(d, c, name)) == -EAGAIN && clock_mono_ms() < deadline_ms)
         if (client_wait(c, LOOK_MS) < 0) break;
     if (client_interrupted(c)) {
-        fprintf(
-            stderr,
-            "\norlop: no longer waiting; %s goes on draining. 'orlop node activate %s' ends it\n",
-            name, name);
+        fprintf(stderr,
+                "\norlop: no longer waiting; %s keeps draining. 'orlop node activate %s' cancels "
+                "the drain\n",
+                name, name);
         return EXIT_INTERRUPTED;
     }
     if (r == -EBUSY && d->down)
         return cli_fail(EXIT_FAILED,
-                        "%s is down: it goes on draining when it is back; what can run elsewhere "
-                        "does so already. Start the node; if it is lost, run 'orlop node rm %s'",
+                        "%s is down: the drain resumes when it is back; movable containers already "
+                        "run elsewhere. Start the node; if it is lost, run 'orlop node rm %s'",
                         name, name);
     if (r == -EBUSY)
         return cli_fail(EXIT_FAILED,
-                        "%s keeps %u container%s; it goes on draining, should they be "
-                        "able to leave. 'orlop node activate %s' cancels the drain",
+                        "%s keeps %u container%s that cannot move now; the drain continues. 'orlop "
+                        "node activate %s' cancels the drain",
                         name, d->tasks, d->tasks == 1 ? "" : "s", name);
     if (r == -EAGAIN)
-        return cli_fail(EXIT_FAILED, "%s is not empty after %u s; it goes on draining", name,
+        return cli_fail(EXIT_FAILED, "%s is not empty after %u s; the drain continues", name,
                         limit_s);
     if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
     return r;
@@ -191,7 +191,7 @@ static int demote_one(void *ctx, struct client *c, char *name, struct arena *a) 
     q.node = name;
     int r = client_call(c, ORLOP__METHOD__MEMBER_REMOVE, &q.base, &orlop__write_answer__descriptor,
                         a, &answer);
-    if (!r) printf("%s is no scheduler any more\n", name);
+    if (!r) printf("%s is no longer a scheduler\n", name);
     return r;
 }
 
@@ -218,7 +218,7 @@ int node_rm(struct cli *cli, int argc, char **argv) {
     bool force = false;
     const struct opt opts[] = {
         {'f', "force", NULL, OPT_FLAG, &force,
-         "also one that is up, or has the only copy of volumes or snapshots"},
+         "remove it even if it is up or has the only copy of volumes or snapshots"},
         {0}};
     return each_run(cli, &rm_usage, opts, rm_one, &force, argc, argv);
 }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/node_change.h - the verbs of `orlop node` that change what a node is for.
- *
- * Thread   one. All return an exit code.
- */
+/* The `orlop node` subcommands that change a node's role, availability or workload. All return an exit code. */
 #ifndef ORLOP_CLI_NODE_CHANGE_H
 #define ORLOP_CLI_NODE_CHANGE_H
 

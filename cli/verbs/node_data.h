@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/node_data.h - reports the data that exists on one node only. */
+/* Reports the data that exists on one node only. */
 #ifndef ORLOP_CLI_VERBS_NODE_DATA_H
 #define ORLOP_CLI_VERBS_NODE_DATA_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/node_placement.h - `orlop node placement`: spread or pack, and how much of a node may be reserved. */
+/* `orlop node placement`: the placement strategy (spread or pack) and the overcommit limits. */
 #ifndef ORLOP_CLI_NODE_PLACEMENT_H
 #define ORLOP_CLI_NODE_PLACEMENT_H
 
@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 
 int node_placement(struct cli *cli, int argc, char **argv);
-/* A line on stderr, where reservations are not held to what the nodes have. P may be NULL. */
+/* Prints a note to stderr if a reservation limit is not 100%. P may be NULL. */
 void node_placement_note(const Orlop__Placing *p);
 
 #endif

@@ -65,14 +65,14 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
     const Orlop__SnapFileHead *head = answer;
     const uint8_t *first = snap_file_begin(a, head, &len);
     if (!first || !head->content || !head->content->snap)
-        return err_say(err, -EBADMSG, "the answer is malformed");
+        return err_say(err, -EBADMSG, "malformed response from the scheduler");
     r = fd_write_all(fd, first, len);
     if (r < 0) return err_set(err, r, "write the snapshot");
     const Orlop__Snap *m = head->content->snap;
     for (size_t i = 0; i < m->n_left_out; i++)
         if (str_eq(m->left_out[i], SNAP_FILE_NO_MEMORY) ||
             str_eq(m->left_out[i], SNAP_FILE_PARTIAL))
-            render_say("not in it: %s", m->left_out[i]);
+            render_say("not included: %s", m->left_out[i]);
     for (size_t i = 0; r == 0 && i < m->n_parts; i++) {
         part.tree = m->parts[i]->tree;
         r = client_stream(c, ORLOP__PACK_METHOD__SNAPSHOT_READ, &part.base, write_pack, &fd, err);
@@ -123,7 +123,7 @@ static void send_pending(void *ctx, struct bus_stream *s) {
     int r = u->pending.len ? bus_send(s, u->pending.data, u->pending.len) : 0;
     if (r < 0) {
         inlet_off(&u->in);
-        if (r == -ENOMEM) bus_fail(s, r, "no memory");
+        if (r == -ENOMEM) bus_fail(s, r, "out of memory");
         return;
     }
     buf_reset(&u->pending);
@@ -160,8 +160,8 @@ static void on_import_closed(void *ctx, struct bus_stream *s, const struct err *
 static int tell_imported(const struct buf *answer, struct arena *a, struct err *err) {
     const Orlop__SnapInfo *m =
         arena_unpack(a, &orlop__snap_info__descriptor, buf_str(answer), answer->len);
-    if (!m || !*m->name) return err_say(err, -EBADMSG, "the answer is malformed");
-    for (size_t i = 0; i < m->n_left_out; i++) render_say("not in it: %s", m->left_out[i]);
+    if (!m || !*m->name) return err_say(err, -EBADMSG, "malformed response from the scheduler");
+    for (size_t i = 0; i < m->n_left_out; i++) render_say("not included: %s", m->left_out[i]);
     str_make_printable(m->name, "");
     puts(m->name);
     return 0;
@@ -193,10 +193,10 @@ static int read_file_head(int fd, struct arena *a, Orlop__SnapFileHead **ret, st
     size_t len = n == sizeof prefix ? snap_file_head_len(prefix) : 0;
     uint8_t *data = need(arena_alloc(a, len + 1));
     if (len) n = fd_read_full(fd, data, len);
-    if (n < 0) return err_set(err, (int) n, "it cannot be read");
+    if (n < 0) return err_set(err, (int) n, "cannot read the file");
     *ret = len && (size_t) n == len ? arena_unpack(a, &orlop__snap_file_head__descriptor, data, len)
                                     : NULL;
-    return *ret ? 0 : err_say(err, -EBADMSG, "it is no file of a snapshot");
+    return *ret ? 0 : err_say(err, -EBADMSG, "not a snapshot file");
 }
 
 /* The keys of the other cluster stay here: this one hears what they have opened. */
@@ -208,11 +208,12 @@ static int open_with_keys(const char *dir, Orlop__SnapFileHead *head, struct are
     int r = seal_new(dir, &seal, err);
     if (r == 0) r = seal_open(seal, head->sealed.data, head->sealed.len, &plain, &len, err);
     seal_free(seal);
-    if (r == -ENOKEY) return err_say(err, r, "%s does not have the key that has sealed it", dir);
+    if (r == -ENOKEY)
+        return err_say(err, r, "%s does not have the key that encrypted this file", dir);
     if (r < 0) return r;
     head->content =
         plain ? arena_unpack(a, &orlop__snap_file_content__descriptor, plain, len) : NULL;
-    return head->content ? 0 : err_say(err, -EBADMSG, "it is damaged");
+    return head->content ? 0 : err_say(err, -EBADMSG, "the file is damaged");
 }
 
 struct import_choice {
@@ -281,7 +282,7 @@ int snapshot_copy(struct cli *cli, int argc, char **argv) {
         r = client_call(c, ORLOP__PACK_METHOD__SNAPSHOT_COPY, &q.base,
                         &orlop__snap_info__descriptor, &a, &answer);
     if (!r && str_starts(q.to, "s3:") && ((const Orlop__SnapInfo *) answer)->memory)
-        fputs("not in it: " SNAP_FILE_NO_MEMORY "\n", stderr);
+        fputs("not included: " SNAP_FILE_NO_MEMORY "\n", stderr);
     if (!r) printf("%s: copied to %s\n", q.name, q.to);
     client_close(c);
     arena_fini(&a);

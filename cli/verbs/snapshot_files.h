@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/snapshot_files.h - `orlop snapshot export`, `import` and `copy`. */
+/* `orlop snapshot export`, `import` and `copy`. */
 #ifndef ORLOP_CLI_VERBS_SNAPSHOT_FILES_H
 #define ORLOP_CLI_VERBS_SNAPSHOT_FILES_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/verbs/table.c - all verbs, in the order and the groups of `orlop --help`. */
+/* The command table, ordered and grouped as in `orlop --help`. */
 #include "cli/cli.h"
 #include "help.h"
 #include "runtime/base/mem.h"
@@ -89,7 +89,7 @@ const char *help_heading(const struct verb *v) {
         const char *first, *heading;
     } groups[] = {
         {"up", "apps"},
-        {"ps", "looking at them"},
+        {"ps", "monitoring"},
         {"exec", "containers"},
         {"build", "images"},
         {"volume", "volumes, networks, secrets"},

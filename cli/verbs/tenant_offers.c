@@ -47,30 +47,28 @@ void tenant_offers_look(struct client *c, const Orlop__Tenant *t, struct tenant_
 void tenant_offers_say(const struct tenant_offers *o, const Orlop__Tenant *t, bool chosen) {
     if (!chosen && o->microvms)
         fprintf(stderr,
-                "orlop: each container of %s has a kernel of its own, as there are nodes with "
-                "micro-VMs; `orlop tenant update --isolation any %s` leaves that to its files\n",
+                "orlop: each container of %s runs in a micro-VM; `orlop tenant update --isolation "
+                "any %s` lets its Compose files choose\n",
                 t->name, t->name);
     else if (!chosen)
-        render_say(
-            "orlop: containers of %s share the kernel of their node with all others there: who "
-            "finds a hole in it has them all. No node runs micro-VMs%s%s",
-            t->name, *o->no_microvms ? ": " : "", o->no_microvms);
+        render_say("orlop: containers of %s share the kernel of their node, so a kernel exploit "
+                   "exposes every container there. No node runs micro-VMs%s%s",
+                   t->name, *o->no_microvms ? ": " : "", o->no_microvms);
     if (!t->disk_bytes)
-        fprintf(stderr, "orlop: nothing limits what containers of %s write to disks: --disk does\n",
-                t->name);
+        fprintf(stderr, "orlop: tenant %s has no disk quota; set one with --disk\n", t->name);
     tenant_offers_say_refusals(o, t);
 }
 
 void tenant_offers_say_refusals(const struct tenant_offers *o, const Orlop__Tenant *t) {
     if (t->disk_bytes && *o->no_disk)
         fprintf(stderr,
-                "orlop: %s cannot limit what containers write, and will refuse those of %s that "
-                "are no micro-VMs: the state must be on xfs, or on ext4 made with -O "
+                "orlop: %s cannot enforce disk quotas, and will reject containers of %s except "
+                "micro-VMs: the state directory must be on xfs, or on ext4 made with -O "
                 "quota,project, mounted with prjquota\n",
                 o->no_disk, t->name);
     if (*o->no_cpus)
         fprintf(stderr,
-                "orlop: some of the processors %s are missing on %s: no container of %s starts "
-                "there, not even again; `orlop tenant update --cpuset all %s` lifts that\n",
+                "orlop: some of the CPUs %s are missing on %s: containers of %s cannot start or "
+                "restart there; `orlop tenant update --cpuset all %s` removes the restriction\n",
                 t->cpuset, o->no_cpus, t->name, t->name);
 }

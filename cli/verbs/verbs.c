@@ -49,10 +49,10 @@ struct filters {
 /* "name=EXPRESSION", as `docker ... ls` has it: it may match a part. */
 static int add_filter(const struct usage *u, struct filters *f, const char *text) {
     if (!str_starts(text, "name="))
-        return args_wrong(u, "--filter '%s': there is name=EXPRESSION alone", text);
-    if (f->n == FILTERS_MAX) return args_wrong(u, "--filter: at most %d", FILTERS_MAX);
+        return args_wrong(u, "--filter '%s': only name=EXPRESSION is supported", text);
+    if (f->n == FILTERS_MAX) return args_wrong(u, "too many filters (limit %d)", FILTERS_MAX);
     if (regcomp(&f->names[f->n], text + 5, REG_EXTENDED | REG_NOSUB) != 0)
-        return args_wrong(u, "--filter: '%s' is no regular expression", text + 5);
+        return args_wrong(u, "--filter: invalid regular expression '%s'", text + 5);
     f->n++;
     return 0;
 }
@@ -146,7 +146,7 @@ void verb_say_down(struct client *c, struct arena *a) {
     for (size_t i = 0; i < list->n_nodes; i++) {
         if (!str_eq(list->nodes[i]->state, "down")) continue;
         str_make_printable(list->nodes[i]->name, "");
-        fprintf(stderr, "orlop: node %s is down: what it has is not listed\n",
+        fprintf(stderr, "orlop: node %s is down, so the list may be incomplete\n",
                 list->nodes[i]->name);
     }
 }
@@ -228,7 +228,7 @@ Orlop__KeyValue **verb_pairs(const struct strv *texts, struct arena *a) {
 
 bool verb_confirm(const char *what) {
     char line[8] = "";
-    fprintf(stderr, "This removes %s.\nGo on? [y/N] ", what);
+    fprintf(stderr, "This removes %s.\nContinue? [y/N] ", what);
     fflush(stderr);
     return fgets(line, sizeof line, stdin) && (*line == 'y' || *line == 'Y');
 }
