@@ -92,7 +92,7 @@ static int digest_of_stage(struct build *b, const char *stage, const char *text,
     size_t n;
     r = fd_read_file(AT_FDCWD, b->id, 256, &id, &n);
     if (r < 0 || n < sizeof "sha256:" + FILES_HEX - 2)
-        return err_say(err, -EBADMSG, "Buildah names no image for the stage %s", stage);
+        return err_say(err, -EBADMSG, "Buildah returned no image ID for stage %s", stage);
     snprintf(ret, FILES_HEX, "%s", id + sizeof "sha256:" - 1);
     return 0;
 }

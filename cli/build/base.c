@@ -253,7 +253,7 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
                    struct err *err) {
     char layer[HEX_LEN + 1];
     int r = put_layers(b, image, layer, err);
-    if (r == 0 && !*layer) r = err_say(err, -ENOENT, "image %s is not on this machine", name);
+    if (r == 0 && !*layer) r = err_say(err, -ENOENT, "image %s is not on this node", name);
     json_t *manifest = r == 0 ? build_base_document(b, image->digest, err) : NULL;
     const char *digest =
         json_string_value(json_object_get(json_object_get(manifest, "config"), "digest"));
@@ -339,7 +339,7 @@ int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all, str
     if (r == 0) r = files_put(b->dir, "", 0, err, "overlay-images/images.lock");
     auto_free char *links = need(mem_printf("%s/overlay/l", b->dir));
     if (r == 0 && (r = fd_mkdirs(AT_FDCWD, links, 0700)) < 0)
-        (void) err_set(err, r, "make %s", links);
+        (void) err_set(err, r, "create %s", links);
     for (size_t i = 0; r == 0 && i < all->n_images; i++)
         if (look_at(b, all->images[i]->digest) == 0) r = put_layers(b, all->images[i], layer, err);
     if (r == 0) r = put_json(b, b->layers, "overlay-layers/layers.json", err);

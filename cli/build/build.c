@@ -66,7 +66,7 @@ static int clean_up(struct build *b, struct err *err) {
 static int open_store(struct build *b, struct err *err) {
     char path[PATHS_FULL_MAX + 8];
     int r = fd_mkdirs(AT_FDCWD, b->store, 0700);
-    if (r < 0) return err_set(err, r, "make %s", b->store);
+    if (r < 0) return err_set(err, r, "create %s", b->store);
     snprintf(path, sizeof path, "%s/lock", b->store);
     b->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (b->lock < 0) return err_set(err, -errno, "open %s", path);
@@ -123,7 +123,7 @@ static int put_runtime(struct build *b, struct err *err) {
             buf_putc(&script, *p);
     buf_puts(&script, "' build " STEP_VERB " \"$@\"\n");
     r = files_put(b->dir, buf_str(&script), script.len, err, "runtime");
-    if (r == 0 && chmod(b->runtime, 0700) < 0) r = err_set(err, -errno, "change %s", b->runtime);
+    if (r == 0 && chmod(b->runtime, 0700) < 0) r = err_set(err, -errno, "chmod %s", b->runtime);
     buf_fini(&script);
     return r;
 }
@@ -140,7 +140,7 @@ static int open_place(struct build *b, struct err *err) {
     if (r == 0 && ((r = fd_mkdirs(AT_FDCWD, empty, 0700)) < 0 ||
                    (r = fd_mkdirs(AT_FDCWD, b->own, 0700)) < 0 ||
                    (r = fd_mkdirs(AT_FDCWD, nothing, 0755)) < 0))
-        (void) err_set(err, r, "make %s", empty);
+        (void) err_set(err, r, "create %s", empty);
     ensure(strv_take(&b->folders, need(mem_printf(DOCKERFILE_WORKDIR "=%s", nothing))) == 0);
     return r;
 }
@@ -266,8 +266,8 @@ int build__make(struct build *b) {
         r = is_named(b, missing)
                 ? build__give_image(b, missing)
                 : cli_fail(EXIT_FAILED,
-                           "%s: the Dockerfile does not name the image %s: a base image gets it by "
-                           "additional_contexts or --build-context",
+                           "%s: the Dockerfile does not name the image %s; if a base image needs "
+                           "it, pass it with additional_contexts or --build-context",
                            b->what->image, missing);
         if (r) break;
     }
@@ -360,7 +360,8 @@ static int take_out(struct build *b, const struct strv *names) {
     struct err err = {0};
     size_t n;
     int r = fd_read_file(AT_FDCWD, b->id, 256, &id, &n);
-    if (r < 0 || !n) return cli_fail(EXIT_FAILED, "%s: Buildah names no image", b->what->image);
+    if (r < 0 || !n)
+        return cli_fail(EXIT_FAILED, "%s: Buildah returned no image ID", b->what->image);
     id[strcspn(id, "\r\n")] = 0;
     r = build_result_prepare(&b->base, out, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);

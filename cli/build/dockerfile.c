@@ -93,8 +93,8 @@ static int check_platform(const struct reader *r, const char *written, struct er
     const char *own = r->asks->architecture;
     auto_free char *platform = written ? dockerfile__value(r, &r->global, written) : NULL;
     if (!own || str_empty(platform) || dockerfile_is_for(platform, own)) return 0;
-    return dockerfile__wrong(
-        r, err, "a stage for %.60s cannot be built here: this machine is linux/%s", platform, own);
+    return dockerfile__wrong(r, err, "cannot build a stage for %.60s: this node is linux/%s",
+                             platform, own);
 }
 
 bool dockerfile_is_for(const char *platform, const char *architecture) {
@@ -210,7 +210,7 @@ static int healthcheck(struct reader *r, const struct instruction *in, struct er
         if (!str_starts(option, start))
             buf_printf(&head, " %s", option);
         else if (duration_parse(option + sizeof start - 1, &start_ns) < 0 || start_ns < 0)
-            e = dockerfile__wrong(r, err, "%.60s is no time", option);
+            e = dockerfile__wrong(r, err, "invalid duration in %.60s", option);
         mem_free(option);
     }
     if (strncasecmp(s, "cmd", 3) == 0 && (s[3] == ' ' || s[3] == '\t')) {
@@ -289,7 +289,7 @@ int dockerfile_translate(const char *text, const struct dockerfile_asks *asks,
         if (e < 0) break;
     }
     if (e == 0) end_stage(&r);
-    if (e == 0 && buf_error(&ret->text)) e = err_say(err, -EFBIG, "it is too long");
+    if (e == 0 && buf_error(&ret->text)) e = err_say(err, -EFBIG, "the Dockerfile is too long");
     strv_fini(&r.stages);
     strv_fini(&r.shells);
     strv_fini(&r.unseen);

@@ -44,7 +44,7 @@ enum { DOCKERFILE_MAX = 4 << 20 };
 /* A label, in nanoseconds, that result.h makes the health check's StartInterval of. */
 #define DOCKERFILE_START_INTERVAL "dev.orlop.start-interval"
 
-#define DOCKERFILE_MISSING "is not in the context, or .dockerignore leaves it out"
+#define DOCKERFILE_MISSING "is not in the context, or is excluded by .dockerignore"
 
 struct dockerfile {
     struct buf text;

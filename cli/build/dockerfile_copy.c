@@ -102,7 +102,8 @@ static int copy_heredoc(struct reader *r, const struct copy *c, size_t i, struct
 static int copy_heredocs(struct reader *r, const struct copy *c, struct err *err) {
     int e = 0;
     if (c->words.n != c->in->n_docs + 1)
-        return dockerfile__wrong(r, err, "copy files and heredocs by a %s each", c->in->keyword);
+        return dockerfile__wrong(r, err, "use separate %s instructions for files and heredocs",
+                                 c->in->keyword);
     for (size_t i = 0; e == 0 && i < c->in->n_docs; i++) e = copy_heredoc(r, c, i, err);
     return e;
 }
@@ -244,8 +245,9 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     bool renames = found.n == 1 && !str_ends(target, "/") && !str_eq(target, ".") &&
                    !str_ends(target, "/.") && !r->asks->is_dir(r->asks->ctx, found.v[0]);
     if (e == 0 && renames && odd && is_pattern(found.v[0]))
-        e = dockerfile__wrong(
-            r, err, "%.100s can be copied into a folder only: end the target with a /", found.v[0]);
+        e = dockerfile__wrong(r, err,
+                              "%.100s can only be copied into a directory: end the target with /",
+                              found.v[0]);
     else if (e == 0 && odd && !renames && found.n)
         e = copy_found(r, c, &found, err);
     else if (e == 0)

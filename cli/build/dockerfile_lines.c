@@ -178,7 +178,7 @@ static int read_body(struct reader *r, struct heredoc *d, bool marks, struct err
         buf_puts(&body, marks && s[n] == '\r' ? "\r\n" : "\n");
     }
     buf_fini(&body);
-    return dockerfile__wrong(r, err, "'%.40s' does not end", d->name);
+    return dockerfile__wrong(r, err, "unterminated heredoc '%.40s'", d->name);
 }
 
 static int read_heredocs(struct reader *r, struct instruction *in, struct err *err) {

@@ -15,7 +15,7 @@
 
 enum { HEREDOCS_MAX = 16, LONGEST = DOCKERFILE_MAX };
 
-#define NO_PLAIN_VALUE "has no plain value: give it one by ARG or ENV"
+#define NO_PLAIN_VALUE "does not expand to a known, simple value: set it with ARG or ENV"
 
 struct heredoc {
     char *name, *body;

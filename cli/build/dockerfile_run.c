@@ -177,7 +177,7 @@ static int write_mount(struct reader *r, const char *option, struct buf *binds, 
                        need(mem_printf(STEP_MOUNT "%s/t=%s", digest, m.target ? m.target : "")),
                    *variable = need(mem_printf(STEP_MOUNT "0/e=%s", m.env ? m.env : ""));
     if (e == 0 && m.env && !is_type(&m, "secret"))
-        e = dockerfile__wrong(r, err, "only a secret can be a variable");
+        e = dockerfile__wrong(r, err, "--mount: env= requires type=secret");
     if (e == 0 && m.env) put_mount(r, &m, variable, to);
     if (e == 0 && m.target) put_mount(r, &m, target, to);
     if (e == 0 && !m.env && !m.target) { /* an ssh agent has a place of its own */
@@ -197,8 +197,8 @@ static int write_network(const struct reader *r, const char *which, struct buf *
     if (none) buf_puts(to, " " NO_NETWORK);
     if (none || str_eq(which, "default") || (str_eq(which, "host") && r->asks->host_network))
         return 0;
-    return dockerfile__wrong(r, err, "--network=%.40s: a step has the build's network, or none",
-                             which);
+    return dockerfile__wrong(
+        r, err, "--network=%.40s: a step can only use the build's network, or none", which);
 }
 
 /* Binds first: to Buildah 1.28 a mount without a type is of that of the one before. */

@@ -128,9 +128,9 @@ int dockerfile_needed(const char *text, const char *target, const struct dockerf
     struct reader *r = &s.reader;
     dockerfile__begin(r, text, asks, NULL);
     int e = survey(&s, err);
-    if (e == 0 && !r->stages.n) e = err_say(err, -EINVAL, "it has no FROM");
+    if (e == 0 && !r->stages.n) e = err_say(err, -EINVAL, "no FROM instruction");
     if (e == 0 && !mark(&s, str_empty(target) ? NULL : target))
-        e = err_say(err, -EINVAL, "it has no stage '%.80s'", target);
+        e = err_say(err, -EINVAL, "target stage '%.80s' not found", target);
     if (e == 0) *ret = write_needed(&s, text);
     end_survey(&s);
     return e;

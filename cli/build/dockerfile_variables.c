@@ -40,10 +40,11 @@ static int refuse(const struct reader *r, const struct instruction *in, unsigned
                   const char *text, const char *at, const struct err *why, struct err *err) {
     struct reader there;
     place(r, in, skip, *at, count(text, at, *at), &there);
-    return dockerfile__wrong(&there, err, "%s%s", why->text,
-                             why->code == -ENODATA ? ", and Buildah before 1.33 does not ask the "
-                                                     "image: set it by ARG or ENV"
-                                                   : "");
+    return dockerfile__wrong(
+        &there, err, "%s%s", why->text,
+        why->code == -ENODATA
+            ? ", and Buildah before 1.33 cannot take it from the image: set it with ARG or ENV"
+            : "");
 }
 
 /* ---- in the place of what Buildah does not know ---- */
@@ -81,8 +82,7 @@ static int put_value(struct reader *r, const struct instruction *in, const char 
     int e = variables_expand_one(v, &t, &value, &why);
     const char *bad = e == -EINVAL ? t.at : *at;
     if (e == 0 && !is_plain(value))
-        e = err_say(&why, -EINVAL, "its value, '%.60s', can only be written out with Buildah 1.33",
-                    value);
+        e = err_say(&why, -EINVAL, "substituting the value '%.60s' requires Buildah 1.33", value);
     if (e < 0) return refuse(r, in, 0, in->joined, bad, &why, err);
     buf_puts(to, value);
     *at = t.at;

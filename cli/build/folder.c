@@ -75,7 +75,7 @@ static int secret(char *text, struct compose_build_secret *ret) {
         of_env |= str_eq(one, "type=env");
     }
     if (!known || str_empty(ret->id))
-        return cli_fail(EXIT_USAGE, "--secret: say id=NAME,src=FILE or id=NAME,env=VARIABLE");
+        return cli_fail(EXIT_USAGE, "--secret: expected id=NAME,src=FILE or id=NAME,env=VARIABLE");
     if (of_env && !variable) variable = file ? file : ret->id;
     if (!file && !variable) *(getenv(ret->id) ? &variable : &file) = ret->id;
     if (variable) ret->value = getenv(variable);
@@ -85,7 +85,7 @@ static int secret(char *text, struct compose_build_secret *ret) {
         return cli_fail(EXIT_NOT_FOUND, "%s: %s", file, err_text(-errno));
     if (!variable) ret->file = file;
     if (!variable && is_folder(ret->file))
-        return cli_fail(EXIT_USAGE, "--secret: %s is a folder", file);
+        return cli_fail(EXIT_USAGE, "--secret: %s is a directory", file);
     return 0;
 }
 
@@ -108,7 +108,7 @@ static char **contexts_of(struct arena *a, const struct strv *list) {
         ret[i] = list->v[i];
         if (!value || value == list->v[i] || (!strstr(value, "://") && !is_folder(value + 1))) {
             (void) cli_fail(EXIT_USAGE,
-                            "--build-context %s: say NAME=FOLDER or NAME=docker-image://IMAGE",
+                            "--build-context %s: expected NAME=DIR or NAME=docker-image://IMAGE",
                             list->v[i]);
             return NULL;
         }
@@ -140,24 +140,24 @@ static int check(const char *dir, const struct folder_options *f) {
     if (!f->tags.n)
         return cli_fail(EXIT_USAGE, "the image needs a name: 'orlop build -t NAME %s'", dir);
     if (!str_empty(f->platform) && !dockerfile_is_for(f->platform, own))
-        return cli_fail(EXIT_USAGE,
-                        "an image for %s cannot be built here: this machine is linux/%s",
+        return cli_fail(EXIT_USAGE, "cannot build an image for %s: this node is linux/%s",
                         f->platform, own);
     if (!str_eq(network, "default") && !str_eq(network, "host") && !str_eq(network, "none"))
-        return cli_fail(EXIT_USAGE, "--network %s: there are default, host and none", network);
+        return cli_fail(EXIT_USAGE, "--network %s: expected default, host or none", network);
     for (size_t i = 0; i < f->hosts.n; i++)
         if (!strpbrk(f->hosts.v[i], ":="))
-            return cli_fail(EXIT_USAGE, "--add-host %s: say NAME:ADDRESS", f->hosts.v[i]);
+            return cli_fail(EXIT_USAGE, "--add-host %s: expected NAME:ADDRESS", f->hosts.v[i]);
     for (size_t i = 0; i < f->labels.n; i++)
         if (!strcspn(f->labels.v[i], "="))
-            return cli_fail(EXIT_USAGE, "--label %s: say NAME=VALUE", f->labels.v[i]);
+            return cli_fail(EXIT_USAGE, "--label %s: expected NAME=VALUE", f->labels.v[i]);
     if (str_eq(dir, "-"))
         return cli_fail(
             EXIT_USAGE,
-            "a context is a folder: '-f - DIR' reads the Dockerfile from the standard input");
+            "the context must be a directory; '-f - DIR' reads the Dockerfile from standard input");
     if (!is_folder(dir))
-        return cli_fail(EXIT_NOT_FOUND, "%s is no folder%s", dir,
-                        strchr(dir, ':') ? ": clone a repository first, and give its folder" : "");
+        return cli_fail(EXIT_NOT_FOUND, "%s is not a directory%s", dir,
+                        strchr(dir, ':') ? ": clone the repository first, and pass its directory"
+                                         : "");
     return 0;
 }
 
@@ -179,7 +179,7 @@ static int convert(struct arena *a, const char *dir, const char *dockerfile,
         r = secret(f->secrets.v[b->n_secrets], &b->secrets[b->n_secrets]);
     for (size_t i = 0; !r && b->dockerfile_inline && i < b->n_secrets; i++)
         if (b->secrets[i].file && str_eq(b->secrets[i].file, "/dev/stdin"))
-            r = cli_fail(EXIT_USAGE, "--secret: the standard input has the Dockerfile");
+            r = cli_fail(EXIT_USAGE, "--secret: standard input is already used for the Dockerfile");
     return r;
 }
 

@@ -65,7 +65,7 @@ int gate_note(const struct paths *p, const char *dir, struct err *err) {
     struct pools pools;
     struct buf text;
     int r = fd_read_file(AT_FDCWD, "/proc/self/net/route", ROUTES_MAX, &routes, NULL);
-    if (r < 0) return err_set(err, r, "read the routes");
+    if (r < 0) return err_set(err, r, "read the IP routes");
     buf_init(&text, ROUTES_MAX);
     gate_closed(routes, pools_read_noted(p, &pools) ? &pools : NULL, &text);
     r = files_put(dir, buf_str(&text), text.len, err, "closed");
@@ -125,8 +125,9 @@ static int start_slirp(const char *path, int gate) {
     fd_close(&to);
     return fd_read_full(from, &byte, 1) == 1
                ? 0
-               : cli_fail(EXIT_FAILED,
-                          "slirp4netns gives the build no network: is there a /dev/net/tun?");
+               : cli_fail(
+                     EXIT_FAILED,
+                     "slirp4netns cannot set up the build network: check that /dev/net/tun exists");
 }
 
 static int set_sysctl(const char *name, const char *value) {
@@ -182,7 +183,7 @@ int gate_open(const char *dir, pid_t room) {
     auto_fd int host = open_net();
     auto_fd int gate = host < 0 || unshare(CLONE_NEWNET) < 0 ? -1 : open_net();
     if (gate < 0 || setns(host, CLONE_NEWNET) < 0)
-        return cli_fail(EXIT_FAILED, "cannot make a network namespace: %s", err_text(errno));
+        return cli_fail(EXIT_FAILED, "cannot create a network namespace: %s", err_text(errno));
     int r = start_slirp(path, gate);
     if (!r && setns(gate, CLONE_NEWNET) < 0)
         r = cli_fail(EXIT_FAILED, "cannot enter a network namespace: %s", err_text(errno));

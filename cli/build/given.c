@@ -61,7 +61,7 @@ static int give_keys(struct build *b, struct compose_build *w, struct err *err) 
         if (*path != '/' || !strchr(path, ',') || access(path, F_OK) < 0) continue;
         const char *at = place(b, "ssh", i);
         int r = give_file(path, at);
-        if (r < 0) return err_set(err, r, "make %s", at);
+        if (r < 0) return err_set(err, r, "create %s", at);
         auto_free char *text = need(mem_printf("%.*s%s", (int) (path - all[i]), all[i], at));
         all[i] = need(arena_strdup(&b->arena, text));
     }
@@ -75,10 +75,10 @@ int build__give_files(struct build *b, struct err *err) {
     *w = *b->what;
     b->what = w;
     b->piped = sys_memfd_create("secrets", MFD_CLOEXEC);
-    if (b->piped < 0) return err_set(err, b->piped, "make a place for secrets");
+    if (b->piped < 0) return err_set(err, b->piped, "create a memfd for secrets");
     (void) !fd_remove_tree(AT_FDCWD, dir); /* of a killed build that had our pid */
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "create %s", dir);
     r = give_secrets(b, w, err);
     return r < 0 ? r : give_keys(b, w, err);
 }

@@ -141,10 +141,9 @@ json_t *made_find(const struct build_base *b, const Orlop__ImageListAnswer *all,
     if (layer)
         made_note(b, diff, layer);
     else
-        (void) err_say(
-            err, -ENOENT,
-            "a step has made the layer %.19s again, and no image has a blob that gzip or "
-            "zstd unpacks to it: install zstd, or remove the images with that layer",
-            diff);
+        (void) err_say(err, -ENOENT,
+                       "a step reproduced layer %.19s, but no stored blob decompresses to it with "
+                       "gzip or zstd: install zstd, or remove the images with that layer",
+                       diff);
     return layer;
 }

@@ -87,7 +87,7 @@ int piped_swap(const char *source, char **ret, struct err *err) {
     if (r == 0) r = fd < 0 ? -errno : fd_write_all(fd, data, n);
     if (r == 0 && (fchown(fd, st.st_uid, st.st_gid) < 0 || fchmod(fd, st.st_mode & 0777) < 0))
         r = -errno;
-    if (r < 0) return err_set(err, r, "give a secret to the step");
+    if (r < 0) return err_set(err, r, "pass a secret to the build step");
     *ret = steal_ptr(&copy);
     return 0;
 }

@@ -155,7 +155,7 @@ static void tell_plainly(json_t *config) {
 static json_t *read_blob(const char *dir, const char *digest, struct err *err) {
     auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", dir, digest + PREFIX_LEN));
     json_t *doc = json_load_file(path, 0, NULL);
-    if (!doc) (void) err_say(err, -EBADMSG, "Buildah's %s is no document", path);
+    if (!doc) (void) err_say(err, -EBADMSG, "cannot read Buildah's output %s as JSON", path);
     return doc;
 }
 
@@ -180,7 +180,7 @@ static json_t *index_of(const char *dir, const char **ret_digest, struct err *er
     *ret_digest = json_string_value(json_object_get(first, "digest"));
     if (*ret_digest && strlen(*ret_digest) == PREFIX_LEN + FILES_HEX - 1) return index;
     json_decref(index);
-    (void) err_say(err, -EBADMSG, "Buildah has written no image into %s", dir);
+    (void) err_say(err, -EBADMSG, "Buildah wrote no image to %s", dir);
     return NULL;
 }
 
@@ -226,7 +226,7 @@ int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer
     const char *named = base_of(config);
     json_t *base = named ? json_object_get(b->added, named) : NULL;
     int r = config ? 0 : -EBADMSG;
-    if (named && !base) r = err_say(err, -EBADMSG, "Buildah has built on another image");
+    if (named && !base) r = err_say(err, -EBADMSG, "Buildah used an unexpected base image");
     if (base) r = give_volumes(b, base, config, err);
     if (config) give_start_interval(config);
     if (config) tell_plainly(config);

@@ -49,7 +49,7 @@ static int furnish(const char *network, const char *dir, struct err *err) {
     if (r == 0) r = root_enter(dir, err);
     if (r == 0) r = piped_unpack(PIPED_FD, err);
     if (r == 0 && chdir(empty) < 0) r = -errno;
-    return r < 0 && err->code == 0 ? err_set(err, r, "make a place to build in") : r;
+    return r < 0 && err->code == 0 ? err_set(err, r, "set up the build sandbox") : r;
 }
 
 static int become_buildah(char **argv) {
@@ -72,7 +72,7 @@ static int enter(char **argv, int other) {
     char byte;
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* cannot fail for a valid signal */
     if (unshare(ROOMS | (str_eq(argv[0], "host") ? 0 : CLONE_NEWNET)) < 0)
-        return cli_fail(EXIT_FAILED, "cannot make namespaces: %s", err_text(errno));
+        return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
     if (fd_write_all(other, "+", 1) < 0 || fd_read_full(other, &byte, 1) != 1) return EXIT_FAILED;
     pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
@@ -101,7 +101,7 @@ int room_main(int argc, char **argv) {
     if (argc < 4) return EXIT_USAGE;
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* cannot fail for a valid signal */
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 || unshare(CLONE_NEWPID) < 0)
-        return cli_fail(EXIT_FAILED, "cannot make namespaces: %s", err_text(errno));
+        return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
     pid_t pid = fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
     if (pid == 0) {

@@ -104,7 +104,7 @@ static int show(enum root_way way, const char *path) {
 static int show_all(const char *list, size_t n, struct err *err) {
     for (const char *at = list; at < list + n; at += strlen(at) + 1) {
         int r = show((enum root_way) at[0], at + 1);
-        if (r < 0 && r != -ENOENT) return err_set(err, r, "show %s to the build", at + 1);
+        if (r < 0 && r != -ENOENT) return err_set(err, r, "mount %s in the build sandbox", at + 1);
     }
     return 0;
 }
@@ -139,5 +139,5 @@ int root_enter(const char *dir, struct err *err) {
     if (r == 0 && show_all(list, n, err) < 0) return err->code;
     if (r == 0) r = cover();
     if (r == 0) r = change_root();
-    return r < 0 ? err_set(err, r, "make a root to build in") : 0;
+    return r < 0 ? err_set(err, r, "set up the build sandbox's root") : 0;
 }

@@ -115,7 +115,7 @@ static int take_secret(json_t *env, const char *name, const char *file, struct e
     int r = fd_read_file(AT_FDCWD, file, SECRET_MAX, &value, &n);
     if (r < 0) return err_set(err, r, "read the secret for %s", name);
     if (strlen(value) != n || set_variable(env, name, value) < 0)
-        return err_say(err, -EILSEQ, "the secret for %s is no text: a variable cannot have it",
+        return err_say(err, -EILSEQ, "cannot set variable %s: the secret contains binary data",
                        name);
     return 0;
 }
@@ -156,7 +156,7 @@ static json_t *in_order(const json_t *mounts) {
 static int leave_network(json_t *config, struct err *err) {
     json_t *all = json_object_get(json_object_get(config, "linux"), "namespaces");
     if (json_array_append_new(all, json_pack("{s:s}", "type", "network")) == 0) return 0;
-    return err_say(err, -EBADMSG, "Buildah gives the step no namespaces");
+    return err_say(err, -EBADMSG, "Buildah's config.json for the step has no namespaces");
 }
 
 /* What Buildah has put at the source of a marked mount becomes what the Dockerfile means. */
@@ -254,13 +254,13 @@ static int confine_mounts(const char *bundle, const json_t *config, struct err *
     auto_free char *mountinfo = NULL, *real = realpath(bundle, NULL);
     json_t *m;
     size_t i;
-    if (!real) return err_set(err, -errno, "look at %s", bundle);
+    if (!real) return err_set(err, -errno, "access %s", bundle);
     int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mountinfo, NULL);
-    if (r < 0) return err_set(err, r, "read the table of mounts");
+    if (r < 0) return err_set(err, r, "read the mount table");
     json_array_foreach(json_object_get(config, "mounts"), i, m) {
         const char *to = text(m, "destination"), *mark = marked(to);
         if (!shows_own(mountinfo, real, m))
-            return err_say(err, -EPERM, "the mount at %s leads out of the build, to this machine",
+            return err_say(err, -EPERM, "the mount at %s resolves to a host path outside the build",
                            mark ? mark + 2 : to);
         if (!str_starts(text(m, "type"), "cgroup")) continue;
         json_t *options =
@@ -284,7 +284,7 @@ static int set_home(json_t *env, const json_t *process, int root) {
 static int allow_devices(int root, struct err *err) {
     static const struct mount_attr devices = {.attr_clr = MOUNT_ATTR_NODEV};
     int r = sys_mount_setattr(root, "", AT_EMPTY_PATH, &devices);
-    return r < 0 ? err_set(err, r, "give the step its devices") : 0;
+    return r < 0 ? err_set(err, r, "enable devices for the build step") : 0;
 }
 
 static bool is_privileged(const json_t *config) {
@@ -311,7 +311,7 @@ static int narrow_devices(const char *name, struct err *err) {
     if (r == 0) r = str_to_u32(file, INT32_MAX, &pid);
     if (r < 0) return err_set(err, r, "read the step's pid");
     r = confine_devices((pid_t) pid, name, err);
-    return r < 0 ? err_wrap(err, r, "keep this machine's devices from the step") : 0;
+    return r < 0 ? err_wrap(err, r, "restrict the build step's device access") : 0;
 }
 
 static int prepare(const char *bundle, struct err *err) {

@@ -121,7 +121,7 @@ static int quoted(struct reading *r, bool raw, struct buf *to) {
     const char *from = r->t->at;
     const char quote = *r->t->at++, escape = r->t->escape;
     for (char c; (c = *r->t->at) != quote;) {
-        if (!c) return wrong(r, from, "a quotation mark has no other one");
+        if (!c) return wrong(r, from, "unterminated quote");
         if (quote == '"' && c == '$') {
             int e = dollar(r, to);
             if (e < 0) return e;
@@ -158,7 +158,7 @@ static int word(struct reading *r, char stop, bool raw, struct buf *to) {
         }
         if (e < 0) return e;
     }
-    return stop ? wrong(r, r->variable, "a variable has no '}'") : 0;
+    return stop ? wrong(r, r->variable, "missing '}' after a variable") : 0;
 }
 
 static size_t name_length(const char *s) {
@@ -175,7 +175,7 @@ static int value_of(const struct reading *r, const char *from, const char *name,
     *ret = entry && entry[n] ? entry + n + 1 : NULL;
     if (*ret || (!entry && r->v->whole)) return 0;
     r->t->at = from;
-    return err_say(r->err, -ENODATA, "the file does not say what $%.*s is",
+    return err_say(r->err, -ENODATA, "the Dockerfile does not define $%.*s",
                    n < NAME_SHOWN ? (int) n : NAME_SHOWN, name);
 }
 
@@ -189,7 +189,7 @@ static int replaced(struct reading *r, const char *from, const char *value, stru
     int e = word(r, '/', true, &pattern);
     if (e == 0) e = word(r, '}', true, &by);
     if (e == 0 && strchr(buf_str(&by), '$'))
-        e = wrong(r, from, "a '$' in what takes the place of a pattern is not supported");
+        e = wrong(r, from, "'$' in the replacement of a pattern is not supported");
     if (e == 0) replace(buf_str(&pattern), buf_str(&by), each, value, to);
     buf_fini(&pattern);
     buf_fini(&by);
@@ -209,14 +209,14 @@ static int modified(struct reading *r, const char *from, const char *value, stru
     bool empty_too = *r->t->at == ':';
     r->t->at += empty_too;
     char op = *r->t->at;
-    if (!op || !strchr("+-?#%", op)) return wrong(r, from, "no such way to change a variable");
+    if (!op || !strchr("+-?#%", op)) return wrong(r, from, "unsupported variable modifier");
     r->t->at++;
     buf_init(&w, LONGEST);
     int e = word(r, '}', op == '#' || op == '%', &w);
     const char *text = buf_str(&w);
     bool set = value && (*value || !empty_too);
     if (e == 0 && op == '?' && !set)
-        e = wrong(r, from, *text ? text : "a variable must have a value here");
+        e = wrong(r, from, *text ? text : "a required variable has no value");
     else if (e == 0 && (op == '#' || op == '%'))
         cut(text, op, value ? value : "", to);
     else if (e == 0 && op == '+')
@@ -230,12 +230,12 @@ static int modified(struct reading *r, const char *from, const char *value, stru
 static int braced(struct reading *r, const char *from, struct buf *to) {
     const char *name = r->t->at += 2, *value;
     size_t n = name_length(name);
-    if (!n) return wrong(r, from, "'${' needs a name behind it");
+    if (!n) return wrong(r, from, "missing variable name after '${'");
     int e = value_of(r, from, name, n, &value);
     if (e < 0) return e;
     r->t->at += n;
     if (value && strlen(value) > CHANGED_MAX && *r->t->at && strchr("#%/", *r->t->at))
-        return wrong(r, from, "the value is too long to be changed");
+        return wrong(r, from, "the value is too long for a pattern modifier");
     if (*r->t->at == '/') {
         r->t->at++;
         return replaced(r, from, value ? value : "", to);
@@ -266,7 +266,7 @@ static int dollar(struct reading *r, struct buf *to) {
 }
 
 static int finish(int e, struct buf *b, char **ret, struct err *err) {
-    if (e == 0 && buf_error(b)) e = err_say(err, -EFBIG, "it becomes too long");
+    if (e == 0 && buf_error(b)) e = err_say(err, -EFBIG, "the expanded text is too long");
     if (e == 0)
         *ret = need(buf_take(b));
     else

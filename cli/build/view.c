@@ -90,9 +90,9 @@ static int new_place(const char *dir, const char *source, struct err *err) {
         int r = fd_mkdirs(AT_FDCWD, hidden, 0755);
         if (r == 0) r = fd_mkdirs(AT_FDCWD, work, 0755);
         if (r == 0 && symlink(source, link) < 0) r = -errno;
-        return r < 0 ? err_set(err, r, "make %s", at) : (int) n;
+        return r < 0 ? err_set(err, r, "create %s", at) : (int) n;
     }
-    return err_say(err, -E2BIG, "a build of more than %d folders", VIEWS_MAX);
+    return err_say(err, -E2BIG, "the build mounts more than %d directories", VIEWS_MAX);
 }
 
 /* What the upper layer has of a folder stands for the folder's own. */
@@ -114,7 +114,7 @@ static int hide(const struct layer *l, const char *path) {
     int r = fd_mkdirs(AT_FDCWD, at, 0755);
     *slash = '/';
     if (r == 0 && mknod(at, S_IFCHR, 0) < 0) r = -errno;
-    return r < 0 ? err_set(l->err, r, "leave out %s", path) : 0;
+    return r < 0 ? err_set(l->err, r, "exclude %s", path) : 0;
 }
 
 static int look(const struct layer *l, const char *path, enum seen *ret);
@@ -130,7 +130,7 @@ static int look_at_mount(const struct layer *l, const char *path, const char *fu
     auto_free char *seen = need(mem_printf("%s/%d/seen", l->dir, number)),
                    *to = need(mem_printf("../%u/seen/%s", l->number,
                                          path + strlen(l->top) + (*l->top ? 1 : 0)));
-    if (symlink(to, seen) < 0) return err_set(l->err, -errno, "make %s", seen);
+    if (symlink(to, seen) < 0) return err_set(l->err, -errno, "create %s", seen);
     return look(&inner, path, ret);
 }
 
@@ -139,7 +139,7 @@ static int look_at_one(const struct layer *l, const char *path, const char *full
     bool out = is_hidden(l->view, path);
     *ret = out ? SEEN_NOTHING : SEEN_SOMETHING;
     if (lstat(full, &st) < 0)
-        return errno == ENOENT ? 0 : err_set(l->err, -errno, "look at %s", full);
+        return errno == ENOENT ? 0 : err_set(l->err, -errno, "access %s", full);
     if (out && !(S_ISDIR(st.st_mode) && may_have_more(l->view, path))) return 0;
     if (!S_ISLNK(st.st_mode) && mount_of(full) != l->mount)
         return look_at_mount(l, path, full, ret);
@@ -154,7 +154,7 @@ static int look(const struct layer *l, const char *path, enum seen *ret) {
     *ret = *path && is_hidden(l->view, path) ? SEEN_NOTHING : SEEN_SOMETHING;
     if (stat(dir, &st) == 0 && !S_ISDIR(st.st_mode)) return 0; /* a file that is mounted */
     int r = names_in(dir, &names);
-    if (r < 0) (void) err_set(l->err, r, "read the folder %s", dir);
+    if (r < 0) (void) err_set(l->err, r, "read directory %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]), *full = join(dir, names.v[i]);
         enum seen one;
@@ -168,7 +168,7 @@ static int look(const struct layer *l, const char *path, enum seen *ret) {
     auto_free char *upper =
         need(mem_printf("%s/%u/hidden/%s", l->dir, l->number, path + strlen(l->top)));
     if (r == 0 && (r = same_attributes(dir, upper)) < 0)
-        (void) err_set(l->err, r, "make %s", upper);
+        (void) err_set(l->err, r, "create %s", upper);
     strv_fini(&names);
     strv_fini(&out);
     return r;
@@ -177,13 +177,13 @@ static int look(const struct layer *l, const char *path, enum seen *ret) {
 int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct err *err) {
     auto_free char *source = inside(v, "");
     enum seen any;
-    if (!source && !*v->root) return err_say(err, -ENOENT, "there is no folder %s", v->context);
-    if (!source) return err_say(err, -ENOENT, "%s has no folder %s", v->context, v->root);
+    if (!source && !*v->root) return err_say(err, -ENOENT, "no such directory: %s", v->context);
+    if (!source) return err_say(err, -ENOENT, "%s has no directory %s", v->context, v->root);
     int number = new_place(dir, source, err);
     if (number < 0) return number;
     char *seen = need(mem_printf("%s/%d/seen", dir, number));
     int r = fd_mkdirs(AT_FDCWD, seen, 0755);
-    if (r < 0) (void) err_set(err, r, "make %s", seen);
+    if (r < 0) (void) err_set(err, r, "create %s", seen);
     const struct layer l = {v, source, dir, (unsigned) number, "", mount_of(source), err};
     if (r == 0) r = look(&l, "", &any);
     if (r == 0)
@@ -227,18 +227,18 @@ static int mount_one(const char *at, struct err *err) {
     struct stat st;
     ssize_t n = -1;
     if (chdir(at) == 0) n = readlink("source", source, sizeof source - 1);
-    if (n < 0) return err_set(err, -errno, "look at %s", at);
+    if (n < 0) return err_set(err, -errno, "access %s", at);
     source[n] = 0;
     /* It had no links when it was looked at: who may write into the context has put one there since. */
     auto_fd int fd = sys_openat2(AT_FDCWD, source, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
     if (fd < 0 || fstat(fd, &st) < 0)
-        return err_set(err, fd < 0 ? fd : -errno, "look at %s", source);
+        return err_set(err, fd < 0 ? fd : -errno, "access %s", source);
     auto_fd int seen = open_seen();
     int r = seen < 0 ? seen : mount_source(fd, S_ISDIR(st.st_mode), seen);
     if (r == -EINVAL)
         return err_say(err, r, "%s is on a file system that builds cannot use: copy it elsewhere",
                        source);
-    return r < 0 ? err_set(err, r, "show %s to the build", source) : 0;
+    return r < 0 ? err_set(err, r, "mount %s in the build sandbox", source) : 0;
 }
 
 int views_mount(const char *dir, struct err *err) {
@@ -267,7 +267,7 @@ static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct er
     struct stat st;
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
     bool out = *path && is_hidden(v, path);
-    if (lstat(full, &st) < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "look at %s", full);
+    if (lstat(full, &st) < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "access %s", full);
     if (out && !(S_ISDIR(st.st_mode) && may_have_more(v, path))) return 0;
     auto_free char *facts =
         need(mem_printf("%o %lld", st.st_mode, S_ISREG(st.st_mode) ? (long long) st.st_size : 0));
@@ -285,7 +285,7 @@ static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct er
     if (!S_ISDIR(st.st_mode)) return 0;
     struct strv names = {0};
     r = names_in(full, &names);
-    if (r < 0) (void) err_set(err, r, "read the folder %s", full);
+    if (r < 0) (void) err_set(err, r, "read directory %s", full);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]);
         r = add(md, v, below, err);
@@ -311,9 +311,10 @@ static bool leads_out(const struct view *v, const char *path) {
 int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
                 struct err *err) {
     unsigned char sum[EVP_MAX_MD_SIZE];
-    if (!has(v, path)) return err_say(err, -ENOENT, "%s has no %s for a mount", v->context, path);
+    if (!has(v, path))
+        return err_say(err, -ENOENT, "%s does not contain the mount source %s", v->context, path);
     if (leads_out(v, path))
-        return err_say(err, -EPERM, "the mount of %s leads out of the build, to this machine",
+        return err_say(err, -EPERM, "the mount of %s resolves to a host path outside the build",
                        path);
     EVP_MD_CTX *md = need(EVP_MD_CTX_new());
     ensure(EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1);
@@ -336,7 +337,7 @@ static int find(const struct view *v, const char *at, const char *glob, struct s
     struct strv names = {0};
     if (!view_is_dir(v, at)) return 0;
     int r = names_in(dir, &names);
-    if (r < 0) (void) err_set(err, r, "read the folder %s", dir);
+    if (r < 0) (void) err_set(err, r, "read directory %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(at, names.v[i]);
         if (!ignore_glob(part, names.v[i])) continue;

@@ -182,5 +182,5 @@ int commit_config(struct client *c, const Orlop__TaskInspectAnswer *from,
     const char *wrong = "";
     *ret = commit_config_of(answer, from->spec, changes, author, message, &wrong);
     return *ret ? 0
-                : cli_fail(EXIT_USAGE, "--change: '%s' is nothing that an image can say", wrong);
+                : cli_fail(EXIT_USAGE, "--change: invalid or unsupported instruction '%s'", wrong);
 }

@@ -49,7 +49,7 @@ static void drop_connection(void *ctx, const struct err *err) {
     struct forwarded *k = ctx;
     struct forwarder *f = k->f;
     if (err && err->code && !f->ending)
-        cli_fail(EXIT_FAILED, "a connection %s: %s", k->tunnel ? "is cut off" : "is refused",
+        cli_fail(EXIT_FAILED, "connection %s: %s", k->tunnel ? "lost" : "refused",
                  *err->text ? err->text : err_text(err->code));
     tunnel_reset_socket(&k->fd);
     list_del(&k->link);

@@ -54,7 +54,7 @@ bool life_concerns(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
 
 const char *life_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name) {
     if (life_concerns(verb, t)) return NULL;
-    if (verb == ORLOP__LIFE_VERB__LIFE_PAUSE && runs(t)) return "is paused already";
+    if (verb == ORLOP__LIFE_VERB__LIFE_PAUSE && runs(t)) return "is already paused";
     if (verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE && runs(t)) return "is not paused";
     if (!by_name || verb == ORLOP__LIFE_VERB__LIFE_START) return NULL;
     return verb == ORLOP__LIFE_VERB__LIFE_REMOVE ? "is running: stop it first, or use -f"

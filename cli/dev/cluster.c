@@ -57,7 +57,7 @@ static int end_lan(const struct paths *p) {
     struct pollfd f = {.fd = fd, .events = POLLIN};
     int r = sys_pidfd_send_signal(fd, SIGKILL);
     if (r == 0 && poll(&f, 1, OFF_MS) == 1) return 0;
-    return cli_fail(EXIT_FAILED, "the cluster's network (pid %d) does not end", (int) pid);
+    return cli_fail(EXIT_FAILED, "the cluster's network process (pid %d) did not exit", (int) pid);
 }
 
 static int remove_files(const struct paths *p) {
@@ -98,7 +98,7 @@ static void share_images(const struct paths *p, const struct machine *m) {
     int r = fd_mkdirs(AT_FDCWD, paths_state(&m->paths, "images", to), 0700);
     if (r == 0) r = program_run("/bin/cp", argv, "", READY_MS, output, sizeof output);
     if (r == 0) return;
-    fprintf(stderr, "orlop: %s starts without this machine's images: %s\n", m->name,
+    fprintf(stderr, "orlop: %s starts without the host's images: %s\n", m->name,
             r < 0 ? err_text(r) : output);
     (void) !fd_remove_tree(AT_FDCWD, to); /* half of them would be damaged ones */
 }
@@ -188,7 +188,7 @@ static int wait_whole(struct cli *cli, unsigned n, int signals) {
         if (signals_readable(signals))
             r = EXIT_INTERRUPTED;
         else if (clock_mono_ms() > deadline_ms)
-            r = cli_fail(EXIT_FAILED, "the nodes do not come together within %d s",
+            r = cli_fail(EXIT_FAILED, "the nodes did not form a cluster within %d s",
                          READY_MS / 1000);
     }
     client_close(c);
@@ -214,7 +214,7 @@ int cluster_start(struct cli *cli, unsigned n, const struct pools_wish *pools, i
     if (r == EXIT_INTERRUPTED)
         fprintf(stderr, "\norlop: interrupted; stopping what was started\n");
     else if (begun && anchor_holder(p, "lan") <= 0) /* its machines died without a word */
-        r = cli_fail(EXIT_FAILED, "the cluster was stopped while it started");
+        r = cli_fail(EXIT_FAILED, "the cluster was stopped during startup");
     int stopped = cluster_stop(p); /* nothing half-made stays */
     return stopped ? stopped : r;
 }
@@ -230,9 +230,9 @@ static int find(const struct paths *p, const char *node, struct machine *ret) {
             return 0;
     }
     return cli_fail(EXIT_NOT_FOUND,
-                    cluster_is_there(p) ? "there is no node '%s' here: 'orlop node ls' lists them"
-                                        : "no node '%s' can be killed or revived: 'orlop dev "
-                                          "--nodes 3' makes a cluster on this machine",
+                    cluster_is_there(p) ? "no such node '%s': 'orlop node ls' lists the nodes"
+                                        : "cannot kill or revive node '%s': no development cluster "
+                                          "exists; 'orlop dev --nodes 3' creates one",
                     node);
 }
 
@@ -241,11 +241,11 @@ int cluster_kill(const struct paths *p, const char *node) {
     int r = find(p, node, &m);
     if (r) return r;
     pid_t init = machine_init(&m);
-    if (init <= 0) return cli_fail(EXIT_FAILED, "%s has no power", node);
+    if (init <= 0) return cli_fail(EXIT_FAILED, "%s is already powered off", node);
     /* First: the kernel takes its time with a namespace that nobody is in, and --revive needs the name. */
     r = ip_batch(init, "link delete eth0\n");
     if (!r) r = machine_off(&m);
-    if (!r) printf("%s has lost its power; 'orlop dev --revive %s' gives it back\n", node, node);
+    if (!r) printf("%s is powered off; 'orlop dev --revive %s' restarts it\n", node, node);
     return r;
 }
 
@@ -273,14 +273,15 @@ int cluster_revive(const struct paths *p, const char *node) {
     bool powered =
         machine_init(&m) > 0; /* and nothing of Orlop runs there: somebody has killed it */
     if (powered && anchor_holder(&m.paths, "anchor") > 0)
-        return cli_fail(EXIT_FAILED, "%s has power, and Orlop runs there", node);
+        return cli_fail(EXIT_FAILED, "%s is already running", node);
     pid_t lan = anchor_holder(p, "lan");
     if (lan <= 0)
-        return cli_fail(EXIT_FAILED, "the cluster's network was killed; 'orlop dev --stop' removes "
-                                     "the rest");
+        return cli_fail(
+            EXIT_FAILED,
+            "the cluster's network process was killed; run 'orlop dev --stop' to clean up");
     r = take_environment(lan);
     if (!r && !powered) r = machine_on(&m, lan);
     if (!r) r = machine_run(&m, start_orlop, NULL);
-    if (!r) printf("%s is back\n", node);
+    if (!r) printf("%s is running again\n", node);
     return r;
 }

@@ -61,7 +61,7 @@ static int make_switch(int *ret_host, int *ret_here) {
     int r = open_net(ret_host);
     if (r == 0 && unshare(CLONE_NEWNET) < 0) r = -errno;
     if (r == 0) r = open_net(ret_here);
-    if (r < 0) return cli_fail(EXIT_FAILED, "cannot make a network namespace: %s", err_text(r));
+    if (r < 0) return cli_fail(EXIT_FAILED, "cannot create a network namespace: %s", err_text(r));
     snprintf(text, sizeof text,
              "link set lo up\n"
              "link add name " LAN_BRIDGE " type bridge\n"
@@ -79,7 +79,7 @@ int lan_main(const struct paths *p) {
     int r = role_leave_parent();
     for (unsigned i = 0; i < MACHINES_MAX && !r; i++) r = machine_at(p, i + 1, &l.machines[i]);
     if (!r) r = make_switch(&host, &here);
-    if (!r && uv_loop_init(&l.loop) < 0) r = cli_fail(EXIT_FAILED, "cannot make an event loop");
+    if (!r && uv_loop_init(&l.loop) < 0) r = cli_fail(EXIT_FAILED, "cannot create an event loop");
     if (!r) r = role_ready(p, "lan");
     if (r) return r;
     ports_init(&l.ports, &l.loop, host, here, l.machines, MACHINES_MAX);

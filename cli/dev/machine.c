@@ -121,7 +121,7 @@ static int cut_power(const struct machine *m, pid_t init) {
         if (poll(&f, 1, THAW_INTERVAL_MS) == 1) return 0;
         walk_cgroups(&m->paths, thaw_cgroup);
     }
-    return cli_fail(EXIT_FAILED, "the processes of %s (pid %d) do not end", m->name, (int) init);
+    return cli_fail(EXIT_FAILED, "the processes of %s (pid %d) did not exit", m->name, (int) init);
 }
 
 int machine_off(const struct machine *m) {
@@ -195,7 +195,7 @@ static int move_in(const struct paths *p) {
     if (r == 0) r = sys_mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
     if (r == 0) r = new_boot_id(p);
     if (r == 0 && sethostname(name, strlen(name)) < 0) r = -errno;
-    return r < 0 ? cli_fail(EXIT_FAILED, "cannot furnish %s: %s", name, err_text(r)) : 0;
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot set up %s: %s", name, err_text(r)) : 0;
 }
 
 static int reap_for_ever(void) {
@@ -212,7 +212,7 @@ static int reap_for_ever(void) {
 
 int machine_main(const struct paths *p) {
     if (unshare(NAMESPACES) < 0)
-        return cli_fail(EXIT_FAILED, "cannot make namespaces: %s", err_text(errno));
+        return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
     int r = role_leave_parent(); /* the child is pid 1 */
     if (!r) r = move_in(p);
     if (!r) r = role_ready(p, "machine");

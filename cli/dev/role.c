@@ -21,7 +21,7 @@ int role_start(const struct paths *p, const char *role) {
     char byte;
     if (program_self(self, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     if (pipe2(ready, O_CLOEXEC) < 0)
-        return cli_fail(EXIT_FAILED, "cannot make a pipe: %s", err_text(errno));
+        return cli_fail(EXIT_FAILED, "cannot create a pipe: %s", err_text(errno));
     auto_fd int from = ready[0], to = ready[1];
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     char *argv[] = {

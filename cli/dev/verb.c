@@ -15,9 +15,9 @@
 int dev_cluster_check(const struct dev_cluster *d, const struct usage *u, bool stop) {
     bool nodes = d->nodes != DEV_ONE_MACHINE;
     if (nodes && (d->nodes < 1 || d->nodes > MACHINES_MAX))
-        return args_wrong(u, "--nodes: 1 to %d", MACHINES_MAX);
+        return args_wrong(u, "--nodes: expected 1 to %d", MACHINES_MAX);
     if (stop + nodes + !!d->kill + !!d->revive > 1)
-        return args_wrong(u, "--nodes, --kill, --revive and --stop exclude each other");
+        return args_wrong(u, "--nodes, --kill, --revive and --stop are mutually exclusive");
     return 0;
 }
 
@@ -32,8 +32,8 @@ static int start(struct cli *cli, const struct dev_cluster *d, bool detach) {
     int r = signals_catch(&signals);
     if (!r) r = cluster_start(cli, nodes, &d->pools, signals);
     if (r) return r;
-    printf("%u %s: 'orlop node ls' lists them, 'orlop dev --kill node%u' cuts one's power;\n"
-           "%s removes them and all that they store\n",
+    printf("%u %s: 'orlop node ls' lists them, 'orlop dev --kill node%u' powers one off;\n%s "
+           "removes them and all their data\n",
            nodes, nodes == 1 ? "node is running" : "nodes are running", nodes,
            detach ? "'orlop dev --stop'" : "^C");
     fflush(stdout);
@@ -59,12 +59,11 @@ int dev_cluster_run(struct cli *cli, const struct dev_cluster *d, bool detach, b
     if (d->kill) return cluster_kill(p, d->kill);
     if (d->revive) return cluster_revive(p, d->revive);
     if (anchor_holder(p, "anchor") > 0)
-        return cli_fail(EXIT_FAILED, "orlop is running already (%s); 'orlop dev --stop' stops it",
+        return cli_fail(EXIT_FAILED, "orlop is already running (%s); 'orlop dev --stop' stops it",
                         p->run);
     if (d->nodes == DEV_ONE_MACHINE || anchor_holder(p, "lan") > 0)
         return cli_fail(EXIT_FAILED,
-                        "there is a cluster of 'orlop dev --nodes' in %s; 'orlop dev --stop' "
-                        "removes it",
+                        "a development cluster already exists in %s; 'orlop dev --stop' removes it",
                         p->run);
     return start(cli, d, detach);
 }

@@ -104,19 +104,20 @@ int docker_amend_connect(Orlop__App *app, const char *network, json_t *endpoint,
     Orlop__Service *s = app->services[0];
     Orlop__App *made = NULL;
     if (*s->network_mode && !str_eq(s->network_mode, "none"))
-        return err_say(err, -EINVAL, "container %s has the network of %s, and no other",
+        return err_say(err, -EINVAL, "container %s has network mode %s and cannot join a network",
                        s->container_name, s->network_mode);
     if (find(app, network))
         return err_say(err, -EEXIST, "endpoint with name %s already exists in network %s",
                        s->container_name, network);
     if (!str_is_utf8(network, strlen(network)))
-        return err_say(err, -ENOENT, "no network has such a name");
+        return err_say(err, -ENOENT, "invalid network name");
     int r = make_like(app,
                       json_pack("{s:{s:s}, s:{s:{s:O?}}}", "HostConfig", "NetworkMode", network,
                                 "NetworkingConfig", "EndpointsConfig", network, endpoint),
                       a, &made, err);
     if (r < 0) return r;
-    if (!made->n_networks) return err_say(err, -EINVAL, "%s is no network to connect to", network);
+    if (!made->n_networks)
+        return err_say(err, -EINVAL, "cannot connect a container to network %s", network);
     app->networks = longer(a, app->networks, app->n_networks);
     app->networks[app->n_networks++] = made->networks[0];
     s->networks = longer(a, s->networks, s->n_networks);

@@ -74,12 +74,12 @@ static int check_wish(const json_t *wish, struct err *err) {
     auto_free char *parts = need(mem_printf("/%s/", file));
     if (*version && !str_eq(version, "1"))
         return err_say(err, -EINVAL,
-                       "version: Buildah builds here, not BuildKit; set DOCKER_BUILDKIT=0");
+                       "version: Orlop builds with Buildah, not BuildKit; set DOCKER_BUILDKIT=0");
     if (*platform && !str_starts(platform, "linux"))
-        return err_say(err, -EINVAL, "invalid platform '%.64s': it is linux/ARCHITECTURE",
+        return err_say(err, -EINVAL, "invalid platform '%.64s': expected linux/ARCHITECTURE",
                        platform);
     if (*file == '/' || strstr(parts, "/../"))
-        return err_say(err, -EINVAL, "dockerfile: it has to be within the context");
+        return err_say(err, -EINVAL, "dockerfile: the path must be within the context");
     return 0;
 }
 

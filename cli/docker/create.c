@@ -115,7 +115,7 @@ static int take_fields(const char *name, json_t *from, json_t *service, struct e
         if (!is_usual(f, v)) {
             json_t *value = f->turn ? f->turn(v) : f->to ? json_deep_copy(v) : NULL;
             if (!value && f->turn)
-                return err_say(err, -EINVAL, "%s.%s: that is not what it has to be", name, f->from);
+                return err_say(err, -EINVAL, "%s.%s: invalid value", name, f->from);
             if (!value)
                 return err_say(err, -EINVAL, "%s.%s: only \"%s\" is supported by Orlop", name,
                                f->from, f->usual);

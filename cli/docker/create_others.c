@@ -81,8 +81,8 @@ static int borrow(json_t *to, const json_t *other, bool read_only, struct err *e
         if (!str_eq(type, "volume") && !str_eq(type, "bind")) continue;
         if (!*source)
             return err_say(err, -EINVAL,
-                           "HostConfig.VolumesFrom: the volume of %s at %s has no name, and is for "
-                           "its own app alone",
+                           "HostConfig.VolumesFrom: the volume of %s at %s is anonymous and cannot "
+                           "be shared outside its app",
                            shape_text(other, "Name"), target);
         create_set(to, target,
                    json_sprintf("%s:%s%s", source, target,

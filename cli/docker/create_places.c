@@ -18,7 +18,7 @@ static int add_port(json_t *ports, const char *name, const json_t *at, struct er
     size_t n = strcspn(name, "/");
     auto_free char *number = need(mem_strndup(name, n));
     if (str_to_u32(number, 65535, &target) < 0 || !target)
-        return err_say(err, -EINVAL, "HostConfig.PortBindings: \"%.64s\" is no port", name);
+        return err_say(err, -EINVAL, "HostConfig.PortBindings: invalid port \"%.64s\"", name);
     json_t *one = need(json_pack("{s:i, s:s}", "target", (int) target, "protocol",
                                  name[n] ? name + n + 1 : "tcp"));
     const char *address = shape_text(at, "HostIp"), *published = shape_text(at, "HostPort");
@@ -101,7 +101,7 @@ static int add_bind(json_t *file, json_t *volumes, const char *text, struct err 
         return 0;
     }
     if (!n || !text[n] || text[n + 1] != '/')
-        return err_say(err, -EINVAL, "HostConfig.Binds: \"%.200s\" is no SOURCE:/TARGET[:OPTIONS]",
+        return err_say(err, -EINVAL, "HostConfig.Binds: \"%.200s\" is not SOURCE:/TARGET[:OPTIONS]",
                        text ? text : "");
     auto_free char *source = need(mem_strndup(text, n));
     if (*source != '/') name_volume(file, source, NULL);

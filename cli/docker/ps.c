@@ -138,7 +138,7 @@ static int add_columns(struct table *t, const char *list, struct err *err) {
         size_t i = 0, n = json_array_size(t->titles);
         while (i < array_len(columns) && !value_has_word(columns[i].words, word)) i++;
         if (i == array_len(columns))
-            return err_say(err, -EINVAL, "ps_args: Orlop has no column '%.32s'", word);
+            return err_say(err, -EINVAL, "ps_args: unsupported column '%.32s'", word);
         if (n == COLUMNS_MAX) return err_say(err, -EINVAL, "ps_args: too many columns");
         t->columns[n] = &columns[i];
         create_push(t->titles, json_string(title ? title : columns[i].title));
@@ -178,7 +178,7 @@ static int read_args(struct table *t, const char *args, struct err *err) {
         r = add_columns(t, t->usual ? t->usual : "pid,tname,time,ucmd", err);
     for (size_t i = 0; !r && i < json_array_size(t->titles); i++)
         if (t->columns[i]->text == pid) return 0;
-    return r ? r : err_say(err, -EINVAL, "ps_args: one of the columns has to be the PID");
+    return r ? r : err_say(err, -EINVAL, "ps_args: the columns must include the PID");
 }
 
 json_t *docker_ps(const Orlop__TaskUsage *u, const char *args, struct err *err) {

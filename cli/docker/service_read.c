@@ -155,7 +155,7 @@ static const struct field {
     {CONTAINER "Sysctls", "sysctls", NULL, NULL, false},
     {CONTAINER "CapabilityAdd", "cap_add", NULL, NULL, false},
     {CONTAINER "CapabilityDrop", "cap_drop", NULL, NULL, false},
-    {CONTAINER "Ulimits", "ulimits", create_ulimits, "each has Soft and Hard", false},
+    {CONTAINER "Ulimits", "ulimits", create_ulimits, "each limit needs Soft and Hard", false},
     {CONTAINER "OomScoreAdj", "oom_score_adj", NULL, NULL, false},
     {CONTAINER "Privileges.Seccomp.Mode", "security_opt", seccomp,
      "only \"default\" and \"unconfined\" are supported by Orlop", false},
@@ -220,12 +220,12 @@ static int take_mode(const json_t *spec, json_t *service, struct err *err) {
     json_t *replicas =
         job ? swarm_get(job, "MaxConcurrent") : swarm_get(mode, "Replicated.Replicas");
     bool is_job = job || swarm_get(mode, "GlobalJob");
-    if (json_object_size(mode) > 1) return err_say(err, -EINVAL, "Mode: a service has one");
+    if (json_object_size(mode) > 1) return err_say(err, -EINVAL, "Mode: only one mode can be set");
     if (swarm_get(job, "TotalCompletions") &&
         shape_integer(job, "TotalCompletions") != (replicas ? json_integer_value(replicas) : 1))
         return err_say(
             err, -EINVAL,
-            "Mode.ReplicatedJob.MaxConcurrent: with Orlop all of TotalCompletions run at once");
+            "Mode.ReplicatedJob.MaxConcurrent: Orlop always runs all TotalCompletions at once");
     swarm_put(service, "deploy.mode",
               json_string(job                         ? "replicated-job"
                           : is_job                    ? "global-job"
@@ -348,14 +348,15 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
     const char *name = shape_text(spec, "Name");
     char app[SWARM_APP_MAX];
     if (!check_is_name(name, CHECK_NAME_MAX))
-        return err_say(err, -EINVAL, "Name: it has up to %d of [a-zA-Z0-9][a-zA-Z0-9_.-]",
+        return err_say(err, -EINVAL,
+                       "Name: must be at most %d characters of [a-zA-Z0-9][a-zA-Z0-9_.-]",
                        CHECK_NAME_MAX);
     if (create_is_default(swarm_get(spec, CONTAINER "Image")))
-        return err_say(err, -EINVAL, CONTAINER "Image: which one?");
+        return err_say(err, -EINVAL, CONTAINER "Image is required");
     if (json_object_get(swarm_get(spec, "Labels"), DOCKER_MADE) ||
         json_object_get(swarm_get(spec, "Labels"), SWARM_MADE) ||
         json_object_get(swarm_get(spec, "Labels"), SWARM_CREATED))
-        return err_say(err, -EINVAL, "Labels: " DOCKER_MADE " and " SWARM_MADE " are Orlop's own");
+        return err_say(err, -EINVAL, "Labels: " DOCKER_MADE " and " SWARM_MADE " are reserved");
     json_t *file = swarm_service_file(spec, err);
     if (!file) return -EINVAL;
     swarm_app_name(name, app);

@@ -94,7 +94,7 @@ static const char *trouble_of(const Orlop__TaskInfo *t, const Orlop__TaskStatus 
     if (s->state == ORLOP__TASK_STATE__COMPLETE || s->state == ORLOP__TASK_STATE__SHUTDOWN)
         return "";
     if (s->state != ORLOP__TASK_STATE__RUNNING) return *s->reason ? s->reason : s->last_end;
-    return s->health == ORLOP__HEALTH__HEALTH_UNHEALTHY ? "its health check fails" : "";
+    return s->health == ORLOP__HEALTH__HEALTH_UNHEALTHY ? "the health check is failing" : "";
 }
 
 static json_t *status(const Orlop__TaskInfo *t) {

@@ -44,20 +44,20 @@ static bool fits(const json_t *v, enum shape_type type) {
 }
 
 static json_t *refuse_type(enum shape_type type, const char *path, struct err *err) {
-    static const char *const words[] = {[SHAPE_TEXT] = "a text",
-                                        [SHAPE_INTEGER] = "a whole number",
-                                        [SHAPE_COUNT] = "a whole number that is not negative",
+    static const char *const words[] = {[SHAPE_TEXT] = "a string",
+                                        [SHAPE_INTEGER] = "an integer",
+                                        [SHAPE_COUNT] = "a non-negative integer",
                                         [SHAPE_REAL] = "a number",
                                         [SHAPE_FLAG] = "true or false",
-                                        [SHAPE_TEXTS] = "a list of texts",
-                                        [SHAPE_WORDS] = "a text or a list of texts",
-                                        [SHAPE_PAIRS] = "an object of texts",
+                                        [SHAPE_TEXTS] = "a list of strings",
+                                        [SHAPE_WORDS] = "a string or a list of strings",
+                                        [SHAPE_PAIRS] = "an object of strings",
                                         [SHAPE_OBJECT] = "an object",
                                         [SHAPE_LIST] = "a list",
                                         [SHAPE_MAP] = "an object",
                                         [SHAPE_OBJECTS] = "a list of objects",
                                         [SHAPE_ANY] = "anything"};
-    (void) err_say(err, -EINVAL, "%s has to be %s", *path ? path : "the body", words[type]);
+    (void) err_say(err, -EINVAL, "%s must be %s", *path ? path : "the body", words[type]);
     return NULL;
 }
 
@@ -84,7 +84,7 @@ static int read_member(json_t *to, const char *key, json_t *v, const struct shap
     if (json_is_null(v) || (create_is_default(v) && !(m && fits(v, m->type)))) return 0;
     auto_free char *path = need(mem_printf("%s%s%.64s", parent, *parent ? "." : "", key));
     if (!m) return err_say(err, -EINVAL, "%s is not supported by Orlop", path);
-    if (json_object_get(to, name)) return err_say(err, -EINVAL, "%s is there twice", path);
+    if (json_object_get(to, name)) return err_say(err, -EINVAL, "%s is given twice", path);
     json_t *value = read_value(v, m, path, err);
     if (value) create_set(to, name, value);
     return value ? 0 : -EINVAL;

@@ -37,7 +37,7 @@ struct amending {
 static void answer(struct call *c) {
     const struct amending *x = c->data;
     if (x->refused)
-        call_refuse(c, 500, "%s; it has the limits of before", x->refused);
+        call_refuse(c, 500, "%s; the container keeps its previous limits", x->refused);
     else if (x->what != UPDATE)
         call_answer_text(c, x->what == UNLINK ? 204 : 200, "text/plain", "");
     else
@@ -66,11 +66,12 @@ static void hear_node(struct call *c) {
         x->refused = call_text(c, u->trouble);
         write_app(c, x->before, x->applied->revision);
     } else if (done && *u->trouble)
-        call_refuse(c, 500, "%s; its next start tries again", u->trouble);
+        call_refuse(c, 500, "%s; the change is retried at the next start", u->trouble);
     else if (done)
         answer(c);
     else if (clock_mono_ms() >= x->deadline_ms)
-        call_refuse(c, 503, "it is written down, but the node of %s has not done it yet", c->name);
+        call_refuse(c, 503, "the change is saved, but the node of %s has not applied it yet",
+                    c->name);
     else
         look_again(c, AGAIN_MS, ask_node);
 }
@@ -151,7 +152,7 @@ static void look(struct call *c) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     if (!docker_made(t->service_labels, t->n_service_labels, NULL)) {
         call_refuse(c, 409,
-                    "%s is of a service, whose Compose file or specification says what it has",
+                    "%s belongs to a service: change its Compose file or specification instead",
                     t->name);
     } else if (container_has_ended(t) && t->n_addresses && !*t->unknown) {
         look_again(c, HOLD_MS, look);
@@ -196,7 +197,7 @@ void docker_remove_link(struct call *c) {
     struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     char *slash = strrchr(c->name, '/');
     if (!slash || slash == c->name) {
-        call_refuse(c, 400, "link: its name is CONTAINER/ALIAS");
+        call_refuse(c, 400, "link: the name must be CONTAINER/ALIAS");
         return;
     }
     x->what = UNLINK;

@@ -39,7 +39,7 @@ static struct archive *begin(struct call *c, const char *path, void (*next)(stru
     buf_init(&x->passed, PASSED_MAX);
     buf_init(&x->notes, NOTES_MAX);
     if (str_empty(path)) {
-        call_refuse(c, 400, "path: which one?");
+        call_refuse(c, 400, "path is required");
         return NULL;
     }
     auto_free char *whole = need(mem_printf("%s%s", *path == '/' ? "" : "/", path));
@@ -84,7 +84,7 @@ static void take_output(struct call *c, const ProtobufCBinaryData *b) {
     bool begins = !http_is_answered(c->http);
     if (r >= 0 && begins &&
         docker_member_read((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
-        r = err_say(&err, -EBADMSG, "what comes from the container is no tar");
+        r = err_say(&err, -EBADMSG, "invalid tar archive from the container");
     if (r < 0) {
         call_feed_stop(c);
         if (begins)
@@ -127,7 +127,8 @@ static struct err verdict(const struct archive *x, const struct err *err) {
     struct err why = *err;
     if (x->ended && !x->code) return (struct err){0};
     if (!why.code)
-        (void) err_say(&why, -EIO, "%s", x->notes.len ? buf_str(&x->notes) : "it was cut off");
+        (void) err_say(&why, -EIO, "%s",
+                       x->notes.len ? buf_str(&x->notes) : "the copy was interrupted");
     return why;
 }
 
@@ -149,7 +150,7 @@ static void on_read_over(struct call *c, const struct err *err) {
     else if (http_is_answered(c->http))
         http_end(c->http);
     else
-        call_refuse(c, 500, "the container has sent no tar");
+        call_refuse(c, 500, "the container sent no tar archive");
 }
 
 static void read_path(struct call *c) {

@@ -82,7 +82,7 @@ static void say_image(struct call *c) {
     json_t *tag;
     size_t i;
     if (json_array_size(json_object_get(b->wish, "cachefrom")))
-        say_text(c, "[Warning] cachefrom has no effect: the cache is Buildah's own\n");
+        say_text(c, "[Warning] cachefrom has no effect: Buildah uses its own cache\n");
     if (shape_flag(b->wish, "q")) {
         say(c, json_pack("{s:o}", "stream", json_sprintf("%s\n", digest)));
     } else {
@@ -121,8 +121,8 @@ static void finish(struct building *b) {
     watch(b);
     if (!b->verdict || str_to_u64(buf_str(&b->line), INT64_MAX, &freed) < 0) {
         say_failure(c, b->last.len  ? buf_str(&b->last)
-                       : b->verdict ? "the build has failed"
-                                    : "the builder has ended");
+                       : b->verdict ? "the build failed"
+                                    : "the builder exited unexpectedly");
     } else if (shape_flag(b->wish, "prune")) {
         call_answer(c, 200,
                     json_pack("{s:n, s:I}", "CachesDeleted", "SpaceReclaimed", (json_int_t) freed));
@@ -207,13 +207,13 @@ static void on_ready(uv_poll_t *p, int status, int events) {
 static struct building *begin(struct call *c, json_t *wish) {
     if (c->orlop->of_service) {
         json_decref(wish);
-        call_refuse(c, 403, "images are built by the machine's own docker.sock alone");
+        call_refuse(c, 403, "images can only be built through the node's own docker.sock");
         return NULL;
     }
     int fd = c->orlop->builds < BUILDS_MAX ? builder_call(c->orlop->door) : -EAGAIN;
     if (fd < 0) {
         json_decref(wish);
-        call_refuse(c, 503, "no builder is free: %d build at a time", BUILDS_MAX);
+        call_refuse(c, 503, "no builder is available (at most %d concurrent builds)", BUILDS_MAX);
         return NULL;
     }
     struct building *b = c->data = need(mem_zalloc(sizeof *b));

@@ -50,7 +50,7 @@ static int unpack_gzip(const char *to, struct err *err) {
     char path[PROGRAM_PATH_MAX], *argv[] = {(char[]){"gzip"}, (char[]){"-d"}, NULL};
     int ends[2];
     pid_t pid = -1;
-    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "make a pipe");
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "create a pipe");
     auto_fd int from = ends[0], into = ends[1];
     const struct program_fd fds[] = {
         {PEER, STDIN_FILENO}, {into, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
@@ -60,12 +60,12 @@ static int unpack_gzip(const char *to, struct err *err) {
     fd_close(&into);
     r = unpack_from(from, to, err);
     if (r < 0) (void) kill(pid, SIGKILL);
-    return program_wait(pid) != 0 && r == 0 ? err_say(err, -EBADMSG, "it is damaged") : r;
+    return program_wait(pid) != 0 && r == 0 ? err_say(err, -EBADMSG, "invalid gzip data") : r;
 }
 
 static int unpack(const char *to, struct err *err) {
     unsigned char first[2] = {0};
-    if (mkdir(to, 0755) < 0) return err_set(err, -errno, "make %s", to);
+    if (mkdir(to, 0755) < 0) return err_set(err, -errno, "create %s", to);
     (void) !recv(PEER, first, sizeof first, MSG_PEEK | MSG_WAITALL); /* less: it is no tar either */
     int r =
         first[0] == 0x1f && first[1] == 0x8b ? unpack_gzip(to, err) : unpack_from(PEER, to, err);
@@ -111,7 +111,7 @@ static int build(const json_t *wish, const struct paths *paths, char *orlop, boo
     auto_free char *dir = need(mem_printf("%s/XXXXXX", paths_state(paths, "contexts", all)));
     int r = fd_mkdirs(AT_FDCWD, all, 0700);
     if (r == 0 && !mkdtemp(dir)) r = -errno;
-    if (r < 0) return err_set(err, r, "make a folder in %s", all);
+    if (r < 0) return err_set(err, r, "create a directory in %s", all);
     set_environment(dir);
     r = chdir(dir) < 0 ? err_set(err, -errno, "enter %s", dir) : unpack("context", err);
     if (r == 0) r = put("compose.json", docker_build_file(wish, "context"), err);

@@ -97,8 +97,8 @@ static int unpack_answer(struct ask *a, struct err *why) {
     if (r < 0) return r;
     *a->ret = arena_unpack(&c->arena, a->desc, buf_str(&a->got), a->got.len);
     if (*a->ret) return 0;
-    return c->arena.over ? err_say(why, -EFBIG, "the answer is too large")
-                         : err_say(why, -EBADMSG, "Orlop's answer is malformed");
+    return c->arena.over ? err_say(why, -EFBIG, "the response is too large")
+                         : err_say(why, -EBADMSG, "malformed response from the scheduler");
 }
 
 static void take_answer(struct ask *a, const struct err *err) {
@@ -135,7 +135,7 @@ static void on_again(uv_timer_t *t) {
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct ask *a = ctx;
     if (a->orlop->coming + len > CALL_BYTES || buf_add(&a->got, body, len) < 0)
-        bus_fail(s, -ENOBUFS, "too much is asked for at once");
+        bus_fail(s, -ENOBUFS, "too many large responses are in progress; retry");
     else
         a->orlop->coming += len;
 }
@@ -168,7 +168,7 @@ static const struct bus_stream_ops ask_ops = {on_data, NULL, NULL, on_closed};
 
 static void on_not_sent(uv_timer_t *t) {
     struct err err = {0};
-    (void) err_set(&err, -ENOTCONN, "ask Orlop");
+    (void) err_set(&err, -ENOTCONN, "send a request to the scheduler");
     settle(t->data, &err);
 }
 
@@ -376,7 +376,7 @@ static bool begin_feed(struct call *c) {
     } else if (r == -ENOBUFS && clock_mono_ms() < f->deadline_ms) {
         look_again_at(c);
     } else {
-        (void) err_set(&err, r, "ask Orlop");
+        (void) err_set(&err, r, "send a request to the scheduler");
         on_feed_closed(f, NULL, &err);
     }
     return r == 0;
@@ -623,7 +623,7 @@ json_t *call_body(struct call *c, const struct shape *members) {
     if (sent)
         c->body = shape_read(sent, members, &err);
     else
-        (void) err_say(&err, -EINVAL, "the body is no JSON, at byte %d", why.position);
+        (void) err_say(&err, -EINVAL, "invalid JSON in the body at byte %d", why.position);
     json_decref(sent);
     if (!c->body) call_fail(c, &err);
     return c->body;

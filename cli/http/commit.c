@@ -111,7 +111,7 @@ static void answer(struct call *c) {
     if (x->why.code)
         call_fail(c, &x->why);
     else if (!m || !*m->digest)
-        call_refuse(c, 500, "Orlop's answer is malformed");
+        call_refuse(c, 500, "malformed response from the scheduler");
     else
         call_answer(c, 201, json_pack("{s:s}", "Id", m->digest));
 }
@@ -140,7 +140,7 @@ static void pass_on(struct call *c) {
     struct commit *x = c->data;
     struct err why = {0};
     if (buf_error(&x->out)) {
-        (void) err_set(&why, buf_error(&x->out), "make the image's archive");
+        (void) err_set(&why, buf_error(&x->out), "create the image archive");
         finish(c, &why);
         return;
     }
@@ -225,7 +225,8 @@ static void files_are_read(struct call *c, struct reading *r, const struct err *
     if (!r->whole) {
         if (!why.code)
             (void) err_say(&why, -EIO, "%s",
-                           r->notes.len ? buf_str(&r->notes) : "its files were cut off");
+                           r->notes.len ? buf_str(&r->notes)
+                                        : "the container's export was interrupted");
         finish(c, &why);
     } else if (!*x->digest) {
         memcpy(x->digest, digest, sizeof digest);
@@ -234,7 +235,8 @@ static void files_are_read(struct call *c, struct reading *r, const struct err *
     } else if (str_eq(x->digest, digest)) {
         end_archive(c);
     } else {
-        (void) err_say(&why, -EBUSY, "the files of %s change while they are read: let it be paused",
+        (void) err_say(&why, -EBUSY,
+                       "the files of %s changed during the commit: pause the container",
                        x->found->info->name);
         finish(c, &why);
     }
@@ -272,7 +274,7 @@ static void read_files(struct call *c) {
         return;
     }
     free_reading(r);
-    (void) err_set(&why, e, "ask Orlop");
+    (void) err_set(&why, e, "send a request to the scheduler");
     finish(c, &why);
 }
 
@@ -366,7 +368,7 @@ static void make_config(struct call *c) {
     docker_read_changes(c, &changes);
     x->config = commit_config_of(x->image, x->found->spec, &changes, docker_query_text(c, "author"),
                                  docker_query_text(c, "comment"), &wrong);
-    if (!x->config) call_refuse(c, 400, "changes: '%s' is nothing that an image can say", wrong);
+    if (!x->config) call_refuse(c, 400, "changes: invalid or unsupported instruction '%s'", wrong);
     strv_fini(&changes);
     if (!x->config) return;
     add_body(json_object_get(x->config, "config"), c->body);

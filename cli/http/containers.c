@@ -164,7 +164,7 @@ static void on_some(struct call *c, const uint8_t *body, size_t len) {
     if (some)
         write_some(l, some);
     else
-        (void) err_say(&err, -EBADMSG, "Orlop's answer is malformed");
+        (void) err_say(&err, -EBADMSG, "malformed response from the scheduler");
     arena_fini(&a);
     if (err.code || is_full(l)) {
         call_feed_stop(c);
@@ -183,7 +183,7 @@ static void hand_over(struct call *c) {
     if (list)
         l->then(c, list, l->volumes);
     else
-        call_refuse(c, 500, "there are too many containers for that");
+        call_refuse(c, 500, "too many containers to list");
 }
 
 static void write_all(struct call *c) {

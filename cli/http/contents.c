@@ -110,7 +110,7 @@ static bool read_sent(struct call *c) {
     uint8_t *data = need(arena_alloc(&c->arena, n + 1));
     if (n % 4 || n - digits > 2 || coded[digits + strspn(coded + digits, "=")] ||
         EVP_DecodeBlock(data, (const unsigned char *) coded, (int) n) < 0) {
-        call_refuse(c, 400, "Data has to be base64");
+        call_refuse(c, 400, "Data must be base64");
         return false;
     }
     x->sent.data = (ProtobufCBinaryData){.len = n / 4 * 3 - (n - digits), .data = data};
@@ -153,8 +153,7 @@ static void compare(struct call *c) {
     json_t *has = docker_pairs(m->labels, m->n_labels),
            *wanted = docker_pairs(x->sent.labels, x->sent.n_labels);
     if (!str_eq(x->sent.name, m->name) || !json_equal(has, wanted))
-        call_refuse(c, 400, "Name and Labels: Orlop never changes a %s; make one with another name",
-                    c->kind);
+        call_refuse(c, 400, "Name and Labels of a %s cannot be changed; create a new one", c->kind);
     else if (x->sent.data.len)
         send_it(c, true, say_same);
     else

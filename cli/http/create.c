@@ -257,7 +257,9 @@ static bool ask_others(struct call *c) {
                     &orlop__task_inspect_answer__descriptor, &o->found);
     }
     json_decref(words);
-    if (!few) call_refuse(c, 400, "HostConfig: it names at most %d other containers", OTHERS_MAX);
+    if (!few)
+        call_refuse(c, 400, "HostConfig: at most %d other containers can be referenced",
+                    OTHERS_MAX);
     return few;
 }
 
@@ -276,7 +278,7 @@ void docker_create_container(struct call *c) {
     if (!call_body(c, create_shape)) return;
     const char *image = shape_text(c->body, "Image");
     if (str_empty(image)) {
-        call_refuse(c, 400, "Config.Image: the body names no image");
+        call_refuse(c, 400, "Config.Image is required");
         return;
     }
     if (name && *name == '/') name++;

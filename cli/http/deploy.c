@@ -176,7 +176,7 @@ static bool is_made(const struct swarm_service *one) {
 }
 
 static void refuse_file(struct call *c, const struct swarm_service *one, const char *instead) {
-    call_refuse(c, 409, "service %s is of the Compose file of app %s: %s", one->def->name,
+    call_refuse(c, 409, "service %s is defined by the Compose file of app %s: %s", one->def->name,
                 one->of->app->name, instead);
 }
 
@@ -190,7 +190,7 @@ static void scale(struct call *c) {
     bool scales = replicas && json_integer_value(replicas) <= UINT32_MAX &&
                   swarm_only_scales(json_object_get(d->before->shown, "Spec"), c->body);
     if (!scales) {
-        refuse_file(c, d->before, "it can be scaled here, and 'orlop up' changes all else");
+        refuse_file(c, d->before, "this API can only scale it; use 'orlop up' for other changes");
         return;
     }
     to.service = d->before->def->name;
@@ -214,7 +214,7 @@ static void roll_back(struct call *c) {
     struct deployment *d = of(c);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     if (!is_made(d->before)) {
-        refuse_file(c, d->before, "'orlop app rollback' takes the app back");
+        refuse_file(c, d->before, "use 'orlop app rollback'");
         return;
     }
     if (d->before->of->n_kept < 2) {
@@ -236,7 +236,7 @@ static void update(struct call *c) {
         create_set(c->body, "Name",
                    json_string(shape_text(json_object_get(one->shown, "Spec"), "Name")));
     if (!str_empty(back) && !str_eq(back, "none") && !str_eq(back, "previous"))
-        call_refuse(c, 400, "rollback: it is \"previous\" or \"none\"");
+        call_refuse(c, 400, "rollback: expected \"previous\" or \"none\"");
     else if (back && str_eq(back, "previous"))
         roll_back(c);
     else if (!is_made(one))
@@ -262,7 +262,7 @@ static void remove_it(struct call *c) {
     const struct swarm_service *one = services_find_named(c);
     if (!one) return;
     if (!is_made(one)) {
-        refuse_file(c, one, "'orlop up' without it, or 'orlop down', removes it");
+        refuse_file(c, one, "delete it there and run 'orlop up', or run 'orlop down'");
         return;
     }
     docker_remove_app(c, one->of->app->name, false, &of(c)->written);

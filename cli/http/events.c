@@ -153,7 +153,7 @@ static bool types_are_told(struct call *c, const json_t *filters) {
     static const char *const types[] = {"container", "image", "network", "volume"};
     for (size_t i = 0; i < array_len(types); i++)
         if (route_allows(filters, "type", types[i])) return true;
-    call_refuse(c, 400, "filter 'type': Orlop tells of containers, images, networks and volumes");
+    call_refuse(c, 400, "filter 'type': expected container, image, network or volume");
     return false;
 }
 

@@ -338,7 +338,7 @@ void docker_start_exec(struct call *c) {
     struct exec *e = find(c);
     if (!e) return;
     if (e->started) {
-        call_refuse(c, 409, "exec %s was started already", c->name);
+        call_refuse(c, 409, "exec %s has already been started", c->name);
         return;
     }
     if (!call_body(c, start_shape)) return;
@@ -375,7 +375,7 @@ void docker_inspect_exec(struct call *c) {
     struct exec *e = find(c);
     if (!e) return;
     if (e->started && !e->ended && !e->call && !e->follows) {
-        call_refuse(c, 404, "nobody hears of the end of exec %s: it was detached", e->id);
+        call_refuse(c, 404, "the exit status of detached exec %s is not tracked", e->id);
         return;
     }
     json_t *cmd = json_object_get(e->config, "Cmd"), *more = need(json_copy(cmd));
@@ -402,13 +402,13 @@ static void resize(struct call *c, struct call *of, const char *what, const char
     Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
     if (!h || !w || str_to_u32(h, UINT16_MAX, &size.rows) < 0 ||
         str_to_u32(w, UINT16_MAX, &size.cols) < 0) {
-        call_refuse(c, 400, "h and w are the rows and columns of the terminal");
+        call_refuse(c, 400, "h and w must be the terminal's rows and columns");
         return;
     }
     m.what_case = ORLOP__EXEC_INPUT__WHAT_WINDOW;
     m.window = &size;
     if (!of || call_send(of, &m.base) < 0)
-        call_refuse(c, 409, "%s %s does not run", what, name);
+        call_refuse(c, 409, "%s %s is not running", what, name);
     else
         call_answer_text(c, 200, "application/json", "");
 }
@@ -463,7 +463,7 @@ static void await_start(struct call *c) {
 
 static void attach_to_logs(struct call *c, bool follow) {
     if (((struct console *) c->data)->streams[0] && follow) {
-        call_refuse(c, 400, "logs: who writes to a container gets what it prints from now on");
+        call_refuse(c, 400, "logs: earlier output cannot be replayed when stdin is attached");
         return;
     }
     fini(c);
@@ -529,7 +529,7 @@ static void on_no_terminal(struct call *c, const struct err *err) {
     if (err->code)
         call_fail(c, err);
     else
-        call_refuse(c, 409, "container %s does not run", c->name);
+        call_refuse(c, 409, "container %s is not running", c->name);
 }
 
 /* Where nobody is attached, we are for a moment. */

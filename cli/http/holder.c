@@ -68,7 +68,7 @@ static int listen_here(const struct holder *h, struct err *err) {
     struct sockaddr_un a = address_of(path);
     gid_t users = group_of_users();
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) return err_set(err, -errno, "make a socket");
+    if (fd < 0) return err_set(err, -errno, "create a socket");
     (void) unlink(path); /* one of before: its lock is ours */
     mode_t before = umask(0177);
     int r = bind(fd, (const struct sockaddr *) &a, sizeof a) < 0 ? -errno : 0;
@@ -105,7 +105,7 @@ static bool api_answers(const struct holder *h) {
 
 /* All who wait. Clients show the sentence. */
 static void refuse_clients(const struct holder *h) {
-    static const char body[] = "{\"message\":\"Orlop's scheduler does not run here\"}\n";
+    static const char body[] = "{\"message\":\"Orlop's scheduler is not running here\"}\n";
     char answer[512];
     int n = snprintf(answer, sizeof answer,
                      "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\n"
@@ -170,7 +170,7 @@ static void run_worker(struct holder *h) {
     }
     if (h->end || (pid > 0 && h->status == 0)) return;
     if (pid > 0)
-        log_warn("http.worker", "status=0x%x next=\"another for the next client\"",
+        log_warn("http.worker", "status=0x%x next=\"restart for the next client\"",
                  (unsigned) h->status);
     if (clock_mono_ms() - began < BROKEN_MS) wait_for(h, -1, BROKEN_MS);
 }

@@ -163,7 +163,7 @@ void docker_save_images(struct call *c) {
     if (names.n)
         save(c, names.v, names.n);
     else
-        call_refuse(c, 400, "names: which images?");
+        call_refuse(c, 400, "names is required");
     strv_fini(&names);
 }
 

@@ -54,7 +54,8 @@ static void on_over(struct call *c, const struct err *err) {
     x->image =
         arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->answer), x->answer.len);
     buf_reset(&x->answer);
-    if (!x->why.code && !x->image) (void) err_say(&x->why, -EBADMSG, "Orlop's answer is malformed");
+    if (!x->why.code && !x->image)
+        (void) err_say(&x->why, -EBADMSG, "malformed response from the scheduler");
     if (x->why.code && !x->plain)
         call_fail(c, &x->why);
     else
@@ -155,7 +156,7 @@ static void send_layout(struct call *c) {
 static bool change(json_t *config, const struct strv *changes, struct err *err) {
     for (size_t i = 0; i < changes->n; i++) {
         if (commit_change(config, changes->v[i])) continue;
-        (void) err_say(err, -EINVAL, "changes: '%.200s' is nothing that an image can say",
+        (void) err_say(err, -EINVAL, "changes: invalid or unsupported instruction '%.200s'",
                        changes->v[i]);
         return false;
     }
@@ -168,7 +169,7 @@ static void import_changed(struct call *c) {
     json_t *doc = json_loads(x->plain->config_json, 0, NULL),
            *config = json_object_get(doc, "config");
     if (x->plain->n_layers != 1 || !json_is_object(config))
-        (void) err_say(&x->why, -EINVAL, "changes and message are for a root file system alone");
+        (void) err_say(&x->why, -EINVAL, "changes and message only apply to a root file system");
     if (x->why.code || !change(config, &x->changes, &x->why)) {
         json_decref(doc);
         remove_first(c);

@@ -269,7 +269,7 @@ static void look(struct call *c) {
         o->failure =
             need(mem_printf("container %s failed: %s", o->name,
                             t && t->status && !str_empty(t->status->reason) ? t->status->reason
-                                                                            : "no reason known"));
+                                                                            : "unknown reason"));
         lower_errors(o->failure);
         o->leaves = t && docker_made(t->service_labels, t->n_service_labels, "remove");
         if (t) {
@@ -336,7 +336,7 @@ static bool parse_timeout(struct call *c, struct order *o) {
     if (!o->has_timeout || str_to_u32(text, 86400, &o->timeout_s) == 0) return true;
     o->timeout_s = 86400;
     if (str_eq(text, "-1")) return true;
-    call_refuse(c, 400, "t: '%s' is no number of seconds", text);
+    call_refuse(c, 400, "t: invalid number of seconds '%s'", text);
     return false;
 }
 
@@ -408,7 +408,7 @@ static void rename_it(struct call *c) {
     Orlop__RequestId id;
     note(o, t);
     if (!o->by_itself) {
-        call_refuse(c, 409, "%s is of a Compose file: 'container_name' there names it", t->name);
+        call_refuse(c, 409, "%s is defined by a Compose file: set 'container_name' there", t->name);
         return;
     }
     call_request_id(c, &id);

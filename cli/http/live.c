@@ -75,8 +75,7 @@ static void answer_processes(struct call *c) {
     if (!u)
         call_refuse(c, 409, "container %s is not running", c->name);
     else if (u->own_kernel)
-        call_refuse(c, 501, "%s has a kernel of its own, so its node does not see its processes",
-                    c->name);
+        call_refuse(c, 501, "cannot list the processes of %s: it runs in a micro-VM", c->name);
     else
         answer_table(c, u);
 }
@@ -97,12 +96,12 @@ static void answer_changes(struct call *c) {
     const Orlop__TaskUsage *u = l->answer->n_tasks ? l->answer->tasks[0] : NULL;
     if (u && (u->own_kernel || u->unlisted)) {
         call_refuse(c, u->own_kernel ? 501 : 500, "%s %s", c->name,
-                    u->own_kernel ? "has a disk of its own, which its node does not look into"
+                    u->own_kernel ? "runs in a micro-VM, so its changes cannot be listed"
                                   : "has more changes than can be listed");
         return;
     }
     if (!u && l->found->info->status && l->found->info->status->started_unix_ms) {
-        call_refuse(c, 503, "the node of %s does not answer", c->name);
+        call_refuse(c, 503, "the node of %s is not responding", c->name);
         return;
     }
     json_t *list = need(json_array());

@@ -29,7 +29,9 @@
 enum { LISTENER = 3, DOOR = 4, NICEST = 19 };
 
 static int tie(struct err *err) {
-    return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ? err_set(err, -errno, "tie processes") : 0;
+    return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
+               ? err_set(err, -errno, "set the parent-death signal")
+               : 0;
 }
 
 /* CGROUP: its parent and its name; NULL: none. */
@@ -78,7 +80,7 @@ int main(int argc, char *argv[]) {
     } else if (argc == 3 && str_eq(argv[1], "--builder")) {
         r = be_builder(argv[2], &err);
     } else {
-        (void) fputs("orlop-http is started by Orlop, when somebody asks Docker's API\n", stderr);
+        (void) fputs("orlop-http is started by Orlop on demand, to serve HTTP requests\n", stderr);
         return 2;
     }
     if (r < 0) log_error("http.worker", "err=\"%s\"", err.text[0] ? err.text : err_text(r));

@@ -139,7 +139,7 @@ static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n
         return false;
     }
     if (json_array_size(all) > 1) {
-        call_refuse(c, 400, "IPAM.Config: a network of Orlop has one subnet");
+        call_refuse(c, 400, "IPAM.Config: Orlop supports only one subnet");
         return false;
     }
     n->subnet = call_text(c, shape_text(one, "Subnet"));
@@ -161,7 +161,7 @@ void docker_create_network(struct call *c) {
     if (!m || refuse_predefined(c, m->name) || !check_options(c)) return;
     const char *driver = json_string_value(json_object_get(c->body, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
-        call_refuse(c, 400, "Driver: Orlop has no networks of the kind %s", driver);
+        call_refuse(c, 400, "Driver: unsupported network driver %s", driver);
         return;
     }
     if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
@@ -221,7 +221,7 @@ static void say_volume(struct call *c) {
         call_answer(c, 201, docker_volume(m->volumes->volumes[i]));
         return;
     }
-    call_refuse(c, 404, "volume %s is gone already", m->name);
+    call_refuse(c, 404, "volume %s has already been removed", m->name);
 }
 
 static void find_volume(struct call *c) {
@@ -251,7 +251,7 @@ void docker_create_volume(struct call *c) {
     if (!m) return;
     const char *driver = json_string_value(json_object_get(c->body, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "local")) {
-        call_refuse(c, 400, "Driver: Orlop has no volumes of the kind %s", driver);
+        call_refuse(c, 400, "Driver: unsupported volume driver %s", driver);
         return;
     }
     q.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_labels);

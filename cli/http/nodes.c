@@ -112,8 +112,7 @@ void docker_init_swarm(struct call *c) {
 /* With the status that clients expect of a node which has no swarm to leave. */
 void docker_leave_swarm(struct call *c) {
     call_refuse(c, 503,
-                "every machine of Orlop is a swarm, and stays one; 'orlop node rm' takes one out "
-                "of a cluster");
+                "swarm mode is always on in Orlop; 'orlop node rm' removes a node from a cluster");
 }
 
 /* --- who looks --------------------------------------------------------------------------------- */
@@ -122,7 +121,7 @@ bool docker_check_version(struct call *c, uint64_t now) {
     const char *text = http_query(c->http, "version");
     uint64_t seen = 0;
     if (!text || str_to_u64(text, UINT64_MAX, &seen) < 0)
-        call_refuse(c, 400, "version: which one has been read?");
+        call_refuse(c, 400, "version: missing or invalid");
     else if (seen != now)
         call_refuse(c, 409, "update out of sequence");
     return !http_is_answered(c->http);
@@ -230,7 +229,7 @@ static bool read_mode(struct call *c, Orlop__NodeMode *ret) {
         *ret = (Orlop__NodeMode) i;
         if (!strcasecmp(shape_text(c->body, "Availability"), modes[i])) return true;
     }
-    call_refuse(c, 400, "Availability: it is active, pause or drain");
+    call_refuse(c, 400, "Availability: expected active, pause or drain");
     return false;
 }
 
@@ -248,8 +247,8 @@ static void update(struct call *c) {
         set_labels(c, n);
     else
         call_refuse(c, 400,
-                    "Role: a manager is a machine that has joined as a scheduler; 'orlop node "
-                    "demote' makes it a worker");
+                    "Role: cannot be changed here; a manager must join as a scheduler, and 'orlop "
+                    "node demote' makes it a worker");
 }
 
 void docker_update_node(struct call *c) {

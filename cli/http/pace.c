@@ -23,10 +23,9 @@ int pace_admit(const char *group, int64_t now_ns, struct err *why) {
     const int64_t *until = map_get(&paid, group);
     bool viewers = str_eq(group, PACE_VIEWERS);
     if (!pace_owes(group, now_ns)) return 0;
-    return err_say(why, -EAGAIN,
-                   "the %s %s have had their share of this port's time: ask again in %ld s",
-                   viewers ? "large requests of" : "requests of tenant",
-                   viewers ? "viewers" : group, (long) ((*until - now_ns) / MS / 1000 + 1));
+    return err_say(why, -EAGAIN, "rate limit exceeded for %s %s on this port; retry in %ld s",
+                   viewers ? "large requests of" : "tenant", viewers ? "viewers" : group,
+                   (long) ((*until - now_ns) / MS / 1000 + 1));
 }
 
 void pace_take(const char *group, int64_t spent_ns, int64_t now_ns) {

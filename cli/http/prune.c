@@ -55,7 +55,7 @@ static struct pruning *begin(struct call *c, const char *known) {
     if (!p->filters) return NULL;
     const char *until = only_value(p->filters, "until");
     if (until && duration_parse_time(until, clock_unix_ns(), &until_ns) < 0) {
-        call_refuse(c, 400, "filter 'until': it is one duration or time");
+        call_refuse(c, 400, "filter 'until': expected one duration or time");
         return NULL;
     }
     p->until_ms = until_ns / 1000000;
@@ -70,7 +70,7 @@ static bool read_all(struct call *c, const char *name, bool value) {
     bool yes = !strcasecmp(text, "true") || str_eq(text, "1"),
          no = !strcasecmp(text, "false") || str_eq(text, "0");
     p->all = yes == value;
-    if (!yes && !no) call_refuse(c, 400, "filter '%s': it is true or false", name);
+    if (!yes && !no) call_refuse(c, 400, "filter '%s': expected true or false", name);
     return yes || no;
 }
 

@@ -40,7 +40,7 @@ json_t *docker_read_header(struct call *c, const char *name) {
     json_t *j = len < 0 ? NULL : json_loads(raw, JSON_DECODE_ANY, NULL);
     explicit_bzero(raw, strlen(raw));
     if (!json_is_object(j) && !json_is_null(j))
-        call_refuse(c, 400, "%s is no JSON object in base64", name);
+        call_refuse(c, 400, "%s must be a base64-encoded JSON object", name);
     if (json_is_object(j)) return j;
     json_decref(j);
     return NULL;
@@ -97,7 +97,7 @@ void docker_login(struct call *c) {
     if (!call_body(c, members)) return;
     Orlop__RegistryLogin *q = login_of(c, c->body);
     if (!q) {
-        call_refuse(c, 400, "username or identitytoken: who logs in?");
+        call_refuse(c, 400, "username or identitytoken is required");
         return;
     }
     q->registry = registry_of(c, shape_text(c->body, "serveraddress"));

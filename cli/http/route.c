@@ -137,14 +137,14 @@ static json_t *values_of(const char *name, json_t *from, struct err *err) {
         if (!fits || !str_eq(name, "name") || is_plain(text) || compile(text)) continue;
         json_decref(list);
         (void) err_say(err, -EINVAL,
-                       "filter 'name': a pattern is a regular expression of at most %d bytes and "
-                       "%d repetitions, without counts and references",
+                       "filter 'name': expected a regular expression of at most %d bytes and %d "
+                       "repetitions, without counts or backreferences",
                        PATTERN_MAX, PATTERN_REPEATS);
         return NULL;
     }
     if (fits) return list;
     json_decref(list);
-    (void) err_say(err, -EINVAL, "invalid filter '%.64s': its values are no list of texts", name);
+    (void) err_say(err, -EINVAL, "invalid filter '%.64s': expected a list of strings", name);
     return NULL;
 }
 
@@ -156,7 +156,7 @@ json_t *route_filters(const char *text, const char *known, struct err *err) {
     json_t *all = json_loads(text, JSON_REJECT_DUPLICATES, &why);
     if (!json_is_object(all)) {
         json_decref(all);
-        (void) err_say(err, -EINVAL, "invalid filters: %s", all ? "no object" : why.text);
+        (void) err_say(err, -EINVAL, "invalid filters: %s", all ? "expected an object" : why.text);
         return NULL;
     }
     json_t *filters = need(json_object());

@@ -128,7 +128,7 @@ static void complain(const struct http_request *r, struct buf *to, const char *s
 void http_answer(struct http_request *r, unsigned status, const char *type, struct buf *body) {
     if (buf_error(body)) {
         buf_fini(body);
-        complain(r, body, "the answer is too large");
+        complain(r, body, "the response is too large");
         status = 500;
     }
     r->out = *body;
@@ -283,7 +283,7 @@ static bool says_too_much(const struct http_request *r) {
 
 static enum MHD_Result refuse_body(struct http_request *r) {
     struct buf b;
-    complain(r, &b, "the request's body is too large");
+    complain(r, &b, "the request body is too large");
     http_answer(r, MHD_HTTP_CONTENT_TOO_LARGE, "application/json", &b);
     return r->broken ? MHD_NO : MHD_queue_response(r->connection, r->status, r->response);
 }
@@ -415,7 +415,7 @@ static int watch(uv_loop_t *loop, struct http_server *s) {
 int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, void *ctx,
                     struct http_server **ret, struct err *err) {
     struct http_server *s = mem_zalloc(sizeof *s);
-    if (!s) return err_set(err, -ENOMEM, "make a server");
+    if (!s) return err_set(err, -ENOMEM, "create the HTTP server");
     s->ops = ops;
     s->ctx = ctx;
     list_init(&s->requests);
@@ -430,7 +430,7 @@ int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, v
         MHD_OPTION_CONNECTION_TIMEOUT, (unsigned) HTTP_IDLE_S, MHD_OPTION_END);
     if (!s->daemon) {
         mem_free(s);
-        return err_say(err, -EIO, "libmicrohttpd does not start");
+        return err_say(err, -EIO, "cannot start libmicrohttpd");
     }
     int r = watch(loop, s);
     if (r < 0) return err_set(err, r, "watch the connections"); /* the process ends */

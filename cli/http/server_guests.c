@@ -120,7 +120,7 @@ void http_server_disown(struct http_server *s, const void *bearer) {
 /* --- memory ------------------------------------------------------------------------------------ */
 
 void http__cut_off(struct http_request *r) {
-    log_warn("http.slow", "path=\"%s\" bytes=%zu next=\"the client is cut off\"", r->path,
+    log_warn("http.slow", "path=\"%s\" bytes=%zu next=\"disconnect the client\"", r->path,
              http_waiting(r) + r->kept);
     r->broken = true;
     r->server->kept -= r->kept;

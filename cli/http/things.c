@@ -116,7 +116,7 @@ void docker_list_images(struct call *c) {
     const char *until = route_first(t->filters, "until"), *old = http_query(c->http, "filter");
     t->until_ns = INT64_MAX;
     if (until && duration_parse_time(until, clock_unix_ns(), &t->until_ns) < 0) {
-        call_refuse(c, 400, "filter 'until': it is a duration or a time");
+        call_refuse(c, 400, "filter 'until': expected a duration or a time");
         return;
     }
     if (!str_empty(old) && str_is_utf8(old, strlen(old))) /* of clients before 1.25 */

@@ -36,7 +36,7 @@ static void answer(struct call *c) {
     const struct waiting *w = c->data;
     json_t *j = w->ended ? json_pack("{s:i}", "StatusCode", w->code)
                          : json_pack("{s:i, s:{s:s}}", "StatusCode", 0, "Error", "Message",
-                                     "it is removed, and nobody knows how it ended");
+                                     "the container was removed; its exit code is unknown");
     auto_free char *text = json_dumps(need(j), JSON_COMPACT);
     http_write(c->http, need(text), strlen(text));
     http_write(c->http, "\n", 1);

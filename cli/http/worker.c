@@ -45,7 +45,7 @@ int worker_bound(size_t mib, struct err *err) {
     int r = -pthread_setattr_default_np(&threads);
     (void) pthread_attr_destroy(&threads);
     if (r == 0 && setrlimit(RLIMIT_DATA, &most) < 0 && errno != EPERM) r = -errno; /* it has less */
-    return r < 0 ? err_set(err, r, "limit its memory") : 0;
+    return r < 0 ? err_set(err, r, "set the memory limit") : 0;
 }
 
 /* Without /dev/urandom jansson would take the time. Who guesses that can send keys that all collide, and stop the loop. */
@@ -86,7 +86,7 @@ int worker_confine(const char *api, struct err *err) {
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct worker *w = ctx;
     (void) c;
-    log_info("http.lost", "err=\"%s\" next=\"another worker for the next client\"", why->text);
+    log_info("http.lost", "err=\"%s\" next=\"restart for the next client\"", why->text);
     w->lost = true;
 }
 
@@ -99,7 +99,7 @@ static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why)
 static int dial(struct worker *w, const char *url, struct err *err) {
     static const struct bus_conn_ops ops = {NULL, on_down, NULL, on_dial_failed};
     int r = bus_new(&w->loop, &w->bus);
-    if (r < 0) return err_set(err, r, "make a connection");
+    if (r < 0) return err_set(err, r, "create a connection");
     w->orlop.loop = &w->loop;
     list_init(&w->orlop.execs);
     list_init(&w->orlop.consoles);
@@ -120,7 +120,7 @@ static int connect_to_orlop(struct worker *w, const char *url, struct err *err) 
     while (!bus_conn_is_up(w->orlop.conn) && !w->lost) (void) uv_run(&w->loop, UV_RUN_ONCE);
     if (!w->lost) return 0;
     if (w->err.code) return err_say(err, w->err.code, "%s", w->err.text);
-    return err_say(err, -ETIMEDOUT, "Orlop does not answer");
+    return err_say(err, -ETIMEDOUT, "the scheduler is not responding");
 }
 
 /* --- its end ----------------------------------------------------------------------------------- */
@@ -145,7 +145,7 @@ int worker_run(int listener, int door, const struct http_ops *ops, const char *u
     static struct worker w; /* the process ends with it */
     int r = uv_loop_init(&w.loop);
     if (r == 0) r = uv_timer_init(&w.loop, &w.timer);
-    if (r < 0) return err_set(err, r, "make an event loop");
+    if (r < 0) return err_set(err, r, "create an event loop");
     w.timer.data = &w;
     w.orlop.door = door;
     w.orlop.of_service = door < 0;

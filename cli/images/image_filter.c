@@ -31,14 +31,14 @@ int image_filter_check(const struct usage *u, const struct strv *texts, bool unn
         for (size_t k = 0; k < (unnamed ? 4 : array_len(keys)) && !value; k++)
             value = value_of(text, keys[k]);
         if (str_empty(value))
-            return args_wrong(u, "--filter '%s': there are %s", text,
+            return args_wrong(u, "--filter '%s': valid filters are %s", text,
                               unnamed ? "dangling=true, until=TIME, label=KEY and label=KEY=VALUE"
                                       : IMAGE_FILTER_WORDS);
         if (value_of(text, "until") && duration_parse_time(value, INT64_MAX, &at) < 0)
-            return args_wrong(u, "--filter '%s': '%s' is no time", text, value);
+            return args_wrong(u, "--filter '%s': invalid time '%s'", text, value);
         if (value_of(text, "dangling") && !is_true(value) && !str_eq(value, "false") &&
             !str_eq(value, "0"))
-            return args_wrong(u, "--filter '%s': it is true or false", text);
+            return args_wrong(u, "--filter '%s': expected true or false", text);
     }
     return 0;
 }
@@ -102,7 +102,7 @@ static int time_of(const Orlop__ImageListAnswer *list, const char *image, int64_
         *ret_ms = list->images[i]->created_unix_ms;
         return 0;
     }
-    return cli_fail(EXIT_NOT_FOUND, "there is no image '%s'", image);
+    return cli_fail(EXIT_NOT_FOUND, "no such image '%s'", image);
 }
 
 /* What is true of an image made AT or not. */

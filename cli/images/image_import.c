@@ -188,7 +188,7 @@ static int say_result(struct import *m, enum import_says says) {
     if (m->read_error)
         return cli_fail(EXIT_FAILED, "read %s: %s", m->source, err_text(m->read_error));
     if (m->tar_status)
-        return cli_fail(EXIT_FAILED, "%s was not packed whole: see what tar said", m->source);
+        return cli_fail(EXIT_FAILED, "cannot archive %s: see the errors from tar", m->source);
     if (m->err.code)
         return cli_fail(cli_exit_of(m->err.code) == EXIT_NOT_RUNNING ? EXIT_NOT_RUNNING
                                                                      : EXIT_FAILED,
@@ -207,8 +207,8 @@ static int say_result(struct import *m, enum import_says says) {
         printf("%s  %s  %s\n", name_of(m, info), info->digest,
                render_bytes(info->size_bytes, size));
     if (info && (says == IMPORT_SAYS_LOADED || says == IMPORT_SAYS_ALL))
-        image_say_platforms(name_of(m, info), info, "taken in");
-    int r = info ? EXIT_OK : cli_fail(EXIT_FAILED, "the scheduler's answer is malformed");
+        image_say_platforms(name_of(m, info), info, "imported");
+    int r = info ? EXIT_OK : cli_fail(EXIT_FAILED, "malformed response from the scheduler");
     arena_fini(&a);
     return r;
 }

@@ -25,7 +25,7 @@ Orlop__RegistryLogin *image_login(const struct registry_auths *auths, const char
     if (image_name_parse(image, &full, hex, NULL) < 0) return NULL; /* whoever pulls it says so */
     int r = registry_auths_find(auths, full, &l, &err);
     if (r < 0 && r != -ENOENT)
-        fprintf(stderr, "orlop: warning: %s: trying %s without a login\n", err.text, image);
+        fprintf(stderr, "orlop: warning: %s: trying %s without credentials\n", err.text, image);
     if (r < 0) return NULL;
     Orlop__RegistryLogin *m = need(arena_alloc(a, sizeof *m));
     orlop__registry_login__init(m);
@@ -168,8 +168,8 @@ static enum exit_code exit_of(struct client *c, int code) {
 
 void image_say_platforms(const char *name, const Orlop__ImageInfo *m, const char *done) {
     if (*m->platforms && !m->all_platforms)
-        render_say("orlop: %s: %s/%s alone was %s, all that is here of %s", name, m->os, m->arch,
-                   done, m->platforms);
+        render_say("orlop: %s: only %s/%s was %s; no other platform of %s is stored here", name,
+                   m->os, m->arch, done, m->platforms);
 }
 
 int image_pull_run(struct client *c, const struct image_pull *what, struct arena *a,
@@ -188,9 +188,9 @@ int image_pull_run(struct client *c, const struct image_pull *what, struct arena
     progress_end(&p.progress);
     if (r < 0)
         return cli_fail(exit_of(c, r), "%s: %s", what->name, *err.text ? err.text : err_text(r));
-    if (!p.image) return cli_fail(EXIT_FAILED, "%s: the node's answer has no image", what->name);
+    if (!p.image) return cli_fail(EXIT_FAILED, "%s: the node's response has no image", what->name);
     if (what->all_platforms && !p.image->all_platforms)
-        return cli_fail(EXIT_FAILED, "%s: the node is of an older release: it has kept %s/%s alone",
+        return cli_fail(EXIT_FAILED, "%s: the node runs an older release and stored only %s/%s",
                         what->name, p.image->os, p.image->arch);
     if (what->push) image_say_platforms(what->name, p.image, "pushed");
     *ret = p.image;

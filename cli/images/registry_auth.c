@@ -92,7 +92,7 @@ static void read_named(struct registry_file *f, const char *path) {
     registry_file_read(f, need(mem_strdup(path)));
     if (access(path, F_OK) < 0)
         (void) err_say(&f->flaw, -ENODATA,
-                       "%s, which --authfile or REGISTRY_AUTH_FILE names, is not there", path);
+                       "%s (from --authfile or REGISTRY_AUTH_FILE) does not exist", path);
 }
 
 /* After `su` the environment may lead to somebody else's. */
@@ -171,10 +171,10 @@ static int from_entry(const json_t *entry, const char *key, struct registry_logi
         return 0;
     }
     if (!str_empty(auth) && decode(auth, ret) < 0)
-        return err_say(err, -EBADMSG,
-                       "the login for %.100s is damaged: 'orlop login' makes it anew", key);
+        return err_say(err, -EBADMSG, "malformed credentials for %.100s: run 'orlop login'", key);
     if (!str_empty(auth)) return 0;
-    if (str_empty(user) || !password) return err_say(err, -ENOENT, "no login for %.100s", key);
+    if (str_empty(user) || !password)
+        return err_say(err, -ENOENT, "no credentials for %.100s", key);
     *ret = (struct registry_login){need(mem_strdup(user)), need(mem_strdup(password)), false};
     return 0;
 }
@@ -183,7 +183,7 @@ static int from_file(const struct registry_file *f, const char *repository,
                      struct registry_login *ret, struct err *err) {
     const char *key = NULL;
     const json_t *entry = best(registry_field(f->doc, "auths"), repository, &key);
-    if (!entry) return err_say(err, -ENOENT, "no login for %.100s", repository);
+    if (!entry) return err_say(err, -ENOENT, "no credentials for %.100s", repository);
     return from_entry(entry, key, ret, err);
 }
 
@@ -228,7 +228,7 @@ static const struct registry_file *look(const struct registry_auths *a, const ch
         if (r == 0) return f;
         if (r != -ENOENT && !err->code) *err = own;
     }
-    if (!err->code) (void) err_say(err, -ENOENT, "no login for %.100s", repository);
+    if (!err->code) (void) err_say(err, -ENOENT, "no credentials for %.100s", repository);
     return NULL;
 }
 
@@ -297,6 +297,6 @@ int registry_auths_erase(struct registry_auths *a, const char *key, struct err *
         found = true;
         ensure(json_object_del(auths, at) == 0);
     }
-    if (!found) return r < 0 ? err_say(err, r, "no login for %s", key) : 0;
+    if (!found) return r < 0 ? err_say(err, r, "no credentials for %s", key) : 0;
     return registry_file_save(f, err);
 }

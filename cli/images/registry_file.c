@@ -30,14 +30,14 @@ void registry_file_parse(struct registry_file *f, char *path, char *text, size_t
     bool empty = strspn(text, " \t\r\n") == n;
     json_t *doc = empty ? json_null() : json_loadb(text, n, JSON_DECODE_ANY, &e);
     if (!doc)
-        (void) err_say(&f->flaw, -EBADMSG, "%s is no JSON: see line %d, column %d", path, e.line,
+        (void) err_say(&f->flaw, -EBADMSG, "%s: invalid JSON at line %d, column %d", path, e.line,
                        e.column);
     else if (json_is_null(doc))
         f->doc = need(json_object());
     else if (json_is_object(doc))
         f->doc = json_incref(doc);
     else
-        (void) err_say(&f->flaw, -EBADMSG, "%s is no JSON object", path);
+        (void) err_say(&f->flaw, -EBADMSG, "%s is not a JSON object", path);
     json_decref(doc);
     explicit_bzero(text, n);
     mem_free(text);
@@ -77,7 +77,7 @@ int registry_file_save(const struct registry_file *f, struct err *err) {
     char *slash = strrchr(dir, '/');
     if (slash) *slash = 0;
     int r = slash && *dir ? fd_mkdirs(AT_FDCWD, dir, 0700) : 0;
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "create %s", dir);
     const char *path = realpath(f->path, real) ? real : f->path;
     char *text = need(json_dumps(f->doc, JSON_INDENT(8)));
     size_t n = strlen(text);

@@ -16,7 +16,7 @@ static int ask(const char *name, const char *verb, const char *input, char out[s
                struct err *err) {
     char program[NAME_MAX_ + 32], path[PROGRAM_PATH_MAX];
     if (!*name || strlen(name) > NAME_MAX_ || strchr(name, '/'))
-        return err_say(err, -EINVAL, "'%.64s' is no name of a credential helper", name);
+        return err_say(err, -EINVAL, "invalid credential helper name '%.64s'", name);
     snprintf(program, sizeof program, "docker-credential-%s", name);
     int r = program_in_path(program, path);
     if (r < 0)
@@ -29,7 +29,7 @@ static int ask(const char *name, const char *verb, const char *input, char out[s
     if (r == -ENOENT) /* it is there: what its first line names is not */
         return err_say(
             err, -ENOEXEC,
-            "%s cannot be run: its interpreter is not there, or its lines end as on Windows", path);
+            "%s cannot be run: its interpreter is missing, or it has Windows line endings", path);
     return r < 0 ? err_set(err, r, "%s %s", program, verb) : r;
 }
 
@@ -38,7 +38,7 @@ static int refused(const char *name, const char *verb, char *out, struct err *er
     out[strcspn(out, "\r\n")] = 0;
     str_make_printable(out, "");
     return err_say(err, -EIO, "docker-credential-%s %s: %.150s", name, verb,
-                   *out ? out : "it failed without a word");
+                   *out ? out : "failed with no output");
 }
 
 static bool is_missing(const char *out) {
@@ -51,7 +51,7 @@ static int parse(const char *name, const char *out, struct registry_login *ret, 
                *secret = json_string_value(registry_field(doc, "Secret"));
     int r = 0;
     if (!user || !secret)
-        r = err_say(err, -EBADMSG, "docker-credential-%s get: the answer has no login", name);
+        r = err_say(err, -EBADMSG, "docker-credential-%s get: no credentials in the output", name);
     else
         *ret = (struct registry_login){.user = need(mem_strdup(user)),
                                        .secret = need(mem_strdup(secret)),
@@ -64,7 +64,7 @@ int registry_helper_get(const char *name, const char *key, struct registry_login
                         struct err *err) {
     static char out[ANSWER_MAX]; /* not for the stack */
     int r = ask(name, "get", key, out, err);
-    if (r > 0 && is_missing(out)) r = err_say(err, -ENOENT, "no login for %s", key);
+    if (r > 0 && is_missing(out)) r = err_say(err, -ENOENT, "no credentials for %s", key);
     if (r > 0) r = refused(name, "get", out, err);
     if (r == 0) r = parse(name, out, ret, err);
     explicit_bzero(out, sizeof out);
@@ -87,6 +87,6 @@ int registry_helper_store(const char *name, const char *key, const struct regist
 int registry_helper_erase(const char *name, const char *key, struct err *err) {
     static char out[ANSWER_MAX]; /* not for the stack */
     int r = ask(name, "erase", key, out, err);
-    if (r > 0 && is_missing(out)) return err_say(err, -ENOENT, "no login for %s", key);
+    if (r > 0 && is_missing(out)) return err_say(err, -ENOENT, "no credentials for %s", key);
     return r > 0 ? refused(name, "erase", out, err) : r;
 }

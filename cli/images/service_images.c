@@ -43,7 +43,7 @@ static int move_one(struct client *c, struct how *h, const struct compose_projec
     h->image.platform = compose_pull_of(p, s->name).platform;
     int r = image_pull_run(c, &h->image, a, &m, &fresh);
     if (r && (h->lenient || (!h->image.push && built))) {
-        fprintf(stderr, "orlop: %s: going on without %s\n", s->name, s->image);
+        fprintf(stderr, "orlop: %s: continuing without %s\n", s->name, s->image);
         return 0;
     }
     if (!r) fprintf(stderr, " %s %s\n", s->name, h->image.push ? "Pushed" : "Pulled");
@@ -59,7 +59,7 @@ static int move_all(struct cli *cli, struct how *h, const struct args *args,
     struct arena a;
     Orlop__App *app = NULL;
     int r = args->n ? compose_select(p, args->operands, (size_t) args->n, &missing) : 0;
-    if (r < 0) return cli_fail(EXIT_NOT_FOUND, "there is no service '%s'", missing ? missing : "");
+    if (r < 0) return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing ? missing : "");
     arena_init(&a, CLIENT_ARENA_MAX);
     if (compose_to_manifest(p, &a, &app) < 0) r = EXIT_MANIFEST;
     compose_print_issues(p, stderr);
@@ -98,32 +98,30 @@ static int run(struct cli *cli, const struct usage *u, const struct opt *opts, s
 int service_images_pull(struct cli *cli, int argc, char **argv) {
     static const struct usage usage = {.dry_run = true,
                                        .line = "compose pull [OPTIONS] [SERVICE...]",
-                                       .summary =
-                                           "Get the images of services from their registries.",
+                                       .summary = "Pull service images from their registries.",
                                        .max = -1};
     struct how h = {.image.platform = ""};
     const struct opt opts[] = {
         {'q', "quiet", NULL, OPT_FLAG, &h.image.quiet, "show no progress"},
-        {0, "include-deps", NULL, OPT_FLAG, &h.deps, "of what they depend on, too"},
-        {0, "ignore-buildable", NULL, OPT_FLAG, &h.leave_built, "leave out what is built"},
-        {0, "ignore-pull-failures", NULL, OPT_FLAG, &h.lenient, "go on behind what fails"},
-        {0, "policy", "missing|always", OPT_TEXT, &h.policy, "missing: only what is not here"},
+        {0, "include-deps", NULL, OPT_FLAG, &h.deps, "include the services' dependencies"},
+        {0, "ignore-buildable", NULL, OPT_FLAG, &h.leave_built, "skip images that can be built"},
+        {0, "ignore-pull-failures", NULL, OPT_FLAG, &h.lenient, "continue after a failure"},
+        {0, "policy", "missing|always", OPT_TEXT, &h.policy,
+         "missing: skip images already present"},
         {0}};
     return run(cli, &usage, opts, &h, argc, argv);
 }
 
 int service_images_push(struct cli *cli, int argc, char **argv) {
-    static const struct usage usage = {
-        .dry_run = true,
-        .line = "compose push [OPTIONS] [SERVICE...]",
-        .summary =
-            "Send the images of services that are built to the registries that their names say.",
-        .max = -1};
+    static const struct usage usage = {.dry_run = true,
+                                       .line = "compose push [OPTIONS] [SERVICE...]",
+                                       .summary = "Push built service images to their registries.",
+                                       .max = -1};
     struct how h = {.image = {.platform = "", .push = true}};
     const struct opt opts[] = {
         {'q', "quiet", NULL, OPT_FLAG, &h.image.quiet, "show no progress"},
-        {0, "include-deps", NULL, OPT_FLAG, &h.deps, "of what they depend on, too"},
-        {0, "ignore-push-failures", NULL, OPT_FLAG, &h.lenient, "go on behind what fails"},
+        {0, "include-deps", NULL, OPT_FLAG, &h.deps, "include the services' dependencies"},
+        {0, "ignore-push-failures", NULL, OPT_FLAG, &h.lenient, "continue after a failure"},
         {0}};
     return run(cli, &usage, opts, &h, argc, argv);
 }

@@ -166,7 +166,7 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
     const json_t *config = json_object_get(container, "Config"),
                  *host = json_object_get(container, "HostConfig");
     if (!json_is_object(config) || !json_is_object(host)) {
-        (void) err_say(err, -EINVAL, "Docker does not say how it was made");
+        (void) err_say(err, -EINVAL, "Docker reports no configuration for the container");
         return NULL;
     }
     json_t *body = need(json_deep_copy(config));
@@ -181,7 +181,8 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
     json_decref(body);
     if (!file) return NULL;
     if (!add_borrowed_from(found, host, service)) {
-        (void) err_say(err, -EINVAL, "it has namespaces or volumes of a container outside the app");
+        (void) err_say(err, -EINVAL,
+                       "it uses namespaces or volumes of a container outside the app");
         json_decref(file);
         return NULL;
     }
@@ -304,7 +305,7 @@ json_t *describe_app(const json_t *found, struct strv *obstacles) {
            *each;
     size_t i;
     json_array_foreach(json_object_get(found, stack ? "Services" : "Containers"), i, each) {
-        struct err err = {.text = "that is no name for a service"};
+        struct err err = {.text = "invalid service name"};
         const char *key = stack ? found_service_key(found, each) : shape_text(each, "Service");
         if (!stack && found_first(found, key) != each) continue;
         json_t *one = !check_is_name(key, CHECK_NAME_MAX) ? NULL

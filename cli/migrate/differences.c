@@ -101,12 +101,12 @@ static void compare_mounts(const struct compared *x) {
         const char *target = shape_text(each, "Destination");
         const Orlop__Mount *m = found_mount_in(x->s, target);
         if (m) found_add(seen, m->target);
-        if (!is_same_mount(x, each, m)) differs(x, "what is mounted at", target);
+        if (!is_same_mount(x, each, m)) differs(x, "the mount at", target);
     }
     for (i = 0; i < x->s->n_mounts; i++) {
         const Orlop__Mount *m = x->s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__TMPFS && !found_has(seen, m->target))
-            differs(x, "what is mounted at", m->target);
+            differs(x, "the mount at", m->target);
     }
     json_decref(seen);
 }
@@ -281,7 +281,7 @@ static void compare_contents(const struct compared *x, const json_t *declared,
         const char *file = shape_text(its, "file");
         if (!its || shape_flag(its, "external") ||
             (*file && !has_bind(x->container, file, uses[i]->target)))
-            differs(x, "what is mounted at", uses[i]->target);
+            differs(x, "the mount at", uses[i]->target);
     }
 }
 

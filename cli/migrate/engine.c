@@ -21,13 +21,12 @@ int engine_open(struct engine *e, const char *host, const struct paths *own) {
     e->host = str_empty(host) ? UNIX "/var/run/docker.sock" : host;
     if (!str_starts(e->host, UNIX "/"))
         return cli_fail(EXIT_USAGE,
-                        "%s is no " UNIX
-                        "/PATH: volumes are copied from folder to folder, so Docker "
-                        "has to be on this machine",
+                        "%s is not " UNIX
+                        "/PATH: Docker must run on this node, because volumes are copied locally",
                         e->host);
     const char *socket = e->host + strlen(UNIX);
     if (stat(socket, &its) < 0)
-        return cli_fail(EXIT_FAILED, "there is no Docker at %s: %s", socket, err_text(errno));
+        return cli_fail(EXIT_FAILED, "cannot find Docker at %s: %s", socket, err_text(errno));
     if (stat(paths_run(own, "docker.sock", path), &ours) == 0 && ours.st_dev == its.st_dev &&
         ours.st_ino == its.st_ino)
         return cli_fail(EXIT_USAGE,
@@ -71,7 +70,7 @@ int engine_begin(const struct engine *e, const char *verb, const json_t *operand
 
 int engine_end(struct engine_run *run, const char *verb) {
     fd_close(&run->out);
-    return program_wait(run->pid) ? cli_fail(EXIT_FAILED, "'docker %s' has failed", verb) : 0;
+    return program_wait(run->pid) ? cli_fail(EXIT_FAILED, "'docker %s' failed", verb) : 0;
 }
 
 /* RET is to be ended whatever this returns. */
@@ -87,7 +86,7 @@ static int ask_engine(const struct engine *e, const char *verb, const json_t *op
     while ((n = fd_read_full(run.out, piece, sizeof piece)) > 0 && !buf_add(ret, piece, (size_t) n))
         continue;
     if (n)
-        r = cli_fail(EXIT_FAILED, "the answer to 'docker %s': %s", verb,
+        r = cli_fail(EXIT_FAILED, "read the output of 'docker %s': %s", verb,
                      err_text(n < 0 ? (int) n : buf_error(ret)));
     int ended = engine_end(&run, verb);
     return r ? r : ended;
@@ -104,7 +103,7 @@ int engine_lines(const struct engine *e, const char *verb, const json_t *operand
     struct buf said;
     int r = ask_engine(e, verb, operands, &said);
     if (!r && !str_is_utf8(buf_str(&said), said.len))
-        r = cli_fail(EXIT_FAILED, "the answer to 'docker %s' is no text", verb);
+        r = cli_fail(EXIT_FAILED, "the output of 'docker %s' is not UTF-8", verb);
     if (!r) *ret = need(json_array());
     for (const char *at = buf_str(&said); !r && *at; at += strspn(at, "\n")) {
         size_t n = strcspn(at, "\n");
@@ -123,7 +122,7 @@ int engine_json(const struct engine *e, const char *verb, const json_t *operands
                      : asked ? json_loadb(buf_str(&said), said.len, 0, NULL)
                              : need(json_array());
     buf_fini(&said);
-    if (!r && !answer) r = cli_fail(EXIT_FAILED, "the answer to 'docker %s' is no JSON", verb);
+    if (!r && !answer) r = cli_fail(EXIT_FAILED, "the output of 'docker %s' is not JSON", verb);
     if (!r) *ret = answer;
     return r;
 }

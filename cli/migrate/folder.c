@@ -50,7 +50,7 @@ static int run_cp(const char *from, const char *to) {
     if (r == 0) r = program_spawn(path, argv.v, NULL, 0, false, &pid);
     strv_fini(&argv);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot start cp: %s", err_text(r));
-    return program_wait(pid) ? cli_fail(EXIT_FAILED, "%s was not copied", from) : 0;
+    return program_wait(pid) ? cli_fail(EXIT_FAILED, "cannot copy %s", from) : 0;
 }
 
 static bool is_same_folder(int fd, const char *path) {
@@ -65,9 +65,9 @@ int folder_copy(const char *from, const char *to) {
     auto_fd int folder = r < 0 ? -1 : open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (r == 0 && folder < 0) r = -errno;
     if (r == 0 && is_same_folder(folder, from))
-        return cli_fail(EXIT_FAILED, "%s and %s are one folder", from, to);
+        return cli_fail(EXIT_FAILED, "%s and %s are the same directory", from, to);
     if (r == 0) r = empty_folder(folder);
-    if (r < 0) return cli_fail(EXIT_FAILED, "make room in %s: %s", to, err_text(r));
+    if (r < 0) return cli_fail(EXIT_FAILED, "cannot create or empty %s: %s", to, err_text(r));
     r = run_cp(inside, to);
     if (!r && syncfs(folder) < 0) r = cli_fail(EXIT_FAILED, "write %s: %s", to, err_text(errno));
     return r;

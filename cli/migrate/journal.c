@@ -42,7 +42,7 @@ static int lock_journal(struct journal *j, const char *name) {
     j->lock = openat(j->folder, file, O_RDWR | O_CREAT, 0600); /* no O_CLOEXEC: journal.h */
     if (j->lock < 0) return -errno;
     if (flock(j->lock, LOCK_EX | LOCK_NB) == 0) return 0;
-    fprintf(stderr, "%s: waiting for another 'orlop migrate', or what it has started\n", name);
+    fprintf(stderr, "%s: waiting for another 'orlop migrate' or its child processes\n", name);
     return flock(j->lock, LOCK_EX) < 0 ? -errno : 0;
 }
 

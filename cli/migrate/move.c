@@ -12,7 +12,7 @@
 #include "source.h"
 #include "survey.h"
 
-#define IN_THE_WAY "What stands in the way:"
+#define IN_THE_WAY "Blocking problems:"
 
 /* --- before anything is touched ---------------------------------------------------------------- */
 
@@ -26,12 +26,12 @@ static uint64_t check_room(const struct move *m, struct migration *p) {
         const char *path = shape_text(each, "Path");
         int r = *path ? folder_measure(path, &bytes) : 0;
         if (r < 0)
-            found_say(&p->obstacles, "the files of the volume %s are not on this machine: %s: %s",
+            found_say(&p->obstacles, "the files of the volume %s are not on this node: %s: %s",
                       shape_text(each, "From"), path, err_text(r));
     }
     if (statvfs(m->cli->paths.state, &disk) == 0 &&
         bytes > (uint64_t) disk.f_bavail * disk.f_frsize)
-        found_say(&p->obstacles, "the volumes take %s, and %s has %s free",
+        found_say(&p->obstacles, "the volumes need %s, but %s has %s free",
                   render_bytes(bytes, needed), m->cli->paths.state,
                   render_bytes((uint64_t) disk.f_bavail * disk.f_frsize, left));
     return bytes;
@@ -71,13 +71,13 @@ static void print_plan(const json_t *found, const struct source *s, const struct
     }
     auto_free char *total = need(mem_printf(" (%s)", render_bytes(bytes, size)));
     printf("%s is a %s\n", shape_text(found, "Name"),
-           shape_flag(found, "Stack") ? "stack of Swarm" : "Compose project");
+           shape_flag(found, "Stack") ? "Swarm stack" : "Compose project");
     print_row(stdout, "  files:   ", json_object_get(s->place, "Files"),
-              s->made ? " (made of what runs)" : "");
+              s->made ? " (generated from the running app)" : "");
     print_row(stdout, "  services:", json_object_get(p->steps, "Services"), "");
     print_row(stdout, "  images:  ", images, "");
     print_row(stdout, "  volumes: ", volumes, total);
-    print_sentences("What will differ, beside what 'orlop help compose' says:", &p->notes);
+    print_sentences("Differences (see also 'orlop help compose'):", &p->notes);
     print_sentences(IN_THE_WAY, &p->obstacles);
     fflush(stdout);
     json_decref(images);
@@ -112,7 +112,7 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
         print_sentences(IN_THE_WAY, &p.obstacles);
     }
     if (!r && p.obstacles.n)
-        r = cli_fail(EXIT_FAILED, "%s cannot move yet; Docker was not touched", m->name);
+        r = cli_fail(EXIT_FAILED, "%s cannot be migrated yet; Docker was not touched", m->name);
     if (!r && !m->cli->dry_run) m->journal.steps = json_incref(p.steps);
     source_fini(&s);
     migration_fini(&p);
@@ -138,7 +138,7 @@ static int check_stopped(const struct move *m) {
     if (r || !runs) return r;
     return cli_fail(
         EXIT_FAILED,
-        "%s was started in Docker again: stop it there, or go back with 'orlop migrate --undo %s'",
+        "%s was started in Docker again: stop it there, or revert with 'orlop migrate --undo %s'",
         m->name, m->name);
 }
 
@@ -151,22 +151,20 @@ static int check_not_started(struct move *m) {
     create_set(m->journal.steps, "Started", json_true());
     (void) !journal_enter(&m->journal, m->journal.phase); /* has said why not */
     return cli_fail(EXIT_FAILED,
-                    "%s was started in Orlop before its volumes were whole: 'orlop migrate --undo "
-                    "%s' goes back, and keeps what it has written",
+                    "%s was started in Orlop before its volumes were fully copied: 'orlop migrate "
+                    "--undo %s' reverts, and keeps the data that it wrote",
                     m->name, m->name);
 }
 
 /* The plan stands: nothing that it was made of may be different now. */
 static int check_unchanged(struct move *m) {
     if (!source_is_unchanged(m->journal.steps))
-        return cli_fail(
-            EXIT_FAILED,
-            "its Compose files or their variables are not what they were then: make them so, or "
-            "go back with 'orlop migrate --undo %s'",
-            m->name);
+        return cli_fail(EXIT_FAILED,
+                        "the Compose files or their variables changed during the migration: "
+                        "restore them, or revert with 'orlop migrate --undo %s'",
+                        m->name);
     if (m->cli->project.files.n || m->output || m->skipped.n)
-        fprintf(stderr, "%s: -f, --output and --skip-volume stay as they were given at first\n",
-                m->name);
+        fprintf(stderr, "%s: -f, --output and --skip-volume are ignored when resuming\n", m->name);
     return m->journal.phase == PHASE_STARTING ? check_stopped(m) : check_not_started(m);
 }
 
@@ -175,14 +173,14 @@ static int take_over(struct move *m) {
     int r = 0;
     if (j->phase < PHASE_STARTING) {
         fprintf(stderr,
-                "%s: stopping it in Docker. If this is cut short, it stays down until "
-                "'orlop migrate %s' goes on, or --undo goes back\n",
+                "%s: stopping it in Docker. If interrupted, it stays down until you resume with "
+                "'orlop migrate %s' or revert with --undo\n",
                 m->name, m->name);
         r = journal_enter(j, PHASE_STOPPING);
         if (!r) r = old_stop(&m->engine, j->steps, m->wait_s);
         /* `up` reads them again, and until now a container may have been able to write them. */
         if (!r && !source_is_unchanged(j->steps))
-            r = cli_fail(EXIT_FAILED, "its Compose files have changed since the plan was made");
+            r = cli_fail(EXIT_FAILED, "the Compose files have changed since the plan was made");
         if (!r) r = journal_enter(j, PHASE_COPYING);
         if (!r) r = ours_copy(m->cli, j->steps);
         if (!r) r = check_stopped(m);
@@ -209,10 +207,10 @@ static int go_back(struct move *m) {
     if (!r) r = old ? old : journal_enter(j, PHASE_NONE);
     if (!old)
         printf("%s is back in Docker, with its data as it was when it stopped there\n", m->name);
-    print_row(stdout, "What was written since stays in Orlop's volumes:", kept, "");
+    print_row(stdout, "Data written since then remains in Orlop's volumes:", kept, "");
     json_decref(kept);
     return r ? cli_fail((enum exit_code) r,
-                        "the way back is not finished: 'orlop migrate --undo %s' goes on", m->name)
+                        "the undo is incomplete: resume with 'orlop migrate --undo %s'", m->name)
              : 0;
 }
 
@@ -231,7 +229,8 @@ int move_over(struct move *m) {
         return cli_fail(EXIT_FAILED, "finish 'orlop migrate --%s %s' first",
                         phase == PHASE_UNDOING ? "undo" : "confirm", m->name);
     if (phase)
-        printf("%s: a move was cut short while %s, and goes on\n", m->name, journal_word(phase));
+        printf("%s: resuming a migration that was interrupted while %s\n", m->name,
+               journal_word(phase));
     fflush(stdout);
     int r = phase ? check_unchanged(m) : prepare_move(m);
     if (r || m->cli->dry_run) return r;
@@ -239,10 +238,10 @@ int move_over(struct move *m) {
     if (!r) return say_moved(m);
     if (r == EXIT_INTERRUPTED)
         return cli_fail(EXIT_INTERRUPTED,
-                        "'orlop migrate %s' goes on, 'orlop migrate --undo %s' goes back", m->name,
-                        m->name);
+                        "resume with 'orlop migrate %s', or revert with 'orlop migrate --undo %s'",
+                        m->name, m->name);
     if (!m->journal.phase) return r;
-    (void) cli_fail(EXIT_FAILED, "%s has not moved: going back", m->name);
+    (void) cli_fail(EXIT_FAILED, "migration of %s failed: reverting", m->name);
     (void) go_back(m);
     return r;
 }
@@ -250,12 +249,12 @@ int move_over(struct move *m) {
 int move_undo(struct move *m) {
     size_t n = 1;
     if (m->journal.phase == PHASE_CONFIRMING)
-        return cli_fail(EXIT_FAILED, "it is too late: finish 'orlop migrate --confirm %s'",
+        return cli_fail(EXIT_FAILED, "too late to undo: finish 'orlop migrate --confirm %s'",
                         m->name);
     int r = m->journal.phase == PHASE_MOVED ? old_count(&m->engine, m->journal.steps, &n) : 0;
     if (!r && !n)
         r = cli_fail(EXIT_FAILED,
-                     "Docker no longer has %s, so it stays here: 'orlop migrate --confirm %s'",
+                     "cannot undo: Docker no longer has %s; run 'orlop migrate --confirm %s'",
                      m->name, m->name);
     return r ? r : go_back(m);
 }
@@ -265,7 +264,7 @@ int move_confirm(struct move *m) {
     json_t *each;
     size_t i;
     if (j->phase != PHASE_MOVED && j->phase != PHASE_CONFIRMING)
-        return cli_fail(EXIT_FAILED, "%s has not moved: it was cut short while %s", m->name,
+        return cli_fail(EXIT_FAILED, "the migration of %s was interrupted while %s", m->name,
                         journal_word(j->phase));
     int r = check_stopped(m);
     if (!r) r = journal_enter(j, PHASE_CONFIRMING);
@@ -277,7 +276,7 @@ int move_confirm(struct move *m) {
         if (*shape_text(each, "Path")) found_add(volumes, shape_text(each, "From"));
     }
     printf("%s is removed from Docker\n", m->name);
-    print_row(stdout, "Its old data stays there, until: docker volume rm", volumes, "");
+    print_row(stdout, "To delete its old data, run: docker volume rm", volumes, "");
     json_decref(volumes);
     return 0;
 }

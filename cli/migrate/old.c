@@ -95,9 +95,10 @@ static int start_project(const struct engine *e, const json_t *steps, bool stopp
     size_t gone =
         json_array_size(json_object_get(steps, "Containers")) - json_array_size(containers);
     if (!r && gone)
-        fprintf(stderr,
-                "%s: Docker no longer has %zu of its containers: 'docker compose up' makes them\n",
-                shape_text(steps, "Name"), gone);
+        fprintf(
+            stderr,
+            "%s: Docker no longer has %zu of its containers: 'docker compose up' recreates them\n",
+            shape_text(steps, "Name"), gone);
     /* Docker goes on with a stop whose client is gone, and would end what seems to need no start. */
     if (!r && stopping) (void) in_order(e, "stop", containers, false);
     int restarts = r ? r : set_restarts(e, containers, true);
@@ -202,7 +203,8 @@ int old_remove(const struct engine *e, const json_t *steps) {
     if (!r) r = engine_do(e, stack ? "service rm" : "rm", ids);
     if (!r) r = list_own(e, steps, "network ls -q", &networks);
     if (!r && engine_do(e, "network rm", networks)) /* others may be in it */
-        fprintf(stderr, "%s: that network stays in Docker\n", shape_text(steps, "Name"));
+        fprintf(stderr, "%s: a network could not be removed from Docker\n",
+                shape_text(steps, "Name"));
     json_decref(ids);
     json_decref(networks);
     return r;

@@ -152,8 +152,7 @@ static void note_renamed(struct asker *k, struct client *c, const json_t *found,
         json_t *ours = json_loads(((const Orlop__ImageInfo *) answer)->config_json, 0, NULL);
         if (!json_equal(swarm_get(ours, "rootfs.diff_ids"), swarm_get(its, "RootFS.Layers")))
             found_say(&p->notes,
-                      "Docker's image %s takes the place of Orlop's: other apps get it with their "
-                      "next 'up'",
+                      "Docker's image %s replaces Orlop's: other apps get it with their next 'up'",
                       name);
         json_decref(ours);
     }
@@ -192,7 +191,7 @@ int ours_foresee(struct cli *cli, Orlop__App *app, struct migration *p) {
         const Orlop__DryRunChange *e = m->changes[i];
         /* No obstacle: it may wait for what Docker has until it stops. */
         if (e->what == ORLOP__DRY_RUN_CHANGE__WHAT__WAITING)
-            found_say(&p->notes, "%s could not start just now: %s", e->name, e->text);
+            found_say(&p->notes, "%s cannot start at the moment: %s", e->name, e->text);
     }
     return 0;
 }
@@ -344,7 +343,7 @@ static int look_into(struct asker *k, const json_t *volume) {
     }
     client_close(c);
     return r < 0 && r != -ENOENT
-               ? cli_fail(cli_exit_of(r), "make the volumes of %s: %s", q.service, err.text)
+               ? cli_fail(cli_exit_of(r), "create the volumes of %s: %s", q.service, err.text)
                : 0;
 }
 
@@ -398,7 +397,7 @@ static int copy_volume(struct asker *k, const json_t *volume) {
                   shape_text(volume, "Target"));
     if (folder) fprintf(stderr, "%s: copying %s\n", shape_text(k->steps, "Name"), line.v[0]);
     r = folder ? folder_copy(shape_text(volume, "Path"), folder)
-               : cli_fail(EXIT_FAILED, "%s is not on this machine", line.v[0]);
+               : cli_fail(EXIT_FAILED, "%s is not on this node", line.v[0]);
     strv_fini(&line);
     return r;
 }
@@ -456,7 +455,7 @@ static int keep_anonymous(struct asker *k, const json_t *volume, json_t *kept) {
     if (!r) r = find_folder(k, name, &to);
     if (!r)
         r = to ? folder_copy(from, to)
-               : cli_fail(EXIT_FAILED, "the volume %s is not on this machine", name);
+               : cli_fail(EXIT_FAILED, "the volume %s is not on this node", name);
     if (!r) found_add(kept, name);
     return r;
 }

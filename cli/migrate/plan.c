@@ -22,10 +22,9 @@ static void plan_image(const struct migration_input *in, const Orlop__Service *s
                    *before = shape_text(part(p, "Images"), s->image);
         if (!str_eq(shape_text(each, "Service"), s->name)) continue;
         if (*before && !str_eq(before, id))
-            found_say(
-                &p->obstacles,
-                "containers run two versions of the image %s: bring them to one in Docker first",
-                s->image);
+            found_say(&p->obstacles,
+                      "containers run two versions of the image %s: update them in Docker first",
+                      s->image);
         create_set(part(p, "Images"), s->image, json_string(id));
     }
 }
@@ -38,8 +37,7 @@ static void note_binds(const Orlop__Service *s, struct migration *p) {
             found_say(&p->notes, "%s: its docker.sock will show Orlop's containers, not Docker's",
                       s->name);
         else if (!m->read_only)
-            found_say(&p->notes,
-                      "%s is used where it is: --undo does not take back what is written there",
+            found_say(&p->notes, "%s is mounted in place: --undo does not revert writes to it",
                       m->source);
     }
 }
@@ -48,7 +46,7 @@ static void plan_service(const struct migration_input *in, const char *name, boo
                          struct migration *p) {
     const Orlop__Service *s = found_service_in(in->app, name);
     if (!s) {
-        found_say(&p->notes, "%s is not in the Compose file: it stops, and nothing takes its place",
+        found_say(&p->notes, "%s is not in the Compose file: it will be stopped and not replaced",
                   name);
         return;
     }
@@ -76,14 +74,14 @@ static void plan_idle(const struct migration_input *in, struct migration *p) {
             const char *name = in->app->services[i]->name;
             if (found_has(part(p, "Start"), name) || !is_needed(in->app, part(p, "Start"), name))
                 continue;
-            found_say(&p->notes, "%s does not run in Docker, and is started: others depend on it",
+            found_say(&p->notes, "%s is not running in Docker, but will be started as a dependency",
                       name);
             plan_service(in, name, true, p);
         }
     }
     for (size_t i = 0; i < in->app->n_services; i++)
         if (!found_has(part(p, "Start"), in->app->services[i]->name))
-            found_say(&p->notes, "%s does not run in Docker, and is not started",
+            found_say(&p->notes, "%s is not running in Docker and will not be started",
                       in->app->services[i]->name);
 }
 
@@ -174,13 +172,11 @@ static void plan_stack(const struct migration_input *in, struct migration *p) {
         bool lasts = swarm_get(spec, "Mode.Global") || swarm_get(spec, "Mode.Replicated");
         if (*found_label(each, PLAN_PARKED))
             found_say(&p->obstacles,
-                      "%s was stopped for another move: 'docker service rollback %s'", key,
+                      "%s was stopped by another migration: run 'docker service rollback %s'", key,
                       shape_text(spec, "Name"));
         if (json_array_size(swarm_get(spec, "TaskTemplate.Placement.Constraints")))
-            found_say(
-                &p->notes,
-                "%s has constraints: Orlop's nodes need the names and labels that they ask for",
-                key);
+            found_say(&p->notes, "%s has constraints: Orlop's nodes need matching names and labels",
+                      key);
         if (lasts) /* an update would run a job again */
             create_push(part(p, "Parked"), json_pack("{s:s, s:o}", "Id", shape_text(each, "ID"),
                                                      "Options", parking_of(spec)));
@@ -198,7 +194,7 @@ static void note_neighbours(const struct migration_input *in, const char *networ
         if (found_runs(each) &&
             json_object_get(swarm_get(each, "NetworkSettings.Networks"), network))
             found_say(&p->notes,
-                      "%s stays in Docker's network %s: it and the app lose each other there",
+                      "%s stays in Docker's network %s and loses its connection to the app there",
                       found_name(each), network);
     }
 }
@@ -213,16 +209,15 @@ static void plan_network(const struct migration_input *in, const Orlop__Network 
         create_set(part(p, "Networks"), n->name,
                    json_pack("{s:b}", "Internal", shape_flag(its, "Internal")));
     if (*driver && !str_eq(driver, "bridge") && !str_eq(driver, "overlay"))
-        found_say(&p->notes, "the network %s is of the driver %s, and becomes a plain one", n->name,
-                  driver);
+        found_say(&p->notes, "the network %s uses the driver %s and becomes an ordinary network",
+                  n->name, driver);
     if (shape_flag(its, "EnableIPv6")) found_say(&p->notes, "the network %s loses IPv6", n->name);
     json_array_foreach(swarm_get(its, "IPAM.Config"), i, each) {
         if (*n->subnet && str_eq(driver, "bridge") && str_eq(n->subnet, shape_text(each, "Subnet")))
-            found_say(
-                &p->obstacles,
-                "Docker keeps %s for its network %s, as the way back: give a file with another "
-                "subnet by -f",
-                n->subnet, n->name);
+            found_say(&p->obstacles,
+                      "Docker keeps %s for its network %s, to allow --undo: pass a file with "
+                      "another subnet with -f",
+                      n->subnet, n->name);
     }
     note_neighbours(in, n->name, p);
 }
@@ -241,11 +236,11 @@ static void ask_for_content(const struct migration_input *in, const Orlop__Conte
             path = uses[k]->target;
         }
     }
-    found_say(
-        &p->obstacles,
-        "Docker does not tell the %s %s. Copy it: docker exec %s cat %s | orlop secret create %s%s",
-        config ? "config" : "secret", c->external, container, path, config ? "--config " : "",
-        c->external);
+    found_say(&p->obstacles,
+              "Docker does not reveal the %s %s. Copy it: docker exec %s cat %s | orlop secret "
+              "create %s%s",
+              config ? "config" : "secret", c->external, container, path, config ? "--config " : "",
+              c->external);
 }
 
 static void plan_content(const struct migration_input *in, const Orlop__Content *c, bool config,
@@ -270,7 +265,7 @@ void migration_plan(const struct migration_input *in, struct migration *p) {
                        "Name", name, "Stack", stack, "Services", "Start", "Scale", "Images", "Pull",
                        "Networks", "Configs", "Containers", "Parked", "Volumes"));
     if (found_has(json_object_get(in->ours, "Apps"), name))
-        found_say(&p->obstacles, "Orlop has an app %s already", name);
+        found_say(&p->obstacles, "app %s already exists in Orlop", name);
     if (stack) plan_stack(in, p);
     if (!stack) plan_containers(in, p);
     plan_idle(in, p);
@@ -280,8 +275,7 @@ void migration_plan(const struct migration_input *in, struct migration *p) {
     for (size_t i = 0; i < in->app->n_secrets; i++) plan_content(in, in->app->secrets[i], false, p);
     for (size_t i = 0; i < in->app->n_configs; i++) plan_content(in, in->app->configs[i], true, p);
     migration__volumes(in, p);
-    found_say(&p->notes,
-              "logs, and files that containers have written outside of volumes, do not move");
+    found_say(&p->notes, "logs and files written outside volumes are not migrated");
 }
 
 void migration_fini(struct migration *p) {

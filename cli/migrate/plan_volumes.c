@@ -5,7 +5,7 @@
 #include "proto/check.h"
 #include "proto/template.h"
 
-#define OR_SKIP "--skip-volume %s goes on without copying it"
+#define OR_SKIP "--skip-volume %s continues without copying it"
 
 /* Where a volume's files go. */
 struct destination {
@@ -37,7 +37,7 @@ static void check_sharers(const struct migration_input *in, const char *name, st
             if (!str_eq(shape_text(mount, "Name"), name)) continue;
             if (found_runs(other) && shape_flag(mount, "RW"))
                 found_say(&p->obstacles,
-                          "%s is not of the app, and may write to the volume %s: stop it first",
+                          "%s is not part of the app and may write to the volume %s: stop it first",
                           found_name(other), name);
             else
                 found_say(&p->notes,
@@ -56,9 +56,10 @@ static bool is_joined(const Orlop__Service *s) {
 static bool check_anonymous(const struct migration_input *in, const char *name, const char *path,
                             const struct destination *d, struct migration *p) {
     const char *why = NULL;
-    if (is_joined(found_service_in(in->app, d->service))) why = "it shares another's namespace";
-    if (shape_flag(in->ours, "Cluster")) why = "in a cluster that ties no container to this node";
-    if (shape_flag(in->found, "Stack")) why = "Swarm deletes that with its task";
+    if (is_joined(found_service_in(in->app, d->service))) why = "it shares a container's namespace";
+    if (shape_flag(in->ours, "Cluster"))
+        why = "such a volume does not pin its container to this node";
+    if (shape_flag(in->found, "Stack")) why = "Swarm deletes it with its task";
     if (why && !in->is_empty(path))
         found_say(&p->obstacles, "%s has files in an anonymous volume at %s, and %s; " OR_SKIP,
                   d->service, d->target, why, name);
@@ -78,7 +79,7 @@ static void plan_copy(const struct migration_input *in, const char *name,
             create_push(json_object_get(p->steps, "Volumes"), json_pack("{s:s}", "To", d->to));
         return;
     }
-    if (elsewhere) found_say(&p->notes, "the volume %s is used where it is, and not copied", name);
+    if (elsewhere) found_say(&p->notes, "the volume %s is used in place, not copied", name);
     if (elsewhere && (declares || exists)) return;
     if (*d->to && is_planned(p, "To", d->to)) {
         if (!is_planned(p, "From", name))
@@ -87,14 +88,15 @@ static void plan_copy(const struct migration_input *in, const char *name,
     }
     if (!str_eq(shape_text(its, "Driver"), "local") || (!elsewhere && *path != '/') || declares ||
         (*d->to && !check_is_name(d->to, CHECK_RESOURCE_NAME_MAX))) {
-        found_say(&p->obstacles, "the volume %s is no plain folder on both sides; " OR_SKIP, name,
-                  name);
+        found_say(&p->obstacles,
+                  "the volume %s must be a local directory in both Docker and Orlop; " OR_SKIP,
+                  name, name);
         return;
     }
     if (exists)
         found_say(&p->obstacles,
-                  "Orlop has a volume %s already: 'orlop volume rm %s' deletes it; " OR_SKIP, d->to,
-                  d->to, name);
+                  "volume %s already exists in Orlop: 'orlop volume rm %s' deletes it; " OR_SKIP,
+                  d->to, d->to, name);
     if (!*d->to && !check_anonymous(in, name, path, d, p)) return;
     if (!elsewhere) check_sharers(in, name, p);
     create_push(json_object_get(p->steps, "Volumes"),
@@ -147,12 +149,13 @@ static void check_other_nodes(const struct migration_input *in, struct migration
             const char *name = shape_text(mount, "Source"), *service = shape_text(task, "Service");
             bool volume = str_eq(shape_text(mount, "Type"), "volume");
             if (str_eq(shape_text(mount, "Type"), "bind"))
-                found_say(&p->notes, "%s mounts %s of another node: Orlop's node needs that, too",
-                          service, name);
+                found_say(
+                    &p->notes,
+                    "%s mounts %s on another node: the path must also exist on its Orlop node",
+                    service, name);
             else if (volume && *name && !strv_has(in->skipped, name) &&
                      !swarm_get(mount, "VolumeOptions.DriverConfig.Options.device"))
-                found_say(&p->obstacles,
-                          "%s has its volume %s on the node %s, which is not this one; " OR_SKIP,
+                found_say(&p->obstacles, "%s has its volume %s on another node (%s); " OR_SKIP,
                           service, name, node, name);
         }
     }

@@ -26,7 +26,7 @@ static json_t *absolute(const char *path) {
 
 static int add_path(json_t *list, const char *path) {
     json_t *whole = str_eq(path, "-") ? NULL : absolute(path);
-    if (!whole) return cli_fail(EXIT_USAGE, "'%s' is no file that could be read again", path);
+    if (!whole) return cli_fail(EXIT_USAGE, "'%s' is not a file that can be read again", path);
     create_push(list, whole);
     return 0;
 }
@@ -108,7 +108,7 @@ static int use_named(const struct project_flags *flags, const json_t *found, str
         r = add_path(json_object_get(s->place, "EnvFiles"), flags->env_files.v[i]);
     if (!r) s->app = load_app(found, s, NULL, &p->notes, &p->obstacles, &differences);
     for (size_t i = 0; i < differences.n; i++)
-        found_say(&p->notes, "not as it runs now: %s", differences.v[i]);
+        found_say(&p->notes, "differs from the running app: %s", differences.v[i]);
     strv_fini(&differences);
     return r;
 }
@@ -140,8 +140,8 @@ static bool use_own(const json_t *found, struct migration *p, struct source *s) 
     if (!wrong.n) s->app = app;
     for (size_t i = 0; s->app && i < notes.n; i++) found_say(&p->notes, "%s", notes.v[i]);
     for (size_t i = 0; i < wrong.n && i < DIFFERENCES_SAID; i++)
-        found_say(&p->notes, "its own files are not used%s: %s",
-                  app ? ", they are not what runs" : "", wrong.v[i]);
+        found_say(&p->notes, "the project's files are not used%s: %s",
+                  app ? ", as they differ from the running app" : "", wrong.v[i]);
     strv_fini(&notes);
     strv_fini(&wrong);
     return s->app;
@@ -176,8 +176,9 @@ static int use_made(const json_t *found, const char *output, struct migration *p
     if (!r) s->made = text_of(buf_str(&json), shape_text(found, "Name"));
     if (!r && !p->obstacles.n) s->app = load_app(found, s, s->made, &p->notes, &p->obstacles, NULL);
     if (!r && !s->app)
-        found_say(&p->obstacles,
-                  "--dry-run --output FILE writes what there is: mend it, and give it by -f");
+        found_say(
+            &p->obstacles,
+            "write the generated file with --dry-run --output FILE, fix it, and pass it with -f");
     buf_fini(&json);
     json_decref(file);
     return r;
@@ -194,7 +195,7 @@ int source_choose(const struct cli *cli, const json_t *found, const char *output
 static int say_planted(const char *path) {
     return cli_fail(
         EXIT_FAILED,
-        "another user has put %s into a shared folder: name another place with --output", path);
+        "another user created %s in a shared directory: choose another path with --output", path);
 }
 
 /* Those of PATH. Whose they are can replace the file before `up` reads it. Who works in one has chosen it. */
@@ -206,7 +207,7 @@ static int make_folders(const char *path) {
         if (here && str_starts(here, folder) && (!here[n] || here[n] == '/')) continue;
         int r = fd_mkdirs(AT_FDCWD, folder, 0755);
         if (r == 0 && (r = owner_check(folder)) == -EPERM) return say_planted(folder);
-        if (r < 0) return cli_fail(EXIT_FAILED, "make %s: %s", folder, err_text(r));
+        if (r < 0) return cli_fail(EXIT_FAILED, "create %s: %s", folder, err_text(r));
     }
     return 0;
 }
@@ -223,7 +224,8 @@ int source_write(const struct source *s) {
     if (r == 0 && str_eq(before, s->made)) return 0;
     if (r != -ENOENT)
         return cli_fail(EXIT_FAILED,
-                        "%s is there already: use it with -f, or name another with --output", path);
+                        "%s already exists: use it with -f, or choose another path with --output",
+                        path);
     /* It has the values of the containers' variables. */
     r = fd_replace_file(AT_FDCWD, path, s->made, strlen(s->made), 0600);
     return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", path, err_text(r)) : 0;

@@ -114,8 +114,8 @@ static int check_owners(const json_t *info) {
     const json_t *options = json_object_get(info, "SecurityOptions");
     if (!found_has(options, "name=rootless") && !found_has(options, "name=userns")) return 0;
     return cli_fail(EXIT_FAILED,
-                    "this Docker is rootless or remaps users, so its volumes would come "
-                    "with wrong owners: move by hand, see 'orlop help migration'");
+                    "this Docker is rootless or remaps users, so copied volumes would have the "
+                    "wrong owners: migrate manually, see 'orlop help migration'");
 }
 
 int survey_app(const struct engine *e, const char *name, json_t **ret) {
@@ -127,8 +127,8 @@ int survey_app(const struct engine *e, const char *name, json_t **ret) {
                        found_text(o.info, "Swarm.NodeID")));
     if (!r && !app)
         r = cli_fail(EXIT_NOT_FOUND,
-                     "Docker has no Compose project %s, nor a stack of which it is a manager: "
-                     "'orlop migrate' lists them",
+                     "Docker has no Compose project %s and manages no such stack: 'orlop migrate' "
+                     "lists them",
                      name);
     if (!r) r = check_owners(o.info);
     if (!r && shape_flag(app, "Stack")) r = read_stack(e, &o, found);

@@ -119,7 +119,7 @@ static int follow_one(struct follow *f, struct restarted *c, Orlop__LifeVerb ver
         judge(c, verb, now);
         if (verb != ORLOP__LIFE_VERB__LIFE_STOP) show(f);
         if (c->state == PROGRESS_BUSY && now >= give_up)
-            return cli_fail(EXIT_DEPLOYMENT, "%s is not there yet: %s", c->was->name,
+            return cli_fail(EXIT_DEPLOYMENT, "timed out waiting for %s: %s", c->was->name,
                             str_empty(c->now->waiting) ? c->now->status->reason : c->now->waiting);
     }
     return 0;

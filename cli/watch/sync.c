@@ -117,7 +117,7 @@ static int put_file(struct pack *p, const char *path) {
         return n < 0 ? 0 : put_header(p, m); /* gone meanwhile: the next event tells */
     }
     if (why || fstat(fd, &st) < 0) { /* the others are copied all the same */
-        (void) cli_fail(EXIT_FAILED, "%s is left out: %s", path, err_text(why ? why : errno));
+        (void) cli_fail(EXIT_FAILED, "skipping %s: %s", path, err_text(why ? why : errno));
         return 0;
     }
     if (!S_ISREG(st.st_mode)) return 0;
@@ -198,7 +198,7 @@ int sync_files(struct cli *cli, const struct trigger *t, const struct strv *chan
                const struct strv *containers, size_t *ret_reached) {
     const char *dir = getenv("TMPDIR");
     auto_fd int tar = open(str_empty(dir) ? "/tmp" : dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (tar < 0) return cli_fail(EXIT_FAILED, "a place for the changes: %s", err_text(-errno));
+    if (tar < 0) return cli_fail(EXIT_FAILED, "create a temporary file: %s", err_text(-errno));
     int r = sync_pack(t, changed, tar);
     bool packed = r == 0;
     for (size_t i = 0; i < containers->n && packed && r != EXIT_INTERRUPTED; i++) {

@@ -63,11 +63,10 @@ static int add_watch(struct watch_tree *t, const char *path, struct err *err) {
     int wd = inotify_add_watch(t->fd, path, interesting | IN_EXCL_UNLINK);
     if (wd < 0 && errno == ENOSPC)
         return err_say(err, -ENOSPC,
-                       "there are more folders than may be watched: 'sysctl -w "
-                       "fs.inotify.max_user_watches=524288' lets you, or `ignore` those without "
-                       "sources");
+                       "too many directories to watch: run 'sysctl -w "
+                       "fs.inotify.max_user_watches=524288', or add directories to `ignore`");
     if (wd < 0 && errno == EACCES) {
-        fprintf(stderr, "orlop: %s may not be read: what changes there is not seen\n", path);
+        fprintf(stderr, "orlop: cannot watch %s: permission denied\n", path);
         return 0;
     }
     if (wd < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "watch %s", path);

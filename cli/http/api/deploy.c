@@ -164,7 +164,7 @@ static void write_app(struct call *c) {
     Orlop__RequestId id;
     if (d->before->removing_volumes) { /* taken back, the app would go on with its old data */
         reply_status(c, 409, -EBUSY,
-                     "%s is being removed with its volumes: it can start anew after that",
+                     "%s is being removed with its volumes; retry when the removal is complete",
                      d->app->name);
         return;
     }
@@ -184,7 +184,7 @@ static void write_app(struct call *c) {
     if (orphans.n)
         add_issue_at(
             c, "",
-            "the app has services that the file has not: they stay, as `remove_orphans` is not set",
+            "the app has services that are not in the file; set `remove_orphans` to remove them",
             true);
     send_write(c, &q);
     struct strv *const all[] = {&only, &keep, &ranked, &failed, &orphans};
@@ -259,8 +259,7 @@ static void note_pull(struct deploying *d) {
 
 static void note_missing(struct call *c, const char *why) {
     const struct deploying *d = c->data;
-    auto_free char *text =
-        need(mem_printf("there is no image '%s' on any node: %s", d->image, why));
+    auto_free char *text = need(mem_printf("image '%s' not found on any node: %s", d->image, why));
     add_issue_at(c, d->path, text, false);
 }
 
@@ -285,8 +284,8 @@ static void on_nodes_answered(struct call *c) {
               (*m->lost_on && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && !never))) {
         *d->digest = m->digest;
     } else if (never) {
-        note_missing(c, d->policy.built ? "nothing is built here; 'orlop build' does that"
-                                        : "its `pull_policy` lets no registry be asked");
+        note_missing(c, d->policy.built ? "the API does not build images; run 'orlop build'"
+                                        : "its `pull_policy` does not allow a pull");
     } else if (d->wish->dry_run) {
         note_pull(d);
     } else {
@@ -351,8 +350,8 @@ static void read_files(struct call *c) {
         return;
     }
     if (!has_place(d)) {
-        call_fail(c, &(struct err){.code = -EAGAIN,
-                                   .text = "other deployments are under way: ask again"});
+        call_fail(c,
+                  &(struct err){.code = -EAGAIN, .text = "too many concurrent deployments; retry"});
         return;
     }
     list_add_tail(&under_way, &d->link);
@@ -380,7 +379,7 @@ void deploy_begin(struct call *c, const struct api_call *what, ProtobufCMessage 
     const Orlop__DeployRequest *wish = (void *) request;
     (void) what;
     if (wish->n_files + wish->n_compose + wish->n_profiles + wish->n_logins > DEPLOY_FILES_MAX) {
-        reply_status(c, 413, -E2BIG, "a request has at most %d files, profiles and logins",
+        reply_status(c, 413, -E2BIG, "too many files, profiles and logins (at most %d)",
                      DEPLOY_FILES_MAX);
         return;
     }

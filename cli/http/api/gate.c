@@ -56,12 +56,12 @@ int gate_read_bearer(const struct gate_headers *h, uint8_t ret_secret[static TOK
     const char *token = in_header ? h->authorization + strlen(scheme)
                                   : behind_prefix(h->protocols, "bearer.", words[0]);
     const char *tenant = h->tenant ? h->tenant : behind_prefix(h->protocols, "tenant.", words[1]);
-    if (!token) return err_say(err, -ENOKEY, "this needs the header 'Authorization: Bearer TOKEN'");
+    if (!token) return err_say(err, -ENOKEY, "missing header 'Authorization: Bearer TOKEN'");
     if (token_api_parse(token, ret_secret) < 0)
         return err_say(err, -ENOKEY,
-                       "this is no token of the API: 'orlop token create --api' makes one");
+                       "invalid API token: create one with 'orlop token create --api'");
     if (tenant && (strlen(tenant) >= TENANT_NAME_MAX || !str_is_utf8(tenant, strlen(tenant))))
-        return err_say(err, -EINVAL, "no tenant has such a name");
+        return err_say(err, -EINVAL, "invalid tenant name");
     snprintf(ret_tenant, TENANT_NAME_MAX, "%s", tenant ? tenant : "");
     return 0;
 }

@@ -31,8 +31,8 @@ static int read_unsigned(struct reading *r, const json_t *j, uint64_t most, uint
     *ret = (uint64_t) n;
     if (json_is_integer(j) && n >= 0 && *ret <= most) return 0;
     if (json_is_string(j) && str_to_u64(json_string_value(j), most, ret) == 0) return 0;
-    return not_as_wanted(r, most == UINT32_MAX ? "a whole number of 0 to 4294967295 is wanted"
-                                               : "a whole number of 0 or more is wanted");
+    return not_as_wanted(r, most == UINT32_MAX ? "expected an integer from 0 to 4294967295"
+                                               : "expected a non-negative integer");
 }
 
 static int read_signed(struct reading *r, const json_t *j, int64_t most, int64_t *ret) {
@@ -42,8 +42,8 @@ static int read_signed(struct reading *r, const json_t *j, int64_t most, int64_t
     *ret = json_integer_value(j);
     if (json_is_integer(j) && *ret <= most && *ret >= -most - 1) return 0;
     if (!text || str_to_u64(text + minus, (uint64_t) most, &n) < 0)
-        return not_as_wanted(r, most == INT32_MAX ? "a whole number of 32 bits is wanted"
-                                                  : "a whole number is wanted");
+        return not_as_wanted(r, most == INT32_MAX ? "expected a 32-bit integer"
+                                                  : "expected an integer");
     *ret = minus ? -(int64_t) n : (int64_t) n;
     return 0;
 }
@@ -54,7 +54,7 @@ static int read_u32(struct reading *r, const ProtobufCFieldDescriptor *f, const 
     if (render_is_address(f->name))
         return json_is_string(j) && str_to_ipv4(json_string_value(j), ret) == 0
                    ? 0
-                   : not_as_wanted(r, "an address as 10.0.0.1 is wanted");
+                   : not_as_wanted(r, "expected an IPv4 address");
     int e = read_unsigned(r, j, UINT32_MAX, &n);
     *ret = (uint32_t) n;
     return e;
@@ -74,7 +74,7 @@ static int read_enum(struct reading *r, const ProtobufCEnumDescriptor *d, const 
         *ret = d->values[i].value;
         return 0;
     }
-    return not_as_wanted(r, "this is none of its names, which openapi.json lists");
+    return not_as_wanted(r, "unknown value; openapi.json lists the valid ones");
 }
 
 static int hex_digit(char c) {
@@ -85,12 +85,11 @@ static int hex_digit(char c) {
 
 static int read_bytes(struct reading *r, const ProtobufCFieldDescriptor *f, const json_t *j,
                       ProtobufCBinaryData *ret) {
-    static const char wanted[] = "bytes are wanted, two hexadecimal digits each";
+    static const char wanted[] = "expected hex-encoded bytes";
     const char *text = json_string_value(j);
     size_t len = json_string_length(j);
     bool plain = render_is_text(f);
-    if (!text || (!plain && len % 2))
-        return not_as_wanted(r, plain ? "a string is wanted" : wanted);
+    if (!text || (!plain && len % 2)) return not_as_wanted(r, plain ? "expected a string" : wanted);
     ret->data = (uint8_t *) arena_strndup(r->arena, text, len);
     if (!ret->data) return too_large(r);
     ret->len = plain ? len : len / 2;
@@ -103,14 +102,14 @@ static int read_bytes(struct reading *r, const ProtobufCFieldDescriptor *f, cons
 }
 
 static int read_string(struct reading *r, const json_t *j, char **ret) {
-    if (!json_is_string(j)) return not_as_wanted(r, "a string is wanted");
+    if (!json_is_string(j)) return not_as_wanted(r, "expected a string");
     *ret = arena_strdup(r->arena, json_string_value(j));
     return *ret ? 0 : too_large(r);
 }
 
 static int read_real(struct reading *r, ProtobufCType type, const json_t *j, void *ret) {
     double n = json_number_value(j);
-    if (!json_is_number(j) || n > 1e38 || n < -1e38) return not_as_wanted(r, "a number is wanted");
+    if (!json_is_number(j) || n > 1e38 || n < -1e38) return not_as_wanted(r, "expected a number");
     if (type == PROTOBUF_C_TYPE_FLOAT)
         *(float *) ret = (float) n;
     else
@@ -131,7 +130,7 @@ static int read_value(struct reading *r, const ProtobufCFieldDescriptor *f, json
         return read_message(r, f->descriptor, j, ret);
     case PROTOBUF_C_TYPE_BOOL:
         *(protobuf_c_boolean *) ret = json_is_true(j);
-        return json_is_boolean(j) ? 0 : not_as_wanted(r, "true or false is wanted");
+        return json_is_boolean(j) ? 0 : not_as_wanted(r, "expected true or false");
     case PROTOBUF_C_TYPE_ENUM:
         return read_enum(r, f->descriptor, j, ret);
     case PROTOBUF_C_TYPE_UINT32:
@@ -165,7 +164,7 @@ bool message_is_map(const ProtobufCFieldDescriptor *f) {
 
 static int read_list(struct reading *r, const ProtobufCFieldDescriptor *f, json_t *j, char *base) {
     size_t n = json_array_size(j), size = render_size_of(f->type), at = strlen(r->path);
-    if (!json_is_array(j)) return not_as_wanted(r, "an array is wanted");
+    if (!json_is_array(j)) return not_as_wanted(r, "expected an array");
     char *all = arena_alloc(r->arena, (n + 1) * size);
     int e = all ? 0 : too_large(r);
     for (size_t i = 0; !e && i < n; i++) {
@@ -180,7 +179,7 @@ static int read_list(struct reading *r, const ProtobufCFieldDescriptor *f, json_
 static int read_map(struct reading *r, const ProtobufCFieldDescriptor *f, json_t *j, char *base) {
     const char *key;
     json_t *value;
-    if (!json_is_object(j)) return not_as_wanted(r, "an object is wanted");
+    if (!json_is_object(j)) return not_as_wanted(r, "expected an object");
     json_t *pairs = need(json_array());
     json_object_foreach(j, key, value) {
         ensure(json_array_append_new(pairs, json_pack("{s:s, s:O}", "key", key, "value", value)) ==
@@ -197,7 +196,7 @@ static int read_field(struct reading *r, const ProtobufCFieldDescriptor *f, json
         return (message_is_map(f) ? read_map : read_list)(r, f, j, base);
     if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         memcpy(&chosen, base + f->quantifier_offset, sizeof chosen);
-        if (chosen) return not_as_wanted(r, "it excludes a field before it");
+        if (chosen) return not_as_wanted(r, "conflicts with an earlier field");
         memcpy(base + f->quantifier_offset, &f->id, sizeof f->id);
     }
     return read_value(r, f, j, base + f->offset);
@@ -208,7 +207,7 @@ static int read_message(struct reading *r, const ProtobufCMessageDescriptor *d, 
     size_t at = strlen(r->path);
     const char *key;
     json_t *value;
-    if (!json_is_object(j)) return not_as_wanted(r, "an object is wanted");
+    if (!json_is_object(j)) return not_as_wanted(r, "expected an object");
     *ret = arena_alloc(r->arena, d->sizeof_message);
     if (!*ret) return too_large(r);
     protobuf_c_message_init(d, *ret);
@@ -216,7 +215,7 @@ static int read_message(struct reading *r, const ProtobufCMessageDescriptor *d, 
         const ProtobufCFieldDescriptor *f =
             d->n_fields ? protobuf_c_message_descriptor_get_field_by_name(d, key) : NULL;
         snprintf(r->path + at, sizeof r->path - at, "%s%.64s", at ? "." : "", key);
-        if (!f) return not_as_wanted(r, "there is no such field");
+        if (!f) return not_as_wanted(r, "no such field");
         int e = json_is_null(value) ? 0 : read_field(r, f, value, (char *) *ret);
         if (e < 0) return e;
     }
@@ -240,7 +239,7 @@ void *message_of_text(const ProtobufCMessageDescriptor *desc, const char *text, 
                     : need(json_object());
     if (j) return message_of(desc, j, a, err);
     (void) err_say(err, -EINVAL,
-                   "the request is no JSON, or has a key twice, at line %d, column %d", why.line,
+                   "invalid JSON or duplicate key in the request at line %d, column %d", why.line,
                    why.column);
     return NULL;
 }
@@ -249,18 +248,18 @@ static int add_parameter(const ProtobufCMessageDescriptor *desc, json_t *to, con
                          const char *text, struct err *err) {
     const ProtobufCFieldDescriptor *f =
         desc->n_fields ? protobuf_c_message_descriptor_get_field_by_name(desc, name) : NULL;
-    if (!f) return err_say(err, -EINVAL, "%.64s: there is no such field", name);
+    if (!f) return err_say(err, -EINVAL, "%.64s: no such field", name);
     bool flag = f->type == PROTOBUF_C_TYPE_BOOL && (str_eq(text, "true") || str_eq(text, "false"));
     json_t *value = flag ? json_boolean(*text == 't') : json_string(text),
            *before = json_object_get(to, name);
-    if (!value) return err_say(err, -EINVAL, "%s: this is not UTF-8", name);
+    if (!value) return err_say(err, -EINVAL, "%s: invalid UTF-8", name);
     if (f->label == PROTOBUF_C_LABEL_REPEATED && before) {
         ensure(json_array_append_new(before, value) == 0);
         return 0;
     }
     if (f->label == PROTOBUF_C_LABEL_REPEATED) value = json_pack("[o]", value);
     ensure(json_object_set_new(to, name, value) == 0);
-    return before ? err_say(err, -EINVAL, "%s: it is given twice", name) : 0;
+    return before ? err_say(err, -EINVAL, "%s: duplicate parameter", name) : 0;
 }
 
 void *message_of_query(const ProtobufCMessageDescriptor *desc, const struct strv *query,

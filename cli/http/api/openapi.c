@@ -111,13 +111,13 @@ static json_t *parameters(json_t *schemas, const struct api_call *call, bool que
 static json_t *success(json_t *schemas, const struct api_call *call) {
     json_t *answer = call->answer ? schema_of_message(schemas, call->answer) : NULL;
     if (api_call_is_socket(call))
-        return json_pack(
-            "{s:s, s:o, s:o, s:o*}", "description",
-            "A WebSocket. The first message is x-request. Bytes are binary messages; with an "
-            "x-output, those from the server begin with 1 for stdout or 2 for stderr. "
-            "Text messages are x-input; from the server x-output, else x-input, or an Error.",
-            "x-request", schema_of_message(schemas, call->request), "x-input",
-            schema_of_message(schemas, api_call_input(call)), "x-output", answer);
+        return json_pack("{s:s, s:o, s:o, s:o*}", "description",
+                         "A WebSocket. The first message is x-request. Data travels in binary "
+                         "messages; if x-output is defined, those from the server begin with 1 for "
+                         "stdout or 2 for stderr. The client's text messages are x-input. The "
+                         "server's are x-output (x-input if undefined) or an Error.",
+                         "x-request", schema_of_message(schemas, call->request), "x-input",
+                         schema_of_message(schemas, api_call_input(call)), "x-output", answer);
     if (call->flow == FLOW_MANY)
         return json_pack(
             "{s:s, s:o, s:o}", "description",
@@ -130,18 +130,17 @@ static json_t *success(json_t *schemas, const struct api_call *call) {
 
 static json_t *operation(json_t *schemas, const struct api_call *call, bool get, bool open) {
     bool socket = api_call_is_socket(call), upload = call->flow == FLOW_UPLOAD;
-    json_t *o =
-        need(json_pack("{s:o, s:[s#], s:o, s:o, s:{s:o, s:{s:s}}}", "operationId",
-                       json_sprintf("%s%s", get && !socket ? "get-" : "", call->name), "tags",
-                       call->name, (int) strcspn(call->name, "-"), "description",
-                       json_sprintf("For %s%s.",
-                                    open            ? "anybody"
-                                    : call->viewers ? "viewers and admins"
-                                                    : "admins",
-                                    call->tenants && !open ? ", also those of a tenant" : ""),
-                       "parameters", parameters(schemas, call, upload || (get && !socket)),
-                       "responses", socket ? "101" : "200", success(schemas, call), "default",
-                       "$ref", "#/components/responses/Error"));
+    json_t *o = need(json_pack("{s:o, s:[s#], s:o, s:o, s:{s:o, s:{s:s}}}", "operationId",
+                               json_sprintf("%s%s", get && !socket ? "get-" : "", call->name),
+                               "tags", call->name, (int) strcspn(call->name, "-"), "description",
+                               json_sprintf("For %s%s.",
+                                            open            ? "anybody"
+                                            : call->viewers ? "viewers and admins"
+                                                            : "admins",
+                                            call->tenants && !open ? ", including tenants" : ""),
+                               "parameters", parameters(schemas, call, upload || (get && !socket)),
+                               "responses", socket ? "101" : "200", success(schemas, call),
+                               "default", "$ref", "#/components/responses/Error"));
     if (open) put(o, "security", json_array());
     if (!get)
         put(o, "requestBody",

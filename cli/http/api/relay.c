@@ -52,7 +52,7 @@ static void on_uploaded(struct call *c, const struct err *err) {
     else if (r->answer)
         reply_message(c, r->answer);
     else
-        reply_status(c, 502, -EBADMSG, "the scheduler's answer is malformed");
+        reply_status(c, 502, -EBADMSG, "malformed response from the scheduler");
 }
 
 void relay_upload(struct call *c, const struct api_call *what, ProtobufCMessage *request) {

@@ -68,7 +68,7 @@ static void try_older(struct call *c) {
     else if (++r->tried < r->newest->n_kept)
         ask_revision(c, r->newest->kept[r->tried], &r->old, try_older);
     else
-        reply_status(c, 404, -ENOENT, "no revision of %s that is kept has %s other than now",
+        reply_status(c, 404, -ENOENT, "no stored revision of %s differs from the current one in %s",
                      r->wish->app, r->wish->n_services ? r->wish->services[0] : "anything");
 }
 
@@ -86,7 +86,7 @@ void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessag
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     (void) what;
     if (wish->n_services > ROLLBACK_NAMES_MAX) { /* before the copy, which outlasts this turn */
-        reply_status(c, 413, -E2BIG, "a request has at most %d names", ROLLBACK_NAMES_MAX);
+        reply_status(c, 413, -E2BIG, "too many service names (at most %d)", ROLLBACK_NAMES_MAX);
         return;
     }
     struct rollback *r = c->data = need(arena_alloc(&c->arena, sizeof *r));

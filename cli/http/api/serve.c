@@ -136,7 +136,8 @@ static ProtobufCMessage *read_request(struct call *c, const struct api_call *wha
     ProtobufCMessage *m = NULL;
     http_query_all(c->http, &query);
     if (in_query ? len : query.n)
-        (void) err_say(err, -EINVAL, "GET has its fields in the query, POST in the body");
+        (void) err_say(err, -EINVAL,
+                       "send fields in the query for GET and uploads, otherwise in the body");
     else if (in_query)
         m = message_of_query(what->request, &query, a, err);
     else
@@ -183,7 +184,7 @@ static void give_place(struct call *c) {
                                    : SERVE_OF_VIEWERS;
     if (!http_vouch(c->http, admin ? "" : *who->tenant ? who->tenant : PACE_VIEWERS, most)) {
         call_fail(c, &(struct err){.code = -EMFILE,
-                                   .text = "too many connections are open with such tokens"});
+                                   .text = "too many open connections for this tenant or role"});
         return;
     }
     bearers_add(c);
@@ -198,7 +199,7 @@ static void admit(struct call *c, const struct gate_headers *h, const struct api
     if (!e->open)
         (void) !gate_read_bearer(h, c->bearer.secret, c->bearer.tenant, &err);
     else if (http_body_len(c->http) > SERVE_LOGIN_MAX)
-        (void) err_say(&err, -E2BIG, "the request's body is too large");
+        (void) err_say(&err, -E2BIG, "the request body is too large");
     if (err.code) {
         call_fail(c, &err);
         return;
@@ -221,20 +222,19 @@ static void begin_request(struct call *c) {
     const struct api_call *what = find_call(http_path(r), &e);
     c->arena.budget = REPLY_ARENA_BYTES;
     if (!secure && !gate_is_loopback(h.host)) {
-        reply_status(c, 403, -EPERM,
-                     "without TLS this is 127.0.0.1 or localhost, and has no other name");
+        reply_status(c, 403, -EPERM, "without TLS, the Host header must be 127.0.0.1 or localhost");
     } else if (!what && (get || str_eq(http_method(r), "HEAD"))) {
         www_serve(c); /* a link to the page may stand anywhere */
     } else if (!gate_is_own_site(&h, secure)) {
         reply_status(c, 403, -EPERM, "requests from other sites are refused");
     } else if (!what) {
-        reply_status(c, 404, -ENOENT, "there is no such path");
+        reply_status(c, 404, -ENOENT, "no such endpoint");
     } else if (get ? !api_call_takes_get(what) : !post || api_call_is_socket(what)) {
         const char *allowed = api_call_is_socket(what)   ? "GET"
                               : api_call_takes_get(what) ? "GET, POST"
                                                          : "POST";
         http_set_header(c->http, "Allow", allowed);
-        reply_status(c, 405, -EINVAL, "%s takes %s", what->name, allowed);
+        reply_status(c, 405, -EINVAL, "%s accepts only %s", what->name, allowed);
     } else {
         http_set_header(c->http, "Cache-Control", "no-store");
         admit(c, &h, what, &e);

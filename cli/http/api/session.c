@@ -63,9 +63,9 @@ void session_login(struct call *c, const struct api_call *what, ProtobufCMessage
     Orlop__RequestId id;
     (void) what;
     if (token_api_parse(login->link, c->bearer.secret) < 0) {
-        call_fail(c, &(struct err){
-                         .code = -ENOKEY,
-                         .text = "this link is not whole: 'orlop dashboard' gives another one"});
+        call_fail(c,
+                  &(struct err){.code = -ENOKEY,
+                                .text = "invalid login link: run 'orlop dashboard' for a new one"});
         return;
     }
     struct session *s = begin_session(c);

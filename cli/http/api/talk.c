@@ -86,7 +86,7 @@ static void on_piped(struct call *c, const uint8_t *body, size_t len) {
 
 static int pass_request(struct call *c, struct talk *t, struct arena *a, struct err *err) {
     if (t->held.kind != FRAMES_TEXT)
-        return err_say(err, -EINVAL, "the first message is the request, as text");
+        return err_say(err, -EINVAL, "the first message must be the request, as text");
     const ProtobufCMessage *m =
         message_of_text(t->what->request, t->held.data, t->held.len, a, err);
     if (!m) return err->code;
@@ -177,7 +177,7 @@ void talk_begin(struct call *c, const struct api_call *what, ProtobufCMessage *r
         !gate_lists(http_header(c->http, "Sec-WebSocket-Version"), "13") ||
         !frames_accept(http_header(c->http, "Sec-WebSocket-Key"), accept)) {
         http_set_header(c->http, "Sec-WebSocket-Version", "13");
-        reply_status(c, 426, -EPROTO, "%s is a WebSocket", what->name);
+        reply_status(c, 426, -EPROTO, "%s requires a WebSocket", what->name);
         return;
     }
     struct talk *t = c->data = need(arena_alloc(&c->arena, sizeof *t));

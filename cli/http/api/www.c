@@ -81,8 +81,8 @@ void www_serve(struct call *c) {
         give_file(c, small ? small : plain, type);
     else if (str_eq(path, "/"))
         call_answer_text(c, 404, "text/plain",
-                         "The page is left out: this Orlop was built without npm. The API is "
+                         "The dashboard is not included: Orlop was built without npm. The API is "
                          "described at /api/v1/openapi.json.\n");
     else
-        reply_status(c, 404, -ENOENT, "there is no such path");
+        reply_status(c, 404, -ENOENT, "no such endpoint");
 }
