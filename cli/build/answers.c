@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What the translation of a Dockerfile asks: about files, stages and images. */
+/* Callbacks through which the Dockerfile translator queries files, stages and images. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

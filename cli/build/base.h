@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/base.h - this machine's images as Buildah may take them, without a copy.
- *
- * Role     writes an "additional image store" of containers/storage: a folder of links to unpacked layers, and
- *          documents about them. Layers have the same ids each time: Buildah's cache builds on them.
- * Thread   one. Memory: a few KiB an image.
- */
+/* Exposes the node's images to Buildah without copying them, as an "additional image store" of containers/storage: a
+ * directory of symlinks to unpacked layers, with JSON metadata. Layer IDs are stable, because Buildah's cache refers
+ * to them. Uses a few KiB of memory per image. */
 #ifndef ORLOP_CLI_BUILD_BASE_H
 #define ORLOP_CLI_BUILD_BASE_H
 
@@ -16,44 +13,44 @@
 #include "runtime/base/err.h"
 #include "runtime/base/paths.h"
 
-/* What the last step in the history of a base begins with, before its digest, until result.h takes it out. */
+/* Precedes the digest in a base image's last history entry, until result.h removes it. */
 #define BUILD_BASE_MARK "orlop-base "
 
 struct build_base {
-    char dir[PATHS_FULL_MAX];    /* ours, new */
-    char images[PATHS_FULL_MAX]; /* the node's store */
+    char dir[PATHS_FULL_MAX];    /* a new directory for this build */
+    char images[PATHS_FULL_MAX]; /* the node's image store */
     char made[PATHS_FULL_MAX];   /* made.h */
     json_t *layers, *list;
     json_t *added; /* digest -> manifest */
-    bool adds;     /* one of those that were added has ONBUILD ADD */
+    bool adds;     /* an added image has ONBUILD ADD */
 };
 
-/* Any node may say anything in a list, and layers become paths here. ALL loses its names, and its layers are read
- * from this machine's store: none, of an image that is not there. Those of a tenant's that were left out stay so. */
+/* Sanitizes ALL, which comes from untrusted nodes, because layers become paths here. Drops the names and reads the
+ * layers from the local store (none if the image is absent). Omitted tenant layers stay omitted. */
 void build_base_sift(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a);
 void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a);
 
-/* With the layers of ALL that are on this machine and not a tenant's, and no image yet. */
+/* Creates the store with the local, non-tenant layers of ALL, and no images. */
 must_use int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all,
                              struct err *err);
-/* FROM NAME finds IMAGE from now on. -ENOENT: it is not on this machine. */
+/* Makes FROM NAME resolve to IMAGE. -ENOENT: the image is not on this node. */
 must_use int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const char *name,
                             struct err *err);
 void build_base_close(struct build_base *b);
 
-bool build_base_is_digest(const char *text); /* which may be NULL */
-/* Is the blob here, and everybody's? */
+bool build_base_is_digest(const char *text); /* TEXT may be NULL */
+/* True if the blob is stored here and is not private to tenants. */
 bool build_base_is_public(const struct build_base *b, const char *digest);
-/* Have only tenants brought the blob? Then an archive has to have it. */
+/* True if only tenants supplied the blob; an imported archive must then include it. */
 bool build_base_is_private(const struct build_base *b, const char *digest);
 
-/* A document of the store among its blobs; new reference, NULL with ERR. */
+/* Parses a JSON blob of the image store. Returns a new reference, or NULL with ERR. */
 json_t *build_base_document(const struct build_base *b, const char *digest, struct err *err);
 
-/* The config of the image DIGEST; new reference. NULL: it is not here. */
+/* The config of image DIGEST as a new reference; NULL if it is not stored here. */
 json_t *build_base_config(const struct build_base *b, const char *digest);
 
-/* Does the cache of Buildah in ROOT build on layers that are gone? Every command of it would fail. */
+/* True if Buildah's cache in ROOT refers to removed layers, which makes every Buildah command fail. */
 bool build_base_lost(const struct build_base *b, const char *root);
 
 #endif

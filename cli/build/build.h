@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/build.h - images of Dockerfiles, made by Buildah and put into the store of this machine.
- *
- * Role     STATE/build is Buildah's place: its cache, and a folder for each build that runs. Base images are neither
- *          pulled by it nor copied for it; only new layers come out.
- * Thread   one.
- */
+/* Builds images from Dockerfiles with Buildah and imports them into this node's store. STATE/build holds Buildah's
+ * cache and a directory per running build. Buildah neither pulls nor copies base images, and exports only new
+ * layers. Single-threaded. */
 #ifndef ORLOP_CLI_BUILD_BUILD_H
 #define ORLOP_CLI_BUILD_BUILD_H
 
@@ -15,15 +12,15 @@
 
 struct build_options {
     bool quiet;
-    bool no_cache, pull;     /* as if the Compose file said so */
-    const struct strv *args; /* "NAME=VALUE", or a name of our environment; NULL: none */
-    struct strv *done;       /* services that have been built: not again */
+    bool no_cache, pull;     /* as the Compose keys */
+    const struct strv *args; /* "NAME=VALUE", or an environment variable's name; may be NULL */
+    struct strv *done;       /* services already built, which are skipped */
 };
 
-/* The image of SERVICE of P. 0 or an exit code, the reason printed. */
+/* Builds the image of SERVICE. Returns 0, or an exit code after printing the error. */
 must_use int build_service(struct cli *cli, struct client *c, struct compose_project *p,
                            const char *service, const struct build_options *o);
-/* The same without a Compose file: also says the image's digest. */
+/* Builds without a Compose file, and also prints the image's digest. */
 must_use int build_with(struct cli *cli, struct client *c, const struct compose_build *b,
                         const struct build_options *o);
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/build_internal.h - one build, as the files that make it share it.
- *
- * Thread   one.
- */
+/* The state of one build, shared by the files in this directory. */
 #ifndef ORLOP_CLI_BUILD_BUILD_INTERNAL_H
 #define ORLOP_CLI_BUILD_BUILD_INTERNAL_H
 
@@ -21,7 +18,7 @@ struct build {
     enum import_says says;
     char program[PROGRAM_PATH_MAX];
     char store[PATHS_FULL_MAX]; /* STATE/build */
-    char dir[PATHS_FULL_MAX];   /* of this one */
+    char dir[PATHS_FULL_MAX];   /* this build's directory */
     char cache[PATHS_FULL_MAX + 8], run[PATHS_FULL_MAX], own[PATHS_FULL_MAX + 8];
     char dockerfile[PATHS_FULL_MAX + 16], ignorefile[PATHS_FULL_MAX + 16], id[PATHS_FULL_MAX + 8],
         inlined[PATHS_FULL_MAX + 8], runtime[PATHS_FULL_MAX + 16], views[PATHS_FULL_MAX + 8];
@@ -32,29 +29,28 @@ struct build {
     const Orlop__ImageListAnswer *images;
     struct build_base base;
     struct strv named;   /* dockerfile.h */
-    struct strv given;   /* names of images that it may take */
-    struct strv digests; /* of each of those */
+    struct strv given;   /* names of the images that Buildah may use */
+    struct strv digests; /* parallel to GIVEN */
     struct strv ignored; /* patterns of the context's .dockerignore */
     struct strv folders; /* call.h */
     struct strv known;   /* "STAGE=DIGEST" */
-    char *seen;          /* the context, as it is built */
+    char *seen;          /* path of the filtered context */
     bool open_source;    /* dockerfile.h */
 };
 
-/* An exit code; the reason is printed. Of build.c. */
-must_use int build__give_image(struct build *b,
-                               const char *name); /* FROM NAME finds it from now on */
-must_use int build__make(struct build *b);        /* the Dockerfile that is written */
+/* These two return an exit code, and print any error. */
+must_use int build__give_image(struct build *b, const char *name); /* makes FROM NAME resolve */
+must_use int build__make(struct build *b); /* builds the translated Dockerfile */
 
-/* From now on WHAT names its secrets and ssh keys as Buildah can take them. */
+/* Rewrites the secret and SSH key paths in B->what to ones that Buildah accepts. */
 must_use int build__give_files(struct build *b, struct err *err);
 
-/* Write down which files of this machine the next call of Buildah has. */
+/* Writes the list of host paths that the next Buildah run can access. */
 must_use int build__show(const struct build *b, struct err *err);
 
-/* The folders that it takes from, shown to it without what is left out. */
+/* Prepares filtered views of the build's context directories. */
 must_use int build__open_views(struct build *b, const char *dockerfile, struct err *err);
-/* Who answers what the Dockerfile's translation asks. -ECANCELED from it: the reason is printed. */
+/* Fills in the translator's callbacks. They return -ECANCELED if the error is already printed. */
 void build__answers(struct build *b, struct dockerfile_asks *ret);
 
 #endif

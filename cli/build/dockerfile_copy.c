@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* COPY and ADD. Buildah takes the names that a pattern has found for patterns again: a COPY that means names like
- * "[id]", or leaves something out, becomes one of a part of the context that has nothing else. */
+/* Translates COPY and ADD. Buildah treats matched names as patterns again, so a COPY that matches names like "[id]",
+ * or has exclusions, reads from a view that contains only the wanted files. */
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `RUN --mount`: where it goes is for step.h to say, which knows WORKDIR. */
+/* Translates `RUN --mount`. step.h resolves the targets, because it knows WORKDIR. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

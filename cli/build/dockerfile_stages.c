@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The stages that an image needs. Docker does not look at the others: their bases are not pulled, and what they copy or
- * mount need not be there. */
+/* Finds the stages that the target needs. As in Docker, other stages' base images are not pulled, and their sources
+ * need not exist. */
 #include <errno.h>
 #include <stdint.h>
 #include <string.h>

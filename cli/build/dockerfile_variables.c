@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What ARG and ENV say, for what Buildah before 1.33 does not do: `${V%.*}` and its kind, and variables in a heredoc of
- * COPY. They are replaced here, or refused where the file alone does not say what they are. */
+/* Tracks ARG and ENV to expand what Buildah before 1.33 cannot: modifiers such as `${V%.*}`, and variables in COPY
+ * heredocs. Values that the Dockerfile alone does not determine are rejected. */
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/filter.h - the system calls of a step.
- *
- * Role     Buildah's seccomp profile is made for containers within containers, and a step is this machine's uid 0. It
- *          would have root's keyring and the kernel's log, and in a user namespace mount our cgroups to write to them.
- * Thread   [any]. Pure.
- */
+/* Tightens the seccomp profile of build steps. Buildah's profile allows nested containers, and a step runs as the
+ * host's uid 0. It could otherwise reach root's keyring and the kernel log, and mount writable cgroups in a user
+ * namespace. */
 #ifndef ORLOP_CLI_BUILD_FILTER_H
 #define ORLOP_CLI_BUILD_FILTER_H
 
 #include <jansson.h>
 
-/* Take these from PROFILE, `linux.seccomp` of a config.json. NULL, of a privileged step, stays so. */
+/* Removes those calls from PROFILE, the `linux.seccomp` of a config.json (NULL for a privileged step). */
 void filter_narrow(json_t *profile);
 
 #endif

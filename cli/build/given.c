@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The files of secrets and ssh keys, under names that Buildah can take: DIR/given/N where their own will not do. */
+/* Exposes secret and SSH key files as DIR/given/N if Buildah cannot use their real paths. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>

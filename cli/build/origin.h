@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/origin.h - whether what Buildah mounts into a step belongs to the build.
- *
- * Role     Buildah 1.28 follows links of an image or a context on this machine. By then it has bound what it found
- *          below BUNDLE/mnt, so the kernel's table of mounts says what that is.
- * Thread   [any]. Pure.
- */
+/* Checks that the source of a step's mount belongs to the build. Buildah 1.28 resolves symlinks in images and
+ * contexts on the host. It has already bound the result below BUNDLE/mnt, so the mount table shows the real source.
+ * No I/O. */
 #ifndef ORLOP_CLI_BUILD_ORIGIN_H
 #define ORLOP_CLI_BUILD_ORIGIN_H
 
@@ -12,10 +9,10 @@
 #include <stdint.h>
 
 struct origin {
-    const char *path; /* without links */
-    uint64_t mount;   /* the id of the one that it is in */
+    const char *path; /* symlinks resolved */
+    uint64_t mount;   /* ID of the containing mount */
     bool folder;
-    bool of_cache; /* the Dockerfile asks for a cache mount: no other may lead to one */
+    bool of_cache; /* declared as a cache mount; no other mount may resolve to a cache */
 };
 
 /* MOUNTINFO: the text of /proc/self/mountinfo. BUNDLE: the step's, STATE/build/tmp/NAME, without links. */

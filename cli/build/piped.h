@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/piped.h - secrets that come from a pipe, and stay in memory.
- *
- * Role     Buildah copies a secret to the disk for each step. So it gets a stand-in: a file with a random name in it.
- *          The secret goes by a memfd to the room (room.h), whose root is a tmpfs, and lies there under that name.
- *          The step (step.h) mounts it where Buildah would mount the stand-in.
- * Thread   one.
- */
+/* Keeps piped build secrets off the disk. Buildah copies each secret to disk for every step, so it gets a
+ * placeholder file that contains a random name. The secret travels in a memfd to the sandbox (room.h), and is stored
+ * under that name in its tmpfs root. step.h mounts it instead of the placeholder. */
 #ifndef ORLOP_CLI_BUILD_PIPED_H
 #define ORLOP_CLI_BUILD_PIPED_H
 
@@ -13,16 +9,16 @@
 
 enum { PIPED_MAX = 1 << 20, PIPED_NAME = 32 };
 
-/* Add what PATH gives to the memfd ALL; RET is the stand-in's text. PATH is read once: later builds get the same. */
+/* Appends PATH's content to the memfd ALL; RET is the placeholder. PATH is read once and cached for later builds. */
 must_use int piped_add(int all, const char *path, char ret[static PIPED_NAME + 1]);
 
-/* In the room, once it has its root. */
+/* Call in the sandbox, after changing its root. */
 must_use int piped_unpack(int all, struct err *err);
 
-/* In a step. If SOURCE is a stand-in, *RET is a file with the secret, and SOURCE's owner and mode (mem_free). */
+/* In a step: if SOURCE is a placeholder, *RET (mem_free) names the secret, with SOURCE's owner and mode. */
 must_use int piped_swap(const char *source, char **ret, struct err *err);
 
-/* In a step, before it writes PATH, which may have a secret: if there are piped ones, it becomes a link into memory. */
+/* In a step, before writing a secret to PATH: makes PATH a symlink into tmpfs if any secret is piped. */
 must_use int piped_divert(const char *path, struct err *err);
 
 #endif

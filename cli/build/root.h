@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/root.h - the root of a room (room.h): of this machine's files it has those of a list, and no others.
- *
- * Role     Buildah is root, and follows paths that an image chooses. Here they lead nowhere. The root is a tmpfs; each
- *          path of the list means in it what it means outside, with the links on its way. One that is not there is
- *          passed over.
- * Thread   one.
- * Disk     DIR/shown: the list.
- */
+/* The build sandbox's root file system: a tmpfs with an allowlist of host paths, because Buildah runs as root and
+ * follows paths that an image controls. Each listed path resolves as on the host, including symlinks. Missing paths
+ * are skipped. The list is stored in DIR/shown. */
 #ifndef ORLOP_CLI_BUILD_ROOT_H
 #define ORLOP_CLI_BUILD_ROOT_H
 
@@ -17,16 +12,16 @@ enum { ROOT_LIST_MAX = 64 << 20 };
 
 enum root_way {
     ROOT_READ = 'r',
-    ROOT_FILE = 'f',  /* to read; a folder is there, but empty */
-    ROOT_ABOVE = 'a', /* to read, but what is mounted below it stays as it is */
+    ROOT_FILE = 'f',  /* read-only; a directory appears empty */
+    ROOT_ABOVE = 'a', /* read-only, but submounts keep their mode */
     ROOT_WRITE = 'w',
 };
 
-/* A later one lies on top. PATH may be NULL or relative: then it is none. */
+/* Later entries are mounted on top. A NULL or relative PATH is ignored. */
 void root_add(struct buf *list, enum root_way way, const char *path);
 must_use int root_note(const struct buf *list, const char *dir, struct err *err);
 
-/* In a mount namespace of its own, with its own /proc: leave all else behind. The root is made on DIR/empty. */
+/* Builds the root on DIR/empty and switches to it. Requires a private mount namespace and /proc. */
 must_use int root_enter(const char *dir, struct err *err);
 
 #endif

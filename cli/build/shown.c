@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* All that Buildah has of this machine's files (root.h). What is not named here is not there for it. */
+/* The allowlist of host paths that Buildah can access (root.h). */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>

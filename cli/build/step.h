@@ -1,25 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/step.h - what runs the steps for Buildah: crun, with what Docker gives a RUN and Buildah does not.
- *
- * Role     Buildah calls it as its OCI runtime. A mount whose target begins with STEP_MOUNT (dockerfile.h writes
- *          them) goes where it belongs: relative to WORKDIR, or into a variable. What such a mount left where nothing
- *          was is removed: Buildah itself would remove what was there before, too. HOME is the user's.
- *          A step that would get files of this machine (origin.h) does not run. Its system calls: filter.h.
- *          Unless it is privileged, it opens only the devices that our containers do.
- * Thread   one.
- */
+/* The OCI runtime that Buildah calls: a wrapper around crun that makes RUN behave as in Docker.
+ * It resolves STEP_MOUNT targets (from dockerfile.h) relative to WORKDIR or into variables, and removes only the
+ * mount points that they created; Buildah would also remove existing ones. It sets the user's HOME, rejects mounts
+ * of host files (origin.h) and filters system calls (filter.h). An unprivileged step can open only the devices that
+ * containers can. */
 #ifndef ORLOP_CLI_BUILD_STEP_H
 #define ORLOP_CLI_BUILD_STEP_H
 
-/* STEP_MOUNT DIGEST "/t=" TARGET: a mount. STEP_MOUNT DIGEST "/e=" NAME: its content is the value of NAME. The
- * digest is there for Buildah's cache alone, which looks at the text of a step. */
+/* STEP_MOUNT DIGEST "/t=" TARGET is a mount; STEP_MOUNT DIGEST "/e=" NAME sets variable NAME to the content. The
+ * digest only serves as a key for Buildah's cache. */
 #define STEP_MOUNT "/.orlop/"
-#define STEP_FROM_NOTHING "0" /* in place of the digest: it is of no image and no context */
-#define STEP_MODE "m"         /* and octal digits, in place of the digest: the mode of a cache */
-#define STEP_NO_NETWORK STEP_MOUNT "no-network" /* the target of a mount that says just that */
+#define STEP_FROM_NOTHING "0"                   /* as DIGEST: the source is no image or context */
+#define STEP_MODE "m"                           /* plus octal digits, as DIGEST: a cache's mode */
+#define STEP_NO_NETWORK STEP_MOUNT "no-network" /* marker for --network=none */
 #define STEP_VERB "--as-runtime"
 
-/* The process. Does not return but with an exit code. */
+/* Entry point of the wrapper. Returns an exit code. */
 int step_main(int argc, char **argv);
 
 #endif

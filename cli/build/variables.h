@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/variables.h - variables of a Dockerfile, as BuildKit reads them: `$V`, `${V:-x}`, `${V%.*}`, `${V//a/b}`.
- *
- * Role     what a text becomes, where the file alone says it. An image that FROM names has variables, too, so a name
- *          that the file does not set has a value that is not known, unless the image is "scratch".
- * Thread   [any]. Pure.
- */
+/* Expands Dockerfile variables as BuildKit does: `$V`, `${V:-x}`, `${V%.*}`, `${V//a/b}`. A variable that the
+ * Dockerfile does not set is unknown, since any base image except "scratch" may set it. No I/O. */
 #ifndef ORLOP_CLI_BUILD_VARIABLES_H
 #define ORLOP_CLI_BUILD_VARIABLES_H
 
@@ -16,7 +12,7 @@
 
 struct variables {
     struct strv all; /* "NAME=VALUE"; "NAME": its value is not known */
-    bool whole;      /* no other one has a value */
+    bool whole;      /* all other variables are known to be unset */
 };
 
 /* VALUE NULL: not known. */
@@ -25,15 +21,15 @@ void variables_set(struct variables *v, const char *name, size_t n, const char *
 const char *variables_find(const struct variables *v, const char *name, size_t n);
 
 struct variables_text {
-    const char *at; /* goes on; after a failure what it could not do */
+    const char *at; /* the cursor; after a failure, the error's position */
     char escape;
-    bool quotes; /* ' and " mean something; in heredocs they do not */
+    bool quotes; /* interpret ' and "; false in heredocs */
 };
 
-/* All of T's text, in *ret (mem_free). -ENODATA: a value is not known; -EINVAL: it is nothing that BuildKit knows. */
+/* Expands all of T into *RET (mem_free). -ENODATA: a value is unknown; -EINVAL: invalid syntax. */
 must_use int variables_expand(const struct variables *v, struct variables_text *t, char **ret,
                               struct err *err);
-/* The same for the variable that T is at, and no more. */
+/* Expands only the variable at T's cursor. */
 must_use int variables_expand_one(const struct variables *v, struct variables_text *t, char **ret,
                                   struct err *err);
 

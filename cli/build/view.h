@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/build/view.h - a folder as a build sees it: without what `.dockerignore` leaves out.
- *
- * Role     Buildah is never told what to leave out: it takes names for patterns, and loses files of `app/[id]`. It
- *          gets an overlay of the folder instead, with nothing copied, where that is not there; what a step
- *          writes into it is gone with the build.
- * Thread   one. views_mount: in the room (room.h), where the mounts end with the build.
- * Disk     DIR/N/{source,hidden,work,seen} for each folder that is mounted, and for each mount within it.
- */
+/* A view is an overlay mount of a context directory that hides what `.dockerignore` excludes. Buildah's own filter
+ * treats names as patterns and loses files in `app/[id]`. Nothing is copied, and writes are discarded after the
+ * build. Each directory and submount uses DIR/N/{source,hidden,work,seen}. */
 #ifndef ORLOP_CLI_BUILD_VIEW_H
 #define ORLOP_CLI_BUILD_VIEW_H
 
@@ -16,24 +11,24 @@
 struct view {
     const char *context;         /* absolute; the patterns are relative to it */
     const struct strv *patterns; /* of its .dockerignore */
-    const char *root;        /* relative to the context: the part that is meant; "" = all of it */
-    const struct strv *more; /* patterns relative to the root; NULL: none */
+    const char *root;            /* a subdirectory of the context; "" for all of it */
+    const struct strv *more;     /* patterns relative to the root; NULL: none */
 };
 
-/* Make the next number below DIR the place of V; *ret_seen: where it will be (mem_free). */
+/* Prepares V in the next free DIR/N. *RET_SEEN is its future mount point (mem_free). */
 must_use int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct err *err);
 
-/* All that was prepared in DIR. */
+/* Mounts all views prepared in DIR. Call in the sandbox (room.h), so that they end with the build. */
 must_use int views_mount(const char *dir, struct err *err);
 
-/* A number that changes with what is at PATH of V: names, modes and content. -ENOENT: nothing is there. */
+/* Hashes the names, modes and content at PATH. -ENOENT: PATH does not exist. */
 must_use int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
                          struct err *err);
 
-/* The paths that a COPY of GLOB means, in order; none is no failure. */
+/* Lists the paths that a COPY of GLOB matches, in order. An empty result is not an error. */
 must_use int view_find(const struct view *v, const char *glob, struct strv *ret, struct err *err);
 
-/* Is it a folder? A link that leads out of the context is none. */
+/* False for a symlink that leaves the context. */
 bool view_is_dir(const struct view *v, const char *path);
 
 #endif

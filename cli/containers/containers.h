@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/containers/containers.h - the containers that a verb is about: of an app, or those that are named.
- *
- * Thread   one.
- */
+/* Lists the containers that a command applies to, by app or by name. */
 #ifndef ORLOP_CLI_CONTAINERS_H
 #define ORLOP_CLI_CONTAINERS_H
 
@@ -12,10 +9,10 @@
 struct containers_query {
     char *app;                /* NULL: of all apps */
     const struct args *names; /* services or containers; none, or NULL: all */
-    bool all;                 /* ended ones too */
+    bool all;                 /* include stopped containers */
 };
 
-/* Each container once, as it is now, by name; in A. 0 or an exit code, with the reason printed. */
+/* Lists each container once, sorted by name, in A. Returns 0, or an exit code after printing the error. */
 must_use int containers_list(struct client *c, const struct containers_query *q, struct arena *a,
                              Orlop__TaskListAnswer **ret);
 

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/containers/forwarder.h - `orlop port-forward`: each connection to a socket of ours becomes a stream to a container.
- *
- * Role     the scheduler chooses the container anew for each. While there is none, or no place at its node, a connection
- *          waits for FORWARDER_PATIENCE_MS; nothing is read of it meanwhile.
- * Thread   one.
- * Limits   FORWARDER_MAX connections; more wait in the kernel.
- */
+/* `orlop port-forward`: tunnels each local connection to a container that the scheduler picks for it. A connection
+ * waits unread for up to FORWARDER_PATIENCE_MS for a container, or for capacity on its node. Connections beyond
+ * FORWARDER_MAX wait in the listen queue. Single-threaded. */
 #ifndef ORLOP_CLI_CONTAINERS_FORWARDER_H
 #define ORLOP_CLI_CONTAINERS_FORWARDER_H
 
@@ -14,7 +10,7 @@
 
 enum { FORWARDER_MAX = 512, FORWARDER_PATIENCE_MS = 30000 };
 
-/* Until ^C, or until C has lost its scheduler; all connections are closed then. LISTENER is borrowed, and does not block. */
+/* Runs until ^C or until C disconnects, then closes all connections. LISTENER is borrowed and non-blocking. */
 void forwarder_run(struct client *c, int listener, const Orlop__PortForwardRequest *q);
 
 #endif

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/containers/live.h - what containers take at this moment, once or again each second: `stats`, `top`.
- *
- * Role     asks which containers there are and what they take; redraws in place on a terminal, until ^C.
- * Thread   one.
- */
+/* Polls container resource usage for `stats` and `top`, once or every second. Redraws in place on a terminal. */
 #ifndef ORLOP_CLI_LIVE_H
 #define ORLOP_CLI_LIVE_H
 
@@ -11,15 +7,14 @@
 
 struct live_look {
     const Orlop__TaskListAnswer *containers;
-    const Orlop__TaskUsageAnswer *now,
-        *before; /* BEFORE: a moment ago; what had not started is not in it */
+    const Orlop__TaskUsageAnswer *now, *before; /* the previous sample; lacks newly started tasks */
 };
 
 struct live {
     struct containers_query of;
-    bool processes;                                        /* ask for them */
-    bool rates;                                            /* the first look has one before it */
-    bool stream;                                           /* until ^C */
+    bool processes; /* also fetch process lists */
+    bool rates;     /* take two samples before the first output */
+    bool stream;    /* until ^C */
     int (*print)(void *ctx, const struct live_look *look); /* an exit code */
     void *ctx;
 };
@@ -27,7 +22,7 @@ struct live {
 /* An exit code. */
 int live_run(struct cli *cli, const struct live *l);
 
-/* What TASK takes; NULL: it does not run. */
+/* The usage of TASK; NULL if it is not running. */
 const Orlop__TaskUsage *live_usage(const Orlop__TaskUsageAnswer *a, const char *task);
 
 #endif

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/containers/transfer.h - files of this machine at one end of a pipe, a container's at the other.
- *
- * Role     a child of ours packs or unpacks the tar, so that neither end waits for the other; begin it before
- *          there is a client (it is a copy of us), and end it with transfer_end.
- * Thread   one.
- */
+/* The local end of a file copy to or from a container. A child process packs or unpacks the tar stream, so neither
+ * end blocks the other. Start a transfer before opening a client, because it forks, and finish it with transfer_end. */
 #ifndef ORLOP_CLI_TRANSFER_H
 #define ORLOP_CLI_TRANSFER_H
 
@@ -18,14 +14,14 @@ struct transfer {
     pid_t pid; /* 0: there is none */
 };
 
-/* A file of ours as a tar: read it from *RET. 0 or an exit code. */
+/* Packs the local PATH as a tar stream, readable from *RET. Returns 0 or an exit code. */
 must_use int transfer_read(const char *path, bool follow, struct transfer *ret);
-/* The tar of a container's FROM becomes PATH, or gets into it when that is a folder. OWNERS: as the tar says; else all
- * is ours. */
+/* Unpacks the tar of a container's FROM as PATH, or into PATH if that is a directory. OWNERS preserves the archive's
+ * file owners. */
 must_use int transfer_write(const char *from, const char *path, bool owners, struct transfer *ret);
-/* The same tar comes by IN, which is borrowed: read it from *RET, as far as it has nothing but FROM. */
+/* Passes that tar from IN (borrowed) to *RET, as long as it contains only FROM. */
 must_use int transfer_pass(const char *from, int in, struct transfer *ret);
-/* After the last byte. An exit code; the reason was printed. */
+/* Call after the last byte. Returns an exit code, and prints any error. */
 int transfer_end(struct transfer *t);
 
 #endif

@@ -1,26 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/dev/cluster.h - `orlop dev --nodes N`: a cluster to try things out, on one machine.
- *
- * Role     machines made of namespaces (machine.h), what is between them (lan.h), and the commands
- *          that a person would type on them to make a cluster. Its state goes with it.
- * Thread   one. All functions: 0 or an exit code, the reason printed.
- */
+/* `orlop dev --nodes N`: a disposable cluster on one host. Creates simulated nodes (machine.h) and their network
+ * (lan.h), and joins them with the ordinary commands. Functions return 0, or an exit code after printing the error. */
 #ifndef ORLOP_CLI_DEV_CLUSTER_H
 #define ORLOP_CLI_DEV_CLUSTER_H
 
 #include "cli/link/pools.h"
 #include "machine.h"
 
-/* There is one in RUN and STATE, or what is left of one. */
+/* True if RUN and STATE hold a cluster or its remains. */
 bool cluster_is_there(const struct paths *p);
 
-/* Until all N machines are joined. SIGNALS is readable once it shall be given up. */
+/* Blocks until all N nodes have joined. Aborts when SIGNALS becomes readable. */
 must_use int cluster_start(struct cli *cli, unsigned n, const struct pools_wish *pools,
                            int signals);
-/* All of it, whatever has been killed before. */
+/* Removes the whole cluster, even if parts of it were killed. */
 must_use int cluster_stop(const struct paths *p);
 
-/* A power cut of NODE, and power again. */
+/* Simulate a power failure of NODE, and power it on again. */
 must_use int cluster_kill(const struct paths *p, const char *node);
 must_use int cluster_revive(const struct paths *p, const char *node);
 

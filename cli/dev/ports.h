@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/dev/ports.h - the machines' TCP ports on the host's loopback: what listens in a machine on every
- * address or on loopback is held on 127.0.0.1 and ::1 of the host, and each connection goes on in a
- * machine that has the port, in turn.
- *
- * Thread   [loop]. A socket belongs for ever to the network namespace in which it was made: so one
- *          process has some in each, without any device or rule between them.
- * Limits   RELAYS_MAX connections; more are ended at once.
- */
+/* Forwards the simulated nodes' wildcard and loopback TCP ports from the host's 127.0.0.1 and ::1, round-robin among
+ * the nodes that listen. A socket stays in the network namespace that created it, so no device or firewall rule is
+ * needed. Connections beyond RELAYS_MAX are closed. Event loop only. */
 #ifndef ORLOP_CLI_DEV_PORTS_H
 #define ORLOP_CLI_DEV_PORTS_H
 
@@ -21,16 +16,16 @@ struct ports {
     int host, here; /* network namespaces */
     const struct machine *machines;
     unsigned n, relays, turn;
-    int failed; /* why a look has failed last; said once */
+    int failed; /* the last scan error, logged once */
 };
 
-/* MACHINES stay the caller's. HOST: the namespace for the listeners, HERE: this process's. */
+/* MACHINES is borrowed. HOST is the listeners' namespace, HERE is this process's. */
 void ports_init(struct ports *p, uv_loop_t *loop, int host, int here,
                 const struct machine *machines, unsigned n);
-/* Look which there are now. */
+/* Rescans the nodes' listening ports. */
 void ports_look(struct ports *p);
 
-/* The TCP ports of FAMILY that anybody on loopback reaches, where DIAG was made: a socket of NETLINK_SOCK_DIAG. */
+/* Lists the TCP ports of FAMILY reachable on loopback in the namespace of DIAG, a NETLINK_SOCK_DIAG socket. */
 int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port), void *ctx);
 
 #endif

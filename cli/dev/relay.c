@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* An end reads, the other one writes that, then the first reads on. The end of the one's stream ends
- * the other's; an error on either closes both. */
+/* Each side reads again only after the other has written the data. EOF is propagated; an error closes both sides. */
 #include "relay.h"
 
 #include <stdbool.h>

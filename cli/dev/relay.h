@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/dev/relay.h - carries the bytes of one TCP connection to another, both ways.
- *
- * Thread   [loop]. Limits: RELAY_BUFFER bytes each way; who reads slowly is waited for.
- */
+/* A bidirectional TCP relay with backpressure and RELAY_BUFFER bytes per direction. Event loop only. */
 #ifndef ORLOP_CLI_DEV_RELAY_H
 #define ORLOP_CLI_DEV_RELAY_H
 
@@ -11,8 +8,8 @@
 
 enum { RELAY_BUFFER = 16 << 10 };
 
-/* Accept LISTENER's next connection and connect FD (TAKES, also on failure; negative: there is none,
- * so the client is sent away) to TO. ON_END comes once, later. */
+/* Accepts LISTENER's next connection and connects FD to TO. TAKES FD, also on failure; a negative FD disconnects the
+ * client. ON_END is called once, asynchronously. */
 void relay_start(uv_stream_t *listener, int fd, const struct sockaddr_in *to,
                  void (*on_end)(void *ctx), void *ctx);
 

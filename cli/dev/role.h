@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/dev/role.h - the processes behind a cluster on one machine: `orlop dev --as machine|lan`, in a
- * session of their own, each known by the lock that it holds on RUN/ROLE.lock.
- *
- * Thread   one.
- */
+/* The development cluster's daemons, `orlop dev --as machine|lan`. Each runs in its own session and is identified by
+ * its lock on RUN/ROLE.lock. */
 #ifndef ORLOP_CLI_DEV_ROLE_H
 #define ORLOP_CLI_DEV_ROLE_H
 
@@ -14,10 +11,9 @@
 /* Start ROLE for P and wait until it is ready. 0 or an exit code, the reason printed. */
 must_use int role_start(const struct paths *p, const char *role);
 
-/* In the role: leave the process that was started, which ends. Returns in the child. */
+/* In the daemon: forks and exits the parent. Returns in the child. */
 must_use int role_leave_parent(void);
-/* In the role: take RUN/ROLE.lock, tell who waits that it is ready, and say the rest to
- * RUN/logs/ROLE.log. */
+/* In the daemon: takes RUN/ROLE.lock, signals readiness, and logs to RUN/logs/ROLE.log from then on. */
 must_use int role_ready(const struct paths *p, const char *role);
 
 #endif

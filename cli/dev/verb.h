@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/dev/verb.h - what `orlop dev` does when several nodes are meant.
- *
- * Thread   one.
- */
+/* The multi-node options of `orlop dev`. */
 #ifndef ORLOP_CLI_DEV_VERB_H
 #define ORLOP_CLI_DEV_VERB_H
 
@@ -11,17 +8,16 @@
 
 enum { DEV_ONE_MACHINE = UINT32_MAX };
 
-/* As they were given. */
 struct dev_cluster {
     uint32_t nodes; /* else DEV_ONE_MACHINE */
     const char *kill, *revive;
-    const char *as; /* this process is one of a cluster's */
+    const char *as; /* internal: run as a daemon (role.h) */
     struct pools_wish pools;
 };
 
 /* 0 or EXIT_USAGE. */
 must_use int dev_cluster_check(const struct dev_cluster *d, const struct usage *u, bool stop);
-/* By these options, or because there is a cluster already. */
+/* True if the options select a cluster, or one already exists. */
 bool dev_cluster_is_meant(const struct cli *cli, const struct dev_cluster *d);
 /* An exit code. */
 int dev_cluster_run(struct cli *cli, const struct dev_cluster *d, bool detach, bool stop);

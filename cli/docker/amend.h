@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/amend.h - what `update`, `connect` and `disconnect` make of the app of a container by itself.
- *
- * Role     each takes a body as its shape has read it, and changes APP, with new parts in A. What the body says is read as
- *          create.h reads the same. A negative errno with a sentence; APP is of no use then.
- * Thread   [any]. Pure.
- */
+/* Applies Docker's `update`, `connect` and `disconnect` to the app of a standalone container. Each function takes a
+ * body validated by shape_read, interprets it like create.h, and modifies APP, allocating in A. On failure it
+ * returns a negative errno, and APP must be discarded. No I/O. */
 #ifndef ORLOP_CLI_DOCKER_AMEND_H
 #define ORLOP_CLI_DOCKER_AMEND_H
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Config and HostConfig of a container, field by field as create.c takes them: who makes a container anew sends them
- * back. What says the same in two ways is said in one (NanoCpus, not CpuQuota). */
+/* Renders a container's Config and HostConfig as the inverse of create.c, because clients send them back to recreate
+ * it. Equivalent settings use one form (NanoCpus, not CpuQuota). */
 #include <string.h>
 
 #include "cli/cli.h"

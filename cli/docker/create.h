@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/create.h - what Docker's API is asked to make, as an app of one service.
- *
- * Role     the body of POST /containers/create becomes a Compose file, and that a manifest: each field is read, checked
- *          and refused as the key that means the same. A field that has none is refused by its name, unless it says what
- *          is so anyway.
- * Thread   [any]. Pure.
- */
+/* Converts the body of POST /containers/create to a Compose file, and then to an app with one service. Each field is
+ * validated as the equivalent Compose key. A field with no equivalent is rejected by name, unless it asks for the
+ * default. No I/O. */
 #ifndef ORLOP_CLI_DOCKER_CREATE_H
 #define ORLOP_CLI_DOCKER_CREATE_H
 
@@ -15,57 +11,56 @@
 #include "proto/arena.h"
 
 struct docker_wish {
-    const char *container, *app; /* names; CONTAINER is the service's, too */
+    const char *container, *app; /* CONTAINER also names the service */
     json_t *image;               /* its `Config`, for labels, ports and volumes; NULL: not known */
-    /* Containers that the body names (docker_others), by those words: as `inspect` has them. */
+    /* Each name from docker_others -> that container's `inspect` output. */
     const json_t *others;
     int64_t now_ms;
-    bool as_service; /* volumes without a name stay without one */
+    bool as_service; /* do not generate names for anonymous volumes */
 };
 
-/* *RET is in A. WARNINGS, a list: texts about what has no effect are added. -EINVAL with a sentence that names the field. */
+/* Allocates *RET in A, and appends to the array WARNINGS for ignored fields. -EINVAL: ERR names the field. */
 must_use int docker_create(const json_t *body, const struct docker_wish *wish, struct arena *a,
                            Orlop__App **ret, json_t *warnings, struct err *err);
 
-/* Only the Compose file, a new reference; NULL: ERR says why. What is joined by `container:` is left out. */
+/* Returns only the Compose file, without `container:` modes. A new reference, or NULL with ERR. */
 json_t *docker_container_file(const json_t *body, const struct docker_wish *wish, struct err *err);
 
-/* The words by which BODY, as its shape has read it, names other containers: an object of nulls. */
+/* The other containers that the validated BODY refers to, as the keys of an object. */
 json_t *docker_others(const json_t *body);
 
-/* What the container's own fields have no place for: a label of the service, DOCKER_MADE = words with commas between them.
- * Without it the container is of a Compose file. */
+/* A service label that marks a container as created through the Docker API. Its value is a comma-separated list of
+ * the flags that the manifest has no field for. */
 #define DOCKER_MADE "orlop.docker-api"
-#define DOCKER_CREATED DOCKER_MADE ".created" /* another one: milliseconds since 1970 */
-/* Is WORD among them? NULL: is the label there? */
+#define DOCKER_CREATED DOCKER_MADE ".created" /* a label: Unix time in ms */
+/* True if the label contains WORD; with WORD NULL, if the label exists. */
 bool docker_made(Orlop__KeyValue *const *labels, size_t n, const char *word);
-/* Each is a flag of the body; ends with NULL. */
+/* Maps the body's flags to those words; NULL-terminated. */
 extern const struct docker_word {
     const char *field, *word;
     bool of_host; /* of HostConfig */
 } docker_words[];
 
-/* Members of HostConfig that a manifest says in other words. An annotation DOCKER_MADE has them as they were sent. */
+/* HostConfig fields that the manifest normalizes. The annotation DOCKER_MADE keeps their original values. */
 extern const char *const docker_sent_members[]; /* ends with NULL */
 json_t *docker_sent(const Orlop__Service *s);   /* a new reference; NULL: S has none */
 void docker_keep_sent(Orlop__Service *s, const json_t *host, struct arena *a);
 
-/* `Links` as they were SENT, in Docker's words for the container NAME. A new reference. */
+/* Formats the `Links` in SENT as Docker does for container NAME. A new reference. */
 json_t *docker_shown_links(const json_t *sent, const Orlop__Service *s, const char *name);
 
-/* Annotations for `inspect` alone, each JSON. */
-#define DOCKER_NOTE_LINKED                                                                         \
-    DOCKER_MADE ".linked"                      /* so many variables, the last ones, are of links */
-#define DOCKER_NOTE_UNSET DOCKER_MADE ".unset" /* names in `Env` without a value */
-#define DOCKER_NOTE_OPTIONS DOCKER_MADE ".options"             /* a network -> `DriverOpts` */
+/* JSON annotations, used only by `inspect`. */
+#define DOCKER_NOTE_LINKED DOCKER_MADE ".linked"   /* number of trailing link variables */
+#define DOCKER_NOTE_UNSET DOCKER_MADE ".unset"     /* names in `Env` without a value */
+#define DOCKER_NOTE_OPTIONS DOCKER_MADE ".options" /* a network -> `DriverOpts` */
 json_t *docker_note(const Orlop__Service *s, const char *key); /* a new reference; NULL: none */
-/* VALUE is taken. */
+/* TAKES VALUE. */
 void docker_set_note(Orlop__Service *s, const char *key, json_t *value, struct arena *a);
-/* ENDPOINT NULL: it has none. */
+/* ENDPOINT may be NULL. */
 void docker_keep_options(Orlop__Service *s, const char *network, const json_t *endpoint,
                          struct arena *a);
 
-/* A volume that the body gives no name has one of 64 digits, and this label. */
+/* An anonymous volume gets a 64-digit name and this label. */
 #define DOCKER_ANONYMOUS "com.docker.volume.anonymous"
 bool docker_is_anonymous(const Orlop__Volume *v);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `--link`: a name for another container, and variables that tell of that one. They have the name where Docker has an address:
- * they are made once, and the other may have another address at each start. */
+/* `--link`: an alias and environment variables for another container. Unlike Docker's, the variables hold a name
+ * instead of an address, because they are set once and the address can change at each start. */
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>

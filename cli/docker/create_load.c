@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a body has become is read as every Compose file is. */
+/* Loads the generated Compose file with the ordinary loader. */
 #include <errno.h>
 #include <string.h>
 

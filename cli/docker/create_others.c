@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a container has of others: namespaces and volumes. Each is an app of its own, which no key of a
- * Compose file reaches. */
+/* Namespaces and volumes shared with other containers. Each is a separate app, which no Compose key can refer to. */
 #include <errno.h>
 #include <string.h>
 

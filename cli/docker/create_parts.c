@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Single values. */
+/* Converts individual Docker API values to Compose values. */
 #include "create_parts.h"
 
 #include "cli/cli.h"

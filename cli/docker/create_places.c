@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Ports, mounts, networks and disks: what several fields say together. */
+/* Converts ports, mounts, networks and block devices, which each span several fields. */
 #include <errno.h>
 #include <stdio.h>
 

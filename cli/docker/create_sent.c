@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Clients compare what `inspect` says with what they have sent, and make a container anew where it differs. */
+/* Keeps original request values: clients recreate a container if `inspect` differs from what they sent. */
 #include "cli/cli.h"
 #include "create.h"
 #include "create_parts.h"

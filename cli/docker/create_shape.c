@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What the body of POST /containers/create may have. */
+/* The schema of POST /containers/create. */
 #include "create_parts.h"
 
 const struct shape create_health_shape[] = {

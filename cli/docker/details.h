@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/details.h - what `docker logs --details` puts before each line of a container.
- *
- * Role     the labels and variables that the options `labels` and `env` of its LogConfig name. They never change, so they
- *          are not stored with the lines.
- * Thread   [any]. Pure.
- */
+/* The line prefix of `docker logs --details`: the labels and variables selected by the log options `labels` and
+ * `env`. They never change, so they are not stored with each line. */
 #ifndef ORLOP_CLI_DOCKER_DETAILS_H
 #define ORLOP_CLI_DOCKER_DETAILS_H
 
@@ -12,7 +8,7 @@
 
 enum { DOCKER_DETAILS_MAX = 4096 };
 
-/* "V=1,a=b ": by name, escaped as in a query, and a blank, also behind nothing. NULL: longer than DOCKER_DETAILS_MAX. */
+/* Returns "V=1,a=b ": sorted, URL-encoded, always with a trailing space. NULL if over DOCKER_DETAILS_MAX. */
 char *docker_details(const Orlop__Service *s);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/dump.h - JSON as text. [any] Errors are the buffer's. */
+/* A fast JSON writer. Errors are recorded in the output buffer. */
 #ifndef ORLOP_CLI_DOCKER_DUMP_H
 #define ORLOP_CLI_DOCKER_DUMP_H
 
@@ -9,10 +9,10 @@
 
 #include "runtime/base/buf.h"
 
-/* The bytes of jansson's JSON_COMPACT, in a fifth of its time: it looks for circles, and J is a tree. */
+/* Same output as jansson's JSON_COMPACT, five times faster because it does not check J for cycles. */
 void dump_json(const json_t *j, struct buf *to);
 
-/* For who has no tree. Small pieces are gathered until dump_flush: a call of the buffer for each costs more than the piece. */
+/* A streaming writer. It batches small writes until dump_flush, because a buffer call for each is slow. */
 struct dump {
     struct buf *to;
     size_t n;
@@ -21,11 +21,10 @@ struct dump {
 
 void dump_flush(struct dump *d);
 void dump_bytes(struct dump *d, const char *bytes, size_t n);
-/* As it is. */
 static inline void dump_raw(struct dump *d, const char *json) {
     dump_bytes(d, json, strlen(json));
 }
-/* What stands between the quotes of a string. TEXT is UTF-8. */
+/* Writes UTF-8 TEXT with JSON escapes, without the quotes. */
 void dump_escaped(struct dump *d, const char *text);
 void dump_value(struct dump *d, const json_t *j);
 void dump_number(struct dump *d, uint64_t n);

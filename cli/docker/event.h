@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/event.h - an event as `docker compose events` has it.
- *
- * Thread   [any].
- */
+/* Converts Orlop events to the formats of `docker compose events` and the Docker API. */
 #ifndef ORLOP_CLI_DOCKER_EVENT_H
 #define ORLOP_CLI_DOCKER_EVENT_H
 
@@ -11,14 +8,14 @@
 #include "api.pb-c.h"
 #include "runtime/base/buf.h"
 
-/* A list of objects, in order: Docker has two for a container that was stopped, and none for much that we tell. */
+/* An ordered array of Compose events: two for a stopped container, none if Docker has no equivalent. */
 json_t *docker_events(const Orlop__Event *e);
 /* All that Docker's API sends for E, in order: a list. */
 json_t *docker_event_messages(const Orlop__Event *e);
-json_t *docker_container_message(const Orlop__Event *e, const char *action); /* one such */
+json_t *docker_container_message(const Orlop__Event *e, const char *action); /* one message */
 /* T as the `Actor` of events. */
 json_t *docker_actor(const Orlop__TaskInfo *t);
-/* Such a message for what Orlop does not tell. MORE, attributes or NULL, is taken. */
+/* A message with no corresponding Orlop event. TAKES MORE (attributes, or NULL). */
 json_t *docker_actor_message(const json_t *actor, const char *action, json_t *more,
                              int64_t unix_ns);
 /* One of docker_events as text, without a newline. */

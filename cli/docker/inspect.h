@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/inspect.h - containers, services, volumes, networks and nodes as `docker inspect` shows them: the fields that
- * people's templates and scripts ask for, and none that Orlop has no answer to.
- *
- * Thread   one. New references.
- */
+/* Renders containers, services, volumes, networks and nodes like `docker inspect`: the commonly used fields for
+ * which Orlop has a value. Single-threaded. JSON results are new references. */
 #ifndef ORLOP_CLI_DOCKER_INSPECT_H
 #define ORLOP_CLI_DOCKER_INSPECT_H
 
@@ -12,13 +9,13 @@
 #include "api.pb-c.h"
 #include "index.h"
 
-/* What a container's own message has by other names. Each may be NULL: then what it would say is left out. */
+/* Objects that a container refers to. If one is NULL, the fields derived from it are omitted. */
 struct docker_around {
     const Orlop__App *app; /* for the names of its volumes */
     const Orlop__VolumeListAnswer *volumes;
     Orlop__NetworkInfo *const *networks;
     size_t n_networks;
-    bool api; /* for Docker's API: networks have ids, and are there while it does not run, too */
+    bool api; /* Docker API: add network IDs, and list networks of stopped containers */
 };
 /* Parts of a container. */
 const char *docker_protocol(Orlop__Port__Protocol p);
@@ -29,21 +26,21 @@ json_t *docker_ports(const Orlop__TaskInfo *t); /* that are published */
 json_t *docker_exposed(const Orlop__Service *s);
 json_t *docker_texts(char *const *v, size_t n);
 json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n);
-/* Of the container, where that is known; else of its task, which each start makes anew. */
+/* The container's creation time if known; otherwise that of its task, which changes at each start. */
 int64_t docker_created_ms(const Orlop__TaskInfo *t);
 const char *docker_network_of_key(const Orlop__App *app, const char *key); /* its name */
-json_t *docker_stamp(int64_t unix_ms); /* Go's zero for what has not happened */
+json_t *docker_stamp(int64_t unix_ms); /* Go's zero time if unset */
 /* config.c */
 json_t *docker_mount(const Orlop__Mount *m, const char *source);
 void docker_add_limits(json_t *host_config, const Orlop__Resources *r); /* R may be NULL */
 json_t *docker_config(const Orlop__TaskInfo *t, const Orlop__Service *s);
 json_t *docker_host_config(const Orlop__TaskInfo *t, const Orlop__Service *s,
                            const struct docker_around *around);
-/* Those by which scripts for Docker Compose find a container. */
+/* Adds the labels that Docker Compose scripts use to find a container. */
 void docker_add_labels(json_t *to, const char *app, const char *service, unsigned slot);
 
 json_t *docker_container(const Orlop__TaskInspectAnswer *t, const struct docker_around *around);
-/* whole.c: the same with all that Docker's API says beside it. IMAGE: its `Config`; NULL: not known. */
+/* The same plus the API-only fields. IMAGE is the image's `Config`, or NULL. */
 json_t *docker_whole_container(const Orlop__TaskInspectAnswer *t,
                                const struct docker_around *around, json_t *image);
 json_t *docker_service(const Orlop__App *app, const Orlop__Service *s);

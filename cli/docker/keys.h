@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/keys.h - the keys by which a client leaves a terminal: "ctrl-p,ctrl-q". [any] Pure. */
+/* Parses and detects a terminal's detach key sequence, such as "ctrl-p,ctrl-q". */
 #ifndef ORLOP_CLI_DOCKER_KEYS_H
 #define ORLOP_CLI_DOCKER_KEYS_H
 
@@ -9,12 +9,12 @@
 
 struct docker_keys {
     char all[16];
-    size_t n, seen; /* SEEN of them are held back */
+    size_t n, seen; /* SEEN keys have matched and are withheld */
 };
 
-/* TEXT NULL or "": the usual ones. False: it names none. */
+/* NULL or "" selects the default. Returns false if TEXT is invalid. */
 must_use bool docker_keys_read(const char *text, struct docker_keys *ret);
-/* What was typed goes to TO, but for what may be the keys. True: they have come, and nothing behind them counts. */
+/* Copies input to TO, withholding a partial match. Returns true on a full match, and drops the rest. */
 bool docker_keys_pass(struct docker_keys *k, const char *typed, size_t n, struct buf *to);
 
 #endif

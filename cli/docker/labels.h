@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/labels.h - the labels of a container: its own, and those by which Docker's tools know whose it is. [any] */
+/* A container's labels, plus the Compose and Swarm labels that Docker's tools expect. */
 #ifndef ORLOP_CLI_DOCKER_LABELS_H
 #define ORLOP_CLI_DOCKER_LABELS_H
 
@@ -8,12 +8,12 @@
 #include "api.pb-c.h"
 #include "service.h"
 
-/* It borrows from its task, and from itself. */
+/* Points into the task and into itself. */
 struct docker_labels {
     const Orlop__TaskInfo *of;
     struct {
         const char *key, *value;
-    } added[5]; /* they count before its own */
+    } added[5]; /* override the container's labels */
     size_t n_added;
     char slot[12], other[SWARM_ID_MAX];
 };

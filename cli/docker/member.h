@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/member.h - members of a tar: the first one, as Docker's API describes a path of a container. [any] Pure. */
+/* Reads a tar archive's first header for Docker's path stat, and writes simple archives. No I/O. */
 #ifndef ORLOP_CLI_DOCKER_MEMBER_H
 #define ORLOP_CLI_DOCKER_MEMBER_H
 
@@ -11,22 +11,22 @@
 #include "runtime/base/err.h"
 
 struct docker_member {
-    char type; /* '0' a file, '5' a folder, '2' a symlink, ... */
+    char type; /* '0' file, '5' directory, '2' symlink, ... */
     uint32_t mode;
     uint64_t size;
     int64_t mtime_s;
-    char link[101]; /* where a symlink leads, cut where that is longer */
+    char link[101]; /* symlink target, possibly truncated */
 };
 
-/* Behind the headers that only say more about it. -EAGAIN: there is too little yet; -EINVAL: that is no tar. */
+/* Skips extended headers. -EAGAIN: more data is needed; -EINVAL: not a tar archive. */
 must_use int docker_member_read(const uint8_t *data, size_t n, struct docker_member *ret);
 /* {"name", "size", "mode", "mtime", "linkTarget"}, with the mode as Go has it. A new reference. */
 json_t *docker_member_stat(const struct docker_member *m, const char *name);
 
-/* The other way, to the end of TO. NAME has less than 100 bytes. */
+/* The writers append to TO. NAME must be shorter than 100 bytes. */
 enum { DOCKER_TAR_BLOCK = 512 };
 void docker_member_begin(struct buf *to, const char *name, uint64_t size); /* a file's header */
-void docker_member_add(struct buf *to, const char *name, json_t *doc); /* all of one; takes DOC */
+void docker_member_add(struct buf *to, const char *name, json_t *doc); /* a whole file; takes DOC */
 void docker_member_end(struct buf *to, uint64_t size); /* of the tar, whose last file had SIZE */
 
 #endif

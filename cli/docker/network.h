@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/network.h - networks as Docker's API has them: with ids, and beside the three that every engine has.
- *
- * Thread   [any]. Pure. New references.
- */
+/* Renders networks for the Docker API, with IDs and the three predefined networks. JSON results are new references.
+ * No I/O. */
 #ifndef ORLOP_CLI_DOCKER_NETWORK_H
 #define ORLOP_CLI_DOCKER_NETWORK_H
 
@@ -12,9 +10,9 @@
 #include "api.pb-c.h"
 #include "id.h"
 
-/* `bridge`, `host`, `none`. Only the first is a network of Orlop, from the first container on that is in it. */
+/* `bridge`, `host` or `none`. Only `bridge` is a real Orlop network, created on first use. */
 bool docker_is_predefined(const char *name);
-/* The name of the one that is called WORD, or whose id alone begins so; else WORD. */
+/* Resolves a name or unique ID prefix to a network name. Returns WORD if none matches. */
 const char *docker_network_named(const Orlop__NetworkListAnswer *all, const char *word);
 
 json_t *docker_shown_network(const Orlop__NetworkInfo *n);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/process.h - processes of containers as `docker top` shows them. [any] */
+/* Formats container processes like `docker top`. */
 #ifndef ORLOP_CLI_DOCKER_PROCESS_H
 #define ORLOP_CLI_DOCKER_PROCESS_H
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/row.h - a container in a list: as JSON has it, and as `docker compose ps` shows it.
- *
- * Thread   one.
- */
+/* A container's row in JSON output and in the format of `docker compose ps`. */
 #ifndef ORLOP_CLI_DOCKER_ROW_H
 #define ORLOP_CLI_DOCKER_ROW_H
 
@@ -11,7 +8,6 @@
 
 /* A row for rows.h: render_task's object. APP: its manifest, for networks and mounts; NULL: they are left out. */
 json_t *docker_row(const Orlop__TaskInfo *t, const Orlop__App *app);
-/* Its fields. */
 extern const struct field docker_fields[];
 
 #endif

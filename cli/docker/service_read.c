@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The specification of a service as a Compose file. */
+/* Converts a Swarm service spec to a Compose file. */
 #include <errno.h>
 #include <stdio.h>
 

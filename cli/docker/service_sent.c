@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Clients compare the specification of a service with what they have sent. Where a manifest is coarser, or has other words, the
- * label SWARM_MADE has the member as it was sent. Who may only look sees that, so variables and arguments are not among them. */
+/* Clients compare a service's spec with what they sent, so the label SWARM_MADE keeps the fields that the manifest
+ * normalizes. Viewers can read the label, so it excludes variables and arguments. */
 #include "cli/cli.h"
 #include "create_parts.h"
 #include "runtime/base/mem.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What the specification of a service may have. */
+/* The schema of a Swarm service spec. */
 #include "create_parts.h"
 #include "service.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The specification of a service, member by member as service_read.c takes it: who changes one sends the rest back. */
+/* Renders a service spec as the inverse of service_read.c, because clients send it back with their changes. */
 #include <openssl/evp.h>
 #include <stdio.h>
 

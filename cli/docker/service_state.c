@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* How a service and its tasks are now, in Swarm's words. */
+/* Renders the status of services and tasks in Swarm's format. */
 #include "cli/cli.h"
 #include "cli/link/container.h"
 #include "create_parts.h"

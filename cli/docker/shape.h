@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker/shape.h - which members a body of Docker's API may have, and of which types.
- *
- * Role     the one check of a body: who reads it afterwards finds each member of its type, or not at all. Names are read
- *          whatever their case, as Docker does. What clients send for "nothing" (null, false, 0, "", [], {}) is no wish,
- *          whatever its name and type.
- * Thread   [any]. Pure.
- */
+/* Schema validation of Docker API request bodies. Afterwards each field has its declared type or is absent. Names
+ * are case-insensitive, as in Docker. Empty values (null, false, 0, "", [], {}) are accepted for any name and type.
+ * No I/O. */
 #ifndef ORLOP_CLI_DOCKER_SHAPE_H
 #define ORLOP_CLI_DOCKER_SHAPE_H
 
@@ -21,27 +17,27 @@ enum shape_type {
     SHAPE_REAL,
     SHAPE_FLAG,
     SHAPE_TEXTS,
-    SHAPE_WORDS,  /* a text, or a list of them */
-    SHAPE_PAIRS,  /* an object of texts */
+    SHAPE_WORDS,  /* a string, or a list of strings */
+    SHAPE_PAIRS,  /* an object of strings */
     SHAPE_OBJECT, /* with the members OF */
-    SHAPE_LIST,   /* each item is what the one row OF says; so is each value of the next */
+    SHAPE_LIST,   /* OF describes each item; for SHAPE_MAP, each value */
     SHAPE_MAP,
     SHAPE_OBJECTS, /* a list of objects with the members OF */
-    SHAPE_ANY,     /* nobody reads it */
+    SHAPE_ANY,     /* accepted and ignored */
 };
 
 /* A table of them ends with {0}. */
 struct shape {
-    const char *names; /* with blanks between them */
+    const char *names; /* space-separated */
     enum shape_type type;
     const struct shape *of;
 };
 
-/* BODY with the names of MEMBERS, without nulls and without what is no wish and has no place: a new reference. NULL: ERR has
- * -EINVAL and a sentence that begins with the member's path. */
+/* Returns a copy of BODY with canonical names, without nulls and without empty values that do not fit the schema. On
+ * NULL, ERR has -EINVAL and starts with the field's path. */
 json_t *shape_read(const json_t *body, const struct shape *members, struct err *err);
 
-/* Of what was read: "", 0 and false where it is missing. */
+/* Getters for a validated object; "", 0 or false if the field is missing. */
 const char *shape_text(const json_t *object, const char *name);
 json_int_t shape_integer(const json_t *object, const char *name);
 bool shape_flag(const json_t *object, const char *name);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A container with all that Docker says of one: what its image adds to it, what its client has sent in the words that it was
- * sent in, and the members that clients take for granted. */
+/* A container's full inspect response: adds image defaults, the client's original values, and the fields that
+ * clients assume exist. */
 #include <string.h>
 
 #include "cli/cli.h"

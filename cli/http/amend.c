@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Other limits, another restart policy or other networks for a container by itself: its app is read, changed and written
- * again "in place", so that it keeps its id and its files. Of one that runs the client is answered when its node has
- * done so; limits that the node refuses are taken back, as they would keep it from starting again. */
+/* Updates the limits, restart policy or networks of a standalone container. Its app is rewritten in place, so it
+ * keeps its ID and files. For a running container, the response waits for the node. Limits that the node rejects are
+ * reverted, since they would block the next start. */
 #include <errno.h>
 #include <stdio.h>
 

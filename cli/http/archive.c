@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Files of a container as a tar, and a tar as files of it: `docker cp`. What the path itself is stands in a header, and is
- * read off the tar's first member. */
+/* `docker cp`: transfers container files as tar archives. The path stat header comes from the archive's first entry. */
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `docker build`, as Docker did it before BuildKit: the context goes to a builder (builder.h), and what that prints to the
- * client, neither faster than the other end takes it. */
+/* The pre-BuildKit `docker build` endpoint. Streams the context to a builder (builder.h) and its output to the
+ * client, with backpressure. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/socket.h>

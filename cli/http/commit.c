@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* An image of a container's files, as `orlop commit` makes it: one layer, taken in as an archive of `docker save`.
- *
- * An archive says how long a layer is before the layer, and a worker has no file to keep one in. So the files are read twice:
- *
- *     pause -> read: length, digest -> the archive's head, read again and pass it on, its end -> the image -> unpause
- *
- * Where they differ the second time, the import is given up before its end. */
+/* `docker commit`: imports a container's files as a one-layer image in `docker save` format. A tar header needs the
+ * layer's size first, and the worker cannot create files, so it reads the container twice:
+ * pause -> read for size and digest -> read again into the archive -> import -> unpause
+ * The import is aborted if the two reads differ. */
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Containers, as lists and `inspect` have them. What is theirs stands in several places: the containers themselves, the
- * networks and volumes, and the manifest of each app. A list is written while Orlop still tells of the rest. */
+/* Container list and inspect endpoints. They combine tasks, networks, volumes and app manifests. Lists are written
+ * while the scheduler is still streaming. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Secrets and configs: those of `orlop secret`. The id of one is its name, and nobody is told its data. */
+/* Secret and config endpoints, for the objects of `orlop secret`. The ID is the name; data is never returned. */
 #include <errno.h>
 #include <openssl/evp.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A container by itself is an app with one service. The app's name has a part that nobody guesses: neither another
- * container nor a Compose file ever takes its place. */
+/* Creates a standalone container as an app with one service. The app's name has a random part, so no other container
+ * or Compose file can replace it. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Services are made, changed and removed. Each is an app of its own, whose revision is its version: so two clients that
- * change two services of a stack are never in each other's way. One of a Compose file can be scaled; all else about it is
- * the file's to say. */
+/* Creates, updates and removes Swarm services. Each is a separate app whose revision is its version, so updates to
+ * different services of a stack never conflict. Services from a Compose file can only be scaled. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/random.h>

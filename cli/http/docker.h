@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/docker.h - Docker's API: the table of its functions, and their handlers, a file for each group.
- *
- * Thread   [loop].
- */
+/* The Docker Engine API: the dispatcher and the endpoint handlers, grouped by file. Event loop only. */
 #ifndef ORLOP_CLI_HTTP_DOCKER_H
 #define ORLOP_CLI_HTTP_DOCKER_H
 
 #include "api.pb-c.h"
 #include "call.h"
 
-extern const char *const docker_headers[][2]; /* of every answer */
+extern const char *const docker_headers[][2]; /* sent with every response */
 
-/* Answer HTTP, whatever it asks. ORLOP: struct orlop. */
+/* Dispatches a request. ORLOP is a struct orlop. */
 void docker_serve(void *orlop, struct http_request *http);
 
-/* Is the body for whom it is sent to, however long it is? */
+/* True if the endpoint streams its request body, with no size limit. */
 bool docker_streams(const char *method, const char *path);
 
 /* system.c */
@@ -23,17 +20,17 @@ void docker_version(struct call *c);
 void docker_info(struct call *c);
 void docker_plugins(struct call *c);
 void docker_plugin(struct call *c);
-/* HOST, a `HostConfig`, may want processors: then *RET is asked for, else NULL. */
+/* Fetches the node list into *RET if HOST, a `HostConfig`, sets CPUs; otherwise *RET is NULL. */
 void docker_ask_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
                      struct err *why);
-/* False: NODE, or where that is "" any, has fewer, and it is answered. */
+/* Sends an error and returns false if NODE ("": every node) has too few CPUs. */
 must_use bool docker_check_cpus(struct call *c, const json_t *host,
                                 const Orlop__NodeListAnswer *all, const char *node);
 
 /* containers.c */
 void docker_list_containers(struct call *c);
 void docker_inspect_container(struct call *c);
-/* All of them as a list has them, which THEN takes; from there on `data` and `fini` of C are its own. */
+/* Lists all containers for THEN, which takes the list. Takes over C's `data` and `fini`. */
 void docker_gather_containers(struct call *c, bool sizes,
                               void (*then)(struct call *c, json_t *list,
                                            const Orlop__VolumeListAnswer *volumes));
@@ -42,19 +39,19 @@ void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret)
 
 /* events.c, logs.c */
 void docker_follow_events(struct call *c);
-/* An event of a container that Orlop does not know of. MORE, attributes or NULL, is taken. ACTOR: docker_actor. */
+/* Emit a worker-generated container event. TAKE MORE (attributes, or NULL). ACTOR is from docker_actor. */
 void docker_tell(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more);
 void docker_tell_of(struct orlop *o, const json_t *actor, const char *action, json_t *more);
 void docker_read_logs(struct call *c);
-/* For `attach` with `logs`, and for who is not the first there. From there on `data` and `fini` of C are its own. */
+/* Serves `attach` with `logs`, or for a second client. Takes over C's `data` and `fini`. */
 void docker_attach_logs(struct call *c, bool follow);
-/* Of a service, or of one of its tasks. From there on `data` and `fini` of C are its own. */
+/* The logs of a service or task. docker_read_logs_of takes over C's `data` and `fini`. */
 struct docker_source {
     const char *app, *service, *task; /* TASK NULL: all */
     bool tty;
 };
 void docker_read_logs_of(struct call *c, const struct docker_source *source);
-/* A point in time in the query, as clients write it; 0 where it is missing. False: it is wrong, and answered. */
+/* Parses a timestamp parameter; 0 if absent. False: an error response was sent. */
 must_use bool docker_time(struct call *c, const char *name, int64_t *ret_ns);
 
 /* live.c */
@@ -71,14 +68,14 @@ void docker_pause(struct call *c);
 void docker_unpause(struct call *c);
 void docker_rename(struct call *c);
 void docker_remove_container(struct call *c);
-/* T has --rm, and has run to its end: it goes, whatever is said to it. */
+/* True if T has --rm and has exited, so its removal is certain. */
 bool docker_is_leaving(const Orlop__TaskInfo *t);
-/* Of a container by itself; where there is none it is gone already. */
+/* Removes a standalone container's app. A missing app is not an error. */
 void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret);
 
 /* create.c, wait.c */
 void docker_create_container(struct call *c);
-/* False: no container is called so, and it is answered. */
+/* Sends an error and returns false if NAME is not a valid container name. */
 must_use bool docker_check_name(struct call *c, const char *name);
 void docker_wait(struct call *c);
 
@@ -87,10 +84,10 @@ void docker_make_exec(struct call *c);
 void docker_start_exec(struct call *c);
 void docker_inspect_exec(struct call *c);
 void docker_resize_exec(struct call *c);
-json_t *docker_exec_ids(struct orlop *o, const char *container); /* of those that are not over */
+json_t *docker_exec_ids(struct orlop *o, const char *container); /* unfinished execs */
 void docker_attach(struct call *c);
 void docker_resize_container(struct call *c);
-/* T is about to be started: who waits for it at ATTACH? */
+/* For T, which is about to start: the kind of client that is waiting to attach. */
 Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
                                    const Orlop__Service *spec);
 
@@ -107,7 +104,7 @@ void docker_commit(struct call *c);
 void docker_read_changes(struct call *c, struct strv *ret);      /* of the query, line by line */
 const char *docker_query_text(struct call *c, const char *name); /* for JSON; NULL: it is missing */
 void docker_show_usage(struct call *c);
-/* Of a list of containers: an image's digest, a volume's name -> how many have it. */
+/* Maps each image digest and volume name to the number of CONTAINERS that use it. */
 json_t *docker_count_users(const json_t *containers);
 
 /* prune.c */
@@ -121,17 +118,17 @@ void docker_login(struct call *c);
 void docker_ask_registry(struct call *c);
 void docker_pull_image(struct call *c);
 void docker_push_image(struct call *c);
-/* A line of an answer that tells of progress. LINE is taken. */
+/* Writes a JSON progress line. TAKES LINE. */
 void docker_say(struct call *c, json_t *line);
-/* The header NAME, a JSON object in base64: a new reference. NULL: there is none, or it is wrong, and answered. */
+/* Decodes a base64 JSON header as a new reference. NULL if absent, or after sending an error response. */
 json_t *docker_read_header(struct call *c, const char *name);
-/* `X-Registry-Auth`, for the registry of IMAGE; *RET is NULL without one. False: it is wrong, and answered. */
+/* Reads `X-Registry-Auth` for IMAGE's registry; *RET is NULL if absent. False: an error response was sent. */
 must_use bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin **ret);
 
 /* images.c */
-/* Of "nginx" and "1.25", or a digest, or NULL. */
+/* Joins NAME with TAG, which is a tag, a digest or NULL. */
 char *docker_image_name(struct call *c, const char *name, const char *tag);
-/* An image that its client gives no name is made under one of ours, which it loses then. NEXT goes on after that. */
+/* An untagged image is created under a temporary name. docker_drop_name removes it, then runs NEXT. */
 char *docker_unnamed(struct call *c);
 void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c));
 json_t *docker_removed_images(const Orlop__ImageRemoveAnswer *a);
@@ -152,9 +149,9 @@ void docker_write_archive(struct call *c);
 void docker_export(struct call *c);
 
 /* make.c */
-/* FROM: an object of texts, or NULL. They live as the answers of C do. */
+/* FROM is an object of strings, or NULL. The result lives as long as C's responses. */
 Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n);
-/* Where APP is in the network of those that name none: that is made; -EEXIST in *WHY: it is there. */
+/* Creates the default network if APP uses it. *WHY is -EEXIST if it already exists. */
 void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct err *why);
 void docker_create_network(struct call *c);
 void docker_remove_network(struct call *c);
@@ -190,7 +187,7 @@ void docker_list_nodes(struct call *c);
 void docker_inspect_node(struct call *c);
 void docker_update_node(struct call *c);
 void docker_remove_node(struct call *c);
-/* Who changes something of a swarm names the version that it has read. False: that is not NOW, and it is answered. */
+/* Swarm's optimistic locking: sends an error and returns false unless the request's version is NOW. */
 must_use bool docker_check_version(struct call *c, uint64_t now);
 
 /* contents.c: secrets or configs, as the path says */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What of builder.h the worker and orlop-socket have: apart, so that this one stays small. */
+/* The socket passing of builder.h, in a separate file to keep orlop-socket small. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>

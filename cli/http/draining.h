@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/draining.h - a container that is about to stop, as proxies understand it.
- *
- * Role     they leave out who is not `healthy`, and look again at `health_status`, but not at `kill`: with Docker they send
- *          requests until the program has ended. So its health is `draining`, which is no reason to restart it for those who
- *          look for `unhealthy`. Docker has no such word: it is said on the sockets of services alone.
- * Thread   [any]. Pure.
- */
+/* Reports a container that is about to stop with the health status `draining`. Reverse proxies skip containers that
+ * are not `healthy`, and reload on `health_status` events but not on `kill`. Tools that restart `unhealthy`
+ * containers ignore it. Docker has no such status, so the node's own socket does not report it. No I/O. */
 #ifndef ORLOP_CLI_HTTP_DRAINING_H
 #define ORLOP_CLI_HTTP_DRAINING_H
 
@@ -13,7 +9,7 @@
 
 #include "api.pb-c.h"
 
-/* INSPECTED is T as `inspect` has it. */
+/* Updates INSPECTED, the `inspect` output of T. */
 void draining_show(const Orlop__TaskInfo *t, json_t *inspected);
 /* For /events; NULL: E is about something else. */
 json_t *draining_message(const Orlop__Event *e);

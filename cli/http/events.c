@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Events are Orlop's, and those of which the worker alone knows, as it has done them itself: execs, copies, who attaches. Of
- * these it keeps the last ones; a client that asks for the past gets both in the order of their times. */
+/* GET /events merges cluster events with the worker's own (exec, copy, attach). The worker keeps its recent ones,
+ * and replays both kinds in time order. */
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/create_parts.h"

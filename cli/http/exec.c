@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Commands in containers, and the streams of a container's own process. Docker makes an exec first and starts it by
- * another request; what was made is kept here, and goes with the worker. */
+/* Exec and attach endpoints. Docker creates and starts an exec in separate requests; exec records are kept in memory
+ * and lost when the worker exits. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>

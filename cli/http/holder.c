@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-socket: holds RUN/docker.sock, and reads nothing that comes there. A client makes it start a worker, which has no
- * rights, and which ends when nobody is left. One that dies takes its clients' connections along; the socket stays.
- * For each build it starts a builder. Both are orlop-http: what that links would cost 2 MiB while nobody asks. */
+/* orlop-socket holds RUN/docker.sock but reads no requests. On a connection it starts an unprivileged worker, which
+ * exits when idle. A worker crash drops its connections but not the socket. It also starts a builder per build. Both
+ * run orlop-http, whose libraries would cost 2 MiB while idle. */
 #include <errno.h>
 #include <grp.h>
 #include <poll.h>

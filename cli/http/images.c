@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Images get other names, go into archives, and go. */
+/* Endpoints that tag, save and remove images. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/random.h>

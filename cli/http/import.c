@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `docker load` and `docker import`. A node makes the config of a root file system itself. Where the client has a word on that,
- * a second archive follows, without the layer, which the node has by then:
- *
- *     import under a name of ours -> its config, changed -> import of that and a manifest -> our name goes */
+/* `docker load` and `docker import`. The node generates the config for a root file system. If the client requests
+ * changes, a second archive follows, without the layer:
+ * import under a temporary name -> edit the config -> import config and manifest -> remove the temporary name */
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>

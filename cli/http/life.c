@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What people do with a container. As with Docker it is done when they are answered: the rules are those of the command
- * line (life_rules.h). */
+/* Container lifecycle endpoints. As in Docker, they respond when the operation is complete, by the same rules as the
+ * CLI (life_rules.h). */
 #include "cli/containers/life_rules.h"
 
 #include <ctype.h>

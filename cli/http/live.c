@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a container takes at this moment: `top`, `changes`, and `stats`, once or again each second. */
+/* The container endpoints `top`, `changes` and `stats`. */
 #include <stdio.h>
 
 #include "bus.pb-c.h"

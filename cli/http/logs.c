@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a container, or a service, prints. Who follows a container is told of its end, which Orlop's logs do not have, as another container may
- * take its place: `ended` looks at the container meanwhile, and then the lines that are left are read. */
+/* Container and service logs. A followed log must end when its container exits, but Orlop's log stream continues
+ * with a replacement. `ended` therefore watches the container, and the remaining lines are read afterwards. */
 #include <arpa/inet.h>
 #include <stdio.h>
 

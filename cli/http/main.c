@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-http: what is started when somebody asks Docker's API.
- *
- *   --own API                     the worker of the machine's socket (holder.c). Clients come by descriptor 3; 4 is the door.
- *   --for SOCKET [PARENT CGROUP]  that of a container or a certificate. All that it reaches is SOCKET, where it is known for
- *                                 whom it asks (proto/bus/desk.h): it decides nothing. It takes of what CGROUP may have.
- *   --for-tenant SOCKET           the same for a tenant that has no cgroup here: all others get the processor first
- *   --api SOCKET                  that of Orlop's own API and its page (api/README.md). At SOCKET it is nobody.
- *   --builder ORLOP               builder.h
- */
+/* orlop-http is started on demand in one of these modes:
+ * --own API: worker for the node's docker.sock (holder.c). Descriptor 3 is the listener, 4 the control socket.
+ * --for SOCKET [PARENT CGROUP]: worker for a container or client certificate, charged to CGROUP. It reaches only
+ * SOCKET, which identifies the caller (proto/bus/desk.h), and authorizes nothing itself.
+ * --for-tenant SOCKET: the same at the lowest CPU priority, for a tenant with no cgroup here.
+ * --api SOCKET: worker for Orlop's API and dashboard (api/README.md); it has no identity at SOCKET.
+ * --builder ORLOP: see builder.h. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Networks and volumes that clients make and remove. Orlop has one kind of each: who names another one hears so. */
+/* Endpoints that create and remove networks and volumes. Unsupported drivers are rejected. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/random.h>

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/pace.h - how much of the worker's time has a tenant had?
- *
- * Role     all clients of a port wait on one loop. A tenant has an eighth of its processor time, and what it has not used of
- *          that lately, at once. What work takes is known afterwards, so the next request is refused until that is paid,
- *          and streams and requests under way wait.
- * Thread   [loop].
- * See      scheduler/core/times.h: the same, there
- */
+/* Rate-limits each tenant's use of the worker's event loop, which all clients of a port share. A tenant gets an
+ * eighth of the CPU time, and can spend recently unused time in a burst. Work is charged afterwards. While a tenant
+ * is over the limit, new requests are rejected and running ones pause. Event loop only. scheduler/core/times.h is
+ * the scheduler's equivalent. */
 #ifndef ORLOP_CLI_HTTP_PACE_H
 #define ORLOP_CLI_HTTP_PACE_H
 
@@ -25,7 +21,7 @@ must_use int pace_admit(const char *group, int64_t now_ns, struct err *why); /* 
 bool pace_owes(const char *group, int64_t now_ns);
 void pace_take(const char *group, int64_t spent_ns, int64_t now_ns);
 
-/* Around a piece of work, which may free GROUP. */
+/* Measures one piece of work. GROUP is copied, since the work may free it. */
 struct pace_work {
     char group[TENANT_NAME_MAX];
     int64_t began_ns;

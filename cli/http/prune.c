@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What nobody uses is removed, one after the other. Each removal is one that Orlop refuses when the thing has come into use
- * since the list was made: then it is passed over. */
+/* Prune endpoints. Objects are removed one at a time. The scheduler rejects the removal of one that came into use
+ * after it was listed, and it is skipped. */
 #include <errno.h>
 
 #include "bus.pb-c.h"

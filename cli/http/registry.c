@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What registries are asked, by a node and with the login that the client sends along. */
+/* Registry endpoints. A node contacts the registry with the client's credentials. */
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A request: headers and body are read -> ops.request -> http_answer or http_stream -> what is in `out` is sent -> gone.
- * libmicrohttpd would ask again and again while there is nothing to send: the connection is suspended for that time,
- * and `hangups` tells of clients that leave meanwhile. */
+/* A request: read headers and body -> ops.request -> http_answer or http_stream -> send `out` -> gone. libmicrohttpd
+ * would busy-poll while there is no output, so the connection is suspended, and `hangups` detects disconnects
+ * meanwhile. */
 #include <errno.h>
 #include <string.h>
 #include <sys/epoll.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Whose a connection is, and who has to go when connections or memory run short. */
+/* Tracks each connection's authentication and group, and evicts clients when connections or memory run out. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>

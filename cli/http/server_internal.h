@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/server_internal.h - what the files behind server.h share. [loop] */
+/* Internals of the HTTP server. Event loop only. */
 #ifndef ORLOP_CLI_HTTP_SERVER_INTERNAL_H
 #define ORLOP_CLI_HTTP_SERVER_INTERNAL_H
 
@@ -11,14 +11,14 @@
 struct http_server {
     struct MHD_Daemon *daemon;
     uv_poll_t traffic, hangup;
-    uv_idle_t woken; /* it runs in the next turn */
+    uv_idle_t woken; /* runs the server in the next loop iteration */
     uv_timer_t timer, heads;
     int hangups;
-    int64_t rests, rests_until_ns; /* turns that it leaves out */
+    int64_t rests, rests_until_ns; /* loop iterations to skip after a long run */
     const struct http_ops *ops;
     void *ctx;
     struct list requests;
-    struct list unread; /* of those: output waits until their clients have read the headers */
+    struct list unread; /* requests whose client has not read the headers yet */
     size_t queued;      /* in all `out` */
     size_t kept;        /* of all requests */
     uv_timer_t late;
@@ -26,7 +26,7 @@ struct http_server {
     unsigned n_strangers;
 };
 
-/* A connection, where there are strangers. */
+/* A connection on a public listener. */
 struct http_guest {
     struct list link;
     int fd;
@@ -34,7 +34,7 @@ struct http_guest {
     uint64_t group; /* a hash; 0: none */
     char group_name[HTTP_GROUP_MAX];
     const void *bearer;
-    bool stranger, vouched; /* neither: it is being ended */
+    bool stranger, vouched; /* unauthenticated, authenticated; neither: closing */
 };
 
 enum { OWN_HEADERS_MAX = 4 };
@@ -48,19 +48,19 @@ struct http_request {
     char *method, *path;
     struct buf body, out;
     size_t sent; /* of OUT */
-    size_t kept; /* BODY, and what http_keeps has said; 0 once it is cut off, as it goes then */
+    size_t kept; /* BODY plus http_keeps; 0 once evicted */
     bool asked, answered, suspended;
     bool streams; /* TAKE gets the body */
-    bool paused;  /* and no more of it now */
-    bool taken;   /* all of it, and its end */
+    bool paused;  /* input is paused */
+    bool taken;   /* the body and its EOF were delivered */
     bool (*take)(void *ctx, const char *data, size_t n);
     struct {
         const char *name; /* NULL: no more */
         char *value;
     } headers[OWN_HEADERS_MAX];
     bool websocket;
-    bool ended;  /* OUT is all that there is */
-    bool broken; /* the client has left, or is cut off */
+    bool ended;  /* no more output will be added */
+    bool broken; /* the client disconnected or was evicted */
     void (*drained)(void *ctx);
     void (*gone)(void *ctx);
     void *ctx;
@@ -76,7 +76,7 @@ struct http_request {
 int http__fd_of(const struct http_request *r);
 void http__wake(struct http_server *s);
 void http__resume(struct http_request *r);
-void http__forget(struct http_request *r); /* its output */
+void http__forget(struct http_request *r); /* discards its output */
 
 /* server_plain.c */
 void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
@@ -88,6 +88,6 @@ void http__pump(struct http_request *r);
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_ConnectionNotificationCode what);
 void http__cut_off(struct http_request *r);
-void http__keep_to_limit(const struct http_request *r); /* more waits for it than before */
+void http__keep_to_limit(const struct http_request *r); /* call after R's output grows */
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A connection that is upgraded: libmicrohttpd has let go of it, and `hangups` tells when it can be read and written. */
+/* I/O on upgraded connections, which libmicrohttpd has released. `hangups` reports their readiness. */
 #include <errno.h>
 #include <linux/sockios.h>
 #include <sys/epoll.h>

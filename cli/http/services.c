@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Services and their tasks, for who looks. */
+/* Read-only endpoints for Swarm services and tasks. */
 #include "services.h"
 
 #include "bus.pb-c.h"

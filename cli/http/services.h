@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/services.h - all services of the cluster, as Swarm's part of the API begins with them.
- *
- * Thread   [loop].
- */
+/* Fetches all services of the cluster for the Swarm endpoints. Event loop only. */
 #ifndef ORLOP_CLI_HTTP_SERVICES_H
 #define ORLOP_CLI_HTTP_SERVICES_H
 
@@ -11,8 +8,8 @@
 struct swarm_service {
     const Orlop__AppSpecAnswer *of;
     Orlop__Service *def;
-    const Orlop__ServiceStatus *now;  /* NULL: it has come or gone while we asked */
-    const Orlop__AppSpecAnswer *back; /* to which its update was rolled back; NULL: it was not */
+    const Orlop__ServiceStatus *now;  /* NULL: created or removed during the fetch */
+    const Orlop__AppSpecAnswer *back; /* the revision it was rolled back to, or NULL */
     int64_t updated_unix_ms;
     json_t *shown;
 };
@@ -28,12 +25,12 @@ struct services {
     void (*then)(struct call *c);
 };
 
-/* It is C's `data`, and lives as the answers do. */
+/* Allocates the state as C's `data`; it lives as long as C's responses. */
 struct services *services_begin(struct call *c);
 void services_gather(struct call *c, void (*then)(struct call *c));
-/* By its name, its id, or the beginning of that. NULL: none. */
+/* Finds a service by name, ID or ID prefix; NULL if none matches. */
 struct swarm_service *services_find(const struct services *s, const char *name);
-/* The one that the path names. NULL: it is answered. */
+/* Finds the service in the request path. NULL: a 404 was sent. */
 struct swarm_service *services_find_named(struct call *c);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/sieve.h - which containers a client means in a list. [any] Pure. */
+/* Applies the Docker API's container list filters. No I/O. */
 #ifndef ORLOP_CLI_HTTP_SIEVE_H
 #define ORLOP_CLI_HTTP_SIEVE_H
 
@@ -10,7 +10,7 @@
 
 struct sieve {
     json_t *filters;                                /* route_filters; NULL: none */
-    bool ended;                                     /* those, too */
+    bool ended;                                     /* include stopped containers */
     const Orlop__TaskInspectAnswer *before, *since; /* what the filters name; NULL: nothing */
     const Orlop__ImageInfo *ancestor;
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What clients ask before all else: is somebody there, who, and how large. */
+/* The ping, version, info and plugin endpoints. */
 #include <stdio.h>
 #include <sys/utsname.h>
 

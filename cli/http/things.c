@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Images, networks and volumes. */
+/* Endpoints that list and inspect images, networks and volumes. */
 #include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>

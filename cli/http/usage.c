@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What takes room: `docker system df`. Of a volume that lies elsewhere the size is -1, which is "not known" to Docker's clients. */
+/* `docker system df`. A volume stored elsewhere has size -1, which Docker clients read as unknown. */
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "cli/docker/create_parts.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Until a container ends, and how it did. Clients ask before they start it, and start it when they have the head of the
- * answer. */
+/* Waits for a container's exit code. Clients call this first, and start the container once they have the response
+ * headers. */
 #include <stdio.h>
 
 #include "bus.pb-c.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/images/image_import.h - one tar stream into the image store, no faster than that takes it. */
+/* Uploads a tar stream to the image store, with backpressure. */
 #ifndef ORLOP_CLI_IMAGE_IMPORT_H
 #define ORLOP_CLI_IMAGE_IMPORT_H
 
@@ -12,7 +12,8 @@ enum import_says {
     IMPORT_SAYS_NOTHING,
 };
 
-/* SOURCE: tar file, directory, "-". NAME NULL: the archive's own. An exit code; a failure is said in any case. */
+/* SOURCE is a tar file, a directory or "-". NAME NULL keeps the archive's. Returns an exit code; errors are always
+ * printed. */
 must_use int image_import_run(struct client *c, char *source, char *name, enum import_says says);
 
 #endif

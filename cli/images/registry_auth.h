@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/images/registry_auth.h - logins for registries, from wherever people have them.
- *
- * Role     asked in this order, and the first that has one counts:
- *            DOCKER_AUTH_CONFIG            a text, not a file
- *            REGISTRY_AUTH_FILE            which is also what `--authfile` sets
- *            config.json                   Docker's, in DOCKER_CONFIG or ~/.docker, with its credential helpers
- *            auth.json                     Podman's, in $XDG_RUNTIME_DIR/containers, then in ~/.config/containers
- *          A new login goes into REGISTRY_AUTH_FILE, else into Docker's; what else is there is left alone. Errors never
- *          hold what a secret may be in.
- * Thread   one.
- */
+/* Looks up registry credentials. The first source with a match wins:
+ * 1. DOCKER_AUTH_CONFIG, which holds JSON text
+ * 2. REGISTRY_AUTH_FILE, also set by `--authfile`
+ * 3. Docker's config.json in DOCKER_CONFIG or ~/.docker, with its credential helpers
+ * 4. Podman's auth.json in $XDG_RUNTIME_DIR/containers, then ~/.config/containers
+ * New credentials go to REGISTRY_AUTH_FILE, or else Docker's file; other content is preserved. Errors never quote
+ * text that may contain a secret. Single-threaded. */
 #ifndef ORLOP_CLI_REGISTRY_AUTH_H
 #define ORLOP_CLI_REGISTRY_AUTH_H
 
@@ -19,7 +15,7 @@
 
 struct registry_login {
     char *user, *secret;
-    bool refresh; /* SECRET is no password but a refresh token */
+    bool refresh; /* SECRET is a refresh token, not a password */
 };
 void registry_login_fini(struct registry_login *l); /* wipes it */
 
@@ -36,23 +32,22 @@ struct registry_auths {
     struct registry_file files[REGISTRY__COUNT];
 };
 
-/* What cannot be read is said by whoever then misses a login. */
+/* An unreadable file is reported later, when a lookup finds no credentials. */
 must_use int registry_auths_open(struct registry_auths *a, struct err *err);
 void registry_auths_close(struct registry_auths *a);
-/* Where a new login is kept. */
+/* The file that receives new credentials. */
 const struct registry_file *registry_auths_home(const struct registry_auths *a);
 
-/* What the login of a registry is called in the file: SERVER as people write it, with or without scheme and path;
- * "" = Docker Hub. mem_free. */
+/* The file's key for SERVER, which may have a scheme and path; "" is Docker Hub. Free with mem_free. */
 char *registry_key(const char *server);
 
-/* The login for REPOSITORY: a key, a host or a full image name ("docker.io/library/nginx"). -ENOENT: there is none. */
+/* REPOSITORY is a key, a host or a full image name ("docker.io/library/nginx"). -ENOENT: no credentials. */
 must_use int registry_auths_find(const struct registry_auths *a, const char *repository,
                                  struct registry_login *ret, struct err *err);
-/* The path of the file that it is from; NULL: there is none. */
+/* The path of the file that supplies the credentials, or NULL. */
 const char *registry_auths_where(const struct registry_auths *a, const char *repository);
-/* Keep it for KEY, in the helper that the home names for it or in the home itself. *ret_plain: there, where whoever
- * reads it can read it. */
+/* Stores L in the credential helper configured for KEY, or else in the file. *RET_PLAIN: stored unencrypted in the
+ * file. */
 must_use int registry_auths_store(struct registry_auths *a, const char *key,
                                   const struct registry_login *l, bool *ret_plain, struct err *err);
 /* -ENOENT: there was none. */

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/images/registry_file.h - a file that has logins for registries: Docker's config.json, Podman's auth.json.
- *
- * Role     it is read however it was saved, and as Docker reads it: keys in any case, of two with one name the last.
- *          One that cannot be read is no reason to go without images that need no login: `flaw` is for who needs one.
- * Thread   one.
- * Limits   REGISTRY_FILE_MAX bytes.
- */
+/* Reads and writes a registry credentials file (Docker's config.json, Podman's auth.json) of up to REGISTRY_FILE_MAX
+ * bytes. Parsing tolerates other encodings; as in Docker, keys are case-insensitive and the last duplicate wins.
+ * Errors are kept in `flaw`, so that public images still work. */
 #ifndef ORLOP_CLI_REGISTRY_FILE_H
 #define ORLOP_CLI_REGISTRY_FILE_H
 
@@ -16,21 +12,21 @@
 enum { REGISTRY_FILE_MAX = 4 << 20 };
 
 struct registry_file {
-    char *path;      /* or what else people call it; NULL: none is read */
+    char *path;      /* or a display name; NULL: unused */
     json_t *doc;     /* an object; NULL: there is none */
-    struct err flaw; /* why not, without a word of what is in it; code 0: it is not there */
+    struct err flaw; /* the read error, never quoting content; code 0: no file */
 };
 
-/* PATH is taken. One that is not there is an empty one. */
+/* TAKES PATH. A missing file counts as empty. */
 void registry_file_read(struct registry_file *f, char *path);
-/* The same from TEXT, mem_free, which is wiped and freed. */
+/* The same from TEXT, which is wiped and freed with mem_free. */
 void registry_file_parse(struct registry_file *f, char *path, char *text, size_t n);
 void registry_file_fini(struct registry_file *f);
 
-/* As a symbolic link it stays one; it belongs to whom it belonged, and only he reads it. */
+/* Preserves a symlink and the owner. Only the owner can read the file. */
 must_use int registry_file_save(const struct registry_file *f, struct err *err);
 
-/* The value of KEY, also when it is written in another case. NULL allowed. */
+/* Case-insensitive lookup. OBJECT may be NULL. */
 json_t *registry_field(const json_t *object, const char *key);
 
 #endif

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/images/registry_helper.h - `docker-credential-NAME`: programs that keep logins in a keychain or fetch them from a
- * cloud.
- *
- * Role     one question, one answer, on its standard input and output; what it says on stderr is shown.
- * Thread   one; waits up to HELPER_MS, as it may ask a person.
- */
+/* Runs Docker credential helpers (`docker-credential-NAME`) over stdin and stdout, passing stderr through. Blocks
+ * for up to HELPER_MS, since a helper may prompt the user. */
 #ifndef ORLOP_CLI_REGISTRY_HELPER_H
 #define ORLOP_CLI_REGISTRY_HELPER_H
 

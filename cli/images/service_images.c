@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop compose pull` and `push`: images of the services of a Compose file. */
 #include "service_images.h"
 
 #include <stdio.h>

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/images/service_images.h - pull and push as Docker Compose has them: of services, not of images.
- *
- * Thread   one. Verbs: cli.h.
- */
+/* The commands `orlop compose pull` and `push`, which take services instead of images. */
 #ifndef ORLOP_CLI_SERVICE_IMAGES_H
 #define ORLOP_CLI_SERVICE_IMAGES_H
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/docker reads one container or service as a Compose file. Here it is given what was wished for, without what Docker
- * and the image have added, and the files become one. */
+/* Strips the settings added by Docker and the image, converts each container or service with cli/docker, and merges
+ * the resulting Compose files. */
 #include "describe.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A file may have been changed since `docker compose up`, and its variables may have other values now: under sudo, mostly
- * none. */
+/* Compares Compose files with the running containers. Files and variables may have changed since `docker compose
+ * up`; sudo drops most variables. */
 #include <strings.h>
 
 #include "cli/compose/compose.h"

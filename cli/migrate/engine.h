@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/engine.h - Docker, by its own client.
- *
- * Role     whoever moves from Docker has the program `docker`, which fits their engine's version; an HTTP library would be
- *          loaded at each start of `orlop`. The socket is always named: no context of Docker's leads elsewhere.
- *          Functions return 0 or an exit code, with the reason printed.
- * Thread   one.
- * Limits   an answer: ENGINE_ANSWER_MAX bytes.
- */
+/* Talks to Docker by running the `docker` CLI, which matches the user's engine and avoids loading an HTTP library at
+ * each start of `orlop`. The socket is always explicit, so Docker contexts have no effect. Output is limited to
+ * ENGINE_ANSWER_MAX bytes. Functions return 0, or an exit code after printing the error. */
 #ifndef ORLOP_CLI_MIGRATE_ENGINE_H
 #define ORLOP_CLI_MIGRATE_ENGINE_H
 
@@ -23,22 +18,22 @@ struct engine {
     char program[PROGRAM_PATH_MAX];
 };
 
-/* HOST NULL: DOCKER_HOST, else Docker's usual one. The socket of the Orlop at OWN is refused. */
+/* HOST NULL means DOCKER_HOST, or else Docker's default. Rejects the socket of the Orlop at OWN. */
 must_use int engine_open(struct engine *e, const char *host, const struct paths *own);
 
-/* VERB: words with blanks between them. OPERANDS: texts, or NULL. With an empty list nothing is run. */
+/* VERB is a space-separated command. OPERANDS is an array of strings, or NULL; an empty array runs nothing. */
 must_use int engine_do(const struct engine *e, const char *verb, const json_t *operands);
-/* *RET is the caller's after 0: the lines that it prints; the JSON, which is an empty list where nothing was run. */
+/* Return the output as lines or as JSON (an empty array if nothing ran). The caller owns *RET on success. */
 must_use int engine_lines(const struct engine *e, const char *verb, const json_t *operands,
                           json_t **ret);
 must_use int engine_json(const struct engine *e, const char *verb, const json_t *operands,
                          json_t **ret);
-/* `inspect` of what `list` names. */
+/* Runs INSPECT on the objects that LIST prints. */
 must_use int engine_all(const struct engine *e, const char *list, const char *inspect,
                         json_t **ret);
 
 struct engine_run {
-    int out; /* what it prints */
+    int out; /* its stdout */
     pid_t pid;
 };
 must_use int engine_begin(const struct engine *e, const char *verb, const json_t *operands,

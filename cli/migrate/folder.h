@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/folder.h - the files of a volume. Thread: one. */
+/* Measures and copies volume directories. */
 #ifndef ORLOP_CLI_MIGRATE_FOLDER_H
 #define ORLOP_CLI_MIGRATE_FOLDER_H
 
@@ -7,9 +7,9 @@
 
 #include "cli/cli.h"
 
-/* Adds what it takes on its disk. Negative errno. */
+/* Adds PATH's disk usage to *BYTES. Returns 0 or a negative errno. */
 must_use int folder_measure(const char *path, uint64_t *bytes);
-/* TO, which is made where it is missing, has FROM's files and no others, on the disk. 0 or an exit code. */
+/* Makes TO an exact copy of FROM, creating it if needed, and syncs it. Returns 0 or an exit code. */
 must_use int folder_copy(const char *from, const char *to);
 
 #endif

@@ -1,17 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/found.h - what Docker has of one app, as one JSON object, and how it is read.
- *
- *   Name, Stack       the Compose project, or the stack
- *   Node              this engine's id in its swarm
- *   Containers        the app's, as `docker inspect` has them, each with its Service and Slot
- *   Others            the rest of this engine's
- *   Images            by id; Networks and Volumes by name
- *   Services, Tasks   of a stack; of tasks one a slot, with its Service
- *   Configs           by name
- *
- * Role     all of it is outside bytes: whoever reads a member of a wrong type finds none.
- * Thread   [any]. Pure.
- */
+/* Accessors for the inventory of one app in Docker, a JSON object with these fields:
+ * - Name, Stack: the Compose project or stack
+ * - Node: this engine's Swarm node ID
+ * - Containers: `docker inspect` of the app's containers, each with Service and Slot
+ * - Others: the engine's other containers
+ * - Images by ID; Networks, Volumes and Configs by name
+ * - Services, Tasks: for a stack; one task per slot, with its Service
+ * The data is untrusted: a field of the wrong type reads as absent. No I/O. */
 #ifndef ORLOP_CLI_MIGRATE_FOUND_H
 #define ORLOP_CLI_MIGRATE_FOUND_H
 
@@ -25,11 +20,11 @@
 #define FOUND_COMPOSE "com.docker.compose."
 #define FOUND_PROJECT FOUND_COMPOSE "project"
 
-/* PATH has dots between the names of members. "" where it is no text. */
+/* The string at the dotted PATH, or "". */
 const char *found_text(const json_t *of, const char *path);
 /* Of a container, a service, a network or a volume; "": none. */
 const char *found_label(const json_t *of, const char *key);
-/* Its labels say that it belongs to the app. */
+/* True if THING's labels assign it to the app. */
 bool found_is_own(const json_t *found, const json_t *thing);
 const char *found_name(const json_t *container);
 bool found_is_of_compose(const json_t *container); /* made by `up`, not by `run` */
@@ -43,18 +38,18 @@ json_t *found_image(const json_t *found, const json_t *container);
 json_t *found_first(const json_t *found, const char *service);
 size_t found_count(const json_t *found, const char *service);
 bool found_has(const json_t *texts, const char *text);
-/* TEXT, unless it is there. */
+/* Appends TEXT unless it is a duplicate. */
 void found_add(json_t *texts, const char *text);
-/* A sentence for people, made printable, unless it is there. */
+/* Appends a sanitized message unless it is a duplicate. */
 void found_say(struct strv *to, const char *fmt, ...) printf_like(2, 3);
 
 const Orlop__Service *found_service_in(const Orlop__App *app, const char *name);
 const Orlop__Mount *found_mount_in(const Orlop__Service *s, const char *target);
 const Orlop__Volume *found_volume_in(const Orlop__App *app, const char *key);
 
-/* Of ALL containers, each of a Compose project becomes one of Containers or Others. */
+/* Splits ALL into Containers and Others, for a Compose project. */
 void found_sort_project(json_t *found, const json_t *all);
-/* The same for a stack, whose Services are there, and of its TASKS those that count. */
+/* The same for a stack, whose Services must be set. Also selects the relevant TASKS. */
 void found_sort_stack(json_t *found, const json_t *all, const json_t *tasks);
 
 #endif

@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/journal.h - how far the move of an app is: STATE/migrations/NAME.json.
- *
- *     stopping -> copying -> starting -> moved -> confirming -> (none)
- *         \----------\----------\----------\---> undoing ----> (none)
- *
- * Role     it is the plan (plan.h), with Host, Phase, Started, and the project's Files, EnvFiles, Directory and Meaning.
- *          A phase is on
- *          the disk before its first step, and each step can be done again. Functions return 0 or an exit code.
- * Thread   one.
- */
+/* Records a migration's progress in STATE/migrations/NAME.json.
+ * stopping -> copying -> starting -> moved -> confirming -> (none)
+ * any phase before confirming -> undoing -> (none)
+ * The journal is the plan (plan.h) plus Host, Phase, Started, Files, EnvFiles, Directory and Meaning (a
+ * fingerprint). Each phase is synced before its first step, and steps are idempotent. Functions return 0 or an exit
+ * code. */
 #ifndef ORLOP_CLI_MIGRATE_JOURNAL_H
 #define ORLOP_CLI_MIGRATE_JOURNAL_H
 
@@ -20,7 +16,7 @@ enum phase {
     PHASE_NONE,
     PHASE_STOPPING,
     PHASE_COPYING,
-    PHASE_STARTING, /* from here on Orlop's volumes may have what Docker's have not */
+    PHASE_STARTING, /* from here on, Orlop's volumes may have newer data */
     PHASE_MOVED,
     PHASE_CONFIRMING,
     PHASE_UNDOING,
@@ -33,14 +29,14 @@ struct journal {
     json_t *steps; /* NULL: none */
 };
 
-/* Waits for who has it open, and for programs that a killed one has left running: they inherit the lock. End it with
- * journal_close, whatever this returns. */
+/* Waits for the lock, which the children of a killed migration also hold. Always call journal_close, even on
+ * failure. */
 must_use int journal_open(struct journal *j, const struct paths *p, const char *name);
 void journal_close(struct journal *j);
 /* PHASE_NONE removes it. */
 must_use int journal_enter(struct journal *j, enum phase phase);
 const char *journal_word(enum phase phase);
-/* Name -> the word of its phase; a new reference. */
+/* Maps app names to phase names; a new reference. */
 json_t *journal_all(const struct paths *p);
 
 #endif

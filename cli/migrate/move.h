@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/move.h - the order in which an app is moved, and moved back: README.md.
- * Each returns an exit code, and has said what there is to say. */
+/* Runs, undoes or confirms an app's migration from Docker. Each function prints its outcome and returns an exit
+ * code. */
 #ifndef ORLOP_CLI_MIGRATE_MOVE_H
 #define ORLOP_CLI_MIGRATE_MOVE_H
 
@@ -17,7 +17,7 @@ struct move {
     struct journal journal;
 };
 
-/* From the beginning, or from where the journal is. */
+/* Starts the migration, or resumes it from the journal. */
 int move_over(struct move *m);
 int move_undo(struct move *m);
 int move_confirm(struct move *m);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/old.h - all that is changed in Docker. STEPS: plan.h. Each can be done again, however far it came before.
- * 0 or an exit code, with the reason printed. */
+/* The migration steps on Docker's side. STEPS is the plan (plan.h). Each is idempotent, and returns 0 or an exit
+ * code after printing the error. */
 #ifndef ORLOP_CLI_MIGRATE_OLD_H
 #define ORLOP_CLI_MIGRATE_OLD_H
 
@@ -8,11 +8,11 @@
 
 /* *RET: how many of the app's containers and services are there. */
 must_use int old_count(const struct engine *e, const json_t *steps, size_t *ret);
-/* *RET: a container of it runs, on whichever node. */
+/* *RET: one of the app's containers is running on some node. */
 must_use int old_runs(const struct engine *e, const json_t *steps, bool *ret);
-/* When it returns 0 none runs, and none comes back with Docker. */
+/* On success, no container is running or will restart with Docker. */
 must_use int old_stop(const struct engine *e, const json_t *steps, uint32_t wait_s);
-/* As it was before. STOPPING: Docker may still be busy with old_stop. */
+/* Restores the previous state. STOPPING: old_stop may still be in progress in Docker. */
 must_use int old_start(const struct engine *e, const json_t *steps, bool stopping);
 /* Containers, services and networks; never a volume. */
 must_use int old_remove(const struct engine *e, const json_t *steps);

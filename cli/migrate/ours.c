@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Each question has a connection of its own: while files are copied nobody would keep one alive. */
+/* Each request uses a new connection, because nothing would keep one alive while files are copied. */
 #include "ours.h"
 
 #include <errno.h>

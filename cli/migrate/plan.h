@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/plan.h - what is to be done, what will differ, and what stands in the way.
- *
- * The plan is a JSON object, and becomes the journal:
- *   Name, Stack
- *   Services, Start   those that are made, and those of them that are started; Scale: service -> containers
- *   Images            name -> Docker's id; Pull: those that no container here has, or that are named by a digest
- *   Networks          external ones that Orlop lacks: name -> {Internal}; Configs: their names
- *   Containers        of a project: [{Id, Service, Name, Running, Restart, Depth}]; Depth: how long its chain of depends_on is
- *   Parked            of a stack: [{Id, Options}], by which `docker service update` ends its tasks and frees its ports
- *   Volumes           [{From, Path, To, Service, Slot, Target}]. To "": anonymous. Service "": it is made by hand.
- *                     Path "": its files lie elsewhere, as Options say.
- * Thread   [any]. Pure.
- */
+/* Plans a migration without I/O: its steps, notes and blocking problems. The steps are a JSON object, which becomes
+ * the journal:
+ * - Name, Stack
+ * - Services to create; Start: those to start; Scale: service -> replicas
+ * - Images: name -> Docker's ID; Pull: images that no local container uses, or that are named by digest
+ * - Networks: missing external ones, name -> {Internal}; Configs: names
+ * - Containers (project): [{Id, Service, Name, Running, Restart, Depth}]; Depth is that of depends_on
+ * - Parked (stack): [{Id, Options}] for `docker service update`, to stop tasks and free ports
+ * - Volumes: [{From, Path, To, Service, Slot, Target}]. To "": anonymous. Service "": created explicitly. Path "":
+ * stored elsewhere, according to Options. */
 #ifndef ORLOP_CLI_MIGRATE_PLAN_H
 #define ORLOP_CLI_MIGRATE_PLAN_H
 
 #include "found.h"
 
-/* The label of a service of Swarm's whose last update was ours. */
+/* Labels a Swarm service whose last update was made by the migration. */
 #define PLAN_PARKED "orlop.migrated"
 
 struct migration_input {
@@ -31,10 +28,10 @@ struct migration_input {
 
 struct migration {
     json_t *steps;
-    struct strv notes, obstacles; /* sentences */
+    struct strv notes, obstacles; /* messages for the user */
 };
 
-/* Adds to RET's sentences. */
+/* Appends to RET's notes and obstacles. */
 void migration_plan(const struct migration_input *in, struct migration *ret);
 void migration_fini(struct migration *p);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Files follow the place where they are mounted: what a container has at /data, its successor has there, whatever the
- * volume is called. Then come the app's volumes that no container has now. */
+/* Matches volumes by mount point, not by name: the new container gets at /data what the old one had there. The app's
+ * unmounted volumes are planned last. */
 #include "plan.h"
 #include "proto/check.h"
 #include "proto/template.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/source.h - which Compose files the app is made of: those that -f names; else the project's own, where they
- * are what runs; else one that is made of what runs. 0 or an exit code, with the reason printed. */
+/* Chooses a migration's Compose files: those given with -f; else the project's, if they match the running app; else
+ * a generated file. Functions return 0, or an exit code after printing the error. */
 #ifndef ORLOP_CLI_MIGRATE_SOURCE_H
 #define ORLOP_CLI_MIGRATE_SOURCE_H
 
@@ -10,15 +10,15 @@ struct source {
     struct arena arena;
     Orlop__App *app; /* NULL: the plan has an obstacle that says why */
     json_t *place;   /* Files, EnvFiles and Directory, for the journal */
-    char *made;      /* the text of the file that is made; NULL: none is */
+    char *made;      /* the generated file's text, or NULL */
 };
 
-/* OUTPUT: where a file that is made is to lie. Adds to the plan's sentences. End RET whatever this returns. */
+/* OUTPUT is the path for a generated file. Adds messages to P. Always call source_fini on RET. */
 must_use int source_choose(const struct cli *cli, const json_t *found, const char *output,
                            struct migration *p, struct source *ret);
-/* The file that is made, if any. It takes the place of no other. */
+/* Writes the generated file, if any. Never overwrites a file. */
 must_use int source_write(const struct source *s);
-/* The journal's Meaning; and whether its files mean that just now, with the variables that there are. */
+/* Compute the journal's Meaning, and check that the files and current variables still produce it. */
 json_t *source_fingerprint(const Orlop__App *app);
 bool source_is_unchanged(const json_t *steps);
 void source_fini(struct source *s);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/migrate/survey.h - what Docker has. It changes nothing there. 0 or an exit code, with the reason printed. */
+/* Reads the apps in Docker without changing them. Functions return 0, or an exit code after printing the error. */
 #ifndef ORLOP_CLI_MIGRATE_SURVEY_H
 #define ORLOP_CLI_MIGRATE_SURVEY_H
 

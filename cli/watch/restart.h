@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/watch/restart.h - containers start with what was copied into them, and it is said what becomes of them.
- *
- * Role     as `orlop restart`, but no health check is waited for: the next change may be what mends it.
- * Thread   one.
- */
+/* Restarts containers for `orlop watch` and reports the result. Unlike `orlop restart`, it does not wait for health
+ * checks, since the next edit may be the fix. */
 #ifndef ORLOP_CLI_WATCH_RESTART_H
 #define ORLOP_CLI_WATCH_RESTART_H
 
 #include "cli/link/client.h"
 
-/* Restart, or start, the containers of SERVICE, without those that depend on it. One that has ended a moment
- * later is told with its exit code and its last line. 0, also then, or an exit code. */
+/* Restarts or starts SERVICE's containers, but not its dependents. An immediate exit is reported with its code and
+ * last log line, and is not an error. Returns 0 or an exit code. */
 must_use int watch_restart(struct cli *cli, char *app, char *service);
-/* Stop the container NAME and wait for its end: its node starts it no more while files are copied. */
+/* Stops container NAME and waits, so that its node does not restart it during a copy. */
 must_use int watch_stop(struct cli *cli, char *app, char *name);
 
 #endif

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/watch/trigger.h - one entry of `develop.watch`, and which files it is about.
- *
- * Role     what `ignore` names, what .dockerignore leaves out of the service's build, and what editors write for a
- *          moment, is none; with `include` only that. Pure but for trigger_init and trigger_is_mounted.
- * Thread   one.
- */
+/* Matches paths against one `develop.watch` rule. It honours `include`, `ignore` and the build's .dockerignore, and
+ * skips editors' temporary files. Only trigger_init and trigger_is_mounted do I/O. */
 #ifndef ORLOP_CLI_WATCH_TRIGGER_H
 #define ORLOP_CLI_WATCH_TRIGGER_H
 
@@ -13,8 +9,7 @@
 struct trigger {
     char *service;
     const struct compose_watch *what;
-    char *real,
-        *real_above; /* what->path and its folder, without the links that they had at first */
+    char *real, *real_above;     /* what->path and its parent, with symlinks resolved at startup */
     struct strv ignore, include; /* relative to what->path */
     struct strv left_out;        /* relative to CONTEXT */
     const char *context;         /* NULL: nothing is built */
@@ -27,11 +22,11 @@ void trigger_fini(struct trigger *t);
 
 /* PATH is absolute. */
 bool trigger_wants(const struct trigger *t, const char *path);
-/* There may be files in the folder PATH that it wants: also below one that is left out, when a "!" brings some back. */
+/* True if directory PATH may contain matching files, including those that a "!" pattern re-includes. */
 bool trigger_enters(const struct trigger *t, const char *path);
-/* PATH as the container has it, in RET; false: it does not fit. */
+/* Maps PATH to its path in the container. False if RET is too small. */
 bool trigger_target(const struct trigger *t, const char *path, char *ret, size_t size);
-/* What the container has there is PATH itself, by a mount. */
+/* True if PATH itself is mounted at that target. */
 bool trigger_is_mounted(const struct trigger *t, const char *path);
 
 #endif

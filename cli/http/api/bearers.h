@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/api/bearers.h - the tokens by which connections have their places.
- *
- * Role     a connection that asks nothing is never refused. So the scheduler is asked for each of these tokens every
- *          BEARERS_LOOK_MS, and the connections of one that has ended are strangers' again.
- * Thread   [loop].
- */
+/* Revalidates the tokens of authenticated connections every BEARERS_LOOK_MS, since an idle connection would never be
+ * rejected otherwise. Connections whose token is no longer valid become unauthenticated. Event loop only. */
 #ifndef ORLOP_CLI_HTTP_API_BEARERS_H
 #define ORLOP_CLI_HTTP_API_BEARERS_H
 
@@ -12,7 +8,7 @@
 
 enum { BEARERS_LOOK_MS = 5000 };
 
-/* C's token has just vouched for its connection. */
+/* Tracks the token that has just authenticated C's connection. */
 void bearers_add(struct call *c);
 
 #endif

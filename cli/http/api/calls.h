@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/api/calls.h - what can be asked below API_ROOT. The scheduler's methods are made from its table (calls.cmake). [any] */
+/* The endpoints below API_ROOT. calls.cmake generates the list from the scheduler's method table. */
 #ifndef ORLOP_CLI_HTTP_API_CALLS_H
 #define ORLOP_CLI_HTTP_API_CALLS_H
 
@@ -14,20 +14,20 @@
 
 struct api_call {
     const char *name; /* "app-list" */
-    uint32_t method;  /* 0: the worker does it by itself */
+    uint32_t method;  /* 0: implemented by the worker */
     enum flow flow;
     bool writes;
-    bool viewers, tenants; /* they may: for the description. The scheduler decides. */
+    bool viewers, tenants; /* allowed roles, for OpenAPI only; the scheduler authorizes */
     const ProtobufCMessageDescriptor *request, *answer;
 };
 
-extern const struct api_call api_calls[]; /* ends without a name */
+extern const struct api_call api_calls[]; /* ends with a NULL name */
 
 static inline bool api_call_is_socket(const struct api_call *c) {
     return c->flow == FLOW_TALK || c->flow == FLOW_PIPE;
 }
 
-/* What goes upwards on a WebSocket behind the request. */
+/* The type of the client's WebSocket messages after the request. */
 static inline const ProtobufCMessageDescriptor *api_call_input(const struct api_call *c) {
     return c->flow == FLOW_PIPE ? &orlop__port_forward_data__descriptor
                                 : &orlop__exec_input__descriptor;

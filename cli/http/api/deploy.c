@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop up --detach` for files that were sent: read by the same loader, which sees no others.
- *
- *   who asks may write --> load --> each image gets its digest --> how the app is now --> a dry run, or the write
- *
- * Nothing is built, and nothing pulled here: a registry says what a name means, and each node pulls that. */
+/* `orlop up --detach` for uploaded files. The Compose loader can read no other files.
+ * authorize -> load -> pin image digests -> read the current app -> dry run or write
+ * Nothing is built or pulled here: a registry resolves each tag, and the nodes pull. */
 #include <errno.h>
 
 #include "bus.pb-c.h"

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/api/frames.h - the frames of a WebSocket (RFC 6455), on the server's side and without extensions. Pure.
- *
- * Limits   FRAMES_MESSAGE_MAX a message.
- */
+/* Server-side WebSocket framing (RFC 6455) without extensions, for messages up to FRAMES_MESSAGE_MAX. No I/O. */
 #ifndef ORLOP_CLI_HTTP_API_FRAMES_H
 #define ORLOP_CLI_HTTP_API_FRAMES_H
 
@@ -21,10 +18,10 @@ enum frames_kind {
 };
 
 struct frames {
-    struct buf in; /* add here what comes */
-    size_t at;     /* in it: what was read */
+    struct buf in; /* the caller appends received bytes */
+    size_t at;     /* bytes of IN consumed */
     struct buf message;
-    enum frames_kind begun; /* FRAMES_MORE: no message is */
+    enum frames_kind begun; /* FRAMES_MORE: no message in progress */
 };
 
 struct frames_message {
@@ -35,11 +32,11 @@ struct frames_message {
 
 void frames_init(struct frames *f);
 void frames_fini(struct frames *f);
-/* 1: a whole message; 0: more has to come; -EPROTO, -EMSGSIZE, -ENOMEM: nothing can be read any more. */
+/* 1: a complete message; 0: more input is needed. -EPROTO, -EMSGSIZE and -ENOMEM are fatal. */
 must_use int frames_next(struct frames *f, struct frames_message *ret);
-/* What stands before LEN bytes of KIND that we send; how long that is. */
+/* Writes the header of an outgoing frame of LEN bytes, and returns the header's length. */
 size_t frames_head(enum frames_kind kind, size_t len, uint8_t ret[static FRAMES_HEAD_MAX]);
-/* Sec-WebSocket-Accept for Sec-WebSocket-Key. False: KEY is none. */
+/* Computes Sec-WebSocket-Accept from Sec-WebSocket-Key. False if KEY is invalid. */
 must_use bool frames_accept(const char *key, char ret[static FRAMES_ACCEPT_MAX]);
 
 #endif

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/api/handlers.h - what serve.c calls once it knows who asks for what. [loop]
- *
- * REQUEST is a WHAT->request, and lives until the handler returns; NULL for a WebSocket, whose first message it is.
- */
+/* The handlers that serve.c dispatches to, on the event loop. REQUEST has type WHAT->request and is valid until the
+ * handler returns. It is NULL for a WebSocket, which sends it as the first message. */
 #ifndef ORLOP_CLI_HTTP_API_HANDLERS_H
 #define ORLOP_CLI_HTTP_API_HANDLERS_H
 
@@ -18,12 +16,12 @@ api_handler scrape_metrics, scrape_targets;          /* scrape.c */
 api_handler sse_begin;
 api_handler talk_begin;
 
-/* What the command line does on its own side. */
+/* Operations that the CLI implements on the client side. */
 api_handler deploy_begin, rollback_begin;
 
 /* session.c */
 api_handler session_login, session_logout, session_whoami, session_make_token;
-/* Whose is the call's token? As call_ask. */
+/* Looks up the call's token, like call_ask. */
 void session_ask(struct call *c, const Orlop__TokenInfo **ret);
 
 #endif

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/api/message.h - a request's JSON as a message: the way back of render_json_of. Pure.
- *
- * Role     all that is not as the descriptor says is refused, with the path of the field: an unknown or repeated key, another
- *          type, a number out of range, two of a `oneof`. null is as if it were left out; a whole number may be a string.
- * Limits   what the arena allows. No message is recursive.
- */
+/* Decodes request JSON into a protobuf message; the inverse of render_json_of. Unknown or duplicate keys, wrong
+ * types, out-of-range numbers and `oneof` conflicts are rejected with the field's path. null means absent, and an
+ * integer may be a string. The arena bounds memory, and no message type is recursive. No I/O. */
 #ifndef ORLOP_CLI_HTTP_API_MESSAGE_H
 #define ORLOP_CLI_HTTP_API_MESSAGE_H
 
@@ -13,10 +10,10 @@
 
 enum { MESSAGE_BYTES = 32 << 20 }; /* for the arena of one request */
 
-/* No TEXT is {}. NULL: -EINVAL or -E2BIG in ERR. */
+/* Empty TEXT means {}. On NULL, ERR has -EINVAL or -E2BIG. */
 must_use void *message_of_text(const ProtobufCMessageDescriptor *desc, const char *text, size_t len,
                                struct arena *a, struct err *err);
-/* QUERY: each name, then its value. A list has its name again and again. */
+/* QUERY alternates names and values. A list repeats its name. */
 must_use void *message_of_query(const ProtobufCMessageDescriptor *desc, const struct strv *query,
                                 struct arena *a, struct err *err);
 /* F is a `map`, which is an object in JSON. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/api/openapi.h - the API's description, OpenAPI 3.1, from the descriptors of its calls. Pure. */
+/* Generates the API's OpenAPI 3.1 document from the protobuf descriptors. */
 #ifndef ORLOP_CLI_HTTP_API_OPENAPI_H
 #define ORLOP_CLI_HTTP_API_OPENAPI_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Methods with one answer, and those with a file upwards or downwards. */
+/* Forwards unary, upload and download methods to the scheduler. */
 #include <errno.h>
 
 #include "cli/cli.h"

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cli/http/api/reply.h - answers and refusals of the API, as JSON. [loop] */
+/* JSON responses and errors of the HTTP API. Event loop only. */
 #ifndef ORLOP_CLI_HTTP_API_REPLY_H
 #define ORLOP_CLI_HTTP_API_REPLY_H
 
 #include "cli/http/call.h"
 
-enum { REPLY_ARENA_BYTES = 128 << 20 }; /* for the scheduler's answers to one request */
+enum { REPLY_ARENA_BYTES = 128 << 20 }; /* for the scheduler's responses to one request */
 
 /* {"error": {"code": "ENOENT", "message": "..."}} */
 json_t *reply_error(const struct err *err);
-/* With the status that fits the errno: what call_fail does here. */
+/* Sends ERR with the HTTP status for its errno. call_fail uses this. */
 void reply_refuse(struct call *c, const struct err *err);
-/* With this one. */
+/* Sends an error with an explicit status. */
 void reply_status(struct call *c, unsigned status, int code, const char *fmt, ...)
     printf_like(4, 5);
-/* What is in C's arena is gone after this, unless C has a `fini`. */
+/* Sends M, and frees C's arena unless C has a `fini`. */
 void reply_message(struct call *c, const ProtobufCMessage *m);
 /* BODY, a packed DESC, as JSON. False: it is malformed, or too large. */
 must_use bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc,

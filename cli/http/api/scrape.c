@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* /metrics, where Prometheus looks for it; the scheduler makes the text. */
+/* The Prometheus endpoint /metrics. The scheduler generates the text. */
 #include "bus.pb-c.h"
 #include "cli/cli.h"
 #include "handlers.h"

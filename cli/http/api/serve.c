@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   the host, the site --> a file of the page, or the description
- *                      '-> a token --> the scheduler knows it (once a connection) --> the body is read --> a handler
- *
- * That first question only keeps strangers from the parsers and from the places: each request carries its token, and is
- * judged by the scheduler. */
+/* Dashboard files and the OpenAPI document need no token. For other requests:
+ * check Host and Origin -> verify the token (once per connection) -> parse the body -> handler
+ * This verification only protects the parsers and connection slots. The scheduler authorizes every request. */
 #include "serve.h"
 
 #include <errno.h>

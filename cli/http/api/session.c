@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Tokens: whose one is, a link that becomes a session, its end, and new ones. Secrets are made here; Orlop keeps hashes. */
+/* Endpoints for whoami, login links, logout and token creation. Secrets are generated here; the scheduler stores
+ * hashes. */
 #include <errno.h>
 
 #include "bus.pb-c.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Streams of answers as server-sent events. As JSON they are several times as large: what the client does not take yet waits
- * as it came, and the bus's window bounds that for one of them. */
+/* Sends response streams as server-sent events. JSON is several times larger than protobuf, so pending messages stay
+ * packed, bounded by each stream's flow-control window. */
 #include <errno.h>
 
 #include "cli/cli.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Methods that go both ways, as a WebSocket. The first message is the request. Then bytes are binary messages, downwards
- * behind the number of their stream (but for FLOW_PIPE), and all else is JSON. */
+/* Bidirectional methods over a WebSocket. The first message is the request. Data travels in binary messages, which
+ * the server prefixes with a stream number (except for FLOW_PIPE). Everything else is JSON. */
 #include <errno.h>
 
 #include "cli/cli.h"
