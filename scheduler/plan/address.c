@@ -218,12 +218,11 @@ int address_none(struct plan *p, const struct network *n, struct err *why) {
             why, -ENOSPC,
             "network %s has no free address: %s/%u has room for %u containers, and cannot grow: %s",
             n->name, str_from_ipv4(x.first, text), x.prefix_len, room, against.text);
-    return err_say(
-        why, -ENOSPC,
-        "network %s has no free address: %s/%u has room for %u containers, and used addresses "
-        "rest for 2 minutes; with a larger `%s` it has more",
-        n->name, str_from_ipv4(x.first, text), x.prefix_len, room,
-        x.prefix_len > n->prefix_len ? "ip_range" : "subnet");
+    return err_say(why, -ENOSPC,
+                   "network %s has no free address: %s/%u has room for %u containers, and released "
+                   "addresses are reused only after 2 minutes; set a larger `%s`",
+                   n->name, str_from_ipv4(x.first, text), x.prefix_len, room,
+                   x.prefix_len > n->prefix_len ? "ip_range" : "subnet");
 }
 
 uint32_t address_take(struct plan *p, const struct network *n, uint32_t node,

@@ -72,8 +72,10 @@ static int place_for(struct plan *p, const struct task *t, struct place *ret, st
     int r = rule_joined_node(t, &ret->only, why);
     const struct node *own = spec_is_global(t->def) ? state_node_numbered(p->s, t->slot) : NULL;
     if (!r && own && ret->only && ret->only != own)
-        r = err_say(why, -EAGAIN, "it is the replica of node %s, and what it shares is on node %s",
-                    own->name, ret->only->name);
+        r = err_say(
+            why, -EAGAIN,
+            "this replica belongs on node %s, but shares namespaces with a container on node %s",
+            own->name, ret->only->name);
     if (spec_is_global(t->def)) ret->only = own;
     const char *id = join_any_container(t->def->def);
     const struct task *joined = id ? names_task(p->s, t->service->app->name, id) : NULL;
@@ -350,7 +352,7 @@ int plan_waiting_behind_gate(const struct state *s, const struct task *t, uint64
     plan_fini(&p);
     if (r < 0 || !quota_left_no_place(t)) return r;
     /* Whether it is above is not asked: one answer may explain a thousand services. */
-    return err_say(
-        why, -EDQUOT,
-        "its replica has three older containers: it waits for them if its tenant is above a quota");
+    return err_say(why, -EDQUOT,
+                   "the replica still has three older containers, and waits for them to stop if "
+                   "its tenant is over quota");
 }

@@ -196,8 +196,7 @@ int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const ch
     for (int i = 0, quiet = 0; r >= 0 && i < FORESEE_ROUNDS_MAX && quiet < 3; i++) {
         r = round_of(copy, &apps, now_ms, &steps);
         if (r >= 0 && tenant_len(app) && steps > FORESEE_TENANT_STEPS)
-            r = err_say(why, -E2BIG,
-                        "this change of app %s has too many steps for a tenant's dry run",
+            r = err_say(why, -E2BIG, "this change to app %s is too large for a tenant's dry run",
                         tenant_bare(app));
         quiet = r ? 0 : quiet + 1;
         now_ms += FORESEE_STEP_MS; /* pauses of an update, back-off */

@@ -51,7 +51,7 @@ static struct gate_seen look(struct gate_memo *m, const struct state *s, const s
 
 static const char *doing(const struct gate_seen *v, char buf[static 200]) {
     const struct task *t = v->newest;
-    if (!t) return "it has no task yet";
+    if (!t) return "it has no container yet";
     if (t->node && !t->node->up && !rule_final(t)) {
         snprintf(buf, 200, "its node %s is down", t->node->name);
         return buf;
@@ -64,8 +64,7 @@ static const char *doing(const struct gate_seen *v, char buf[static 200]) {
                              ? ", its health check has not succeeded yet"
                              : "";
     bool failed = t->status.state == ORLOP__TASK_STATE__FAILED && t->status.exit_known;
-    if (failed && t->status.exit_code == 0)
-        return "it was stopped with its node before it was done";
+    if (failed && t->status.exit_code == 0) return "it was interrupted by a shutdown of its node";
     if (failed)
         snprintf(buf, 200, "it failed with exit code %d", t->status.exit_code);
     else

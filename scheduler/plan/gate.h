@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/plan/gate.h - may a task of this service start? depends_on, judged on (service,
- * revision).
- *
- * Thread   [any]. Pure.
- */
+/* Evaluates depends_on for one revision of a service. Its gate is open when its tasks may start. Pure. */
 #ifndef ORLOP_SCHEDULER_PLAN_GATE_H
 #define ORLOP_SCHEDULER_PLAN_GATE_H
 
@@ -13,31 +9,31 @@
 enum gate {
     GATE_OPEN = 1,
     GATE_WAITS, /* WHY says for what */
-    GATE_NEVER, /* it cannot open by itself any more; WHY says why */
+    GATE_NEVER, /* cannot open without user action; see WHY */
 };
 
-/* What the current tasks of a dependency amount to. */
+/* Summary of a dependency's current tasks. */
 struct gate_seen {
     bool started, healthy, serving, failed;
     const struct task *newest;
 };
 
-/* A thousand services may depend on one with ten thousand tasks. So who asks often of a state that stands still keeps
- * what was seen of the large ones: there is room for all of an app. It begins zeroed. */
+/* Caches the summaries of an app's large dependencies, since a thousand services may depend on one with ten thousand
+ * tasks. Starts zeroed, and is valid while the state is unchanged. */
 enum { GATE_MEMO_TASKS = 512, GATE_MEMO_MAX = 64 };
 struct gate_memo {
-    size_t n; /* that were noted; the last ones are there */
+    size_t n; /* total added; only the latest are kept */
     const struct service *of[GATE_MEMO_MAX];
     struct gate_seen seen[GATE_MEMO_MAX];
-    /* Whether a global service is wanted anywhere, all nodes are asked. By its place in the newest revision of APP. */
+    /* Whether a global service has replicas, which costs a scan of all nodes. Indexed by position in APP's spec. */
     const struct app *app;
     struct {
         bool known : 1, is : 1;
     } active[CHECK_SERVICES_MAX];
 };
 
-/* By what DEF says (a revision of SVC), on the state of now. A restart of what ran so already waits
- * only for what restarts with it. WHY (may be NULL) is set unless open. */
+/* Checks the dependencies of DEF, a revision of SVC. A restart of a definition that has already run waits only for
+ * services that restart with it. Sets WHY (may be NULL) unless the gate is open. */
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why);
 /* The same with M, which may be NULL. */

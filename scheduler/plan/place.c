@@ -168,7 +168,7 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
     size_t asked = 0;
     bool joined = place__is_joined(p);
     void *value;
-    if (loads_sum_up(p->loads) < 0) return err_say(why, -ENOMEM, "no memory");
+    if (loads_sum_up(p->loads) < 0) return err_say(why, -ENOMEM, "out of memory");
     if (home && !home->up) return place__refuse(p, home, what, &last, why);
     place__leanings(p, &l);
     for (size_t i = 0; map_next(&p->s->nodes, &i, NULL, &value);) {

@@ -131,8 +131,8 @@ static int mates_belong(const struct place *p, const struct node *n, struct err 
         const struct node *home = rule_home(p->s, mate, spec, o->def, p->slot, what);
         r = rule_allows(n, o->def, why);
         if (!r && home && home != n)
-            r = err_say(why, -ENOSPC, "%s shares with %s, and %s is on node %s", mate->name,
-                        p->svc->name, what, home->name);
+            r = err_say(why, -ENOSPC, "%s shares namespaces with %s, and %s is on node %s",
+                        mate->name, p->svc->name, what, home->name);
     }
     return r;
 }
@@ -152,10 +152,11 @@ const struct node *place__home(const struct place *p, bool joined) {
 int place__has_share(const struct place *p, const struct node *n, struct err *why) {
     const struct app *a = p->svc->app;
     if (!tenant_len(a->name) || quota_nodes_has_room(loads_told(p->loads, n, a, p->def))) return 0;
-    return err_say(why, -ENOSPC,
-                   "node %s has no more room for what containers of tenant %s are made of: fewer "
-                   "or smaller ones make room, and `orlop rm` of those that have ended",
-                   n->name, a->spec->app->tenant);
+    return err_say(
+        why, -ENOSPC,
+        "node %s has no more room for container definitions, secrets and configs of tenant %s: use "
+        "fewer or smaller ones, or remove exited containers with `orlop rm`",
+        n->name, a->spec->app->tenant);
 }
 
 /* What its tenant, and those that share with it, ask of N. */

@@ -1,31 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/plan/place_node.h - what a node is to a task: asked by the plain search and by the index. */
+/* Per-node filters and scores, shared by the linear search and the placement index. */
 #ifndef ORLOP_SCHEDULER_PLAN_PLACE_NODE_H
 #define ORLOP_SCHEDULER_PLAN_PLACE_NODE_H
 
 #include "loads.h"
 
-/* For a task of SVC as DEF of SPEC says. */
+/* A placement request for one task of SVC, defined by DEF in SPEC. */
 struct place {
     const struct state *s;
     const struct service *svc;
     const struct spec *spec;
     const struct spec_service *def;
     uint32_t slot;
-    const struct node *only, *but; /* NULL: any, none */
+    const struct node *only, *but; /* required and excluded node; may be NULL */
     struct loads *loads;           /* NULL: none */
-    const struct task *claimant; /* what is kept for it is free; not for the index. NULL: nobody */
+    const struct task *claimant;   /* its claim counts as free; linear search only; may be NULL */
 };
 
 enum { SPREADS_MAX = LIMIT_SPREADS };
 
-/* --- how full -------------------------------------------------------------------------------- */
+/* --- utilization ----------------------------------------------------------------------------- */
 
 struct filling {
     struct load has;                   /* reserved and claimed */
-    uint64_t cpu_millis, memory_bytes; /* that count as all of it */
+    uint64_t cpu_millis, memory_bytes; /* capacity */
 };
-/* Of the state alone. */
+/* Excludes the current plan. */
 struct filling place__filling(const struct node *n);
 static inline struct load place__has(const struct node *n) {
     return (struct load){n->cpu_reserved_millis + n->cpu_claimed_millis,
@@ -41,18 +41,18 @@ static inline uint32_t place__part(uint64_t part, uint64_t whole) {
     return part >= whole ? 1000 : (uint32_t) ((double) part / (double) whole * 1000);
 }
 
-/* Of the processors, or of the memory, if more is reserved of that. */
+/* The reserved fraction of CPU or memory, whichever is higher. */
 static inline uint32_t place__permille(const struct filling *f) {
     uint32_t cpu = place__part(f->has.cpu_millis, f->cpu_millis);
     uint32_t memory = place__part(f->has.memory_bytes, f->memory_bytes);
     return cpu > memory ? cpu : memory;
 }
 
-/* The last word between nodes, of PLACE_RANK_BITS; lower is better. Spread: the emptiest, then the one with the fewest tasks.
- * Packed: the fullest of those in use, then the largest empty one, then those that are crowded with what reserves little. */
+/* The final score; lower is better. Spread prefers the emptiest node, then the fewest tasks. Pack prefers the
+ * fullest node in use, then the largest empty one, then nodes crowded with tasks that reserve little. */
 enum { PLACE_RANK_BITS = 28 };
 uint32_t place__rank(const struct filling *f, bool pack);
-/* By its rank, it is in use and not crowded. */
+/* Whether a node of this rank is in use and not crowded. */
 bool place__is_open(uint32_t packed_rank);
 
 /* --- prefer and avoid ------------------------------------------------------------------------ */
@@ -67,35 +67,35 @@ struct leanings {
         bool avoid;
     } services[2 * LIMIT_LEANINGS];
     size_t n_nodes, n_services;
-    bool apart; /* its replicas go to nodes that have fewer of them */
+    bool apart; /* prefer nodes with fewer replicas of the service */
 };
 void place__leanings(const struct place *p, struct leanings *ret);
-/* How many of those about nodes N goes against. */
+/* The number of node affinities that N violates. */
 uint32_t place__misses(const struct leanings *l, const struct node *n);
-/* Those about services begin here: one less for each that is preferred and on the node, one more for each that is avoided. */
+/* Base score for service affinity. Each preferred service on the node subtracts 1; each avoided one adds 1. */
 enum { PLACE_NEUTRAL = LIMIT_LEANINGS };
 
 /* --- rules ----------------------------------------------------------------------------------- */
 
-/* N for rule_fits(), with what it gets by the plan. The loads are summed up, as for place__takes. */
+/* A copy of N with the planned load, for rule_fits(). Like place__takes(), it needs loads_sum_up() first. */
 struct node place__loaded(const struct place *p, const struct node *n);
-/* Other replicas are to be apart from T. */
+/* Whether T counts when replicas are spread. */
 bool place__is_mate(const struct task *t);
 /* The value of "node.labels.zone" for N; NULL: it has none. */
 const char *place__label(const struct node *n, const char *spread);
-/* N would refuse it. One of an older release may be able to, and does not say. */
+/* Whether N cannot enforce DEF's disk limits. Older nodes may support them without reporting it. */
 bool place__lacks_limits(const struct node *n, const struct spec_service *def);
 
-/* Others share the namespaces of the service. */
+/* Whether other services share this service's namespaces. */
 bool place__is_joined(const struct place *p);
-/* The one node that has what the task needs, or those that share with it. NULL: there is none. */
+/* The node that the task, or a service sharing its namespaces, is pinned to; NULL if none. */
 const struct node *place__home(const struct place *p, bool joined);
-/* Of a tenant: N may be told one more of its tasks (state/quota_nodes.h). */
+/* Checks the tenant's share of task spec bytes on N (state/quota_nodes.h). */
 must_use int place__has_share(const struct place *p, const struct node *n, struct err *why);
-/* Every rule but for room. MORE: replicas that N gets by the plan. WHY may be NULL. */
+/* Runs all filters except capacity. MORE: replicas that the plan adds to N. WHY may be NULL. */
 must_use int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
                             struct err *why);
-/* Every rule. */
+/* Runs all filters. */
 must_use int place__takes(const struct place *p, const struct node *n, bool joined,
                           struct err *why);
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Why no node takes a task: asked when somebody wants to know. */
 #include "place_why.h"
 
 #include <errno.h>
@@ -34,12 +33,12 @@ int place__refuse(const struct place *p, const struct node *home, const char *wh
     size_t nodes;
     const char *lacking = map_len(&p->s->nodes) > 1 ? nobody_has(p, &nodes) : NULL;
     if (lacking)
-        return err_say(why, -ENOSPC, "%s wants a node with %s: no node has it (%zu looked at)",
+        return err_say(why, -ENOSPC, "%s requires a node with %s: no node has it (%zu checked)",
                        p->def->def->name, lacking, nodes);
     bool may_move = home && map_len(&p->s->nodes) > 1 && str_starts(what, "volume ");
     if (last->code && home)
         return err_say(why, last->code, "%s; %s is on node %s%s", last->text, what, home->name,
-                       may_move ? ": `orlop move` takes it to another" : "");
+                       may_move ? ": use `orlop move` to migrate it" : "");
     if (last->code) return err_say(why, last->code, "%s", last->text);
     if (p->only && !p->only->up) return err_say(why, -EHOSTDOWN, "node %s is down", p->only->name);
     return err_say(why, -EHOSTDOWN, p->but ? "no other node is up" : "no node is up");
@@ -118,10 +117,11 @@ static void count(const struct place *p, const struct node *n, struct tally *t) 
 static const char *kind_wanted(const struct place *p, char buf[static 64]) {
     const Orlop__Placement *how = p->def->def->placement;
     if (p->def->for_managers)
-        return how && how->n_constraints ? "that its docker.sock or its constraints leave out"
-                                         : "without the scheduler that its docker.sock needs";
+        return how && how->n_constraints
+                   ? "excluded by its constraints or docker.sock mount"
+                   : "without a scheduler (required by its docker.sock mount)";
     if (!how || !how->n_constraints) return "without micro-VMs";
-    if (how->n_constraints > 1) return "that its constraints leave out";
+    if (how->n_constraints > 1) return "excluded by its constraints";
     snprintf(buf, 64, "without %.50s", how->constraints[0]);
     return buf;
 }
@@ -134,11 +134,11 @@ static void add_barriers(const struct place *p, const struct tally *t, struct bu
         [DOWN] = "down",
         [MODE] = "cordoned",
         [OTHER_KIND] = kind_wanted(p, kind),
-        [TAKEN] = most ? "with as many replicas as they may have" : "with its port taken",
+        [TAKEN] = most ? "at the replica limit" : "with its port taken",
         [MEMORY] = "short of memory",
         [CPU] = "short of CPU",
         [TOLD] = "without room for more definitions, secrets and configs of its tenant",
-        [JOINED] = "where those that share with it cannot be",
+        [JOINED] = "unsuitable for services that share its namespaces",
     };
     const char *between = ": ";
     for (size_t i = 0; i < BARRIERS; i++) {
@@ -157,12 +157,11 @@ static void add_remedy(const struct place *p, const struct tally *t, struct buf 
         if (t->gap.memory_bytes)
             buf_printf(b, "%lu MiB", (unsigned long) ((t->gap.memory_bytes + (1 << 20) - 1) >> 20));
         if (t->gap.memory_bytes && t->gap.cpu_millis) buf_puts(b, " and ");
-        if (t->gap.cpu_millis)
-            buf_printf(b, "%lu thousandths of a CPU", (unsigned long) t->gap.cpu_millis);
+        if (t->gap.cpu_millis) buf_printf(b, "%.10g CPUs", (double) t->gap.cpu_millis / 1000);
     } else if (!t->down && t->nodes[TAKEN] && how && how->max_replicas_per_node) {
         buf_puts(b, "; a higher `max_replicas_per_node` would make room");
     }
-    if (t->down && !t->closed) buf_printf(b, "; %s has room, and is down", t->down->name);
+    if (t->down && !t->closed) buf_printf(b, "; %s has room, but is down", t->down->name);
 }
 
 void place__sum_up(const struct place *p, struct err *why) {
@@ -172,7 +171,7 @@ void place__sum_up(const struct place *p, struct err *why) {
     buf_init(&b, 1024);
     for (size_t i = 0; map_next(&p->s->nodes, &i, NULL, &value);)
         if (value != p->but) count(p, value, &t);
-    buf_printf(&b, "%s finds no place on %zu nodes", p->def->def->name, map_len(&p->s->nodes));
+    buf_printf(&b, "cannot place %s on any of %zu nodes", p->def->def->name, map_len(&p->s->nodes));
     add_barriers(p, &t, &b);
     add_remedy(p, &t, &b);
     if (buf_error(&b) == 0) err_say(why, why->code, "%s", buf_str(&b));

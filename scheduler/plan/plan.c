@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The plan as a list of entries, and how each entry is made. */
+/* Constructors for a plan and its entries. */
 #include "plan.h"
 
 #include <errno.h>

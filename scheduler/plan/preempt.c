@@ -276,13 +276,15 @@ int preempt_explain(struct plan *p, const struct place *x, const struct task *t,
     uint32_t priority = preemption_choice(t->service)->priority;
     const struct err without = *why;
     if (!find(p, x, t, &e))
-        return err_say(why, -ENOSPC, "%s; nothing below its priority %u can make room",
+        return err_say(why, -ENOSPC,
+                       "%s; preempting containers below priority %u would not make room",
                        without.text, priority);
     if (stands(t, &e))
         return err_say(why, -EBUSY,
-                       "has priority %u: room on node %s is kept for it, until others have left it",
+                       "has priority %u: capacity on node %s is reserved for it, waiting for other "
+                       "containers to stop",
                        priority, e.node->name);
     return err_say(why, -EAGAIN,
-                   "has priority %u: no node has room, and others are to leave node %s for it",
+                   "has priority %u: no node has room, so it will preempt containers on node %s",
                    priority, e.node->name);
 }

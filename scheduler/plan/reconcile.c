@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Wanted replicas against the tasks there are, service by service.
- *
- *   a network is too small ..... NetworkGrow (grow.c), and all else with the next plan
- *   slot empty ................. TaskCreate; many, gate open: TasksMake, which assigns them, too
- *   PENDING, gate open ......... TaskAssign (assign.c); without room, and with a priority: TaskClaim (preempt.c)
- *   its node is down ........... TaskCreate once another has room, unless what it needs is there alone
- *   outdated ................... replaced as its update says (roll.c)
- *   draining ................... TaskStop when all nodes have heard of it, at most 2 s
- *   ended, lost or rejected .... TaskCreate after its back-off; ended for good: nothing
- *   surplus, removed, stopped .. TaskDrain, highest slot first; services that are removed or stopped
- *                                in reverse order of depends_on
- */
+/* Reconciles each service's tasks with its desired replicas.
+ * network too small .......... NetworkGrow (grow.c); the rest waits for the next plan
+ * slot empty ................. TaskCreate; many slots and gate open: TasksMake, which also assigns
+ * PENDING, gate open ......... TaskAssign (assign.c); no capacity but a priority: TaskClaim (preempt.c)
+ * node down .................. TaskCreate once another node has capacity, unless the task is pinned
+ * outdated ................... rolling update (roll.c)
+ * draining ................... TaskStop once all nodes have acknowledged, or after 2 s
+ * ended, lost or rejected .... TaskCreate after the back-off, unless the exit is final
+ * surplus, removed, stopped .. TaskDrain, highest slot first; services in reverse depends_on order */
 #include <errno.h>
 
 #include "assign.h"

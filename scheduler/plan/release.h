@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/plan/release.h - the services that one `up` changed, which succeed or fail together.
- *
- * Role     when one of them fails, its followers return to their last good revision. A follower is a
- *          service that is safe to revert unasked: it keeps no state, no service depends on it, and
- *          its update_config does not choose another failure_action. A follower's update stays open
- *          while a peer can still fail, which keeps the ports and quota of its way back.
- * Thread   [any]. Pure.
- * Limits   only the newest release of an app is tracked, so one pass over its services is enough.
- */
+/* A release is the set of services that one `up` changed; they succeed or fail together. Pure.
+ * When one fails, the followers return to their last good revision. A follower is safe to revert automatically: it
+ * is stateless, no service depends on it, and it sets no other failure_action. Its update stays open while a peer
+ * can still fail, which reserves the ports and quota for a rollback. Only an app's newest release is tracked. */
 #ifndef ORLOP_SCHEDULER_PLAN_RELEASE_H
 #define ORLOP_SCHEDULER_PLAN_RELEASE_H
 

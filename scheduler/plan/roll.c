@@ -1,19 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What is outdated, or is to go on elsewhere (start first, unless the two exclude each other; once
- * another node has room; a few at a time):
- *
- *   does not serve ............. TaskDrain when the gate is open: until then its node goes on
- *                                starting it as its restart policy says
- *   serves, both can run ....... TaskCreate for the same slot while fewer slots than the update's
- *                                parallelism (1) are not ready, its pause is over and the gate is
- *                                open; TaskDrain of the old one when the new one stands
- *   serves, there can be one ... TaskDrain under the same conditions: an update that cannot come up
- *                                takes nothing more down
- *   serves, no node could have
- *   the new one ................ nothing; after a while the update has failed
- *   of a paused update, serves . stays
- *   of a failed update, crashes  TaskCreate at once; TaskDrain when the new one is ready
- */
+/* Replaces outdated and displaced tasks, a few at a time, starting the new one first where possible.
+ * not serving ................ TaskDrain once the gate is open; until then its restart policy applies
+ * serving, can overlap ....... TaskCreate if parallelism, delay and gate allow; TaskDrain once the new task is
+ * stable
+ * serving, cannot overlap .... TaskDrain under the same conditions, so a failing update stops no further replicas
+ * serving, new fits nowhere .. nothing; the update fails after a timeout
+ * serving, update paused ..... nothing
+ * crashing, update failed .... TaskCreate at once; TaskDrain once the new task is ready */
 #include "roll.h"
 
 #include <errno.h>

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/plan/roll.h - replace what is outdated, a few at a time, and judge how it goes.
- *
- * Role     the part of the planner that knows updates; reconcile.c looks after everything else.
- * Thread   [any]. Pure.
- */
+/* Plans rolling updates and their phase changes; reconcile.c plans everything else. Pure. */
 #ifndef ORLOP_SCHEDULER_PLAN_ROLL_H
 #define ORLOP_SCHEDULER_PLAN_ROLL_H
 
@@ -14,15 +10,15 @@
 
 struct slot {
     const struct task *newest;
-    const struct task *beside; /* an older one that lives: it serves until the newest stands */
-    const struct task *victim; /* roll.c: it serves, and is to be replaced */
+    const struct task *beside; /* an older live task, which serves until the newest is stable */
+    const struct task *victim; /* roll.c: the serving task to replace */
     bool idle;                 /* the newest is alone, lives on a node that is up, and is settled */
-    bool made;                 /* it is empty, and an entry for many has it */
-    bool older_drain;          /* a task drains that is not the newest */
+    bool made;                 /* empty, but covered by a bulk entry */
+    bool older_drain;          /* an older task is draining */
     bool held;                 /* an older task still holds something that the newest needs */
 };
 
-/* One service under way through the planner. */
+/* The planner's working state for one service. */
 struct work {
     struct plan *p;
     const struct service *svc;
@@ -31,17 +27,16 @@ struct work {
     uint32_t replicas;
     uint32_t last_slot;
     struct slot *slots; /* 1 .. last_slot */
-    uint64_t doubled;   /* slots with two tasks that live, or are about to */
-    uint64_t away;      /* slots that are not ready, or are about not to be; */
-    bool has_away;      /* once somebody has asked */
-    bool stuck;         /* one could not be placed: so it is for all of this spec */
-    bool nowhere;       /* no node could have one of its successors, and somebody was told why */
+    uint64_t doubled;   /* slots that have, or will have, two live tasks */
+    uint64_t away;      /* slots that are, or will be, unavailable */
+    bool has_away;      /* `away` has been computed */
+    bool stuck;         /* a placement failed, so skip other tasks of this spec */
+    bool nowhere;       /* a replacement fits on no node, and that was reported */
     enum gate gate;
     bool gate_passed; /* it is open, or was for this revision */
 };
 
-/* T, the newest of its slot, has ended: that is its own doing, and the answer of what is wanted
- * now. */
+/* Whether T, the ended newest task of its slot, ran the current definition and was not told to stop. */
 static inline bool plan__was_wanted(const struct task *t) {
     return t->want == ORLOP__WANT__WANT_RUN && rule_current(t);
 }

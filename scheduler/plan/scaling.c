@@ -20,17 +20,17 @@ static void say_figure(const Orlop__Service *def, enum figure f, double each, st
     const double mib = 1 << 20, most = 1e9;
     size_t size = sizeof ret->reason;
     if (f == FIGURE_CPU)
-        snprintf(ret->reason, size, "cpu at %.0f%% for each replica (aim: %u%%)",
+        snprintf(ret->reason, size, "cpu at %.0f%% per replica (target: %u%%)",
                  at_most(each / autoscale_cpu_millis(def) * a->cpu_percent, most), a->cpu_percent);
     else if (f == FIGURE_REQUESTS)
         snprintf(ret->reason, size,
-                 "requests at %.1f new connections a second for each replica (aim: %u)",
+                 "requests at %.1f new connections a second per replica (target: %u)",
                  at_most(each, most), a->requests);
     else if (a->memory_bytes)
-        snprintf(ret->reason, size, "memory at %.1f MiB for each replica (aim: %.1f MiB)",
+        snprintf(ret->reason, size, "memory at %.1f MiB per replica (target: %.1f MiB)",
                  at_most(each / mib, most), (double) a->memory_bytes / mib);
     else
-        snprintf(ret->reason, size, "memory at %.0f%% for each replica (aim: %u%%)",
+        snprintf(ret->reason, size, "memory at %.0f%% per replica (target: %u%%)",
                  at_most(each / autoscale_memory_bytes(def) * a->memory_percent, most),
                  a->memory_percent);
 }
@@ -40,7 +40,7 @@ void scaling_advise(const Orlop__Service *def, uint32_t replicas, const struct d
     const double aims[FIGURE__COUNT] = {autoscale_cpu_millis(def), autoscale_memory_bytes(def),
                                         def->autoscale->requests};
     double needed = -1;
-    *ret = (struct advice){replicas, "no replica has fresh figures"};
+    *ret = (struct advice){replicas, "no recent metrics"};
     for (enum figure f = 0; l->measured && f < FIGURE__COUNT; f++) {
         if (aims[f] <= 0 || l->sum[f] / aims[f] <= needed) continue;
         needed = l->sum[f] / aims[f];
@@ -130,14 +130,14 @@ void scaling_tell(const struct figures *f, const struct service *svc, int64_t no
     scaling_advise(def, replicas, &l, &advice);
     int64_t wait_ms = t && t->from == replicas ? left_ms(t, def->autoscale, now_ms) : 0;
     if (scale_may_step(svc, advice.replicas, &why) < 0)
-        snprintf(then, sizeof then, "; no step is taken: %s", why.text);
+        snprintf(then, sizeof then, "; scaling is on hold: %s", why.text);
     else if (t && advice.replicas != replicas &&
              direction(t->from, t->to) == direction(replicas, advice.replicas))
-        snprintf(then, sizeof then, "; if that lasts, %u in %lld s", t->to,
+        snprintf(then, sizeof then, "; at this load, scales to %u in %lld s", t->to,
                  (long long) (wait_ms > 0 ? (wait_ms + 999) / 1000 : 0));
     else if (l.unknown && l.measured)
-        snprintf(then, sizeof then, "; none is taken away while %u %s no fresh figures", l.unknown,
+        snprintf(then, sizeof then, "; no scale-down while %u %s no recent metrics", l.unknown,
                  l.unknown == 1 ? "has" : "have");
-    snprintf(ret, SCALING_TEXT_MAX, "scales from %u to %u replicas, and has %u: %s%s",
+    snprintf(ret, SCALING_TEXT_MAX, "autoscales between %u and %u replicas, currently %u: %s%s",
              def->autoscale->min, def->autoscale->max, replicas, advice.reason, then);
 }

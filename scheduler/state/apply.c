@@ -312,7 +312,8 @@ static void agree_on_statuses(struct state *s, const Orlop__EntryRules *e) {
 }
 
 static int rules(struct state *s, const Orlop__EntryRules *e, struct err *why) {
-    if (e->rules > RULES_NEWEST) return err_say(why, -ENOTSUP, "rules of a newer version");
+    if (e->rules > RULES_NEWEST)
+        return err_say(why, -ENOTSUP, "the state version is newer than this scheduler supports");
     if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
         net_forget_who_had(s);
     if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS) agree_on_statuses(s, e);
@@ -456,7 +457,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
     case _ORLOP__ENTRY__WHAT__CASE_IS_INT_SIZE:
         break;
     }
-    return err_say(why, -ENOTSUP, "an entry of a newer version");
+    return err_say(why, -ENOTSUP, "the log entry is from a newer release");
 }
 
 static bool replaces(const Orlop__Entry *e) {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Apps: apply, remove, scale, restart, delete. Everything is checked before anything is changed.
- *
- * Who may have what is asked once, before the log has the entry (apply_admits_app): those rules
- * grow, and what an earlier version took in must come out of its log as it went in. */
+/* App entries: apply, remove, scale, restart, delete. All checks precede any change.
+ * Permissions are checked only at admission (apply_admits_app): that policy grows over time, and entries that an
+ * older release accepted must replay unchanged. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -257,8 +256,7 @@ static bool is_same(const struct app *a, const struct spec *p) {
 
 static int check_files(const Orlop__AppApplyRequest *r, struct err *why) {
     if (!*r->app->tenant || strlen(r->files) <= TENANT_FILES_BYTES) return 0;
-    return err_say(why, -EINVAL,
-                   "the paths of the files of a tenant's app have at most %d KiB together",
+    return err_say(why, -EINVAL, "the paths of a tenant's Compose files may total at most %d KiB",
                    TENANT_FILES_BYTES >> 10);
 }
 
@@ -616,10 +614,10 @@ static int delete_volumes(struct state *s, const struct app *a, struct buf *kept
     }
     index_fini(&older);
     if (more)
-        buf_printf(kept,
-                   "%smore volumes are kept than a tenant removes at once: `orlop down -v` again "
-                   "removes them",
-                   kept->len ? "; " : "");
+        buf_printf(
+            kept,
+            "%smore volumes are kept than a tenant can remove at once: run `orlop down -v` again",
+            kept->len ? "; " : "");
     return r < 0 || buf_error(kept) == -ENOMEM ? -ENOMEM : 0;
 }
 

@@ -95,9 +95,9 @@ static int add_ca(struct state *s, const Orlop__StoredCa *ca, struct err *why) {
     if (!*ca->name || !*ca->cert || !*ca->key)
         return err_say(why, -EINVAL, "a CA needs a name, a certificate and a key");
     if (map_len(&s->identities.cas) >= IDENTITIES_CAS_MAX || get_row(&s->identities.cas, ca->name))
-        return err_say(why, -EBUSY, "the CA is being changed already");
+        return err_say(why, -EBUSY, "a CA rotation is already in progress");
     if (map_len(&s->identities.cas) > 0 && !*ca->joined)
-        return err_say(why, -EEXIST, "there is a CA already");
+        return err_say(why, -EEXIST, "the cluster already has a CA");
     return set_row(&s->identities.cas, ca->name, &ca->base);
 }
 
@@ -146,12 +146,12 @@ static int admit_of_any_ca(const struct state *s, ProtobufCBinaryData hash, int6
     const Orlop__StoredToken *t = *ret = find_token(s, hash);
     if (!t)
         return err_say(why, -EACCES,
-                       "the cluster does not know this token: it was removed, or is mistyped; "
-                       "'orlop token create' on a scheduler makes another one");
+                       "the cluster does not know this token: it was removed or mistyped; run "
+                       "'orlop token create' on a scheduler for a new one");
     if (is_over(t, now_ms))
         return err_say(why, -EACCES,
-                       "this token %s; 'orlop token create' on a scheduler makes another one",
-                       now_ms >= t->until_unix_ms ? "has run out" : "was used up");
+                       "this token %s; run 'orlop token create' on a scheduler for a new one",
+                       now_ms >= t->until_unix_ms ? "has expired" : "was used up");
     return 0;
 }
 
@@ -161,8 +161,8 @@ int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t no
     if (!*ret || !identities_is_of_older_ca(s, *ret)) return r;
     *ret = NULL;
     return err_say(why, -EACCES,
-                   "this token was ended by 'orlop ca rotate'; 'orlop token create' on a scheduler "
-                   "makes another one");
+                   "this token was revoked by 'orlop ca rotate'; run 'orlop token create' on a "
+                   "scheduler for a new one");
 }
 
 const Orlop__StoredToken *identities_bearer(const struct state *s, const uint8_t *hash,
@@ -204,7 +204,7 @@ int identities_admit_token(const struct state *s, const Orlop__TokenCreateReques
                            struct err *why) {
     if (!r->kind || s->rules >= RULES_BEARERS) return 0;
     return err_say(why, -ENOTSUP,
-                   "tokens for the API need all machines of the cluster at this version");
+                   "API tokens require all nodes to run this release: upgrade them first");
 }
 
 static Orlop__TokenKind kind_of_token(const struct state *s, const Orlop__TokenCreateRequest *r) {
@@ -311,7 +311,7 @@ static int check_principal(const struct state *s, const Orlop__StoredPrincipal *
     if (!*p->name || strlen(p->name) > CERT_NAME_MAX || !p->id ||
         role_of_name(p->role) == ROLE_NONE || p->key.len != CERT_KEY_LEN ||
         (p->only_key.len && p->only_key.len != CERT_KEY_LEN))
-        return err_say(why, -EINVAL, "the new member is not well described");
+        return err_say(why, -EINVAL, "the new member has an invalid name, role or key");
     if (map_len(&s->identities.principals) >= IDENTITIES_MAX)
         return err_say(why, -ENOSPC, "a cluster has at most %d members", IDENTITIES_MAX);
     return 0;
@@ -326,15 +326,14 @@ int identities_have_room(const struct state *s, const char *tenant, struct err *
     }
     if (own >= shares_one(IDENTITIES_MAX))
         return err_say(why, -EDQUOT,
-                       "tenant %s has %zu members, with those that have left in the last %d days; "
-                       "there is no room for more",
+                       "tenant %s has reached its limit of %zu members, including those removed in "
+                       "the last %d days",
                        tenant, own, CERT_DAYS);
     if (tenants >= shares_all(IDENTITIES_MAX) ||
         map_len(&s->identities.principals) >= IDENTITIES_MAX - 1)
         return err_say(
             why, -ENOSPC,
-            "a cluster has at most %d members%s, with those that have left in the last %d "
-            "days",
+            "a cluster has at most %d members%s, including those removed in the last %d days",
             *tenant ? (int) shares_all(IDENTITIES_MAX) : IDENTITIES_MAX - 1,
             *tenant ? " of tenants" : "", CERT_DAYS);
     return 0;
@@ -369,7 +368,8 @@ static void add_keys(Orlop__StoredPrincipal *m, const Orlop__StoredPrincipal *fr
  * is changed by no entry: who has written this one may have been taken over. */
 static int move_principal(struct state *s, const Orlop__StoredPrincipal *p, struct err *why) {
     const Orlop__StoredPrincipal *old = identities_find(s, p->name);
-    if (!old || old->id != p->id) return err_say(why, -ENOENT, "%s has left", p->name);
+    if (!old || old->id != p->id)
+        return err_say(why, -ENOENT, "%s is no longer a member of the cluster", p->name);
     Orlop__StoredPrincipal m = *old;
     ProtobufCBinaryData keys[IDENTITIES_KEYS_MAX];
     if (*p->ca) m.ca = p->ca;
@@ -411,13 +411,13 @@ static int join(struct state *s, const Orlop__EntryPrincipal *e, struct err *why
                                          : admit_of_any_ca(s, e->token, s->now_ms, &t, why);
     if (r < 0) return r;
     if (identities_find(s, e->principal->name) || state_node(s, e->principal->name))
-        return err_say(why, -EEXIST, "there is a %s already", e->principal->name);
+        return err_say(why, -EEXIST, "a node or user named %s already exists", e->principal->name);
     r = add_principal(s, e->principal, t->role, t->tenant);
     return r < 0 ? r : count_use(s, t);
 }
 
 int apply__principal(struct state *s, const Orlop__EntryPrincipal *e, struct err *why) {
-    if (!e->principal) return err_say(why, -EINVAL, "nobody is named");
+    if (!e->principal) return err_say(why, -EINVAL, "the entry names no member");
     int r = check_principal(s, e->principal, why);
     if (r < 0) return r;
     if (e->token.len) return join(s, e, why);
@@ -533,18 +533,18 @@ int identities_restore(struct state *s, const Orlop__Snapshot *m, struct err *er
     int r = 0;
     if (m->n_cas > IDENTITIES_CAS_MAX || m->n_tokens > IDENTITIES_TOKENS_MAX ||
         m->n_principals > IDENTITIES_MAX)
-        return err_say(err, -EBADMSG, "snapshot: too many identities");
+        return err_say(err, -EBADMSG, "Raft snapshot: too many identities");
     for (size_t i = 0; i < m->n_cas && !r; i++)
         r = set_row(&s->identities.cas, m->cas[i]->name, &m->cas[i]->base);
     for (size_t i = 0; i < m->n_tokens && !r; i++) {
         const Orlop__StoredToken *t = m->tokens[i];
         if (t->hash.len != TOKEN_HASH_LEN || role_of_name(t->role) == ROLE_NONE)
-            return err_say(err, -EBADMSG, "snapshot: a token is damaged");
+            return err_say(err, -EBADMSG, "Raft snapshot: a token is damaged");
         r = set_row(&s->identities.tokens, token_id(t->hash.data, id), &t->base);
     }
     for (size_t i = 0; i < m->n_principals && !r; i++) {
         if (check_principal(s, m->principals[i], err) < 0)
-            return err_say(err, -EBADMSG, "snapshot: a member is damaged");
+            return err_say(err, -EBADMSG, "Raft snapshot: a member is damaged");
         r = set_row(&s->identities.principals, m->principals[i]->name, &m->principals[i]->base);
     }
     return r;

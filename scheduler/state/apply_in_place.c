@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Who reads an app, changes it and writes it again names the revision that it has read; and may have its containers taken
- * along into the new one, with their files and ids. One that runs is the one container of its app, and goes on running. */
+/* Compare-and-set on an app's revision, and in-place updates, in which containers keep their files and IDs. A
+ * running container can be updated in place only if it is its app's only container. */
 #include <errno.h>
 #include <stdio.h>
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Jobs: the moments of their schedules, runs by hand, and runs that are to end.
- *
- * No clock is read here. An entry names its moment and the one that was dealt with before, so of two leaders that both
- * write it one is refused; and the run is made by the same entry that moves on, so none is forgotten. */
+/* Job entries: scheduled runs, manual runs and stopping runs. No clock is read here.
+ * Each entry names its scheduled time and the previous one, so a duplicate from a second leader is rejected. The
+ * same entry creates the run and advances the schedule, so no run is lost. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -179,14 +178,14 @@ int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why
     if (r < 0) return r;
     bool begins = e->what == ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN;
     if (job->job.stopped || job->job.last_s != e->after_unix_s)
-        return err_say(why, -ESTALE, "job %s has gone on meanwhile", job->name);
+        return err_say(why, -ESTALE, "the schedule of job %s has changed meanwhile", job->name);
     if (e->at_unix_s <= (begins ? 0 : e->after_unix_s) || e->at_unix_s > ZONE_LAST_S)
-        return err_say(why, -EINVAL, "job %s has no such moment", job->name);
+        return err_say(why, -EINVAL, "invalid scheduled time for job %s", job->name);
     job->job.last_s = e->at_unix_s;
     if (begins) {
         state__emit(s, CHANGE_JOB_TOLD, job->app, job, NULL,
-                    e->after_unix_s ? "the clock was put back: its schedule begins anew"
-                                    : "its schedule begins");
+                    e->after_unix_s ? "the clock was set back: schedule restarted"
+                                    : "schedule started");
         return 0;
     }
     ensure(jobs_schedule(job, &when));
@@ -201,7 +200,7 @@ void apply__job_hold(struct state *s, struct service *svc, bool stopped) {
     svc->job.stopped = stopped;
     svc->job.last_s = 0; /* what falls between is not made up for */
     state__emit(s, CHANGE_JOB_TOLD, svc->app, svc, NULL,
-                stopped ? "its schedule is stopped" : "its schedule is to go on");
+                stopped ? "schedule suspended" : "schedule resumed");
 }
 
 /* --- revisions ------------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What people do with containers: stop, start, restart, kill, remove. A container is a slot of a
- * service. At rest it has no task that lives, and the planner makes none, until somebody says start,
- * restart, or `up`; its last task stays, with files, logs and exit code. */
+/* Container lifecycle commands: stop, start, restart, kill, remove. A container is a slot of a service. The planner
+ * creates no task for a stopped slot until `start`, `restart` or `up`. Its last task keeps its files, logs and exit
+ * code. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -184,7 +184,7 @@ static int set_paused(struct life *l, bool paused) {
     orders->pause_attempt = paused ? t->status.attempt : 0;
     t->ready_ms = rule_runs_well(t) ? l->s->now_ms : 0;
     state__touch_task(l->s, t);
-    told(l, paused ? "paused by `orlop pause`" : "to go on after its pause");
+    told(l, paused ? "paused by `orlop pause`" : "unpaused");
     return 0;
 }
 
@@ -247,7 +247,7 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
             l.newest = container(s, l.svc, l.slot);
             l.touched = false;
             if (!l.newest && wake(&l)) /* it was removed */
-                told(&l, "to be made again by `orlop up`");
+                told(&l, "to be recreated by `orlop up`");
             else if (!l.newest)
                 continue;
             else if (rule_paused(l.newest))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What people do with nodes: labels, modes, removal, and containers that are to move. */
+/* Node administration: labels, modes, removal and rebalancing. */
 #include <errno.h>
 
 #include "apply_internal.h"

@@ -48,9 +48,11 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     struct node *n = state_node(s, e->node);
     bool fresh = !n || memcmp(n->store, e->store.data, 16) != 0;
     if (n && fresh && n->up)
-        return err_say(why, -EEXIST, "node %s is up with another store", e->node);
+        return err_say(why, -EEXIST, "node %s is already up with a different state directory",
+                       e->node);
     if (!n && map_len(&s->nodes) >= state_nodes_max(s))
-        return err_say(why, -ENOSPC, "there are %u nodes, which is the limit", state_nodes_max(s));
+        return err_say(why, -ENOSPC, "the cluster has reached its limit of %u nodes",
+                       state_nodes_max(s));
     if (n && fresh) stay_lose_disk(s, n);
     int r = !n ? state__add_node(s, e->node, &n) : fresh ? apply__snaps_lose_disk(s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
@@ -169,7 +171,7 @@ int apply__node_up(struct state *s, const Orlop__EntryNodeUp *e, struct err *why
     }
     if (!n || n->up) return err_say(why, -ECANCELED, "node %s is unknown or up", e->node);
     if (!n->returning_idx || e->acked_idx < n->returning_idx)
-        return err_say(why, -ESTALE, "node %s does not know yet what has changed", e->node);
+        return err_say(why, -ESTALE, "node %s has not applied the latest changes yet", e->node);
     n->up = true;
     n->down_ms = 0;
     n->returning_idx = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Published ports: who has which, and which are free. All there are are gone through once for a revision, not once
- * for each of its ports and each number that it may have. */
+/* Conflict checks and allocation for published ports. The cluster's ports are scanned once per revision, not once
+ * per candidate port. */
 #include <errno.h>
 #include <stdio.h>
 

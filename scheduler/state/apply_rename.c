@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Another name for a container: a revision of its app that differs in nothing else, and which its tasks are taken along
- * into. So nothing is replaced, and it runs on. */
+/* Renames a container without restarting it: creates a revision that differs only in the name, and moves the
+ * existing tasks to it. */
 #include <errno.h>
 
 #include "apply_internal.h"

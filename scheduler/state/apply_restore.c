@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop restore`. The log goes on, so that indices rise and what agents have stored is older by its
- * incarnation: they take the new set whole, and tell what they run before it is judged; what serves is in it. One that knows a
- * higher incarnation than the backup and this log raises it with its Hello (session.c). The schedulers
- * stay who they are, and so do the CA and who has joined, unless nobody could join here yet. */
+/* `orlop restore`. The log continues with a higher incarnation, so agents fetch a full task set, which includes
+ * serving containers, and report before they are reconciled. An agent that knows a still higher incarnation raises
+ * it in its Hello (session.c). The schedulers are kept; so are the CA and the members, unless the cluster had no CA
+ * yet. */
 #include <errno.h>
 #include <string.h>
 

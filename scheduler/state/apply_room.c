@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Is there room for a revision or a one-off in what all share? Every way that makes one asks here.
- *
- * Before the log has a change, everybody is asked. Changes that are on their way together have each seen a state without
- * the others, so a tenant's are asked again when they are applied. */
+/* Checks cluster-wide capacity for every new revision or one-off. All requests are checked at admission. Concurrent
+ * requests do not see each other there, so those of tenants are checked again at apply. */
 #include <errno.h>
 #include <string.h>
 
@@ -47,13 +45,13 @@ static int check_known(const struct state *s, const Orlop__App *a, struct err *w
     for (size_t i = 0; s->rules < RULES_VOLUME_TEMPLATES && i < a->n_volumes; i++)
         if (strstr(a->volumes[i]->key, "{{") || strstr(a->volumes[i]->name, "{{"))
             return err_say(why, -ENOTSUP,
-                           "not every scheduler knows placeholders in names of volumes yet: "
-                           "upgrade them all first");
+                           "not every scheduler supports placeholders in volume names yet: upgrade "
+                           "them all first");
     for (size_t i = 0; s->rules < RULES_JOINS_ANY && i < a->n_services; i++)
         if (join_any_container(a->services[i]))
             return err_say(why, -ENOTSUP,
-                           "no container has the namespaces of another app's before all machines "
-                           "have this release");
+                           "sharing namespaces between apps requires all nodes to run this "
+                           "release: upgrade them first");
     return placing_admits(s, a, why);
 }
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One-offs, `orlop run`: each is a service of its app that is in none of the app's revisions, but has
- * one of its own. So the planner treats it as all others, while `up`, `scale` and updates know
- * nothing of it. It goes by its removal, or with its app.
- * It runs once: it is not replaced when it ends, is rejected or loses its node, and a drained node waits for it. */
+/* One-off containers (`orlop run`). Each is a service with a private revision: the planner treats it normally, while
+ * `up`, `scale` and updates ignore it. It lasts until it or its app is removed. It is never replaced, even if it is
+ * rejected or loses its node, and a node drain waits for it. */
 #include <errno.h>
 
 #include "apply.h"
@@ -110,10 +109,9 @@ int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, s
 /* Quotas count it as one container, and the service that it is of goes into the names of volumes. */
 static int check_oneoff(const Orlop__Service *def, struct err *why) {
     if (!def) return err_say(why, -EINVAL, "the request has no container to run");
-    if (def->oneoff->run)
-        return err_say(why, -EINVAL, "the runs of jobs are made by the scheduler");
+    if (def->oneoff->run) return err_say(why, -EINVAL, "only the scheduler can create job runs");
     if (def->mode != ORLOP__SERVICE__MODE__REPLICATED)
-        return err_say(why, -EINVAL, "a one-off is one container: it has no other mode");
+        return err_say(why, -EINVAL, "a one-off container must use replicated mode");
     return value_service(def->oneoff->service, why);
 }
 
@@ -174,6 +172,6 @@ int apply__run_remove(struct state *s, const Orlop__EntryRunRemove *e, struct er
     if (!state__mod_is(svc->mod, svc->mod_before, e->mod, s->applied_idx))
         return err_say(why, -ESTALE, "service %s has changed meanwhile", svc->name);
     if (svc->removed || !rule_oneoff_over(svc))
-        return err_say(why, -ECANCELED, "one-off %s is not over", svc->name);
+        return err_say(why, -ECANCELED, "one-off %s has not finished", svc->name);
     return apply__drop_oneoff(s, svc);
 }

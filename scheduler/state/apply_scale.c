@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Services that scale by themselves: a step, and what a new revision leaves of the steps before. */
+/* Applies autoscaling steps, and carries replica counts over to new revisions. */
 #include <errno.h>
 
 #include "apply_internal.h"

@@ -51,7 +51,7 @@ int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     if (!r) r = check_takers(s, e->snap, why);
     if (!r) r = apply__check_manifest(e->manifest, e->snap->app, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
-        r = err_say(why, -EEXIST, "there is a snapshot %s already", e->snap->name);
+        r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);
     if (!r) r = snaps_room_check(s, e, NULL, why);
     for (size_t i = 0; !r && (old = snaps_next(s, &i));)
         if (snaps_room_outdated(s, e, old)) r = remove_snap(s, old);

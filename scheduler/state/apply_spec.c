@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Taking in a revision: first whether it can be, beside everything else in the cluster; then doing
- * it. Its ports: apply_ports.c. */
+/* Checks a revision against the rest of the cluster, then installs it. Ports are in apply_ports.c. */
 #include <errno.h>
 #include <stdio.h>
 

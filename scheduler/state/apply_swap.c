@@ -26,12 +26,12 @@ enum { SWAP_REMEMBERED_MS = 600000, SWAP_ANSWER_BYTES = 4096 };
 
 static const char *phase_text(const Orlop__Swap *w) {
     static const char *const texts[] = {"",
-                                        "nodes prepare the files",
-                                        "containers stop",
-                                        "files are swapped",
-                                        "containers start",
+                                        "preparing files",
+                                        "stopping containers",
+                                        "swapping files",
+                                        "starting containers",
                                         "done",
-                                        "all is as it was"};
+                                        "the app is unchanged"};
     return texts[w->phase];
 }
 
@@ -211,7 +211,7 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
     const Orlop__Swap *w = snaps_swap(s, e->app);
     if (!w || w->id != e->id || w->phase != e->from || w->back != e->back ||
         snaps_swap_is_over(w) || (*e->failed && w->back))
-        return err_say(why, -ESTALE, "the swap has gone on meanwhile");
+        return err_say(why, -ESTALE, "the swap has changed phase meanwhile");
     Orlop__Swap next = *w;
     if (*e->failed) return turn_back(s, next, e->failed);
     if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return swapped(s, next);

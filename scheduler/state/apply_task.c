@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Tasks: create, assign, drain, stop, and what nodes say of them. */
+/* Task entries: create, assign, drain, stop and status reports. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -25,7 +25,7 @@
 static int find_for(const struct state *s, const char *id, uint64_t mod, struct task **ret,
                     struct err *why) {
     struct task *t = *ret = state_task(s, id);
-    if (!t) return err_say(why, -ENOENT, "there is no task %s", id);
+    if (!t) return err_say(why, -ENOENT, "no such task: %s", id);
     if (!state__mod_is(t->service->mod, t->service->mod_before, mod, s->applied_idx))
         return err_say(why, -ESTALE, "service %s has changed meanwhile", t->service->name);
     return 0;
@@ -239,7 +239,7 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct qu
     size_t made = 0;
     if (s->rules < RULES_MANY_TASKS || e->n_networks > CHECK_NETWORKS_MAX ||
         e->n_nodes != e->n_slots || e->n_addresses != e->n_slots * e->n_networks)
-        return err_say(why, -EINVAL, "no entry for many tasks");
+        return err_say(why, -EINVAL, "invalid TasksMake entry");
     int r = service_for(s, e->app, e->service, e->mod, &svc, why);
     if (r < 0) return r;
     for (size_t k = 0; k < e->n_networks; k++) {
@@ -268,7 +268,7 @@ int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct er
     struct node *n = state_node(s, e->node);
     if (!t || !n) return err_say(why, -ENOENT, "task %s or node %s is gone", e->task, e->node);
     if (t->node || !rule_final(t) || rule_started(t) || rule_is_gap(t->service, t->slot))
-        return err_say(why, -ECANCELED, "task %s is none that waits for its first start", e->task);
+        return err_say(why, -ECANCELED, "task %s is not waiting for its first start", e->task);
     int r = quota_check_place(t, n, why);
     if (!r) r = quota_nodes_check_place(t, n, why);
     if (r < 0) return r;
@@ -478,7 +478,7 @@ static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase 
 static int set_blocked(struct state *s, struct service *svc, bool blocked, struct err *why) {
     struct update *u = &svc->update;
     if (blocked == (u->fallback != ORLOP__UPDATE_FALLBACK__FALLBACK_NONE))
-        return err_say(why, -ECANCELED, "the update of %s has another next step", svc->name);
+        return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
     int may = blocked ? may_go_back(s, svc, &(struct update_count){0}) : 0;
     if (may < 0) return may;
     net_unreserve(s, svc);
@@ -519,7 +519,7 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
     Orlop__UpdatePhase next =
         rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
     if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
-        return err_say(why, -ECANCELED, "the update of %s has another next step", svc->name);
+        return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
     if (e->phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
         update_end(svc);
     } else {

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/changes.h - who hears of a change while an entry is applied: nodes, by the lists that their deltas are made
- * of, and the observer.
- *
- * Thread   [loop]. -ENOMEM as in tables.h.
- */
+/* Change tracking during apply: the change lists and tombstones from which node deltas are built, and events for the
+ * observer. Event loop only. -ENOMEM is fatal, as in tables.h. */
 #ifndef ORLOP_SCHEDULER_STATE_CHANGES_H
 #define ORLOP_SCHEDULER_STATE_CHANGES_H
 
@@ -12,13 +9,13 @@
 must_use int state__tomb(struct state *s, enum tomb_kind kind, uint64_t id, const char *name,
                          const char *node);
 void state__free_tomb(struct tomb *t);
-/* `down -v` took this volume; an app that is applied again with it takes that back. */
+/* Record that `down -v` removed a volume, or cancel that when an app declares it again. */
 must_use int state__volume_gone(struct state *s, const char *name, uint64_t idx);
 void state__volume_back(struct state *s, const char *name);
-/* False: this entry has taken so many of its tenant that one more might push out what no node has heard of yet. */
+/* False if this entry has removed so many of the tenant's volumes that another could evict an undelivered tombstone. */
 bool state__volume_can_go(const struct state *s, const char *name);
 
-/* Nodes must hear of it: to the end of its list, with the idx being applied. */
+/* Mark an object as changed at the current log index, so that the next deltas include it. */
 void state__touch_service(struct state *s, struct service *svc);
 void state__touch_task(struct state *s, struct task *t);
 void state__touch_node(struct state *s, struct node *n);

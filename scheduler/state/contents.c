@@ -134,8 +134,8 @@ int contents_admit(const struct state *s, const Orlop__ContentCreateRequest *r, 
     bare.data.len = 0;
     int most = *r->tenant ? TENANT_LABELS_BYTES : LABELS_BYTES;
     if (protobuf_c_message_get_packed_size(&bare.base) > (size_t) most)
-        return err_say(why, -EINVAL, "the labels of a %s have at most %d KiB", word(bare.config),
-                       most >> 10);
+        return err_say(why, -EINVAL, "the labels of a %s may total at most %d KiB",
+                       word(bare.config), most >> 10);
     int e = may_create(s, r, &bare, why);
     return e ? e : check(s, &bare, why);
 }

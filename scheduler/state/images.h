@@ -1,33 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/images.h - what names of images mean, for when the machine is away that has given the name.
- *
- * Role     nodes have images, and the names that people gave them there; other nodes get what they run by its
- *          digest alone. The newest meaning of each name is here.
- * Thread   [loop].
- * Limits   STATE_IMAGES_MAX names; those that were given longest ago go first.
- */
+/* Maps image names to their latest digests, so that a name resolves while the node that tagged it is down. Other
+ * nodes fetch images by digest only. Beyond STATE_IMAGES_MAX, the oldest names are evicted. Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_IMAGES_H
 #define ORLOP_SCHEDULER_STATE_IMAGES_H
 
 #include "state.h"
 
-/* FULL: as image_name_parse has it. NULL: never heard of, or of an older release. */
+/* FULL is normalized by image_name_parse(). NULL: unknown, or tagged by an older release. */
 const Orlop__ImageName *images_find(const struct state *s, const char *full);
-/* IMAGE, as a Compose file has it, came as a file and means DIGEST. NULL: not so, or not known. */
+/* Returns the row if IMAGE, as named in a Compose file, was loaded from a file and has DIGEST; otherwise NULL. */
 const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest);
-/* TaskSpec's image_bytes, for D of TENANT (NULL: of none). 0 if that is so of all that D runs from and mounts. */
+/* TaskSpec.image_bytes for D of TENANT (may be NULL). 0 if images_given() finds all of D's images. */
 uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
                             const Orlop__Service *d);
-/* All of them, as map_next. */
+/* Iterates like map_next(). */
 const Orlop__ImageName *images_next(const struct state *s, size_t *pos);
-/* What the apps of no tenant call FULL: of the one that was written last. NULL: none does. */
+/* The digest of FULL in the most recently deployed non-tenant app that uses it, or NULL. */
 const char *images_of_apps(const struct state *s, const char *full);
 
-/* The digests of what the revisions of A run from and mount are keys of RET, which borrows them. -ENOMEM. */
+/* Adds the digests of all images that A's revisions run or mount to RET, as borrowed keys. -ENOMEM. */
 must_use int images_of_app(const struct app *a, struct map *ret);
-must_use int images_of_snapshots(const struct state *s, struct map *ret); /* the same, of all */
+must_use int images_of_snapshots(const struct state *s,
+                                 struct map *ret); /* the same for all snapshots */
 
-/* A log entry, or a row of a snapshot: 0, -ENOMEM (fatal), or refused. */
+/* Stores a name from a log entry or Raft snapshot. Returns 0, -ENOMEM (fatal), or a rejection. */
 must_use int images_take(struct state *s, const Orlop__ImageName *m, struct err *why);
 must_use int images_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
 void images_fini(struct state *s);

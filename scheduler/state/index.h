@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/index.h - u64 -> pointer: networks by id, addresses by (network, address).
- *
- * Thread   one owner. Values are the caller's, never NULL. Order of iteration is not defined:
- *          nothing that must be reproducible may come from it.
- */
+/* A hash map from uint64_t to non-NULL pointers, which the caller owns. Not thread-safe. Iteration order is
+ * undefined, so deterministic code must not depend on it. */
 #ifndef ORLOP_SCHEDULER_STATE_INDEX_H
 #define ORLOP_SCHEDULER_STATE_INDEX_H
 

@@ -114,8 +114,7 @@ bool jobs_waits(const struct service *svc, struct err *why) {
         if (o->id >= svc->id || !o->oneoff || !str_eq(jobs_service_name(o), of->service) ||
             !is_in_the_way(o, svc->app->state->now_ms))
             continue;
-        err_say(why, -EAGAIN, "waits for the end of %s, whose place it takes",
-                jobs_container_name(o));
+        err_say(why, -EAGAIN, "waits for the previous run %s to stop", jobs_container_name(o));
         return true;
     }
     return false;
@@ -144,7 +143,7 @@ static bool is_time(int64_t s) {
 int jobs_get(struct service *svc, const Orlop__SnapshotJob *m, struct err *err) {
     const Orlop__OneOff *of = jobs_run_of(svc);
     if ((m && !is_time(m->last_unix_s)) || (of && !is_time(of->for_unix_s)))
-        return err_say(err, -EBADMSG, "snapshot: job %s is damaged", svc->name);
+        return err_say(err, -EBADMSG, "Raft snapshot: job %s is damaged", svc->name);
     if (!m) return 0;
     svc->job = (struct job){
         .last_s = m->last_unix_s, .runs = m->runs, .skipped = m->skipped, .stopped = m->stopped};

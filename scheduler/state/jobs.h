@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/jobs.h - services with a schedule, and their runs.
- *
- * Role     such a service has no replicas. Each run is a one-off of its app (apply_run.c) that knows its job and number:
- *          so quotas, gates, logs and `why` know it as they know any other, and it keeps the definition that it began
- *          with. Here are the conditions that planner (plan/due.h) and apply (apply_job.c) share.
- * Thread   [loop]. Pure but for jobs_get.
- */
+/* Jobs (services with a schedule): conditions shared by the planner (plan/due.h) and apply (apply_job.c).
+ * A job has no replicas. Each run is a numbered one-off (apply_run.c), so it keeps its original definition, and
+ * quotas, depends_on, logs and `why` need no special case. Event loop only; pure except for jobs_get(). */
 #ifndef ORLOP_SCHEDULER_STATE_JOBS_H
 #define ORLOP_SCHEDULER_STATE_JOBS_H
 
@@ -14,37 +10,37 @@
 
 enum {
     JOBS_ACTIVE_MAX = 32,   /* runs of one job that have not ended */
-    JOBS_MISSED_MAX = 1000, /* counted at a time */
-    JOBS_LOST_MS = 60000,   /* a run whose node is down for so long keeps no other from starting */
+    JOBS_MISSED_MAX = 1000, /* missed runs counted per entry */
+    JOBS_LOST_MS = 60000,   /* after this node downtime, a run no longer blocks the next */
 };
 
-/* NULL: SVC has none, or is being removed. RET (may be NULL): its moments; good until the next apply. */
+/* NULL if SVC has no schedule or is being removed. RET (may be NULL) gets it parsed, valid until the next apply. */
 const Orlop__Schedule *jobs_schedule(const struct service *svc, struct schedule *ret);
-/* NULL: SVC is no run of a job. */
+/* NULL unless SVC is a job run. */
 const Orlop__OneOff *jobs_run_of(const struct service *svc);
-/* The service that people know it by: of a run its job. */
+/* The service name shown to users: for a run, that of its job. */
 const char *jobs_service_name(const struct service *svc);
 /* The container of RUN; NULL: it is not made yet. */
 const struct task *jobs_task(const struct service *run);
 const char *jobs_container_name(const struct service *run);
-/* One that was told to end has not, whatever its exit code. */
+/* False for a run that was told to stop, whatever its exit code. */
 bool jobs_completed(const struct service *run);
-/* RUN is on a node that has been down for long, and others could have the next. */
+/* Whether RUN's node has been down for JOBS_LOST_MS, and the next run could start elsewhere. */
 bool jobs_is_lost(const struct service *run, int64_t now_ms);
 
-/* Those of A that are kept: job by job, the newest first. */
+/* An app's retained runs, grouped by job, newest first. */
 struct runs {
     struct service **v; /* the caller frees it */
     size_t n;
 };
 must_use int jobs_runs(const struct app *a, struct runs *ret);
-/* The part of ALL that is of JOB; borrowed. */
+/* Returns JOB's runs as a borrowed slice of ALL. */
 struct runs jobs_runs_of(const struct runs *all, const char *job);
 
 /* May another run begin beside RUNS, those of one job? -EBUSY. */
 must_use int jobs_may_run(const Orlop__Schedule *def, const struct runs *runs, int64_t now_ms,
                           struct err *why);
-/* SVC is a run that takes the place of one which has not ended yet. WHY may be NULL. */
+/* Whether SVC is a run that replaces one which has not ended yet. WHY may be NULL. */
 bool jobs_waits(const struct service *svc, struct err *why);
 
 must_use int jobs_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out);

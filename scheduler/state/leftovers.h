@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/leftovers.h - removing an app while some of its nodes are down.
- *
- * Role     a leftover is a stateless task that was told to stop on a node that is down. Removal does not wait for it.
- *          The node may only be partitioned, so the task and its app stay in the state and keep their addresses until
- *          the node returns or is removed. Clients see such an app as removed, and can deploy it again.
- * Thread   [loop].
- */
+/* Removal of an app while some of its nodes are down. Event loop only.
+ * A leftover is a stateless task that was told to stop on a node that is down. Removal does not wait for it. The
+ * node may only be partitioned, so the task and its app keep their rows and addresses until the node returns or is
+ * removed. Clients see the app as removed, and can deploy it again. */
 #ifndef ORLOP_SCHEDULER_STATE_LEFTOVERS_H
 #define ORLOP_SCHEDULER_STATE_LEFTOVERS_H
 

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/logins.h - what nodes say to the registries of an app's images.
- *
- * Role     beside the revisions, not in them: logins of many registries are new each time, and a new one is
- *          no change of the app. The newest of each registry counts, for older revisions as well.
- * Thread   [loop].
- * Limits   CHECK_LOGINS_MAX of an app; the oldest go first.
- */
+/* An app's registry credentials. Many registries issue short-lived tokens, so credentials are stored outside
+ * revisions and changing them updates nothing. The newest for each registry applies to all revisions. Beyond
+ * CHECK_LOGINS_MAX, the oldest are evicted. Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_LOGINS_H
 #define ORLOP_SCHEDULER_STATE_LOGINS_H
 
@@ -21,18 +17,18 @@ struct logins {
     size_t n;
 };
 
-/* *RET: OLD (NULL: none) with FRESH in the place of what there was for the same registries; empty when nothing is
- * fresh. It is a list of its own: an entry is refused before anything has changed. */
+/* Builds *RET from OLD (may be NULL), overridden per registry by FRESH; empty if nothing is fresh. OLD is unchanged,
+ * so the entry can still be rejected. */
 must_use int logins_merge(const struct logins *old, Orlop__RegistryLogin *const *fresh, size_t n,
                           struct logins *ret, struct err *why);
-/* MERGED, unless it is empty, takes the place of L. */
+/* Replaces L with MERGED, unless that is empty. */
 void logins_take(struct logins *l, struct logins *merged);
 void logins_fini(struct logins *l);
 
 const Orlop__RegistryLogin *logins_find(Orlop__RegistryLogin *const *v, size_t n,
                                         const char *registry);
 
-/* Those of V that a task of S may need to pull its images: a bit for each. */
+/* Returns a bit mask of the credentials in V that S may need to pull its images. */
 uint64_t logins_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s);
 
 #endif

@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/logins_apart.h - a request's logins are taken out of its manifest (logins.h says why).
- *
- * Thread   [loop].
- */
+/* Extracts registry credentials from a request's manifest; logins.h explains why. Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_LOGINS_APART_H
 #define ORLOP_SCHEDULER_STATE_LOGINS_APART_H
 
 #include "state.h"
 
-/* Before the log has it: *RET, of APP (shallow), is to go beside it. APP is left with those that its present
- * revision has, when that is of a release that had them there: so they are no difference. While a
- * scheduler of such a release applies the log, all stay in APP. */
+/* At admission, moves APP's credentials to *RET (shallow). APP keeps any that an older release stored in its current
+ * revision, so that they do not appear changed. While such a scheduler is in the cluster, all stay in APP. */
 must_use int logins_set_apart(const struct state *s, Orlop__App *app, Orlop__RegistryLogin ***ret,
                               size_t *ret_n, struct err *why);
 

@@ -47,7 +47,7 @@ static void changed(struct state *s) {
 
 static int remove_member(struct state *s, uint64_t id, struct err *why) {
     const struct member *m = state_member(s, id);
-    if (!m) return err_say(why, -ENOENT, "there is no such scheduler");
+    if (!m) return err_say(why, -ENOENT, "no such scheduler");
     if (s->n_members == 1) return err_say(why, -EBUSY, "%s is the only scheduler", m->node);
     int r = identities_demote(s, m->node);
     if (r < 0) return r;
@@ -58,11 +58,11 @@ static int remove_member(struct state *s, uint64_t id, struct err *why) {
 
 /* The node's last one goes: it has moved, or comes back with an empty disk. Number 1 began alone. */
 int apply__member(struct state *s, const Orlop__EntryMember *e, struct err *why) {
-    if (!e->member) return err_say(why, -EINVAL, "no scheduler is named");
+    if (!e->member) return err_say(why, -EINVAL, "the entry names no scheduler");
     if (e->remove) return remove_member(s, e->member->id, why);
     uint64_t id = e->member->id, next = s->next_member > 1 ? s->next_member : 2;
     if (id && id >= next && s->n_members)
-        return err_say(why, -EINVAL, "no scheduler was given number %lu", (unsigned long) id);
+        return err_say(why, -EINVAL, "unknown scheduler ID %lu", (unsigned long) id);
     if (id && s->n_members && !state_member(s, id))
         return err_say(why, -EKEYREVOKED, "scheduler %lu was removed", (unsigned long) id);
     struct member was[STATE_MEMBERS_MAX];

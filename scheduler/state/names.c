@@ -161,13 +161,13 @@ int names_unknown(const struct state *s, const char *app, const char *name, stru
     struct listing l = {0};
     if (a) {
         list_services(&l, a);
-        return err_say(why, -ENOENT, "there is no service or container %.64s; app %s has %s", name,
+        return err_say(why, -ENOENT, "no such service or container: %.64s; app %s has %s", name,
                        tenant_bare(app), l.text);
     }
     list_containers(&l, s, app);
-    const char *are = l.len ? "; there are " : "";
+    const char *are = l.len ? "; available: " : "";
     app = tenant_bare(app);
-    if (!*app) return err_say(why, -ENOENT, "there is no container %.64s%s%s", name, are, l.text);
-    return err_say(why, -ENOENT, "there is no app %.64s, and no container %.64s%s%s", app, name,
+    if (!*app) return err_say(why, -ENOENT, "no such container: %.64s%s%s", name, are, l.text);
+    return err_say(why, -ENOENT, "no such app: %.64s, and no such container: %.64s%s%s", app, name,
                    are, l.text);
 }

@@ -263,15 +263,17 @@ int net_check_around(const struct state *s, const struct network *n, uint32_t pr
     for (uint32_t at = first; at - first <= ~net_mask(prefix_len); at += SIZE) {
         if (net_contains(n, at)) continue;
         const struct network *other = in_the_way(s, at, NET_SUBNET_PREFIX);
-        if (other) return err_say(why, -EBUSY, "network %s lies beside it", other->name);
+        if (other) return err_say(why, -EBUSY, "network %s uses the adjacent subnet", other->name);
         if (!subnet_free(s, (at - s->pools.networks) / SIZE, &subnet))
-            return err_say(why, -EBUSY, "a network that lay beside it rests for 2 minutes");
+            return err_say(why, -EBUSY, "the adjacent subnet was released less than 2 minutes ago");
         more++;
     }
     if (prefix_len <= s->pools.networks_len ||
         net_check_room(s, more + CHECK_NETWORKS_MAX, NULL) < 0)
-        return err_say(why, -EBUSY, "the pool of networks has too little left");
-    return is_reached(s, first) ? err_say(why, -EBUSY, "a node reaches somebody else there") : 0;
+        return err_say(why, -EBUSY, "the network pool has too few free subnets");
+    return is_reached(s, first)
+               ? err_say(why, -EBUSY, "the larger subnet overlaps an IP route on a node")
+               : 0;
 }
 
 int net_widen(struct state *s, struct network *n, uint32_t prefix_len) {

@@ -21,7 +21,7 @@ static int check_tasks(const struct state *s, const struct network *n, struct er
     void *t;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);)
         if (keeps_its_routes(t, n))
-            return err_say(why, -EBUSY, "the micro-VM %s cannot be given a wider route",
+            return err_say(why, -EBUSY, "the IP routes of micro-VM %s cannot change while it runs",
                            state_task_name(t, name));
     return 0;
 }
@@ -30,7 +30,7 @@ static int check_nodes(const struct state *s, struct err *why) {
     list_each (it, &s->nodes_changed) {
         const struct node *n = list_entry(it, struct node, changed);
         if (n->inventory->rules < RULES_NETWORKS_GROW)
-            return err_say(why, -EBUSY, "node %s is of an older release", n->name);
+            return err_say(why, -EBUSY, "node %s runs an older release", n->name);
     }
     return 0;
 }
@@ -41,7 +41,7 @@ int net_may_grow(const struct state *s, const struct network *n, uint32_t prefix
     const Orlop__Network *def = n->retired ? NULL : net_definition(n);
     if (s->rules < RULES_NETWORKS_GROW || !def || *def->subnet || *n->tenant ||
         prefix_len >= n->prefix_len || prefix_len < NET_LARGEST_PREFIX)
-        return err_say(why, -ENOTSUP, "network %s does not grow to /%u", n->name, prefix_len);
+        return err_say(why, -ENOTSUP, "network %s cannot grow to /%u", n->name, prefix_len);
     int r = net_check_around(s, n, prefix_len, why);
     if (!r) r = check_nodes(s, why);
     return r < 0 ? r : check_tasks(s, n, why);

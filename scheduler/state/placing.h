@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/placing.h - how the cluster uses its nodes: spread or packed, and how much of each may be reserved.
- *
- * Role     `orlop node placement`. What runs stays where it is, also on a node that has more than it may from then on.
- * Thread   [loop].
- */
+/* The cluster's placement policy (`orlop node placement`): spread or pack, and overcommit limits. Changing it moves
+ * no running task, even from a node that is now over its limit. Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_PLACING_H
 #define ORLOP_SCHEDULER_STATE_PLACING_H
 
@@ -11,13 +8,13 @@
 
 #define PLACING_DEFAULT ((struct placing){.cpu_percent = 100, .memory_percent = 100})
 
-/* PERCENT of what a node has. It may say that it has anything. */
+/* PERCENT of a node's reported capacity, which is untrusted and could overflow. */
 static inline uint64_t placing_share(uint64_t has, uint32_t percent) {
     return percent == 100 || has > UINT64_MAX / LIMIT_OVERCOMMIT_PERCENT ? has
                                                                          : has * percent / 100;
 }
 
-/* What reservations on N may add up to. */
+/* N's reservable capacity. */
 static inline uint64_t placing_cpu_millis(const struct node *n) {
     return placing_share(n->inventory->cpu_millis, n->state->placing.cpu_percent);
 }
@@ -26,13 +23,13 @@ static inline uint64_t placing_memory_bytes(const struct node *n) {
 }
 
 void placing_put(const struct placing *p, Orlop__Placing *ret);
-/* What M (may be NULL) says goes into P. -EINVAL with a sentence: P is as it was. */
+/* Merges M (may be NULL) into P. On -EINVAL, P is unchanged. */
 must_use int placing_take(struct placing *p, const Orlop__Placing *m, struct err *why);
 must_use int apply__node_placement(struct state *s, const Orlop__NodePlacementRequest *r,
                                    struct err *why);
-/* -ENOTSUP while a scheduler would not know what WHAT means. */
+/* Returns -ENOTSUP, naming the feature WHAT, until all schedulers support placement policies. */
 must_use int placing_is_known(const struct state *s, const char *what, struct err *why);
-/* The same of priority, prefer and avoid in A. */
+/* The same if A uses priority, prefer or avoid. */
 must_use int placing_admits(const struct state *s, const Orlop__App *a, struct err *why);
 
 #endif

@@ -145,8 +145,8 @@ static int makes_room(const struct claimant *c, const struct task *t, const stru
         then.memory_reserved_bytes -= rule_room(o->def).memory_bytes;
     }
     if (found != e->n_victims)
-        return err_say(why, -ESTALE, "not all of those can leave node %s for task %s", n->name,
-                       t->id);
+        return err_say(why, -ESTALE, "some victims on node %s cannot be preempted for task %s",
+                       n->name, t->id);
     return rule_fits(&then, t->def, why);
 }
 

@@ -1,55 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/quota.h - does what a tenant wants fit what it may have?
- *
- * Role     what its apps want is what counts: limits times replicas, and one-offs until they end; and what is still on
- *          nodes beside that (quota_left.h). A change that gives no service, replica or volume more need not wait for that: a
- *          tenant that has all it may have can roll, and mend what is broken.
- *          Which keys a tenant may not use at all is said in proto/check_service.c.
- * Thread   [loop]. Pure.
- */
+/* Tenant quota checks. Pure; event loop only. Compose keys forbidden to tenants are in proto/check_service.c.
+ * Usage is the desired state (limits times replicas, and unfinished one-offs) plus containers that linger on nodes
+ * (quota_left.h). A change that enlarges nothing need not wait for those, so a tenant at its quota can still update. */
 #ifndef ORLOP_SCHEDULER_STATE_QUOTA_H
 #define ORLOP_SCHEDULER_STATE_QUOTA_H
 
 #include "state.h"
 
-enum { QUOTA_APPS_MAX = 100, QUOTA_NETWORKS_MAX = 64 }; /* whatever else its row allows */
-/* Each replica of each route costs a proxy two commands, while the routes of all others wait. */
+enum { QUOTA_APPS_MAX = 100, QUOTA_NETWORKS_MAX = 64 }; /* fixed limits for every tenant */
+/* Limit on routes times replicas. Each costs two proxy commands, which delay all other routes. */
 enum { QUOTA_ROUTED_MAX = 2048 };
 
 struct quota_use {
     uint64_t cpu_millis, memory_bytes, disk_bytes, tasks, volumes, ports, networks, apps, routed;
 };
 
-/* What the apps of TENANT want, without BUT (NULL allowed); named volumes are quota_volumes.h's. */
+/* Sums the desired state of TENANT's apps except BUT (may be NULL), without named volumes (quota_volumes.h). */
 void quota_sum(const struct state *s, const char *tenant, const struct app *but,
                struct quota_use *ret);
-/* With those, and with what is still there of what they wanted before. -ENOMEM. */
+/* Total usage, including named volumes and lingering containers. -ENOMEM. */
 must_use int quota_all(const struct state *s, const char *tenant, struct quota_use *ret);
 
-/* May APP take the place of OLD (NULL: none)? -EDQUOT: by what it is too much. */
+/* Checks that APP may replace OLD (may be NULL). -EDQUOT. */
 must_use int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
                          struct err *why);
 
-/* By how much TENANT is above its quota of disk. -ENOMEM. */
+/* The amount by which TENANT exceeds its disk quota. -ENOMEM. */
 must_use int quota_disk_excess(const struct state *s, const char *tenant, uint64_t *ret_bytes);
 
-/* Have T's containers more than its quotas allow? It may still make changes that add nothing; but what these replace stays for a
- * while, so the planner asks this before a replica gets more containers than it has places. Without memory: yes. */
+/* Whether T's containers exceed its quotas; also true when out of memory. Such a tenant can still update, and
+ * replaced containers linger, so the planner checks this before a replica exceeds its allowance of containers. */
 bool quota_is_exceeded(const struct state *s, const Orlop__Tenant *t);
 
-/* May SERVICE, a one-off with the revision P, run beside A? For the run of a job, those of it that have ended are to make room. */
+/* Checks the one-off SERVICE, with revision P, in addition to A. For a job run, ended runs count as reclaimable. */
 must_use int quota_check_run(const struct state *s, const struct app *a, const struct spec *p,
                              const char *service, struct err *why);
 
-/* May NEXT begin, beside the tenant's other swaps? One that makes nothing new may, also above a quota. */
+/* Checks NEXT together with the tenant's other swaps. A swap that creates nothing passes even over quota. */
 must_use int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err *why);
 
-/* May T, which has ended without a node, get its root on N for a copy? Until then its own size has not counted. T is as before
- * afterwards. */
+/* Checks that T, which ended unassigned and is not counted yet, may get a root file system on N for a copy. Modifies
+ * T temporarily. */
 must_use int quota_check_place(const struct task *t, const struct node *n, struct err *why);
 
-/* May the update of SVC, which is rolling and can return, go back? Its replicas would be as they were, and as many as they are.
- * SVC is as before afterwards. */
+/* Checks the rollback of SVC's rolling update: the old definition at the current replica count. Modifies SVC
+ * temporarily. */
 must_use int quota_check_back(struct service *svc, struct err *why);
 
 #endif

@@ -137,8 +137,8 @@ static size_t unpacked(const struct state *s, const struct spec *p) {
 static int refuse_memory(const char *what, const char *tenant, size_t bytes, size_t most,
                          struct err *why) {
     return err_say(why, *tenant ? -EDQUOT : -ENOSPC,
-                   "%s%s would take %zu MiB of the schedulers' memory; at most %zu: fewer labels, "
-                   "variables, mounts and other short entries make room",
+                   "%s%s would take %zu MiB of the schedulers' memory; at most %zu: use fewer "
+                   "labels, variables and mounts",
                    what, tenant, bytes >> 20, most >> 20);
 }
 

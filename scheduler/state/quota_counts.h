@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/quota_counts.h - how many ports, services and volumes with placeholders all apps of a tenant may have.
- *
- * Role     a node publishes LIMIT_PORTS ports, of whomever. Services are gone through by lookups and turns, whether they have
- *          replicas or not, and each name of a volume is held against every mount with placeholders. Each run of a job, and each
- *          step of a service that scales, is held against all that the tenant has.
- * Thread   [loop]. Pure.
- */
+/* Per-tenant limits on objects that use shared resources. Pure; event loop only.
+ * A node publishes at most LIMIT_PORTS ports in total. Lookups and planning scan services even without replicas.
+ * Each volume name is matched against every mount with placeholders. Each job run or autoscaling step needs a full
+ * quota check. */
 #ifndef ORLOP_SCHEDULER_STATE_QUOTA_COUNTS_H
 #define ORLOP_SCHEDULER_STATE_QUOTA_COUNTS_H
 
@@ -13,7 +10,7 @@
 
 enum { QUOTA_SERVICES_MAX = 4096, QUOTA_TEMPLATES_MAX = 256, QUOTA_PERIODIC_MAX = 64 };
 
-/* -EDQUOT, -ENOSPC with a sentence. What takes no more than it did may always come. */
+/* -EDQUOT or -ENOSPC. A change that does not increase usage always passes. */
 must_use int quota_counts_check(const struct state *s, const struct quota_nodes *q,
                                 struct err *why);
 

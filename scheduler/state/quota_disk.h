@@ -1,34 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/quota_disk.h - what a tenant's containers may write to disks: the sum of limits that nodes enforce.
- *
- * Role     each root and each volume of a tenant with such a quota has a size, its own or the usual one, and logs have
- *          one anyway. So nobody has to measure anything. Volumes stay when their app goes, and count until they are
- *          removed. Images are on nodes once, for whoever uses them: they do not count.
- * Thread   [loop]. Pure but for quota_disk_limit.
- */
+/* Disk quota accounting. Usage is not measured: it is the sum of the size limits that nodes enforce on root file
+ * systems, volumes and logs. Volumes count until they are removed, even without an app. Images are shared and do not
+ * count. Event loop only; pure except for quota_disk_limit(). */
 #ifndef ORLOP_SCHEDULER_STATE_QUOTA_DISK_H
 #define ORLOP_SCHEDULER_STATE_QUOTA_DISK_H
 
 #include "state.h"
 
-/* The size of a root or a volume of TENANT that says none; 0: it has no such quota. */
+/* TENANT's default size for a root file system or volume; 0 without a disk quota. */
 uint64_t quota_disk_usual(const struct state *s, const char *tenant);
-/* Give P, a revision that is being made, the sizes that it lacks, if its tenant has a quota of disk. -ENOMEM. */
+/* Adds default sizes to the unsealed revision P, if its tenant has a disk quota. -ENOMEM. */
 must_use int quota_disk_limit(const struct state *s, struct spec *p);
 
 uint64_t quota_disk_of_task(const struct state *s,
                             const Orlop__Service *d); /* of one replica, without named volumes */
 uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint64_t n,
-                              size_t nodes); /* N: so many of it on one node */
+                              size_t nodes); /* N: instances per node */
 
 struct quota_volumes {
     uint64_t n, bytes;
-    uint64_t copies, of_others; /* on all nodes together: its own; what other tenants have there */
-    /* Keys of homes, or NULL: the first that no app has; of those with a size; that was larger than it is to be. */
+    uint64_t copies, of_others; /* across all nodes: this tenant's, and other tenants' */
+    /* Examples for errors (keys of state.homes, or NULL): unused; unused with a size; formerly larger. */
     const char *one, *sized, *shrunk;
 };
-/* Before RULES_VOLUMES_ON_NODES (quota_volumes.h), files said what counts, and besides these: the volumes of TENANT that
- * no app has, when NEXT (NULL: none) is in the place of the one by its name. */
+/* For state versions before RULES_VOLUMES_ON_NODES (quota_volumes.h): counts TENANT's volumes that no app declares,
+ * once NEXT (may be NULL) replaces the app of its name. */
 struct quota_volumes quota_disk_left(const struct state *s, const char *tenant,
                                      const Orlop__App *next);
 

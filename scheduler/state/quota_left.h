@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/quota_left.h - the containers that a tenant has on nodes beyond what its apps want.
- *
- * Role     a program may take a day to end, and an update that has failed leaves an older revision to serve:
- *          so they count until nothing of them is left. What a replica has in its own place does not, so that who
- *          has all he may have can still update: the newest container, one that serves beside it, and one that ends.
- *          Where one of them is larger than the replica is to be, the difference counts: of the disk also after its end.
- *          A one-off that has ended keeps its root and its logs until it is removed. A node that is down gives nobody less room.
- * Thread   [loop]. Pure.
- */
+/* Quota usage of containers that linger beyond a tenant's desired state, such as those that are slow to stop or that
+ * serve after a failed update. Pure; event loop only.
+ * So that a tenant at its quota can update, each replica has an allowance of three containers: the newest, one
+ * serving and one stopping. Only their excess over the desired size counts, for disk even after they exit. An exited
+ * one-off's files and logs count until it is removed. Containers on nodes that are down do not count. */
 #ifndef ORLOP_SCHEDULER_STATE_QUOTA_LEFT_H
 #define ORLOP_SCHEDULER_STATE_QUOTA_LEFT_H
 
@@ -15,25 +11,24 @@
 
 struct quota_left {
     uint64_t tasks, cpu_millis, memory_bytes, disk_bytes;
-    const struct task *one; /* of them; NULL: there are none */
+    const struct task *one; /* an example, or NULL */
     size_t n;
-    const struct task
-        *ended; /* the oldest of the one-offs that have files alone; NULL: there are none */
-    const struct task *larger; /* one with more files than its replica is to have; NULL: none */
+    const struct task *ended;  /* the oldest exited one-off that still has files, or NULL */
+    const struct task *larger; /* a task with more disk than now desired, or NULL */
 };
 
-/* Of TENANT. NEXT: the app that is to take the place of the one by its name (NULL: none); what that change itself
- * replaces counts from the next one on. PILES: only what no replica has room for, the third in one place. */
+/* NEXT (may be NULL) replaces the app of its name; the containers that it replaces count only from the next change.
+ * PILES: count only containers beyond a replica's allowance. */
 void quota_left(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
                 struct quota_left *ret);
 
-/* T is a tenant's, and older containers have all the places of its replica. */
+/* Whether T belongs to a tenant, and older containers use up its replica's allowance. */
 bool quota_left_no_place(const struct task *t);
 
-/* The ports that updates of TENANT keep for the way back, beyond those of the newest revisions. NEXT as above. */
+/* Counts the extra ports that TENANT's updates reserve for a rollback. NEXT as above. */
 uint64_t quota_left_ports(const struct state *s, const char *tenant, const Orlop__App *next);
 
-/* What SVC has of the disk as a one-off that has ended. */
+/* The disk usage of SVC, if it is an exited one-off. */
 uint64_t quota_left_files(const struct service *svc);
 
 #endif

@@ -1,22 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/quota_net.h - may a tenant take more of the pools of subnets and virtual addresses?
- *
- * Role     both rest for minutes after their use, so that who makes and removes in a loop would have all of them. Those at
- *          rest therefore count for who had them. One tenant has an eighth of a pool, all of them three quarters:
- *          shares.h.
- * Thread   [loop]. Pure.
- */
+/* Limits a tenant's share (shares.h) of the subnet and VIP pools. Released addresses count against the tenant during
+ * their cooldown; otherwise a create-and-remove loop could exhaust a pool. Pure; event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_QUOTA_NET_H
 #define ORLOP_SCHEDULER_STATE_QUOTA_NET_H
 
 #include "state.h"
 
-/* P in the place of A (NULL: none), or, with ONEOFF, its service beside it. -EDQUOT, -ENOSPC. */
+/* Checks P as the next revision of A (may be NULL), or its service ONEOFF in addition to A. -EDQUOT, -ENOSPC. */
 must_use int quota_net_check(const struct state *s, const struct app *a, const struct spec *p,
                              const char *oneoff, struct err *why);
-/* A tenant's SVC as the revision has it that its update goes back to. */
+/* Checks the rollback of a tenant's SVC. */
 must_use int quota_net_check_back(const struct service *svc, struct err *why);
-/* One more network by hand. */
+/* Checks one more standalone network. */
 must_use int quota_net_check_one(const struct state *s, const char *tenant, struct err *why);
 
 #endif

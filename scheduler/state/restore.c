@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Decoding a snapshot: rows first, then what joins them. It comes from our own disk, but is checked
- * like anything from outside: a damaged one must refuse the start, not crash later. */
+/* Decodes a Raft snapshot: rows first, then their references. It is validated like untrusted input, so that
+ * corruption fails the start instead of causing a crash later. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -27,7 +27,7 @@
 #include "update.h"
 #include "webhooks.h"
 
-#define BAD(err, ...) err_say((err), -EBADMSG, "snapshot: " __VA_ARGS__)
+#define BAD(err, ...) err_say((err), -EBADMSG, "Raft snapshot: " __VA_ARGS__)
 
 static int make_spec(const Orlop__App *app, uint64_t revision, struct spec **ret, struct err *err) {
     int r = app ? check_app_stored(app, err) : -EINVAL;
@@ -55,13 +55,14 @@ static int get_history(struct app *a, const Orlop__SnapshotApp *m, struct err *e
 static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err) {
     struct spec *p;
     struct app *a;
-    if (m->n_history != m->n_history_revisions) return BAD(err, "history without numbers");
+    if (m->n_history != m->n_history_revisions)
+        return BAD(err, "an app's history lacks revision numbers");
     int r = make_spec(m->spec, m->revision, &p, err);
     if (r < 0) return r;
     char key[TENANT_FULL_MAX];
     if (state_app(s, tenants_app_key(s, p->app, key))) {
         spec_unref(p);
-        return BAD(err, "an app is there twice");
+        return BAD(err, "duplicate app");
     }
     r = state__add_app(s, key, &a);
     if (r < 0) {
@@ -76,7 +77,8 @@ static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err
     a->mod = m->mod;
     if (*m->origin && !(a->origin = mem_strdup(m->origin))) return -ENOMEM;
     if (*m->files && !(a->files = mem_strdup(m->files))) return -ENOMEM;
-    if (check_logins(m->logins, m->n_logins, NULL) < 0) return BAD(err, "a login is damaged");
+    if (check_logins(m->logins, m->n_logins, NULL) < 0)
+        return BAD(err, "registry credentials are damaged");
     r = logins_merge(NULL, m->logins, m->n_logins, &a->logins, err);
     return r < 0 ? r : get_history(a, m, err);
 }
@@ -224,7 +226,8 @@ static int check_task(const struct state *s, const Orlop__SnapshotTask *m, struc
         m->want > ORLOP__WANT__WANT_STOP || (*m->node && !state_node(s, m->node)))
         return BAD(err, "task %.80s is damaged", m->task);
     bool final = rule_state_is_final(st->state), pending = st->state == ORLOP__TASK_STATE__PENDING;
-    if (!final && pending != !*m->node) return BAD(err, "task %s is nowhere", m->task);
+    if (!final && pending != !*m->node)
+        return BAD(err, "the state of task %s contradicts its node assignment", m->task);
     if (st->gone && !final) return BAD(err, "task %s is gone but not ended", m->task);
     return 0;
 }
@@ -296,14 +299,14 @@ static int get_client(struct state *s, const Orlop__SnapshotClient *m, struct er
 static int get_fact(struct state *s, const Orlop__ViewFact *m, struct err *err) {
     struct service *svc = state_service(s, m->app, m->service);
     if (!svc || strlen(m->spec_hash) != SPEC_HASH_MAX - 1)
-        return BAD(err, "a fact of %.80s is damaged", m->service);
+        return BAD(err, "a completion record of %.80s is damaged", m->service);
     state__add_fact(svc, m->spec_hash);
     return 0;
 }
 
 static int get_home(struct state *s, const Orlop__SnapshotHome *m, struct err *err) {
     if (!*m->volume || !check_is_name(m->node, CHECK_NAME_MAX))
-        return BAD(err, "the home of a volume is damaged");
+        return BAD(err, "the location of a volume is damaged");
     int r = stay_restore(s, m->volume, m->node, m->size_bytes);
     if (!r && m->lost) stay_set_lost(s, m->volume, true);
     return r;
@@ -357,7 +360,7 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     s->node_up_ms = m->node_up_unix_ms;
     s->pools = pools_take(m->pools);
     if (placing_take(&s->placing, m->placing, NULL) < 0)
-        return BAD(err, "its placement is damaged");
+        return BAD(err, "the placement settings are damaged");
     EACH(m->tenants, m->n_tenants, get_tenant);
     EACH(m->apps, m->n_apps, get_app);
     EACH(m->networks, m->n_networks, get_network);
@@ -430,9 +433,9 @@ static int decode(struct state *s, uint64_t idx, const uint8_t *data, size_t len
     if (!m && a.exhausted && !a.over)
         r = -ENOMEM; /* others may have had it */
     else if (!m)
-        r = BAD(err, "it does not decode");
+        r = BAD(err, "invalid encoding");
     else if (m->format != SNAPSHOT_FORMAT)
-        r = BAD(err, "format %u is of another version of orlop", m->format);
+        r = BAD(err, "format %u is from another version of orlop", m->format);
     else {
         if (idx != UINT64_MAX) cap_indices(&m->base, idx);
         r = fill(s, m, err);

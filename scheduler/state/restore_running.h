@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/restore_running.h - what serves goes on serving in a state that was restored.
- *
- * Role     a backup does not know the containers that were started after it. Those whose service and replica it
- *          wants are put in the place of the ones that it has there, which run no more: as they are, where the
- *          definition is the same; else as ones of an older revision, which leave when their successors stand.
- * Thread   [loop]. Part of applying an entry: -ENOMEM ends the process.
- */
+/* Keeps serving containers running across the restore of a backup that predates them.
+ * If the backup wants their service and replica, they replace its stale tasks. Where the definition differs, they
+ * count as an older revision and get a rolling update. Part of apply, so -ENOMEM is fatal. */
 #ifndef ORLOP_SCHEDULER_STATE_RESTORE_RUNNING_H
 #define ORLOP_SCHEDULER_STATE_RESTORE_RUNNING_H
 
 #include "state.h"
 
-/* OLD: the state before, as a snapshot. */
+/* OLD is a Raft snapshot of the state before the restore. */
 must_use int restore_running(struct state *s, const uint8_t *old, size_t len);
 
 #endif

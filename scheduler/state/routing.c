@@ -113,7 +113,7 @@ int routing_admits(const struct state *s, const Orlop__RouteSetRequest *r, struc
     int e = check_wanted(s, &m, why);
     if (e < 0 || !*m.routing->acme_root) return e;
     e = site_check_root(m.routing->acme_root, why);
-    return e < 0 ? err_wrap(why, e, "the ACME server's root") : 0;
+    return e < 0 ? err_wrap(why, e, "root certificate of the ACME server") : 0;
 }
 
 static int keep_settings(struct state *s, const Orlop__StoredRouting *m, struct err *why) {
@@ -264,7 +264,7 @@ static bool tell_certificate(void *ctx, struct service *svc, const Orlop__Route 
 }
 
 int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct err *why) {
-    if (!s->routing) return err_say(why, -ECANCELED, "there is no ACME server");
+    if (!s->routing) return err_say(why, -ECANCELED, "no ACME server is configured");
     int r = check_certificate(e, why);
     if (r < 0) return r;
     const Orlop__StoredCertificate *old = routing_certificate(s, e->host);
@@ -308,7 +308,7 @@ int routing_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) 
         e = check_certificate(timely ? c->last : NULL, why);
         if (!e) e = keep_certificate(s->routing, c, why);
     }
-    return e < 0 && e != -ENOMEM ? err_wrap(why, -EBADMSG, "its routes") : e;
+    return e < 0 && e != -ENOMEM ? err_wrap(why, -EBADMSG, "ingress settings") : e;
 }
 
 void routing_clamp_times(struct state *s) {

@@ -73,18 +73,18 @@ int rule_allows(const struct node *n, const struct spec_service *def, struct err
     if (!microvm_wanted(def->def) && !def->for_managers && !(p && p->n_constraints)) return 0;
     const struct constraint_node is = seen_as(n);
     if (microvm_wanted(def->def) && str_empty(n->inventory->microvms))
-        return err_say(why, -ENOSPC, "%s wants micro-VMs; node %s runs none: %s", def->def->name,
-                       n->name, n->inventory->no_microvms);
+        return err_say(why, -ENOSPC, "%s requires a micro-VM, which node %s cannot run: %s",
+                       def->def->name, n->name, n->inventory->no_microvms);
     if (def->for_managers && !is.manager)
         return err_say(why, -ENOSPC,
-                       "%s may do everything by docker.sock, and node %s is no scheduler: the "
-                       "constraint `node.id == %s` allows it there",
+                       "%s has administrator access through docker.sock, and node %s is not a "
+                       "scheduler: the constraint `node.id == %s` allows it there",
                        def->def->name, n->name, n->name);
     for (size_t i = 0; p && i < p->n_constraints; i++) {
         struct constraint c;
         if (constraint_parse(p->constraints[i], &c, why) < 0) return -EINVAL;
         if (!constraint_holds(&c, &is))
-            return err_say(why, -ENOSPC, "%s wants a node with %s; node %s does not match",
+            return err_say(why, -ENOSPC, "%s requires a node with %s; node %s does not match",
                            def->def->name, p->constraints[i], n->name);
     }
     return 0;

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/rules.h - the conditions that planner and apply share.
- *
- * Role     a planned entry is applied only if the planner's own condition holds at that moment:
- *          so it is written once, here, as pure functions of the state.
- * Thread   [loop]. WHY may be NULL.
- */
+/* Predicates on tasks and services. The planner and apply share them, so that an entry is applied only if the
+ * condition that it was planned under still holds. Pure; event loop only. WHY may be NULL. */
 #ifndef ORLOP_SCHEDULER_STATE_RULES_H
 #define ORLOP_SCHEDULER_STATE_RULES_H
 
 #include "proto/rules.h"
 #include "state.h"
 
-/* The log has come to the rules of NUMBER, proto/rules.h. */
+/* Whether the state version (proto/rules.h) is at least NUMBER. */
 static inline bool rules_are(const struct service *svc, uint32_t number) {
     return svc->app->state->rules >= number;
 }
@@ -31,99 +27,91 @@ static inline bool rule_started(const struct task *t) {
            t->status.state == ORLOP__TASK_STATE__COMPLETE;
 }
 
-/* What the newest revision says of SVC; NULL when it is removed, or its app is. */
+/* The desired definition of SVC; NULL if it or its app is removed. */
 const struct spec_service *rule_wanted(const struct service *svc);
-/* Runs once and is done: to run an older one again is no way back, and it is never moved. */
+/* Whether SVC runs to completion. Such a service is never rolled back or moved. */
 bool rule_is_oneshot(const struct service *svc);
-/* A one-off that has ended: it publishes nothing any more. */
+/* Whether SVC is a finished one-off, which no longer publishes ports. */
 bool rule_oneoff_over(const struct service *svc);
-/* What the replicas of SVC are after an update that has failed, however many its newest revision wants. NULL: as that says,
- * or it is no tenant's: quotas alone ask. */
+/* For quotas: the definition that a tenant's SVC has reverted to after a failed update; otherwise NULL. */
 const struct spec_service *rule_gone_back(const struct service *svc);
 uint32_t rule_replicas(const struct service *svc); /* the last slot; 0 when removed */
-/* Its slots are the numbers of nodes. These have gaps, which no quota counts: nothing is made or kept there. */
+/* Whether SVC's slots are node numbers. Unused numbers are gaps, which have no tasks and use no quota. */
 bool rule_slots_are_nodes(const struct service *svc);
 bool rule_is_gap(const struct service *svc, uint32_t slot);
-/* A task is to live in SLOT: it is one of the replicas, and nobody has stopped it. */
+/* Whether SLOT should have a live task: it is a desired replica and was not stopped. */
 bool rule_wants(const struct service *svc, uint32_t slot);
-/* What there is to know for that, to ask of many slots. */
+/* Precomputed input of rule_wants(), for checking many slots. */
 struct wish {
     const struct service *svc;
     const struct spec_service *def; /* rule_wanted */
-    uint32_t last_slot;             /* nodes have the last word on a global service's */
+    uint32_t last_slot;             /* for a global service, each slot also depends on its node */
 };
 struct wish rule_wish(const struct service *svc);
 bool rule_wishes(const struct wish *w, uint32_t slot);
-uint32_t rule_active(const struct service *svc); /* how many such slots there are, now */
-/* Of the spec that is wanted now, not older than the last restart, and where those are whose
- * namespaces it shares. */
+uint32_t rule_active(const struct service *svc); /* the number of wanted slots */
+/* Whether T is up to date: it has the desired spec and generation, and is with the tasks whose namespaces it shares. */
 bool rule_current(const struct task *t);
-/* The same, for who asks it of many. WANTED: rule_wanted. */
+/* The same, with WANTED precomputed by rule_wanted(). */
 bool rule_is_as(const struct task *t, const struct spec_service *wanted);
-/* It serves where it is, but is to go on elsewhere: its node is drained, or others have more
- * room. */
+/* Whether T must move because of a node drain or a rebalance. */
 bool rule_displaced(const struct task *t);
-/* It is as it is wanted, and where it may stay. */
 static inline bool rule_settled(const struct task *t) {
     return rule_current(t) && !rule_displaced(t);
 }
-/* Its node is down, and another may take its place: nothing that it needs is there alone. */
+/* Whether T's node is down and T can be rescheduled, because nothing pins it there. */
 bool rule_abandoned(const struct task *t);
-/* Lost, or replaced while its node was down: it must not run there any more, so its node's set is
- * without it, and nothing of it is kept there. */
+/* Whether T was lost, or replaced while its node was down. It is left out of the node's task set, so the node
+ * deletes it. */
 static inline bool rule_forgotten(const struct task *t) {
     return t->lost || t->status.state == ORLOP__TASK_STATE__ORPHANED;
 }
-/* Nothing follows from it any more: ended, or told to on a node that is down. One that returns has reported, and will tell its
- * end: it could not of a task that is orphaned before it has heard of it. */
+/* Whether T has ended, or was told to stop on a node that is down. A returning node is excepted: it will report the
+ * exit, which it could not do for a task that was orphaned first. */
 static inline bool rule_out(const struct task *t) {
     if (rule_final(t)) return true;
     if (t->want != ORLOP__WANT__WANT_STOP || !t->node || t->node->up) return false;
     return !t->node->returning_idx || !rules_are(t->service, RULES_RETURNING_TELLS);
 }
-/* People have frozen the attempt that runs. */
+/* Whether a user has paused the current attempt. */
 bool rule_paused(const struct task *t);
-/* Who follows OLD in its slot, as it is wanted now, goes on with its files. */
+/* Whether OLD's replacement reuses its files. */
 bool rule_continues(const struct task *old);
-bool rule_runs_well(const struct task *t); /* wherever it is */
-/* Takes requests now: running, healthy or without a check, on a node that is up, not leaving. */
+bool rule_runs_well(const struct task *t); /* regardless of its node's state */
+/* Whether T takes requests: running, healthy or without a check, on a node that is up, and not draining. */
 bool rule_serving(const struct task *t);
-/* As node N is told. To itself it is up: what runs there went on while nothing was heard of it, and
- * a first set without it would take it out of the maps until the node is up again. */
+/* The same in N's view, where N itself counts as up. Otherwise a reconnecting node would drop its own running tasks
+ * from load balancing. */
 bool rule_serving_to(const struct task *t, const struct node *n);
-/* Does what its service wants: serving, or, where that is to run once, completed. */
+/* Whether T is serving or, for a one-shot service, has completed. */
 bool rule_ready(const struct task *t);
-/* Its program has ended with 0, and by its restart policy that is all: neither ready nor failed. */
+/* Whether T exited with 0 and its restart policy leaves it so: neither ready nor failed. */
 bool rule_ended_well(const struct task *t);
-/* Its node went down, or lost its power: the end is no word of its own. */
+/* Whether T ended because its node shut down or lost power. */
 bool rule_went_with_node(const struct task *t);
-/* T, the newest of its slot, lives or has done all there was to do. */
+/* Whether T, the newest of its slot, is live or has finished its work. */
 bool rule_has_slot(const struct task *t);
-/* Ended in a way that its restart policy does not cover: to be replaced. */
+/* Whether T ended in a way that its restart policy does not cover, and needs a replacement. */
 bool rule_replaceable(const struct task *t);
-/* It has ended, and that is the last word until people say otherwise. */
+/* Whether T has ended and stays so until a user acts. */
 bool rule_over(const struct task *t);
-/* Nothing of it holds its slot any more: gone, or its node is down. */
+/* Whether T no longer occupies its slot: it is gone, or its node is down. */
 bool rule_slot_free(const struct task *t);
-/* Another task than T that lives in SLOT; NULL = none. There are two while an update that starts
- * first replaces one. */
+/* A live task in SLOT other than T, as during a start-first update; or NULL. */
 const struct task *rule_beside(const struct service *svc, uint32_t slot, const struct task *t);
-/* Where T must run: on the node of those whose namespaces it shares. NULL: it shares none. -EAGAIN:
- * one of them does not run yet. */
+/* Sets *RET to the node of the tasks whose namespaces T shares, or NULL. -EAGAIN: one is not running yet. */
 must_use int rule_joined_node(const struct task *t, const struct node **ret, struct err *why);
 /* The newest task of a slot; NULL = none. */
 struct task *rule_newest(const struct state *s, const struct service *svc, uint32_t slot);
-/* The task that the name of a container means: the newest of its slot, or the one before it, when that lives on and the
- * newest has ended. */
+/* The task that a container name refers to: the slot's newest, or its live predecessor if the newest has ended. */
 const struct task *rule_container(const struct state *s, const struct service *svc, uint32_t slot);
 /* Milliseconds that a replacement of T waits after T's end. */
 int64_t rule_backoff_ms(const struct task *t);
 
-/* One constraint of a service holds for N. */
 bool rule_meets(const struct node *n, const char *constraint);
-/* Its constraints hold for N. */
+/* Checks DEF's placement constraints against N. */
 must_use int rule_allows(const struct node *n, const struct spec_service *def, struct err *why);
-/* What SVC publishes is its own now. With App.ports_at_run not while all of it is at rest, or has ended for good. */
+/* Whether SVC holds its published ports. With App.ports_at_run, a fully stopped or finished service does not. */
 bool rule_has_ports(const struct service *svc);
 
 #endif

@@ -80,7 +80,7 @@ static int may_create_beside(const struct state *s, const struct task *serves,
     if (are >= most)
         return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
     if (s->now_ms < rule_update_at_ms(svc))
-        return err_say(why, -EAGAIN, "the update of %s pauses", svc->name);
+        return err_say(why, -EAGAIN, "the update delay of %s has not elapsed", svc->name);
     l->beside = entries_within(most - are);
     return 0;
 }
@@ -109,9 +109,10 @@ int rule_may_create(const struct state *s, const struct service *svc, uint32_t s
     if (r < 0) return r;
     if (!serves && !rule_out(t))
         return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", slot, svc->name, t->id);
-    if (rule_over(t)) return err_say(why, -ECANCELED, "task %s has ended for good", t->id);
+    if (rule_over(t))
+        return err_say(why, -ECANCELED, "task %s has ended and will not be replaced", t->id);
     if (rule_final(t) && s->now_ms - t->ended_ms < rule_backoff_ms(t))
-        return err_say(why, -EAGAIN, "task %s is replaced later", t->id);
+        return err_say(why, -EAGAIN, "the replacement of task %s is in back-off", t->id);
     return 0;
 }
 
@@ -170,7 +171,7 @@ static int may_replace(const struct state *s, const struct task *t, bool alone, 
     if (spare < 0)
         return err_say(why, -EBUSY, "another replica of %s is not ready", t->service->name);
     if (s->now_ms < rule_update_at_ms(t->service))
-        return err_say(why, -EAGAIN, "the update of %s pauses", t->service->name);
+        return err_say(why, -EAGAIN, "the update delay of %s has not elapsed", t->service->name);
     l->away = entries_within((uint64_t) spare);
     return 0;
 }
@@ -179,7 +180,7 @@ int rule_may_drain(const struct state *s, const struct task *t, bool alone, stru
                    struct err *why) {
     look_at(l, t->service);
     if (!rule_lives(t) || !t->node)
-        return err_say(why, -ECANCELED, "task %s is not running, or leaves already", t->id);
+        return err_say(why, -ECANCELED, "task %s is not running, or is already draining", t->id);
     if (!rule_wants(t->service, t->slot)) return 0;
     const struct task *newest = rule_newest(s, t->service, t->slot);
     bool older = newest != t;
@@ -187,7 +188,7 @@ int rule_may_drain(const struct state *s, const struct task *t, bool alone, stru
         older && rule_has_slot(newest) ? newest : rule_beside(t->service, t->slot, t);
     if (!o || (alone && !o->node)) return may_replace(s, t, alone, l, why);
     const struct task *stays = rule_stays(older ? t : o, older ? o : t, s->now_ms, NULL);
-    return stays == o ? 0 : err_say(why, -EBUSY, "task %s is to stay for now", t->id);
+    return stays == o ? 0 : err_say(why, -EBUSY, "task %s must keep running for now", t->id);
 }
 
 int rule_may_stop(const struct state *s, const struct task *t, struct err *why) {

@@ -42,7 +42,7 @@ struct node rule_node_for(const struct node *n, const struct task *t) {
 }
 
 static const char *kept_note(uint64_t claimed) {
-    return claimed ? ", or kept for a higher priority" : "";
+    return claimed ? ", or held for a higher priority" : "";
 }
 
 int rule_fits(const struct node *n, const struct spec_service *def, struct err *why) {
@@ -57,21 +57,20 @@ int rule_fits(const struct node *n, const struct spec_service *def, struct err *
             n->name, kept_note(n->memory_claimed_bytes));
     if (!fits(want.cpu_millis, cpu, placing_cpu_millis(n)))
         return err_say(
-            why, -ENOSPC, "%s needs %lu thousandths of a CPU; %lu of %lu are reserved on node %s%s",
-            def->def->name, (unsigned long) want.cpu_millis, (unsigned long) cpu,
-            (unsigned long) placing_cpu_millis(n), n->name, kept_note(n->cpu_claimed_millis));
+            why, -ENOSPC, "%s needs %.10g CPUs; %.10g of %.10g are reserved on node %s%s",
+            def->def->name, (double) want.cpu_millis / 1000, (double) cpu / 1000,
+            (double) placing_cpu_millis(n) / 1000, n->name, kept_note(n->cpu_claimed_millis));
     return 0;
 }
 
 int rule_hears(const struct node *n, const struct spec_service *def, struct err *why) {
     const uint64_t most = RULE_HEARS_BYTES;
     if (def->task_bytes <= most && n->told_bytes <= most - def->task_bytes) return 0;
-    return err_say(
-        why, -ENOSPC,
-        "%s brings %lu KiB of secrets, configs and other words; node %s takes %lu MiB, and "
-        "has %lu",
-        def->def->name, (unsigned long) (def->task_bytes >> 10), n->name,
-        (unsigned long) (most >> 20), (unsigned long) (n->told_bytes >> 20));
+    return err_say(why, -ENOSPC,
+                   "%s needs %lu KiB for its definition, secrets and configs; node %s allows %lu "
+                   "MiB, and %lu are in use",
+                   def->def->name, (unsigned long) (def->task_bytes >> 10), n->name,
+                   (unsigned long) (most >> 20), (unsigned long) (n->told_bytes >> 20));
 }
 
 /* How many tasks of SVC node N has, without those that leave when the next one is there. */
@@ -174,7 +173,8 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
     const Orlop__Placement *p = def->def->placement;
     const struct task *holder = NULL;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
-        return err_say(why, -ENOSPC, "node %s takes nothing new: `orlop node activate %s`", n->name,
+        return err_say(why, -ENOSPC,
+                       "node %s accepts no new containers: run `orlop node activate %s`", n->name,
                        n->name);
     int r = rule_allows(n, def, why);
     uint32_t most = p ? p->max_replicas_per_node : 0;
@@ -184,7 +184,7 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
     r = has_ports(n, svc, def, here, holder, why);
     if (r < 0) return r;
     if (!most || here < most) return 0;
-    return err_say(why, -ENOSPC, "%s wants at most %u replicas on a node; node %s has %u",
+    return err_say(why, -ENOSPC, "%s allows at most %u replicas on a node; node %s has %u",
                    svc->name, most, n->name, here);
 }
 
@@ -216,7 +216,7 @@ static int is_where_it_must(const struct state *s, const struct task *t, const s
     if (home && home != n)
         return err_say(why, -ESTALE, "%s is on node %s, not on %s", what, home->name, n->name);
     if (spec_is_global(t->def) && n->number != t->slot)
-        return err_say(why, -ESTALE, "replica %u is not that of node %s", t->slot, n->name);
+        return err_say(why, -ESTALE, "replica %u does not belong on node %s", t->slot, n->name);
     int r = stay_check_volumes(t, why);
     return r ? r : stay_check_copies(s, t->spec, t->def, t->slot, n, why);
 }
@@ -234,8 +234,7 @@ int rule_has_networks(const struct state *s, const struct spec *spec, const Orlo
     for (size_t i = 0; i < n_addresses; i++) {
         const struct network *net = state_network_of(s, spec, def->networks[i]->network);
         if (!net || net->id != addresses[i]->network)
-            return err_say(why, -ESTALE, "network %s is not what it was",
-                           def->networks[i]->network);
+            return err_say(why, -ESTALE, "network %s has changed", def->networks[i]->network);
     }
     return 0;
 }
@@ -248,7 +247,8 @@ int rule_may_assign(const struct state *s, const struct task *t, const struct no
     const struct node *joined;
     int r = rule_joined_node(t, &joined, why);
     if (r == 0 && joined && joined != n)
-        r = err_say(why, -ESTALE, "what task %s shares is on node %s", t->id, joined->name);
+        r = err_say(why, -ESTALE, "task %s shares namespaces with a task on node %s", t->id,
+                    joined->name);
     if (r == 0) r = is_where_it_must(s, t, n, why);
     if (r == 0) r = rule_belongs(n, t->service, t->def, 0, why);
     if (r == 0) r = has_room_for(n, t, why);

@@ -1,42 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/rules_place.h - where a task may be: what nodes offer, and what ties it to one. Shared by planner and
- * apply, as rules.h.
- *
- * Thread   [loop]. Pure. WHY may be NULL.
- */
+/* Placement preconditions: capacity, constraints and pinning. Shared by the planner and apply, like rules.h. Pure;
+ * event loop only. WHY may be NULL. */
 #ifndef ORLOP_SCHEDULER_STATE_RULES_PLACE_H
 #define ORLOP_SCHEDULER_STATE_RULES_PLACE_H
 
 #include "rules.h"
 #include "stay.h"
 
-/* One address and port of the host. STRANGERS: they are of two tenants, or of one and of none. */
+/* Whether A and B conflict on the host. STRANGERS: they have different owners (tenants or administrators). */
 bool rule_ports_meet(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
                      bool strangers);
 bool rule_has_host_port(const struct spec_service *def);
-/* Its constraints hold, N takes new ones, and has not too many of its replicas, nor one that has the port of N
- * that it wants. MORE: replicas that N is about to get. */
+/* Checks constraints, N's mode, max_replicas_per_node and host ports. MORE: replicas already planned for N. */
 must_use int rule_belongs(const struct node *n, const struct service *svc,
                           const struct spec_service *def, uint32_t more, struct err *why);
-/* What a task of S is counted with. */
+/* The memory reserved for a task of S. */
 uint64_t rule_memory(const Orlop__Service *s);
 struct room_for {
     uint64_t cpu_millis, memory_bytes;
 };
 struct room_for rule_room(const struct spec_service *def);
-/* So little memory is reserved for a task that this says nothing of how many a node can bear. */
+/* Whether a reservation is too small to indicate how many such tasks a node can run. */
 static inline bool rule_is_light(uint64_t memory_bytes) {
     return memory_bytes < 16 << 20;
 }
-/* N for rule_fits() and rule_hears() alone, as T (may be NULL) sees it: without its own claim. */
+/* A partial copy of N without the claim of T (may be NULL). Only for rule_fits() and rule_hears(). */
 struct node rule_node_for(const struct node *n, const struct task *t);
-/* Beside what is reserved and claimed on N. */
+/* Checks that N has enough unreserved, unclaimed CPU and memory. */
 must_use int rule_fits(const struct node *n, const struct spec_service *def, struct err *why);
 #define RULE_HEARS_BYTES                                                                           \
-    (2 * (uint64_t) LIMIT_NODE_TASKS_BYTES) /* some are there twice while they are replaced */
-/* Does N take what a task of DEF brings along, beside what it is told already? The planner's alone. */
+    (2 * (uint64_t) LIMIT_NODE_TASKS_BYTES) /* old and new tasks overlap during updates */
+/* Checks N's limit on the total size of task specs. Planner only. */
 must_use int rule_hears(const struct node *n, const struct spec_service *def, struct err *why);
-/* ADDRESSES are of the networks that DEF of SPEC is on, one of each. The next one relies on that. */
+/* Checks that ADDRESSES has one address for each network of DEF. rule_may_assign() relies on this. */
 must_use int rule_has_networks(const struct state *s, const struct spec *spec,
                                const Orlop__Service *def, Orlop__TaskAddress *const *addresses,
                                size_t n_addresses, struct err *why);

@@ -20,7 +20,7 @@ int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
     if (autoscale_within(scale_def(svc), to) != to)
         return err_say(why, -ERANGE, "%u is not between its min and max", to);
     if (update_is_under_way(svc)) return err_say(why, -EBUSY, "it is being updated");
-    if (svc->n_resting) return err_say(why, -EBUSY, "replicas of it have been stopped");
+    if (svc->n_resting) return err_say(why, -EBUSY, "some replicas have been stopped");
     /* Its most was within the quota when it was written; that may have been lowered. */
     return to > rule_replicas(svc) ? quota_check(a->state, a, a->spec->app, why) : 0;
 }

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/shares.h - how much of what all clients share may tenants take?
- *
- * Role     the decisions alone, without the tables. One tenant leaves room to the others, and all of them together
- *          leave some to the administrators.
- * Thread   [any]. Pure.
- */
+/* Fair shares and rate limits for tenants. One tenant must leave capacity for the others, and all tenants together
+ * for administrators. Any thread. */
 #ifndef ORLOP_SCHEDULER_STATE_SHARES_H
 #define ORLOP_SCHEDULER_STATE_SHARES_H
 
@@ -12,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Of MAX places one tenant may take an eighth, all of them three quarters. */
+/* One tenant may use an eighth of MAX, and all tenants three quarters. */
 static inline size_t shares_one(size_t max) {
     return max / 8;
 }
@@ -20,7 +16,7 @@ static inline size_t shares_all(size_t max) {
     return max - max / 4;
 }
 
-/* The time of the loop, on which everybody waits: after a turn it is free for nine times as long as that took. */
+/* Limits work to 10% of the event loop: each turn is followed by a pause nine times as long. */
 struct shares_turns {
     int64_t free_ns; /* clock_mono_ns */
 };
@@ -31,8 +27,8 @@ static inline void shares_took_turn(struct shares_turns *t, int64_t from_ns, int
     t->free_ns = to_ns + 9 * (to_ns - from_ns);
 }
 
-/* The time of the loop for one kind of work: one part of so many, and what was not used of that lately, at once. What a piece of
- * work takes is known afterwards, so the next one waits until that is paid. */
+/* A token bucket for event loop time. The cost of work is known only afterwards, so the next piece waits until the
+ * debt is repaid. */
 enum { SHARES_TIME_SAVED_MS = 2000 };
 struct shares_time {
     int64_t paid_ns; /* clock_mono_ns */
@@ -45,14 +41,14 @@ static inline int64_t shares_time_wait_ms(const struct shares_time *t, int64_t n
     return t->paid_ns > now_ns ? (t->paid_ns - now_ns + 999999) / 1000000 : 0;
 }
 
-/* What a tenant asks: so many requests a second, and what it did not ask for a while later, at once. */
+/* A token bucket for a tenant's requests, with a burst of SHARES_SAVED_S seconds. */
 enum { SHARES_SAVED_S = 10 };
 struct shares_requests {
-    int64_t paid_ns; /* clock_mono_ns: until when what was asked has used its room */
+    int64_t paid_ns; /* clock_mono_ns: tokens are spent up to this time */
     int64_t second;
     uint32_t asked, asked_before; /* in that second, and in the one before */
 };
-/* COST: as many as it counts for, at most A_SECOND times SHARES_SAVED_S. False: there is no room for it now. */
+/* Takes COST tokens, at most A_SECOND * SHARES_SAVED_S. Returns false if the rate limit is exceeded. */
 static inline bool shares_ask(struct shares_requests *r, uint32_t a_second, uint32_t cost,
                               int64_t now_ns) {
     const int64_t s = 1000000000;
@@ -62,7 +58,7 @@ static inline bool shares_ask(struct shares_requests *r, uint32_t a_second, uint
     r->paid_ns = paid;
     return true;
 }
-/* For people: COST more; 0: only look. Returns what was asked in the last whole second. */
+/* Adds COST (may be 0) to the statistics, and returns the count for the last full second. */
 static inline uint32_t shares_count(struct shares_requests *r, uint32_t cost, int64_t now_ns) {
     int64_t second = now_ns / 1000000000;
     if (second != r->second) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/slots.h - a set of slots of one service, on the stack: one bit each. */
+/* A fixed-size bit set of a service's slots (replica numbers). */
 #ifndef ORLOP_SCHEDULER_STATE_SLOTS_H
 #define ORLOP_SCHEDULER_STATE_SLOTS_H
 
@@ -8,7 +8,7 @@
 
 #include "proto/limits.h"
 
-enum { SLOTS_MAX = 15000 }; /* of replicas; and of a global service, which has one for each node */
+enum { SLOTS_MAX = 15000 }; /* a global service has one slot per node */
 _Static_assert(SLOTS_MAX >= (int) LIMIT_REPLICAS, "each replica has a slot");
 
 struct slots {

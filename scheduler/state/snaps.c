@@ -185,10 +185,9 @@ static bool is_place(const Orlop__SnapPlace *p, const char *app) {
 
 int snaps_check(const Orlop__Snap *m, struct err *why) {
     if (m && !check_is_name(m->name, SNAPS_NAME_MAX))
-        return err_say(
-            why, -EINVAL,
-            "'%.60s' is no name of a snapshot: letters, digits and _.- are, and at most %d of them",
-            m->name, SNAPS_NAME_MAX);
+        return err_say(why, -EINVAL,
+                       "invalid snapshot name '%.60s': use at most %d letters, digits and _.-",
+                       m->name, SNAPS_NAME_MAX);
     bool ok = m && is_app_name(m->app) && m->n_parts <= SNAPS_PARTS_MAX;
     for (size_t i = 0; ok && i < m->n_parts; i++)
         ok = is_place(m->parts[i]->place, m->app) && snaps_is_tree(m->parts[i]->tree);

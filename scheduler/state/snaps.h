@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/snaps.h - the tables of apps' snapshots, of swaps, and of the manifests that both name.
- *
- * Role     rows are messages of proto/snapshot.proto. A manifest is kept once, by its digest, for as long as a row names it.
- * Thread   [loop]. -ENOMEM as in tables.h.
- * Limits   below; of SNAPS_MAX, SWAPS_MAX and SNAPS_BYTES tenants have their shares (shares.h).
- * See      agent/snapshot/README.md
- */
+/* Tables of app snapshots, swaps (rollbacks, clones and moves) and their manifests. See agent/snapshot/README.md.
+ * Rows are messages of proto/snapshot.proto. A manifest is stored once, by digest, while a row refers to it. Tenants
+ * get shares (shares.h) of SNAPS_MAX, SWAPS_MAX and SNAPS_BYTES. Event loop only; -ENOMEM is fatal. */
 #ifndef ORLOP_SCHEDULER_STATE_SNAPS_H
 #define ORLOP_SCHEDULER_STATE_SNAPS_H
 
@@ -17,9 +13,9 @@ enum {
     SNAPS_MAX = 4096,
     SNAPS_TENANT_MAX = 64,
     SNAPS_BYTES = 64 << 20, /* rows and manifests: packed, and snaps_bytes_of_items() */
-    SNAPS_PARTS_MAX = 2048, /* of one */
-    SNAPS_FILLS_MAX = 3 * SNAPS_PARTS_MAX, /* of a swap */
-    SNAPS_FORMER_DISKS_MAX = 4,            /* of one node, for one part */
+    SNAPS_PARTS_MAX = 2048, /* per snapshot */
+    SNAPS_FILLS_MAX = 3 * SNAPS_PARTS_MAX, /* per swap */
+    SNAPS_FORMER_DISKS_MAX = 4,            /* per node and part */
     SNAPS_NAME_MAX = 160,
     SNAPS_DIGEST_MAX = 65,
     SWAPS_MAX = 256,
@@ -34,7 +30,7 @@ const Orlop__Snap *snaps_next(const struct state *s, size_t *pos);
 const Orlop__Swap *snaps_next_swap(const struct state *s, size_t *pos);
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos);
 
-/* What the rows of the tenant of OF take; of all tenants; of everybody. */
+/* Usage by the tenant of OF, by all tenants, and in total. */
 struct snaps_use {
     size_t snaps, swaps, state_bytes;
     uint64_t file_bytes;
@@ -43,11 +39,11 @@ struct snaps_uses {
     struct snaps_use own, tenants, all;
 };
 struct snaps_uses snaps_count(const struct state *s, const char *of);
-/* What a tenant's MANIFEST (may be NULL) counts for beyond its packed size: it is kept unpacked. */
+/* The memory charged for a tenant's decoded MANIFEST (may be NULL), beyond its packed size. */
 size_t snaps_bytes_of_items(const Orlop__App *manifest);
-/* Of a tenant's revision, which W is going to keep for the way back: it counts from the beginning. */
+/* The size of the tenant's revision that W will keep for an undo. It is charged from the start. */
 size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w);
-uint64_t snaps_file_bytes(const Orlop__Snap *m); /* with the listings: empty files take room, too */
+uint64_t snaps_file_bytes(const Orlop__Snap *m); /* includes directory listings */
 
 /* P is a named or anonymous volume. A container can start without its own files or its memory. */
 static inline bool snaps_is_volume_data(const Orlop__SnapPlace *p) {
@@ -62,36 +58,36 @@ must_use int snaps_check_swap(const Orlop__Swap *m, struct err *why);
 static inline bool snaps_swap_is_over(const Orlop__Swap *w) {
     return w->phase >= ORLOP__SWAP__PHASE__DONE;
 }
-/* Its services want no task. */
+/* Whether W keeps its services stopped. */
 static inline bool snaps_swap_holds(const Orlop__Swap *w) {
     return w &&
            (w->phase == ORLOP__SWAP__PHASE__STOPPING || w->phase == ORLOP__SWAP__PHASE__SWAPPING);
 }
-/* The swap, not over yet, that has VOLUME of a tenant; NULL: none. Its quota counts what the swap may bring back by the volume's
- * home: so that stays, and nobody makes the volume anew while it is aside. */
+/* The unfinished swap that locks a tenant's VOLUME, or NULL. The quota counts restorable data by the volume's
+ * location record, so the record must stay, and the volume must not be recreated meanwhile. */
 const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume);
 bool snaps_swap_is_of(const Orlop__Swap *w, const char *service);
 const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback" */
 /* The node where a swap has left the files for the next task of SLOT; NULL: none has. */
 const struct node *snaps_swap_node(const struct state *s, const struct service *svc, uint32_t slot);
 
-/* Among a part's nodes "NODE/STORE" is a disk that NODE had, and has no more. It is no node's name, so nobody is sent there;
- * and the last few are kept, as a disk that was only not mounted comes back. */
+/* In a part's node list, "NODE/STORE" denotes a former disk of NODE. It matches no node, so it gets no requests. The
+ * last few are kept, since an unmounted disk can return. */
 static inline bool snaps_is_former_disk(const char *holder) {
     return strchr(holder, '/') != NULL;
 }
 bool snaps_is_former_disk_of(const char *holder, const char *node);
 
-/* A node that may have what no row names any more, until it is taken here; no part of the state. False: none. */
+/* Pops a node that may hold unreferenced snapshot data; false if none. This queue is not replicated. */
 bool snaps_take_stale(struct state *s, char ret[static TENANT_FULL_MAX]);
 
-/* For apply*.c. M is copied, and may be a changed copy of the row whose place it takes. */
+/* For apply*.c. M is copied, and may borrow from the row that it replaces. */
 must_use int snaps__set(struct state *s, const Orlop__Snap *m);
 must_use int snaps__delete(struct state *s, const char *name);
 must_use int snaps__set_swap(struct state *s, const Orlop__Swap *m); /* and the services' `held` */
 void snaps__delete_swap(struct state *s, const char *app);
 must_use int snaps__stale(struct state *s, const char *node);
-/* Without the data of what is `external`. A row must name it before any is set or deleted. */
+/* Stores APP without `external` data. A row must refer to it before any other row is set or deleted. */
 must_use int snaps__keep_manifest(struct state *s, const Orlop__App *app,
                                   char ret[static SNAPS_DIGEST_MAX]);
 

@@ -79,18 +79,18 @@ int snaps_room_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64
     if (tenant && u.own.snaps - going >= SNAPS_TENANT_MAX)
         return err_say(
             why, -EDQUOT,
-            "tenant %s has %d snapshots, and may have no more: `orlop snapshot rm` makes room",
+            "tenant %s has %d snapshots, which is the limit: remove some with `orlop snapshot rm`",
             tenant->name, SNAPS_TENANT_MAX);
     if (!going && !fits_share(app, 1, u.own.snaps, u.tenants.snaps, u.all.snaps, SNAPS_MAX))
         return err_say(
             why, -ENOSPC,
-            "the cluster has as many snapshots as it can keep: `orlop snapshot rm` makes room");
+            "the cluster has reached its snapshot limit: remove some with `orlop snapshot rm`");
     uint64_t most = tenant ? tenant->disk_bytes : 0,
              wanted = u.own.file_bytes + snaps_file_bytes(e->snap);
     if (most && wanted > most)
         return err_say(why, -EDQUOT,
-                       "the snapshots of tenant %s would hold %llu MiB, and may hold %llu MiB: "
-                       "`orlop snapshot rm` makes room",
+                       "the snapshots of tenant %s would hold %llu MiB, above its quota of %llu "
+                       "MiB: remove some with `orlop snapshot rm`",
                        tenant->name, (unsigned long long) (wanted >> 20),
                        (unsigned long long) (most >> 20));
     if (ret_bytes) *ret_bytes = most ? most - wanted : UINT64_MAX;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Encoding. Pointers into the state are borrowed until the message is packed; only lists and the
- * messages that the state does not keep as such are made, in an arena. */
+/* Encodes a Raft snapshot. The message borrows from the state until it is packed; the rest is built in an arena. */
 #include "snapshot.h"
 #include "stay.h"
 

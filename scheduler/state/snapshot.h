@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/snapshot.h - the whole state as bytes, and back.
- *
- * Thread   [loop].
- * Limits   decoding may take 256 times the bytes (the worst a message of ours can ask for), as it
- *          must never refuse what was written here.
- */
+/* Serializes the whole state, for Raft snapshots and backups. Decoding may allocate 256 times the input size, the
+ * worst case for these messages, because it must accept anything that was encoded. Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_SNAPSHOT_H
 #define ORLOP_SCHEDULER_STATE_SNAPSHOT_H
 
@@ -20,15 +16,15 @@ must_use int snapshot_labels(struct arena *a, const struct node *n, Orlop__KeyVa
 /* *ret is the caller's (mem_free). -ENOMEM. */
 must_use int snapshot_encode(const struct state *s, uint8_t **ret, size_t *ret_len);
 
-/* Into an empty S (state_init), whose observer is kept and told nothing. On failure S is to be
- * thrown away (state_fini). -EBADMSG: what is wrong with it, in ERR. */
+/* Decodes into an empty S (state_init), without notifying its observer. On failure, discard S with state_fini().
+ * -EBADMSG: the data is corrupt. */
 must_use int snapshot_decode(struct state *s, const uint8_t *data, size_t len, struct err *err);
 
-/* The same of a backup, which may be of another log: no index in it is above IDX. */
+/* The same for a backup, which may come from another log: indexes are clamped to IDX. */
 must_use int snapshot_decode_as_of(struct state *s, uint64_t idx, const uint8_t *data, size_t len,
                                    struct err *err);
 
-/* One task of a snapshot into S, whose app has its revision. */
+/* Loads one task into S, which must already have the task's revision. */
 must_use int snapshot_task(struct state *s, const Orlop__SnapshotTask *m, struct err *err);
 
 /* Raft's snapshots also carry the journal (scheduler/problems/README.md). The caller frees *RET_JOURNAL. */

@@ -1,14 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/state.h - the cluster's tables: what the log says.
- *
- * Role     apps, services, tasks, nodes, networks, addresses, clients. apply() (apply.h) is the
- *          only mutator; everybody else reads. No I/O, no clock: `now_ms` is the time in the last
- *          entry.
- * Thread   [loop].
- * Owns     everything below it. Pointers live until the next apply; keep names, not pointers.
- * Limits   STATE_* below; the manifest's own are in proto/check.h.
- * See      scheduler/README.md; tests/unit/scheduler
- */
+/* The replicated cluster state: apps, services, tasks, nodes, networks, addresses and clients. See
+ * scheduler/README.md.
+ * Only apply (apply.h) modifies it. It does no I/O and reads no clock: `now_ms` comes from the last entry.
+ * Event loop only. The state owns all rows, and pointers are valid only until the next apply, so keep names instead. */
 #ifndef ORLOP_SCHEDULER_STATE_STATE_H
 #define ORLOP_SCHEDULER_STATE_STATE_H
 
@@ -36,20 +30,20 @@
 enum {
     STATE_HISTORY = 10,       /* older revisions kept for each app */
     STATE_ENDED_PER_SLOT = 2, /* ended tasks kept for logs and `why` */
-    STATE_CLIENTS_MAX = 4096, /* last requests kept; the oldest go first, within shares.h */
+    STATE_CLIENTS_MAX = 4096, /* cached responses; the oldest are evicted, subject to shares.h */
     STATE_CLIENT_DAYS = 7,
-    STATE_FACTS_MAX = 8,                   /* per service */
+    STATE_FACTS_MAX = 8,                   /* completion records per service */
     STATE_TOMBS_MAX = 4096,                /* deletions remembered for deltas */
-    STATE_VOLUMES_GONE_MAX = 256,          /* of each tenant, and of none */
+    STATE_VOLUMES_GONE_MAX = 256,          /* per tenant, and for administrators */
     STATE_TENANTS_VOLUMES_GONE_MAX = 1024, /* of all tenants */
     STATE_LABELS_MAX = 256,                /* per node */
     STATE_NODES_MAX = SLOTS_MAX,           /* their numbers are slots of global services */
-    STATE_NODES_MAX_BEFORE = 10000,        /* RULES_MANY_NODES */
+    STATE_NODES_MAX_BEFORE = 10000,        /* before RULES_MANY_NODES */
     STATE_HOMES_MAX = 65536,
     STATE_IMAGES_MAX = 4096,   /* names of images */
     STATE_CONTENTS_MAX = 1000, /* secrets and configs in the store */
     STATE_CONTENTS_BYTES = 16 << 20,
-    STATE_REST_MS = 120000, /* before an address is used again */
+    STATE_REST_MS = 120000, /* cooldown before an address is reused */
     STATE_REST_FORGET_MS = 600000,
     STATE_MEMBERS_MAX = 9,
 };
@@ -58,7 +52,7 @@ struct service;
 struct node;
 struct app;
 
-/* A scheduler: its number in Raft, and where others find it. */
+/* A scheduler, with its Raft ID. */
 struct member {
     uint64_t id;
     char node[65];
@@ -69,7 +63,7 @@ struct app {
     char *name; /* of a tenant: "<tenant>@<app>" (proto/tenant.h) */
     struct state *state;
     char *origin;          /* the node where it was applied last; NULL: not known */
-    char *files;           /* where it is written there, for people; NULL: not known */
+    char *files;           /* Compose file paths on that node, for display; may be NULL */
     struct spec *spec;     /* the newest revision */
     struct spec **history; /* older ones, newest first */
     size_t n_history;
@@ -86,48 +80,48 @@ struct vip {
     uint32_t network, address;
 };
 
-/* Where its update stands: update.h. */
+/* The status of a service's update: update.h. */
 struct update {
     Orlop__UpdatePhase phase;
     Orlop__UpdateFallback fallback;
-    struct spec *good;  /* a reference: what it goes back to; NULL: nothing */
-    uint64_t good_from; /* the service's current_from, then */
+    struct spec *good;  /* counted reference to the rollback target, or NULL */
+    uint64_t good_from; /* the service's current_from at that revision */
     char *reason;       /* what failed; NULL: nothing */
     int64_t since_ms;
 };
 
-/* Of a service with a schedule, and of each of its runs: jobs.h. */
+/* The state of a job, or of one of its runs: jobs.h. */
 struct job {
-    int64_t last_s; /* all moments up to this one are dealt with; 0: the schedule has not begun */
+    int64_t last_s; /* last scheduled time handled; 0: not started */
     uint64_t runs, skipped;
-    bool stopped; /* by people */
-    char *text; /* why the last moment was skipped; of a run: why it was stopped; NULL: none was */
+    bool stopped; /* suspended by a user */
+    char *text;   /* reason for the last skip, or for stopping this run; may be NULL */
 };
 
-/* Of a service that scales by itself: scale.h. */
+/* Autoscaling state: scale.h. */
 struct scale {
-    uint32_t replicas; /* counts between the least and the most of its newest revision */
+    uint32_t replicas; /* clamped on use to the newest revision's min and max */
     int64_t step_ms;
-    char *text; /* the last step, and its figure; NULL: there was none */
+    char *text; /* describes the last step; may be NULL */
 };
 
 struct service {
     char *name;
     struct app *app;
-    struct spec *oneoff; /* a reference: a revision of its own, of `orlop run`; NULL: the app's */
+    struct spec *oneoff; /* counted reference to a one-off's private revision, or NULL */
     struct update update;
     struct job job;
     struct scale scale;
     uint64_t id;
-    uint64_t mod;           /* idx of the last entry that changed what is wanted of it */
+    uint64_t mod;           /* idx of the last change to its desired state */
     uint64_t mod_before;    /* the same before the entry that is being applied */
     uint64_t generation;    /* raised by restart and force_recreate */
     uint64_t current_from;  /* tasks of an older generation are to be replaced */
-    uint64_t fresh_from;    /* --force-recreate: older tasks' files are not gone on with */
-    uint64_t restarted_idx; /* idx of the last raise: the same for all that it took along */
+    uint64_t fresh_from;    /* --force-recreate: files of older generations are not reused */
+    uint64_t restarted_idx; /* idx of the last restart; equal for services restarted together */
     bool removed;           /* not in app->spec any more */
-    bool held;              /* no task of it is wanted while its files are swapped: swaps.h */
-    struct slots resting;   /* of its replicas: stopped by people, or emptied */
+    bool held;              /* kept stopped while its files are swapped: swaps.h */
+    struct slots resting;   /* replicas that a user stopped or removed */
     uint32_t n_resting;
     struct vip *vips; /* one for each network */
     size_t n_vips;
@@ -136,39 +130,39 @@ struct service {
     struct mates mates;
     struct task **newest; /* of each slot below n_slots; NULL: it has none */
     uint32_t n_slots;
-    uint32_t place;      /* where it stands among the services of a revision, most likely */
+    uint32_t place;      /* hint: its index in a revision's services */
     struct list tasks;   /* struct task.service_link, oldest first */
     struct list changed; /* in state.services_changed, ordered by ver */
     uint64_t ver;        /* idx of the last change that nodes must see */
 };
 
-/* What each placement reads and writes stands together, from `number` to `inventory`. */
+/* The fields from `number` to `inventory` are adjacent for cache locality during placement. */
 struct node {
-    uint32_t number; /* from 1; the overlay's addresses are made of it */
+    uint32_t number; /* from 1; determines its overlay addresses */
     Orlop__NodeMode mode;
     bool up;
     bool has_moves; /* false: none of its tasks has `move` */
-    bool has_lost;  /* false: no volume is lost with a former disk of it (stay.h) */
-    bool leased;    /* what must not run twice ends there when nothing is heard of it */
+    bool has_lost;  /* may have volumes that were lost with a former disk (stay.h) */
+    bool leased;    /* stops `on_partition: stop` tasks when its lease expires */
     uint64_t mod;
     struct list tasks; /* struct task.node_link, oldest change first */
-    size_t n_tasks;    /* that hold */
+    size_t n_tasks;    /* tasks that hold resources */
     uint64_t cpu_reserved_millis, memory_reserved_bytes;
-    size_t n_global;     /* of those: every node has one */
+    size_t n_global;     /* those of global services */
     size_t n_light;      /* of those: rule_is_light */
-    uint64_t told_bytes; /* what those tasks are made of: LIMIT_NODE_TASKS_BYTES */
+    uint64_t told_bytes; /* size of their task specs: LIMIT_NODE_TASKS_BYTES */
     uint64_t cpu_claimed_millis, memory_claimed_bytes;
     struct list stirred; /* in state.derived.stirred */
     struct state *state;
     Orlop__Inventory *inventory;
     char *name;
     struct map labels;  /* name -> value, a string */
-    struct list claims; /* struct preemption.link: room that is kept for pending tasks */
+    struct list claims; /* struct preemption.link: capacity claimed by pending tasks */
     uint8_t store[16];
     uint64_t boot;
     struct arena arena;
-    uint64_t returning_idx; /* down, but heard again since; 0: it is not */
-    int64_t down_ms; /* since when it is down; 0: it is not, or it was before this was kept */
+    uint64_t returning_idx; /* idx at which it reconnected while down, or 0 */
+    int64_t down_ms;        /* when it went down; 0: up, or unknown */
     uint64_t mod_before;
     uint64_t synced_inc;
     struct list changed; /* in state.nodes_changed, ordered by ver */
@@ -180,7 +174,7 @@ struct network {
     char *tenant, *key, *name;
     uint32_t id, subnet, prefix_len, gateway;
     bool internal;
-    bool retired;          /* not in its app's spec any more: goes with its last user */
+    bool retired;          /* no longer in its app's spec; deleted with its last user */
     uint32_t next_host;    /* where the search for a free address starts */
     size_t n_users;        /* addresses and VIPs held in it */
     struct index reserved; /* ipv4_address: of specs -> struct service */
@@ -188,35 +182,35 @@ struct network {
     struct list app_link, changed;
     uint64_t ver;
     int64_t created_ms;
-    Orlop__Network *def; /* without an app: how it was asked for, in `arena` */
-    char *left_by;       /* without an app: the one that had it; NULL = made by hand */
+    Orlop__Network *def; /* standalone only: its definition, in `arena` */
+    char *left_by;       /* standalone only: its former app; NULL if a user created it */
     struct arena arena;
 };
 
-/* One address at rest; or, of network 0, in use: a VIP, or a subnet under its first address. What tasks hold is in blocks.h. */
+/* An address in cooldown or, in network 0, a held VIP or subnet (by first address). Task addresses are in blocks.h. */
 struct holding {
     uint32_t network, address;
     bool held;
     int64_t released_ms;
     uint64_t barrier_idx; /* reuse needs every node that is not down to have applied this */
-    uint64_t had_by;      /* at rest: the tenant, as net_resting has it; 0: none, or not known */
-    struct list rest;     /* in state.resting, oldest first */
+    uint64_t had_by;  /* in cooldown: the former tenant, for net_resting(); 0: none or unknown */
+    struct list rest; /* in state.resting, oldest first */
 };
 
 struct client {
     char *key;
-    char tenant[TENANT_NAME_MAX]; /* whose its last request was */
+    char tenant[TENANT_NAME_MAX]; /* of its last request */
     uint64_t number;
     int64_t time_ms;
     uint8_t *answer;
     size_t answer_len;
-    struct err err;  /* code 0: answer holds */
+    struct err err;  /* code 0: `answer` is valid */
     struct list age; /* in state.clients_by_age, oldest first */
 };
 
 enum tomb_kind { TOMB_TASK = 1, TOMB_SERVICE, TOMB_NETWORK, TOMB_VOLUME, TOMB_NODE };
 
-/* What a delta says is gone. */
+/* A tombstone: a deletion to report in deltas. */
 struct tomb {
     uint64_t idx;
     enum tomb_kind kind;
@@ -236,8 +230,8 @@ enum change_kind {
     CHANGE_TASK_ASSIGNED,
     CHANGE_TASK_DRAINING,
     CHANGE_TASK_STOPPING,
-    CHANGE_TASK_STATE,     /* state moved */
-    CHANGE_TASK_HEALTH,    /* only its health did */
+    CHANGE_TASK_STATE,
+    CHANGE_TASK_HEALTH,    /* only its health changed */
     CHANGE_TASK_RESTARTED, /* a new attempt on its node */
     CHANGE_TASK_GONE,
     CHANGE_TASK_DELETED,
@@ -247,41 +241,41 @@ enum change_kind {
     CHANGE_NODE_UP,
     CHANGE_NODE_DOWN,
     CHANGE_LEADER,
-    CHANGE_TASK_OOM, /* it goes on without a process that the kernel killed */
+    CHANGE_TASK_OOM, /* a process was OOM-killed, but the task still runs */
     CHANGE_UPDATE,   /* another phase */
     CHANGE_NODE_LABELS,
-    CHANGE_TASK_TOLD,       /* by people; TEXT says what */
-    CHANGE_NETWORK_CREATED, /* by hand; those of apps come and go with them */
+    CHANGE_TASK_TOLD,       /* a user command, described by TEXT */
+    CHANGE_NETWORK_CREATED, /* standalone networks only */
     CHANGE_NETWORK_REMOVED,
-    CHANGE_TASK_PAUSED, /* or goes on again */
+    CHANGE_TASK_PAUSED, /* or unpaused */
     CHANGE_NODE_MODE,   /* TEXT says which */
     CHANGE_MEMBERS,
     CHANGE_PRINCIPAL_JOINED, /* TEXT: its name */
     CHANGE_PRINCIPAL_REMOVED,
     CHANGE_NODE_REMOVED,
     CHANGE_TASK_MOVING,    /* to the node that TEXT says, or a better one */
-    CHANGE_NODES_SILENT,   /* not of the log: this scheduler hears too few */
-    CHANGE_RESTORED,       /* all of it, from a backup */
+    CHANGE_NODES_SILENT,   /* local event: too few nodes reach this scheduler */
+    CHANGE_RESTORED,       /* from a backup */
     CHANGE_APP_RUN,        /* a one-off beside its services; TEXT is its name */
-    CHANGE_TASK_PREEMPTED, /* TEXT says for whom */
-    CHANGE_PLACING,        /* TEXT says how it is now */
-    CHANGE_JOB_RUN,        /* the same of a job */
+    CHANGE_TASK_PREEMPTED, /* TEXT: the claimant */
+    CHANGE_PLACING,        /* TEXT: the new settings */
+    CHANGE_JOB_RUN,        /* like CHANGE_APP_RUN, for a job */
     CHANGE_JOB_SKIPPED,
-    CHANGE_JOB_TOLD, /* its schedule has begun or is stopped, or a run is to end */
+    CHANGE_JOB_TOLD, /* a schedule started or stopped, or a run is being stopped */
     CHANGE_AUTOSCALED,
     CHANGE_NETWORK_GROWN, /* TEXT: its subnet */
-    CHANGE_ROUTING,       /* TEXT says how it is now */
-    CHANGE_CERTIFICATE,   /* TEXT: for which host it was given or refused */
+    CHANGE_ROUTING,       /* TEXT: the new settings */
+    CHANGE_CERTIFICATE,   /* issued or refused; TEXT names the host */
     CHANGE_SNAP_TAKEN,    /* TEXT: its name */
     CHANGE_SNAP_REMOVED,
     CHANGE_JOURNAL,      /* not an event: see scheduler/problems/README.md */
-    CHANGE_SNAP_FAILED,  /* not of the log: one of a schedule; TEXT says why */
+    CHANGE_SNAP_FAILED,  /* local event: a scheduled snapshot failed; TEXT says why */
     CHANGE_SWAP,         /* another phase; TEXT says which */
     CHANGE_CLOCK_SET,    /* the cluster's time went back to TIME_MS; TEXT says how far */
-    CHANGE_TENANT_LIMIT, /* not of the log: it has reached a share; TEXT says which */
+    CHANGE_TENANT_LIMIT, /* local event: a tenant reached the limit in TEXT */
 };
 
-/* Told while an entry is applied; all pointers are borrowed for the call. */
+/* An event emitted during apply. All pointers are valid only during the call. */
 struct change {
     enum change_kind kind;
     uint64_t idx;
@@ -291,50 +285,49 @@ struct change {
     const struct task *task;
     const struct node *node;
     const struct network *network;
-    const char *tenant; /* whose it is, when there is no app; NULL: nobody's */
+    const char *tenant; /* the owner if there is no app; may be NULL */
     const char *text;   /* NULL or a sentence */
     ProtobufCBinaryData journal;
 };
 
 typedef void (*state_observer)(void *ctx, const struct change *change);
 
-/* How the cluster uses its nodes: placing.h. */
+/* The placement policy: placing.h. */
 struct placing {
     bool pack;
     uint32_t cpu_percent, memory_percent;
 };
 
-/* What the entries before this one have counted, for a row of them that replace tasks of one service: rules_may.h. */
+/* The update budget of one service, cached across consecutive entries: rules_may.h. */
 struct leeway {
     const struct service *svc;
-    uint64_t beside, away; /* so many more may surely be made beside one that serves; be drained */
+    uint64_t beside, away; /* lower bounds on further start-first creations, and on drains */
 };
 
 struct state {
     uint64_t inc, applied_idx;
-    bool restored;  /* from a backup, once: nodes may know a higher INC */
-    uint32_t rules; /* proto/rules.h; 0: the first */
+    bool restored;  /* ever restored from a backup: nodes may know a higher INC */
+    uint32_t rules; /* the state version (proto/rules.h), from 0 */
     int64_t now_ms;
-    int64_t node_up_ms; /* when a node last came up: nothing could go on before */
-    uint64_t term;      /* of the last LeaderStart: that one was applied in this life when not 0 */
+    int64_t node_up_ms; /* when a node last came up; no progress was possible before */
+    uint64_t term;      /* of the last LeaderStart applied by this process, or 0 */
     struct map apps, nodes, tasks, clients;
     struct map network_names; /* "<tenant>/<name>" -> struct network */
     struct map homes;         /* volume -> name of its node: stay.h */
-    struct node **numbered;   /* by number, below the next one; NULL: none has it */
+    struct node **numbered;   /* by node number; NULL for unused numbers */
     uint32_t n_numbered;
-    uint32_t last_number;   /* the highest that a node has */
+    uint32_t last_number;   /* the highest node number in use */
     struct index networks;  /* id -> struct network */
     struct index addresses; /* (network, address) -> struct holding */
-    /* How many of those there are of the networks with each last byte: a new one has none to look for. */
+    /* Entries of `addresses` by the low byte of the network ID, so that new networks can skip lookups. */
     uint32_t n_holdings[UINT8_MAX + 1];
     struct list resting, clients_by_age, services_changed, networks_changed, nodes_changed, tombs;
     uint64_t networks_ver; /* of the one that changed last */
     struct list standing;  /* struct network.app_link of those without an app */
     size_t n_tombs;
     uint64_t
-        tombs_since; /* deletions up to this idx are forgotten: older sessions need a full set */
-    struct pools
-        pools; /* where subnets and VIPs come from; another one only while there is no network */
+        tombs_since;    /* deletions up to this idx are forgotten: older sessions need a full set */
+    struct pools pools; /* for subnets and VIPs; fixed while any network exists */
     uint32_t next_network, next_vip, next_node;
     uint64_t next_service;
     uint32_t next_task;       /* within the entry that is being applied */
@@ -347,12 +340,12 @@ struct state {
     struct map images;                        /* images.h */
     struct map tenants;                       /* tenants.h */
     struct snaps *snaps;                      /* snaps.h; NULL: there has never been one */
-    struct member members[STATE_MEMBERS_MAX]; /* members.h; none: one that nobody can join */
+    struct member members[STATE_MEMBERS_MAX]; /* members.h; empty on a standalone node */
     size_t n_members;
     uint64_t next_member, members_idx; /* idx: of their last change */
     struct identities identities;
     struct placing placing;
-    struct routing *routing; /* routing.h; NULL: nobody has said anything of it */
+    struct routing *routing; /* routing.h; NULL: never configured */
     struct derived derived;
     state_observer observer;
     void *observer_ctx;
@@ -362,7 +355,7 @@ void state_init(struct state *s);
 void state_fini(struct state *s); /* tables.c, which knows how each row is freed */
 void state_observe(struct state *s, state_observer fn, void *ctx);
 
-/* How many nodes there may be, which is their highest number, too. */
+/* The maximum node count, which is also the highest node number. */
 uint32_t state_nodes_max(const struct state *s);
 
 struct app *state_app(const struct state *s, const char *name);
@@ -387,15 +380,15 @@ static inline struct spec *state_newest_spec(const struct service *svc) {
     return svc->oneoff ? svc->oneoff : svc->app->spec;
 }
 
-/* The revision that says how tasks of SVC are: the newest, or the one before after an update that
- * failed or is blocked. How many there are is always the newest one's word. */
+/* The revision that defines SVC's tasks: the newest, or the last good one if the update failed or is blocked. The
+ * replica count always comes from the newest. */
 static inline struct spec *state_spec_of(const struct service *svc) {
     bool back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK ||
                 svc->update.fallback == ORLOP__UPDATE_FALLBACK__FALLBACK_ACTIVE;
     return back && svc->update.good ? svc->update.good : state_newest_spec(svc);
 }
 
-/* spec_find(), which the planner asks several times of each task. */
+/* spec_find() with a fast path, for the planner. */
 static inline const struct spec_service *state_def_in(const struct spec *p,
                                                       const struct service *svc) {
     const struct spec_service *likely =
@@ -408,7 +401,7 @@ static inline uint64_t state_view_id(const struct service *svc, uint32_t network
     return svc->id << 32 | network;
 }
 
-/* "<app>-<service>-<slot>", as people of its tenant see it */
+/* "<app>-<service>-<slot>", without the tenant prefix. */
 enum { STATE_NAME_MAX = 160 };
 const char *state_task_name(const struct task *t, char buf[static STATE_NAME_MAX]);
 

@@ -299,8 +299,8 @@ int stay_check_volume(const struct state *s, const char *volume, struct err *why
     if (!stay_is_lost(s, volume)) return 0;
     const char *node = stay_node(s, volume);
     return err_say(why, -ENODATA,
-                   "volume %s was on the former disk of node %s: `orlop app rollback --snapshot "
-                   "NAME` brings back a copy; after `orlop volume rm --node %s %s` it begins empty",
+                   "volume %s was on the former disk of node %s: restore it with `orlop app "
+                   "rollback --snapshot NAME`, or start empty after `orlop volume rm --node %s %s`",
                    tenant_bare(volume), node, node, tenant_bare(volume));
 }
 
@@ -327,7 +327,7 @@ static int check_swapped(const struct state *s, const struct task *t, const char
     if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
     if (!snaps_swap_holds(w) && str_eq(w->app, t->service->app->name) && is_there_for(s, t, volume))
         return 0;
-    return err_say(why, -ENODATA, "waits for the %s of app %s, which has volume %s",
+    return err_say(why, -ENODATA, "waits for the %s of app %s, which has locked volume %s",
                    snaps_swap_word(w), tenant_bare(w->app), tenant_bare(volume));
 }
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/tables.h - making and deleting the rows of the tables; for apply*.c and
- * snapshot.c.
- *
- * Thread   [loop]. -ENOMEM from any of these ends the process (apply.h says why), so nothing is
- *          undone.
- */
+/* Creates and deletes rows of the state, for apply and Raft snapshots. Event loop only. -ENOMEM is fatal (see
+ * apply.h), so nothing is rolled back. */
 #ifndef ORLOP_SCHEDULER_STATE_TABLES_H
 #define ORLOP_SCHEDULER_STATE_TABLES_H
 
@@ -17,8 +13,8 @@ must_use int state__add_service(struct state *s, struct app *a, const char *name
 must_use int state__add_task(struct state *s, struct service *svc, const char *id, uint32_t slot,
                              struct spec *spec, struct task **ret);
 must_use int state__add_node(struct state *s, const char *name, struct node **ret);
-must_use int state__number_node(struct node *n, uint32_t number); /* that no other has */
-void state__delete_node(struct state *s, struct node *n);         /* nothing is left of it */
+must_use int state__number_node(struct node *n, uint32_t number); /* NUMBER must be unused */
+void state__delete_node(struct state *s, struct node *n);         /* N must have no tasks */
 must_use int state__add_client(struct state *s, const char *key, struct client **ret);
 
 void state__free_app(struct app *a); /* without its services and networks */
@@ -28,17 +24,17 @@ void state__delete_client(struct state *s, struct client *c);
 
 must_use int state__take_inventory(struct node *n, const Orlop__Inventory *inv); /* NULL: none */
 
-/* VALUE NULL: without it. */
+/* A NULL VALUE removes the label. */
 must_use int state__set_label(struct node *n, const char *name, const char *value);
 
-/* T moves to NODE: accounted there until state__release, if it HOLDS anything. */
+/* Assigns T to N. If HOLDS, its resources count there until state__release(). */
 void state__place(struct task *t, struct node *n, bool holds);
-/* Its sandbox is gone: addresses start their rest, resources are free. */
+/* Frees T's resources once its sandbox is gone, and starts the cooldown of its addresses. */
 must_use int state__release(struct state *s, struct task *t);
-/* T goes on as a task of P, which says the same of it. */
+/* Moves T to revision P without replacing it. */
 void state__respec(struct task *t, struct spec *p);
 
-must_use int state__push_history(struct app *a, struct spec *old); /* TAKES OLD */
+must_use int state__push_history(struct app *a, struct spec *old); /* takes ownership of OLD */
 void state__trim_history(struct app *a);
 bool state__has_fact(const struct service *svc, const char *hash);
 void state__add_fact(struct service *svc, const char *hash);
@@ -47,7 +43,7 @@ static inline void state__bump(uint64_t *mod, uint64_t *before, uint64_t idx) {
     if (*mod != idx) *before = *mod;
     *mod = idx;
 }
-/* Entries of one batch were planned from one state: the first one does not void the others. */
+/* Version check that ignores changes made by the current batch, whose entries were planned from the same state. */
 static inline bool state__mod_is(uint64_t mod, uint64_t before, uint64_t named, uint64_t idx) {
     return named == mod || (mod == idx && named == before);
 }

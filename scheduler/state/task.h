@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/task.h - the row of a task, of which there may be a million.
- *
- * Role     holds what every task has. What few have is in `more`, which the others share; what follows
- *          from the row is made when somebody asks.
- * Thread   [loop]. -ENOMEM as in tables.h.
- * See      tests/bench/place: the bytes of a task
- */
+/* The task row, kept small because there may be a million (measured by tests/bench/place). Rarely used fields are in
+ * `more`, a shared default until it is written. Event loop only; -ENOMEM is fatal, as in tables.h. */
 #ifndef ORLOP_SCHEDULER_STATE_TASK_H
 #define ORLOP_SCHEDULER_STATE_TASK_H
 
@@ -28,7 +23,7 @@ struct task_address {
     uint32_t network, address;
 };
 
-/* As in TaskStatus. Texts are the task's own, and never NULL. */
+/* As in TaskStatus. The task owns the strings, which are never NULL. */
 struct task_status {
     Orlop__TaskState state;
     Orlop__Health health;
@@ -44,7 +39,7 @@ struct task_status {
 struct task_more {
     char root[STATE_TASK_ID_MAX]; /* "": the task itself */
     Orlop__TaskOrders orders;
-    struct preemption *preemption; /* preemption.h; NULL: it has no part in one */
+    struct preemption *preemption; /* NULL unless it is a claimant or victim */
     /* The rest of TaskStatus. */
     char *health_output, *last_end, *not_resumed;
     int64_t last_ended_unix_ms;
@@ -67,15 +62,15 @@ struct task {
     uint16_t container_head; /* task_head(), if `has_head` */
     uint8_t n_addresses;
     bool forced : 1, lost : 1;
-    bool renew : 1;  /* another one is to follow it, whatever became of it */
-    bool forget : 1; /* removed by people: deleted as soon as it is gone */
+    bool renew : 1;  /* replace it, however it ended */
+    bool forget : 1; /* removed by a user: deleted as soon as it is gone */
     bool move : 1;   /* to another node, when one has room */
     bool holds : 1;  /* addresses and resources are accounted to it */
     bool mate : 1;   /* it is in service.mates */
     bool has_head : 1;
     struct task_status status;
     const struct task_more *more; /* never NULL */
-    int64_t ready_ms;             /* it runs well since then; 0: it does not */
+    int64_t ready_ms;             /* since when rule_runs_well() holds, or 0 */
     char *id;                     /* the key of state.tasks */
     struct spec *spec;            /* of its revision */
     struct task_address *addresses, only_address;
@@ -85,7 +80,7 @@ struct task {
     uint64_t ver;
 };
 
-/* The first of those whose files T goes on with, or T itself. */
+/* The ID of the first task of T's container, whose files T reuses; possibly T's own. */
 static inline const char *task_root(const struct task *t) {
     return *t->more->root ? t->more->root : t->id;
 }
@@ -94,31 +89,31 @@ static inline const char *task_container(const struct task *t,
                                          char buf[static STATE_CONTAINER_MAX]) {
     return container_id_of(task_root(t), buf);
 }
-/* The first four digits of that. They are kept once somebody has asked: as a rule nobody does. */
+/* The first four hex digits of T's container ID, computed on first use. */
 uint16_t task_head(struct task *t);
-/* That of the containers that begin with PREFIX; -1: none can. */
+/* The task_head() of IDs that start with PREFIX; -1 if there can be none. */
 int32_t task_head_of(const char *prefix);
 
-/* As messages have them; texts and ports are borrowed from T. NULL: no memory. */
+/* Convert to messages, which borrow strings and ports from T. NULL: out of memory. */
 void task_tell_status(const struct task *t, Orlop__TaskStatus *ret);
 Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a);
 Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
 
 /* For tables.c, apply*.c and restore.c. */
 
-/* ID is borrowed for as long as T is. */
+/* ID must outlive T. */
 void task__init(struct task *t, char *id);
 void task__fini(struct task *t);
-/* To be changed. NULL: no memory. */
+/* Return writable pointers. NULL: out of memory. */
 struct task_more *task__more(struct task *t);
 Orlop__TaskOrders *task__orders(struct task *t);
 must_use int task__set_orders(struct task *t, const Orlop__TaskOrders *orders);
-/* ROOT is the first of those whose files T goes on with: they are one container. */
+/* See task_root(). */
 must_use int task__set_root(struct task *t, const char *root);
-/* All but `gone`; a command that FROM does not say stays. */
+/* Copies all fields except `gone`. Keeps the command if FROM has none. */
 must_use int task__set_status(struct task *t, const Orlop__TaskStatus *from);
 must_use int task__set_reason(struct task *t, const char *reason);
-/* In the place of those that it has; at most UINT8_MAX. */
+/* Replaces T's addresses; at most UINT8_MAX. */
 must_use int task__set_addresses(struct task *t, Orlop__TaskAddress *const *v, size_t n);
 
 #endif

@@ -111,11 +111,10 @@ static int check_pinned(void *ctx, const Orlop__Service *d, const char *image, c
                         struct err *why) {
     const Orlop__App *app = ctx;
     if (*digest) return 0;
-    return err_say(
-        why, -EPERM,
-        "service %s: tenant %s must not have image %.200s without its digest: `orlop up` "
-        "finds and sends it",
-        d->name, app->tenant, image);
+    return err_say(why, -EPERM,
+                   "service %s: tenant %s must pin image %.200s by digest: deploy with `orlop up`, "
+                   "which does that",
+                   d->name, app->tenant, image);
 }
 
 int tenants_pin(const Orlop__App *app, char *const *only, size_t n_only, struct err *why) {
@@ -152,22 +151,23 @@ static int admit_shares(Orlop__Tenant *t, struct err *why) {
         return 0;
     return err_say(
         why, -ENOTSUP,
-        "not every scheduler knows quotas of disk and rates yet: upgrade them all first");
+        "not every scheduler supports disk quotas and rate limits yet: upgrade them all first");
 }
 
 /* An older agent would start the tenant's containers on all of its processors. */
 static int admit_cpuset(const struct state *s, const Orlop__Tenant *t, struct err *why) {
     if (!*t->cpuset) return 0;
     if (s->rules < RULES_TENANT_CPUSET)
-        return err_say(why, -ENOTSUP,
-                       "not every scheduler knows a tenant's cpuset yet: upgrade them all first");
+        return err_say(
+            why, -ENOTSUP,
+            "not every scheduler supports a tenant's cpuset yet: upgrade them all first");
     const Orlop__Tenant *old = tenants_find(s, t->name);
     if (old && str_eq(old->cpuset, t->cpuset)) return 0;
     list_each (it, &s->nodes_changed) {
         const struct node *n = list_entry(it, struct node, changed);
         if (n->inventory->rules < RULES_TENANT_CPUSET)
             return err_say(why, -ENOTSUP,
-                           "node %s does not know a tenant's cpuset yet: upgrade or remove it",
+                           "node %s does not support a tenant's cpuset yet: upgrade or remove it",
                            n->name);
     }
     return 0;

@@ -67,23 +67,23 @@ bool update_can_overlap(const struct task *old, struct err *why) {
     const struct spec_service *wanted = rule_wanted(old->service);
     bool moves = rule_displaced(old);
     if (wanted && wanted->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP) {
-        err_say(why, -EBUSY, "`on_partition: stop` says that there are never two");
+        err_say(why, -EBUSY, "`on_partition: stop` forbids two containers at once");
         return false;
     }
     if (moves && rule_replicas(old->service) > 1) return true; /* they share what they have */
     if (rule_continues(old)) {
-        err_say(why, -EBUSY, "the new one goes on with the files of the old one");
+        err_say(why, -EBUSY, "the new container reuses the files of the old one");
         return false;
     }
     bool newer = rules_are(old->service, RULES_SERVING_STAYS);
     if (newer && !moves && old->status.anonymous && !old->more->orders.renew_volumes) {
-        err_say(why, -EBUSY, "the new one goes on with the anonymous volumes of the old one");
+        err_say(why, -EBUSY, "the new container reuses the anonymous volumes of the old one");
         return false;
     }
     const char *both = wanted ? keeps_to_itself(old->def, moves, newer) : NULL;
     if (both) both = keeps_to_itself(wanted, moves, newer);
     if (!both) return true;
-    err_say(why, -EBUSY, "the old and the new one both need %s", both);
+    err_say(why, -EBUSY, "the old and new containers both need %s", both);
     return false;
 }
 

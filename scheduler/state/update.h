@@ -1,31 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/update.h - the update of a service: where it stands and what comes next.
+/* The state machine of a service's rolling update, shared by the planner and apply. Event loop only.
  *
- *            new revision                 all stand
+ *            new revision                 all stable
  *   DONE ------------------> ROLLING --------------------> DONE
  *                            |     | too many fail
- *          failure_action:   |     +--> ROLLING_BACK --all stand--> ROLLED_BACK
+ *          failure_action:   |     +--> ROLLING_BACK --all stable-> ROLLED_BACK
  *          pause             v                |
- *                          PAUSED <-----------+ too many fail: never a second way back
+ *                          PAUSED <-----------+ too many fail: no second rollback
  *
- * Role     conditions that planner and apply share, like rules.h. A service has an update only when
- *          it served before: else there is nothing to go back to, and nothing to lose. From
- *          ROLLING_BACK on new tasks are of the revision before (state_spec_of); while PAUSED those
- *          of the new one that serve stay. Every new revision of the service begins anew.
- *          A ROLLING update is blocked while the new revision waits for its depends_on. The service
- *          then behaves as if PAUSED, and resumes by itself.
- * Thread   [loop]. Pure but for the functions that take a struct state that is not const.
- */
+ * Only a service that has served gets an update, and each new revision restarts it. From ROLLING_BACK on, new tasks
+ * use the last good revision (state_spec_of). While PAUSED, serving tasks of the new revision stay. A ROLLING update
+ * is blocked while the new revision waits for its depends_on: it behaves as if PAUSED, and resumes by itself. */
 #ifndef ORLOP_SCHEDULER_STATE_UPDATE_H
 #define ORLOP_SCHEDULER_STATE_UPDATE_H
 
 #include "state.h"
 
 enum {
-    UPDATE_PROGRESS_MS = 600000, /* a task that has not come to run after this has failed */
-    UPDATE_SILENT_MS = 60000,    /* to listen where the one before it does */
-    UPDATE_CANARY_MS = 10000, /* by default, the first of several new replicas is watched so long */
-    UPDATE_FAILURES = 3,      /* ends in a row, and its node goes on starting it */
+    UPDATE_PROGRESS_MS = 600000, /* deadline for a new task to run */
+    UPDATE_SILENT_MS = 60000,    /* deadline to listen on its predecessor's ports */
+    UPDATE_CANARY_MS = 10000,    /* default monitoring period for the first of several replicas */
+    UPDATE_FAILURES = 3,         /* consecutive crashes that count as failure */
     UPDATE_REASON_MAX = 400,
 };
 
@@ -54,13 +49,12 @@ static inline bool update_is_under_way(const struct service *svc) {
  * blocked. gate_check() on it tells what the update waits for. */
 const struct spec_service *update_target(const struct service *svc);
 
-/* How it is done now: update_config, or rollback_config on the way back. Never NULL. */
+/* The active update_config or, during a rollback, rollback_config. Never NULL. */
 const Orlop__UpdateConfig *update_config(const struct service *svc);
 
-/* May a task as the service wants it now run beside OLD, of its slot? Not when both need what only
- * one can have; WHY (may be NULL) says what. */
+/* Whether OLD and its replacement can run together. If not, WHY (may be NULL) names the exclusive resource. */
 bool update_can_overlap(const struct task *old, struct err *why);
-/* OLD leaves when its replacement stands: order start-first, and they can overlap. */
+/* Whether OLD runs until its replacement is stable: the order is start-first, and they can overlap. */
 bool update_starts_first(const struct task *old);
 
 /* The target of SVC writes to no volume and needs no address or device for itself. */
@@ -71,53 +65,50 @@ bool update_reverts_crashed(const struct task *t);
 /* T runs the revision that the update of its service would go back to. */
 bool update_is_last_good(const struct task *t);
 
-/* What T depends on is being replaced, or has come back only just now: that its health check fails
- * is no word about T yet. *WAKE_MS (may be NULL) falls to when it will be. */
+/* Whether a dependency of T is being replaced or has just returned, so that failed health checks do not count yet.
+ * Lowers *WAKE_MS (may be NULL) to when they will. */
 bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms);
 
-/* T listens on fewer of its ports than the one beside it: it is not as good, and has failed after
- * UPDATE_SILENT_MS. */
+/* Whether T listens on fewer ports than the task that it replaces. It fails after UPDATE_SILENT_MS. */
 bool update_is_silent(const struct task *t);
 /* T has been silent for UPDATE_SILENT_MS, so it has failed. */
 bool update_never_listened(const struct task *t, int64_t now_ms);
 
-/* Ready for as long as it is watched. *WAKE_MS (may be NULL) falls to when that will be. */
+/* Whether T has been ready for its monitoring period. Lowers *WAKE_MS (may be NULL) to the period's end. */
 bool update_stands(const struct task *t, int64_t now_ms, int64_t *wake_ms);
 
-/* Ready, so that another may be taken down: a new one of an update only when it stands. */
+/* Whether T counts as available: ready and, if new in this update, stable. */
 bool update_counts(const struct task *t, int64_t now_ms);
 
 struct update_count {
     uint32_t standing, failed;
     uint32_t away;   /* on nodes that are down */
-    bool on_trial;   /* a new task has a node, and has neither stood nor failed yet */
-    bool left;       /* some of the other revision are still to go */
+    bool on_trial;   /* a new task is assigned, but neither stable nor failed yet */
+    bool left;       /* tasks of the other revision remain */
     int64_t wake_ms; /* count again then */
     char reason[UPDATE_REASON_MAX];
 };
 /* WAITS: tasks that are not placed yet have a reason to wait, which is no failure. */
 void update_count(const struct state *s, const struct service *svc, int64_t now_ms, bool waits,
                   struct update_count *ret);
-/* C, of which no new task can be placed, for the reason WHY. */
+/* Marks all replicas in C as failed, because no new task can be placed. */
 void update_has_no_place(const struct service *svc, const char *why, struct update_count *c);
-/* How many replicas may be on their way at once; those that have failed, and are let, do not
- * count. BUT (may be NULL): one that is about to have a successor, and so is on its way again. */
+/* How many replicas may be replaced at once; tolerated failures do not count. BUT (may be NULL) is about to be
+ * replaced, and so counts again. */
 uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
                        const struct task *but);
-/* The phase that follows from C; the present one: none. */
+/* The next phase given C; the current one if nothing changes. */
 Orlop__UpdatePhase update_next(const struct service *svc, const struct update_count *c);
 
-/* What the revision before needs is still there. */
+/* Whether the networks and ports of the rollback target are still available. */
 bool update_can_return(const struct state *s, const struct service *svc, struct err *why);
 
-/* A revision comes that says of SVC what the one did that it would go back to: the update is over,
- * and tasks of that one are as good as new. False: DEF is something else, nothing was done. */
+/* If the new definition DEF equals the rollback target, ends the update, keeps the target's tasks and returns true. */
 bool update_goes_home(struct service *svc, const struct spec_service *def);
-/* A revision comes that says something else of SVC than OLD, the one it had (NULL: the same is
- * tried again): remember what served. */
+/* Starts an update from revision OLD (NULL: a retry), and records the serving revision as the rollback target. */
 void update_begin(struct state *s, struct service *svc, struct spec *old);
 
 must_use int update_set_reason(struct service *svc, const char *reason); /* what failed */
-void update_end(struct service *svc); /* done, or of no interest any more */
+void update_end(struct service *svc); /* completed or abandoned */
 
 #endif

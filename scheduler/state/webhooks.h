@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/state/webhooks.h - the addresses that are told of events.
- *
- * Role     made and removed by administrators, never changed. What is on its way to them is no part of the state
- *          (scheduler/webhook).
- * Thread   [loop].
- */
+/* The table of webhooks. Administrators add and remove them, but cannot edit them. Pending deliveries are not
+ * replicated (scheduler/webhook). Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_WEBHOOKS_H
 #define ORLOP_SCHEDULER_STATE_WEBHOOKS_H
 
@@ -14,7 +10,7 @@
 enum {
     WEBHOOKS_MAX = 16,
     WEBHOOK_KINDS_MAX = 64,
-    WEBHOOK_SECRET_MIN = 24, /* as Standard Webhooks has them */
+    WEBHOOK_SECRET_MIN = 24, /* per the Standard Webhooks specification */
     WEBHOOK_SECRET_MAX = 64,
 };
 
@@ -23,17 +19,17 @@ struct webhook {
     Orlop__StoredWebhook *m;
 };
 
-/* Before the log has it. Leaves out of R what this version does not know. */
+/* Admission check. Strips unknown fields from R. */
 must_use int webhooks_admit(const struct state *s, const Orlop__WebhookAddRequest *r,
                             struct err *why);
-/* Clients' writes: 0, -ENOMEM (fatal), or refused with a sentence. */
+/* Client writes. Return 0, -ENOMEM (fatal), or a rejection with a message in WHY. */
 must_use int apply__webhook_add(struct state *s, const Orlop__WebhookAddRequest *r,
                                 struct err *why);
 must_use int apply__webhook_remove(struct state *s, const Orlop__WebhookRemoveRequest *r,
                                    struct err *why);
 
 const Orlop__StoredWebhook *webhooks_find(const struct state *s, const char *name);
-/* PATTERN is a kind, or the beginning of one and a "*". */
+/* PATTERN is an event kind, or a prefix followed by "*". */
 bool webhooks_kind_matches(const char *pattern, const char *kind);
 /* APP: a full name, as events have it. */
 bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char *app);
