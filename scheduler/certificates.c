@@ -76,9 +76,9 @@ static void take_result(struct certificate_order *o, Orlop__EntryCertificate *e)
     /* One that is to be renewed at once would be ordered without end. */
     if (!r && (t.from_s < 0 || t.from_s > t.until_s ||
                t.until_s - (t.until_s - t.from_s) / 3 <= clock_unix_ms() / 1000))
-        r = err_say(&err, -EINVAL, "most of its time is over: are the clocks right?");
+        r = err_say(&err, -EINVAL, "most of its validity period has passed; check the clocks");
     if (r < 0) {
-        snprintf(got->refusal, sizeof got->refusal, "what the server gave is of no use: %s",
+        snprintf(got->refusal, sizeof got->refusal, "the ACME server's certificate is unusable: %s",
                  err.text);
         return;
     }
@@ -98,7 +98,7 @@ static void finish_order(struct certificates *c, const char *fault) {
     if (e.pem.len)
         log_info("acme.given", "host=%s", e.host);
     else
-        log_warn("acme.refused", "host=%s next=\"`orlop why` tells the reason\"", e.host);
+        log_warn("acme.refused", "host=%s next=\"`orlop why` shows the reason\"", e.host);
     /* A refusal of what people have changed meanwhile would keep the next try waiting. */
     if (e.pem.len || o->ver == routing_ver(&c->sched->state))
         c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CERTIFICATE, &e,
@@ -112,9 +112,9 @@ static void look_at_order(struct certificates *c) {
     if (n == sizeof o->got)
         finish_order(c, NULL);
     else if (n >= 0 || errno != EAGAIN)
-        finish_order(c, "orlop-fetch has ended without an answer");
+        finish_order(c, "orlop-fetch exited without a response");
     else if (clock_mono_ms() > o->deadline_ms)
-        finish_order(c, "the ACME server has not come to an end in three minutes");
+        finish_order(c, "the ACME order timed out after 3 minutes");
 }
 
 static void begin_order(struct certificates *c, const char *host) {

@@ -136,7 +136,7 @@ static void count_plan(struct sched_plans *plans, int64_t us) {
 static void plan(struct sched *s) {
     if (!s->ready || s->planning || s->closing) return;
     struct plan *p = mem_alloc(sizeof *p);
-    if (!p) sched_die("no memory for a plan");
+    if (!p) sched_die("out of memory for a plan");
     int64_t now = sched_now_ms(s), began_ns = times_cpu_ns();
     plan_init(p, &s->state, now, s->acked_idx);
     plan_rules(p);
@@ -189,7 +189,7 @@ static void note_deleted(struct sched *s, const struct change *c) {
     if (map_len(&s->deleted) >= DELETED_MAX) forget_deleted(s);
     size_t len = strlen(c->text) + 1;
     struct sched_deleted *d = mem_alloc(sizeof *d + len);
-    if (!d || map_set(&s->deleted, c->app->name, d) < 0) sched_die("no memory");
+    if (!d || map_set(&s->deleted, c->app->name, d) < 0) sched_die("out of memory");
     d->idx = c->idx;
     d->volumes = c->app->remove_volumes;
     memcpy(d->volumes_kept, c->text, len);
@@ -239,11 +239,11 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     struct err err = {0};
     if (opened(s, &data, &len, &own, &err) < 0) {
         log_error("log.open", "idx=%lu error=\"%s\"", (unsigned long) idx, err.text);
-        sched_die("an entry of the log cannot be read");
+        sched_die("cannot read a Raft log entry");
     }
     s->applying_ns = s->ready && map_len(&s->state.tenants) ? times_cpu_ns() : 0;
     uint32_t rules = s->state.rules;
-    if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("no memory while applying an entry");
+    if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("out of memory applying an entry");
     if (rules != s->state.rules) sched_plan_all(s); /* they say where things may run, too */
     s->applied_ns = s->applying_ns ? times_cpu_ns() - s->applying_ns : 0;
     s->applying_ns = 0;
@@ -333,7 +333,7 @@ static void choose_pools(Orlop__Pools *ret) {
     char networks[POOLS_CIDR_MAX], vips[POOLS_CIDR_MAX];
     if (reach_look(&r, &err) < 0) log_warn("pools.look", "error=\"%s\"", err.text);
     if (!pools_choose(&r, &p))
-        log_warn("pools.choose", "what=\"this machine has routes to all ranges for private use\"");
+        log_warn("pools.choose", "what=\"this node has IP routes to all private address ranges\"");
     log_info("pools.choose", "networks=%s vips=%s",
              pools_cidr(p.networks, p.networks_len, networks),
              pools_cidr(p.vips, p.vips_len, vips));

@@ -20,7 +20,7 @@ static void tell_no_memory(struct sched *s, const char *tenant) {
         .kind = CHANGE_TENANT_LIMIT,
         .time_ms = sched_now_ms(s),
         .tenant = tenant,
-        .text = "the schedulers' memory: its jobs get no runs; a lower `keep` makes room"};
+        .text = "scheduler memory: its jobs cannot run; lower `keep` to free some"};
     events_note(s->events, &c);
 }
 
@@ -42,7 +42,7 @@ static void plan_one(struct periodic *x, struct plan *p, const struct app *a, in
     times_begin(&work, a->name);
     if (due_plan_some(p, a, wall_ms, moments_for(x, a)) < 0 ||
         scaling_plan(p, a, &x->measure.figures) < 0)
-        sched_die("no memory for a plan");
+        sched_die("out of memory for a plan");
     times_end(s, &work, TIMES_PLANS);
 }
 
@@ -73,7 +73,7 @@ static void proposed(void *ctx, int status, uint64_t idx) {
 static void plan(struct periodic *x) {
     struct sched *s = x->measure.sched;
     struct plan *p = mem_alloc(sizeof *p);
-    if (!p) sched_die("no memory for a plan");
+    if (!p) sched_die("out of memory for a plan");
     plan_init(p, &s->state, sched_now_ms(s), agents_acked_idx(s->agents));
     periodic_plan(x, p);
     if (p->n) x->proposing = sched_propose(s, p->entries, p->n, proposed, x) == 0;

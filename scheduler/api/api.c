@@ -41,7 +41,7 @@ static int count_names(const ProtobufCMessage *m, bool of_tenant, struct err *wh
         bool many = f->label == PROTOBUF_C_LABEL_REPEATED;
         size_t most = most_of(f, of_tenant);
         if (many && *(const size_t *) (const void *) n > most)
-            r = err_say(why, -E2BIG, "a request has at most %zu names", most);
+            r = err_say(why, -E2BIG, "a request can contain at most %zu names", most);
         const ProtobufCMessage *part = NULL;
         if (!many && f->type == PROTOBUF_C_TYPE_MESSAGE &&
             !(f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF))
@@ -90,7 +90,7 @@ static int check_places(const struct sched *s, const struct scope *q, struct err
     if (taken < most - shares_one(most)) return 0;
     return err_say(
         why, -EBUSY,
-        "%zu requests of this kind are open: the other places are not for viewers and containers",
+        "%zu requests of this kind are open, the limit for viewers and containers; retry later",
         taken);
 }
 
@@ -115,14 +115,14 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0)
         m->handler(s, stream, req);
     else
-        bus_fail(stream, r, "%s", why.code ? why.text : "the request does not decode");
+        bus_fail(stream, r, "%s", why.code ? why.text : "malformed request");
     s->for_another = s->for_onlooker = false;
     arena_fini(&arena);
     times_end(s, &work, TIMES_REQUESTS);
 }
 
 bool api__leads(const struct sched *s, struct bus_stream *stream) {
-    if (!s->ready) bus_fail(stream, -EAGAIN, "another scheduler leads now: ask again");
+    if (!s->ready) bus_fail(stream, -EAGAIN, "the leader has changed; retry");
     return s->ready;
 }
 
@@ -149,7 +149,7 @@ static void read_confirmed(void *ctx, int status) {
     if (r->stream && status == 0 && r->sched->ready)
         answer_request(r->sched, r->stream, r->method, &r->request);
     else if (r->stream)
-        bus_fail(r->stream, -EAGAIN, "another scheduler leads now: ask again");
+        bus_fail(r->stream, -EAGAIN, "the leader has changed; retry");
     mem_free(r);
 }
 
@@ -158,7 +158,7 @@ static void read_later(struct sched *s, struct bus_stream *stream, const struct 
     static const struct bus_stream_ops ops = {.closed = read_closed};
     struct read_call *r = mem_alloc(sizeof *r + q->len);
     if (!r) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *r = (struct read_call){.sched = s, .stream = stream, .method = m, .request = *q};
@@ -170,7 +170,7 @@ static void read_later(struct sched *s, struct bus_stream *stream, const struct 
         return;
     }
     mem_free(r);
-    bus_fail(stream, e, "another scheduler leads now: ask again");
+    bus_fail(stream, e, "the leader has changed; retry");
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
@@ -196,7 +196,7 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
     if (r < 0) return r;
     if (peer->bears && peer->role && m &&
         m->flow == FLOW_INNER) /* their handlers ask who is at the other end */
-        return err_say(why, -EPERM, "this is not for tokens of the API");
+        return err_say(why, -EPERM, "API tokens cannot call this method");
     /* Not decoded yet: that takes time, which a tenant beyond its share does not have. */
     q->looks = m && m->need == NEED_READ && roles_check(s, peer, NEED_WRITE, NULL) < 0;
     *ret = m;
@@ -215,15 +215,15 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
                     struct arena *a) {
     bool is_member = *peer->name && m->need != NEED_NOTHING;
     if (is_member && m->need == NEED_NODE) { /* the leader would take it for this machine's */
-        bus_fail(stream, -EAGAIN, "another scheduler leads now: ask again");
+        bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
     }
     bool names_asker = is_member && cluster_leader_hears_askers(s->cluster);
     if (names_asker) q = asked;
     if (!names_asker && q->looks && blank_mark(a, m->request, q) < 0)
-        bus_fail(stream, -EBADMSG, "the request does not decode");
+        bus_fail(stream, -EBADMSG, "malformed request");
     else if ((names_asker ? asker_wrap(a, peer, q) : scope_pass_on(a, q)) < 0)
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);
 }
@@ -248,7 +248,7 @@ static int afford(struct sched *s, const struct bus_peer *peer, const struct met
     if (*q->task && q->own) return m->by == BY_THIS ? requests_admit(s, q, false, why) : 0;
     enum agents_share share = *q->task ? AGENTS_SHARE_CONTAINERS : AGENTS_SHARE_REQUESTS;
     if (peer->role != ROLE_NODE || agents_afford(s->agents, peer, share, q->len)) return 0;
-    return err_say(why, -EAGAIN, "node %s has asked more than its share: ask again", peer->name);
+    return err_say(why, -EAGAIN, "node %s exceeded its request rate limit; retry", peer->name);
 }
 
 /* Followers, nodes and the API's worker ask for many by one connection. All people and containers of a tenant are one. */
@@ -283,7 +283,7 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     renew_meet(s, &peer);
     name_asker(stream, &asker, q);
     if (!m)
-        bus_fail(stream, -ENOSYS, "the scheduler does not know method %u", q->method);
+        bus_fail(stream, -ENOSYS, "the scheduler does not support method %u", q->method);
     else if (is_answered_here(s, m))
         answer_request(s, stream, m, q);
     else if ((r = requests_admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)

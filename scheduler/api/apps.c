@@ -52,8 +52,8 @@ static char *gap_of(const struct state *s, const struct service *svc, size_t *st
     int r = t && describe_may_search(t, steps) ? plan_successor(s, t, &why) : 0;
     if (r == 0) return NULL;
     snprintf(text, sizeof text,
-             r == -ENOSPC ? "%s stays as it is: no node can have the new one: %s"
-                          : "%s is away while it is replaced: %s",
+             r == -ENOSPC ? "%s is not updated: no node can run the new replica: %s"
+                          : "%s is unavailable while it is replaced: %s",
              svc->name, why.text);
     return arena_strdup(a, text);
 }
@@ -147,7 +147,7 @@ void api__app_life(struct sched *s, struct bus_stream *stream, const ProtobufCMe
 }
 
 static void no_memory(struct bus_stream *stream) {
-    bus_fail(stream, -ENOMEM, "no memory for the answer");
+    bus_fail(stream, -ENOMEM, "out of memory");
 }
 
 /* --- list ------------------------------------------------------------------------------------ */
@@ -234,17 +234,16 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
                         bool (*shown)(const Orlop__App *app, struct arena *a, Orlop__App *ret)) {
     const struct app *a = state_app(&s->state, r->app);
     if (!a) {
-        bus_fail(stream, -ENOENT, "there is no app %s", tenant_bare(r->app));
+        bus_fail(stream, -ENOENT, "no such app: %s", tenant_bare(r->app));
         return;
     }
     const struct spec *p = !r->revision || r->revision == a->spec->revision ? a->spec : NULL;
     for (size_t i = 0; !p && i < a->n_history; i++)
         if (a->history[i]->revision == r->revision) p = a->history[i];
     if (!p) {
-        bus_fail(
-            stream, -ENOENT,
-            "app %s has no revision %lu, or it is kept no more: 'orlop app history' lists them",
-            tenant_bare(a->name), (unsigned long) r->revision);
+        bus_fail(stream, -ENOENT,
+                 "app %s has no revision %lu; 'orlop app history' lists the retained revisions",
+                 tenant_bare(a->name), (unsigned long) r->revision);
         return;
     }
     Orlop__AppSpecAnswer m = ORLOP__APP_SPEC_ANSWER__INIT;

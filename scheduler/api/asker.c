@@ -28,7 +28,7 @@ int asker_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer, 
     if (r < 0) return r;
     const Orlop__ForMember *m = arena_unpack(a, &orlop__for_member__descriptor, q->body, q->len);
     if (!m || strlen(m->name) >= sizeof peer->name || m->key.len != sizeof peer->key)
-        return err_say(why, -EBADMSG, "the request does not decode");
+        return err_say(why, -EBADMSG, "malformed request");
     *peer = (struct bus_peer){.uid = (uid_t) -1, .role = role_of_name(m->role), .id = m->id};
     memcpy(peer->name, m->name, strlen(m->name));
     memcpy(peer->key, m->key.data, sizeof peer->key);

@@ -30,7 +30,7 @@ int bearer_unwrap(struct sched *s, struct arena *a, struct bus_peer *peer, struc
     const Orlop__ForBearer *m = arena_unpack(a, &orlop__for_bearer__descriptor, q->body, q->len);
     char id[TOKEN_ID_MAX];
     *peer = (struct bus_peer){.uid = (uid_t) -1, .bears = true};
-    if (!m) return err_say(why, -EBADMSG, "the request does not decode");
+    if (!m) return err_say(why, -EBADMSG, "malformed request");
     const Orlop__StoredToken *t = token_of(s, m->secret, peer->key);
     if (!t || is_link(t)) return err_say(why, -ENOKEY, BEARER_UNKNOWN);
     peer->role = role_of_name(t->role);
@@ -48,7 +48,7 @@ static void ask_leader(struct sched *s, struct bus_stream *stream, const Protobu
     if (body)
         cluster_forward(s->cluster, stream, ORLOP__METHOD__TOKEN_SHOW, body, len);
     else
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
 }
 
 void bearer_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -89,7 +89,7 @@ void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufC
     }
     if (r->hash.len != TOKEN_HASH_LEN ||
         map_get(&s->state.identities.tokens, token_id(r->hash.data, id))) {
-        bus_fail(stream, -EINVAL, "no session can have this hash");
+        bus_fail(stream, -EINVAL, "invalid or duplicate session token hash");
         return;
     }
     m.request = r->request;

@@ -12,7 +12,7 @@
 
 enum { BEARER_SESSION_DAYS = 7 };
 
-#define BEARER_UNKNOWN "this token is not known: it was removed, has run out, or is mistyped"
+#define BEARER_UNKNOWN "invalid token: it was removed, has expired, or is mistyped"
 
 /* Q is taken out of FOR_BEARER, and *PEER becomes who has the token. -ENOKEY: there is no such token here, and *PEER has
  * its hash alone. */

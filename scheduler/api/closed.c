@@ -68,7 +68,7 @@ bool describe_closed_ports(struct describe *d, const struct service *svc, char *
         if (str_starts(p->host_ip, "127.") || str_eq(p->host_ip, "::1")) continue;
         fill_in(f->command, p->published, protocol, command, sizeof command);
         char *line = describe_printf(
-            d, "port %u/%s is closed to other machines by this one's firewall (%s); to open it: %s",
+            d, "port %u/%s is closed to other machines by the node's firewall (%s); to open it: %s",
             p->published, protocol, f->name, command);
         if (!line) return false;
         notes[(*n_notes)++] = line;
@@ -92,7 +92,7 @@ bool describe_taken_ports(struct describe *d, const struct service *svc, char **
         if (n == 0) continue;
         if (n > 1) snprintf(more, sizeof more, " and %zu more", n - 1);
         char *line = describe_printf(
-            d, "port %u/%s of %s%s does not lead to it: a program of that machine has it",
+            d, "port %u/%s on %s%s does not reach the service: a host process is using it",
             p->published, udp ? "udp" : "tcp", node, more);
         if (!line) return false;
         notes[(*n_notes)++] = line;

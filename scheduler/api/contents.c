@@ -31,11 +31,12 @@ static void compare(const struct state *s, struct bus_stream *stream,
     const struct stored_content *c = contents_find(s, r->tenant, m->config, m->name);
     const char *kind = m->config ? "config" : "secret";
     if (!c)
-        bus_fail(stream, -ENOENT, "there is no %s %.255s", kind, m->name);
+        bus_fail(stream, -ENOENT, "no such %s: %.255s", kind, m->name);
     else if (!is_same(c->m, m))
         bus_fail(stream, -EEXIST,
-                 "%s %s has other data or labels, and is never changed: choose another name", kind,
-                 m->name);
+                 "%s %s already exists with different data or labels, and is immutable; choose "
+                 "another name",
+                 kind, m->name);
     else
         bus_answer_pb(stream, &same.base);
 }
@@ -77,7 +78,7 @@ void api__content_list(struct sched *s, struct bus_stream *stream, const Protobu
     const Orlop__ContentListRequest *r = (const void *) req;
     if (*r->name && !contents_find(&s->state, r->tenant, false, r->name) &&
         !contents_find(&s->state, r->tenant, true, r->name)) {
-        bus_fail(stream, -ENOENT, "there is no secret or config %s", r->name);
+        bus_fail(stream, -ENOENT, "no such secret or config: %s", r->name);
         return;
     }
     struct arena a;
@@ -95,6 +96,6 @@ void api__content_list(struct sched *s, struct bus_stream *stream, const Protobu
     if (ok)
         bus_answer_pb(stream, &m.base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
 }

@@ -82,7 +82,9 @@ static void pass_on(struct held *h, const char *node) {
     if (!r) r = send_input(h, to);
     if (r < 0) {
         if (to) bus_cancel(to);
-        tell(h, r, c ? "the node takes no more streams now" : "its node is not connected");
+        tell(h, r,
+             c ? "too many open requests to the node; retry"
+               : "the container's node is not connected");
         return;
     }
     struct bus_stream *from = h->stream;
@@ -96,9 +98,9 @@ static void turn(struct sched_waiter *w) {
     const struct task *t = state_task(&h->sched->state, h->request->task);
     if (h->proposed || h->told) return;
     if (!t)
-        tell(h, -ENOENT, "the container is gone");
+        tell(h, -ENOENT, "the container was removed");
     else if (!t->node)
-        tell(h, -EBUSY, "the container has lost its place meanwhile: try again");
+        tell(h, -EBUSY, "the container is no longer assigned to a node; retry");
     else if (!agents_conn(h->sched->agents, t->node->name) ||
              agents_info_of(h->sched->agents, t->node->name).acked_idx >= t->ver)
         pass_on(h, t->node->name);
@@ -109,7 +111,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     uint32_t prefix = (uint32_t) len;
     int r = buf_add(&h->input, &prefix, sizeof prefix);
     if (r == 0) r = buf_add(&h->input, body, len);
-    if (r < 0 && !h->told) tell(h, r, "no memory");
+    if (r < 0 && !h->told) tell(h, r, "out of memory");
     if (r == 0) bus_stream_hold(s);
 }
 
@@ -146,7 +148,7 @@ static void on_placed(void *ctx, int status, uint64_t idx) {
     if (!h->stream)
         free_if_over(h);
     else if (status < 0)
-        tell(h, status, "the scheduler cannot take this now: nothing was done");
+        tell(h, status, "the scheduler cannot accept changes now; nothing was changed");
     else
         turn(&h->waiter);
 }
@@ -155,8 +157,8 @@ static int place(struct held *h, const struct task *t, const struct node *own, s
     const struct node *n;
     if (h->sched->state.rules < RULES_TASK_PLACE)
         return err_say(why, -ENOTSUP,
-                       "not every scheduler knows files of a container that has never run: "
-                       "start it, or upgrade them all first");
+                       "cannot access files of a container that has never run; start it, or "
+                       "upgrade all schedulers first");
     int r = choose(&h->sched->state, t, own, &n, why);
     if (!r) r = quota_check_place(t, n, why);
     if (r < 0) return r;
@@ -165,7 +167,8 @@ static int place(struct held *h, const struct task *t, const struct node *own, s
     e.node = n->name;
     r = sched_propose_one(h->sched, ORLOP__ENTRY__WHAT_TASK_PLACE, &e, on_placed, h);
     h->proposed = r == 0;
-    return r < 0 ? err_say(why, r, "the scheduler cannot take this now: nothing was done") : 0;
+    return r < 0 ? err_say(why, r, "the scheduler cannot accept changes now; nothing was changed")
+                 : 0;
 }
 
 /* A node that is behind keeps them waiting: one tenant has half of the places. */

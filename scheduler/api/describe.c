@@ -62,11 +62,11 @@ static void trouble_of_end(const struct task *t, struct err *ret) {
     const struct task_status *st = &t->status;
     const char *state = gate_state_name(st->state);
     if (st->oom)
-        err_say(ret, -EINVAL, "%s: killed because it used more memory than its limit", state);
+        err_say(ret, -EINVAL, "%s: killed because it exceeded its memory limit", state);
     else if (*st->reason)
         err_say(ret, -EINVAL, "%s: %s", state, st->reason);
     else if (t->more->signal)
-        err_say(ret, -EINVAL, "%s: ended by signal %d", state, t->more->signal);
+        err_say(ret, -EINVAL, "%s: killed by signal %d", state, t->more->signal);
     else if (st->exit_known)
         err_say(ret, -EINVAL, "%s: exit code %d", state, st->exit_code);
     else
@@ -76,7 +76,7 @@ static void trouble_of_end(const struct task *t, struct err *ret) {
 static int waiting_behind_gate(struct describe *d, const struct task *t) {
     if (describe_may_search(t, &d->search_steps))
         return plan_waiting_behind_gate(d->s, t, d->acked_idx, &d->waiting);
-    return err_say(&d->waiting, -EAGAIN, "waits for a node: `orlop why %s` says more",
+    return err_say(&d->waiting, -EAGAIN, "waiting for a node; see `orlop why %s`",
                    jobs_service_name(t->service));
 }
 
@@ -100,13 +100,13 @@ static void trouble_of_node(struct describe *d, const struct task *t, struct err
     char what[STAY_TEXT_MAX];
     struct err why = {0};
     if (t->node->returning_idx)
-        err_say(ret, -EHOSTDOWN, "its node %s is coming back", t->node->name);
+        err_say(ret, -EHOSTDOWN, "its node %s is reconnecting", t->node->name);
     else if (map_len(&d->s->nodes) > 1 && !spec_is_global(t->def) && stay_ties(t, what))
         err_say(ret, -EHOSTDOWN, "its node %s is down, and %s is there", t->node->name, what);
     else if (map_len(&d->s->nodes) > 1 && describe_may_search(t, &d->search_steps) &&
              plan_moves_to(d->s, t, &why) < 0 && why.code)
-        err_say(ret, -EHOSTDOWN, "its node %s is down, and no other can take it: %s", t->node->name,
-                why.text);
+        err_say(ret, -EHOSTDOWN, "its node %s is down, and no other node can run it: %s",
+                t->node->name, why.text);
     else
         err_say(ret, -EHOSTDOWN, "its node %s is down", t->node->name);
 }
@@ -115,8 +115,7 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
     const struct task_status *st = &t->status;
     char restarts[TOLD_TEXT_MAX];
     *ret = (struct err){0};
-    if (told_ended(t))
-        err_say(ret, -ENODATA, "its program ended with 0, and does not run any more");
+    if (told_ended(t)) err_say(ret, -ENODATA, "exited with code 0 and is no longer running");
     if (st->state == ORLOP__TASK_STATE__COMPLETE) return;
     if (rule_final(t)) {
         trouble_of_end(t, ret);
@@ -125,9 +124,9 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
     } else if (t->node && !t->node->up) {
         trouble_of_node(d, t, ret);
     } else if (t->node && told_of_backup(t)) {
-        err_say(ret, -EAGAIN, "its node %s has not been heard since the restore", t->node->name);
+        err_say(ret, -EAGAIN, "its node %s has not reported since the restore", t->node->name);
     } else if (rule_paused(t)) {
-        err_say(ret, -EAGAIN, "it is paused: `orlop unpause %s` lets it go on", t->service->name);
+        err_say(ret, -EAGAIN, "it is paused; resume it with `orlop unpause %s`", t->service->name);
     } else if (st->state == ORLOP__TASK_STATE__RUNNING) {
         if (st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY)
             err_say(ret, -EINVAL, "its health check fails%s%s", *t->more->health_output ? ": " : "",
@@ -299,13 +298,13 @@ char *describe_update(struct describe *d, const struct service *svc) {
     char to[64] = "";
     if (u->good) snprintf(to, sizeof to, " revision %lu", (unsigned long) u->good->revision);
     if (u->phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK)
-        return describe_printf(d, "its update failed and goes back to%s: %s", to, reason);
+        return describe_printf(d, "its update failed and is rolling back to%s: %s", to, reason);
     if (u->phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK)
         return describe_printf(d, "its update failed and was rolled back to%s: %s", to, reason);
     if (u->phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED)
         return describe_printf(d, "its update is paused: %s%s%s%s", reason,
-                               u->good ? "; what did not come up runs as in" : "", to,
-                               u->good ? "" : "; nothing of before can take its place");
+                               u->good ? "; failed replicas reverted to" : "", to,
+                               u->good ? "" : "; there is no working revision to revert to");
     return arena_strdup(&d->arena, "");
 }
 
@@ -322,12 +321,13 @@ static int64_t watched_s(const struct describe *d, const struct service *svc) {
 static void say_pace(const struct service *svc, unsigned outdated, struct err *why) {
     uint32_t most = update_config(svc)->parallelism;
     if (outdated == 1)
-        err_say(why, -EAGAIN, "1 replica of an older revision is replaced");
+        err_say(why, -EAGAIN, "replacing 1 replica of an older revision");
     else if (most == 1)
-        err_say(why, -EAGAIN, "%u replicas of an older revision are replaced one by one", outdated);
+        err_say(why, -EAGAIN, "replacing %u replicas of an older revision, one at a time",
+                outdated);
     else
-        err_say(why, -EAGAIN, "%u replicas of an older revision are replaced, %u at a time",
-                outdated, most && most < outdated ? most : outdated);
+        err_say(why, -EAGAIN, "replacing %u replicas of an older revision, %u at a time", outdated,
+                most && most < outdated ? most : outdated);
 }
 
 static const char *detail_of(struct describe *d, const struct service *svc, struct census *c) {
@@ -352,8 +352,7 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
         err_say(&why, -EAGAIN, "%s", told_deaf(c->silent, deaf));
     int64_t watched = !why.code && c->outdated && update_is_under_way(svc) ? watched_s(d, svc) : 0;
     if (watched > 1)
-        err_say(&why, -EAGAIN,
-                "a new replica runs, and is watched for %lld s before the old one leaves",
+        err_say(&why, -EAGAIN, "monitoring a new replica for %lld s before stopping the old one",
                 (long long) watched);
     if (!why.code && c->outdated) say_pace(svc, c->outdated, &why);
     return arena_strdup(&d->arena, why.text);
@@ -378,8 +377,8 @@ static bool is_image_away(const struct describe *d, const Orlop__Service *def,
     const struct node *n = m ? state_node(d->s, m->node) : NULL;
     if (!n || n->up) return false;
     snprintf(text, ERR_TEXT_MAX,
-             "its image came as a file to %s, which is down: `orlop image import FILE %s` brings "
-             "it to another node",
+             "its image was imported on %s, which is down; run `orlop image import FILE %s` on "
+             "another node",
              n->name, def->image);
     return true;
 }

@@ -61,12 +61,11 @@ static inline bool describe_may_search(const struct task *t, size_t *steps) {
 /* Why something has returned NULL. */
 static inline void describe_fail(struct describe *d, struct bus_stream *stream) {
     if (describe_repeats(d, 0))
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
-        bus_fail(
-            stream, -EFBIG,
-            "the labels and mounts of these containers are more than the %d bytes of a message",
-            BUS_FRAME_MAX);
+        bus_fail(stream, -EFBIG,
+                 "the labels and mounts of these containers exceed the response limit of %d bytes",
+                 BUS_FRAME_MAX);
 }
 
 /* SVC is judged by a revision that still waits for its depends_on. */

@@ -37,7 +37,7 @@ int docker_face_init(struct docker_face *f, const char *setting, const char *nam
         good = add_name(&b, host);
     }
     *f = (struct docker_face){.more = buf_take(&b)};
-    if (!good) return err_say(err, -EINVAL, "%s: '%.64s' is no name of a host", setting, host);
+    if (!good) return err_say(err, -EINVAL, "%s: invalid host name '%.64s'", setting, host);
     return f->more ? 0 : err_say(err, -E2BIG, "%s has too many names", setting);
 }
 
@@ -85,7 +85,7 @@ static int make(const Orlop__StoredCa *ca, const char *trusted, const char *name
 int docker_face_update(struct docker_face *f, const struct state *s, int fd, struct err *err) {
     const Orlop__StoredCa *ca = identities_ca(s);
     struct tls_contexts next;
-    if (!ca) return err_say(err, -ENOKEY, "there are no certificates before 'orlop init'");
+    if (!ca) return err_say(err, -ENOKEY, "the cluster has no CA; run 'orlop init' first");
     auto_free char *trusted = sign_trusted(s), *names = names_for(f, s, fd);
     if (!trusted || !names) return err_set(err, -ENOMEM, "sign a certificate");
     const uint64_t parts[] = {str_hash(trusted, strlen(trusted)), str_hash(names, strlen(names)),

@@ -95,7 +95,7 @@ static int open_seat(struct docker_port *p, struct seat *t, struct err *err) {
     char name[32], dir[PATHS_FULL_MAX];
     snprintf(name, sizeof name, "docker-tls/%td", t - p->seats);
     int r = fd_mkdirs(AT_FDCWD, paths_run(&s->paths, name, dir), 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "create %s", dir);
     const struct desk_config c = {.loop = s->loop,
                                   .bus = s->bus,
                                   .dir = dir,
@@ -111,11 +111,13 @@ static int take_seat(struct docker_port *p, const struct bus_peer *who, struct s
                      struct err *err) {
     const Orlop__StoredPrincipal *row = NULL;
     int r = roles_check(p->sched, who, NEED_READ, err);
-    if (r == 0 && who->role == ROLE_SCHEDULER) r = err_say(err, -EPERM, "it is for people");
+    if (r == 0 && who->role == ROLE_SCHEDULER)
+        r = err_say(err, -EPERM, "the Docker API requires a user's certificate");
     if (r == 0) r = roles_find(p->sched, who, &row, err);
     if (r < 0) return r;
     struct seat *t = *ret = find_seat(p, who, row->tenant);
-    if (!t || t->clients >= DOCKER_PORT_CLIENTS) return err_say(err, -EBUSY, "there is no room");
+    if (!t || t->clients >= DOCKER_PORT_CLIENTS)
+        return err_say(err, -EBUSY, "too many Docker API clients; retry later");
     if (t->desk) return 0;
     t->who = *who;
     snprintf(t->tenant, sizeof t->tenant, "%s", row->tenant);
@@ -203,7 +205,7 @@ static int add_client(struct docker_port *p, int accepted, struct err *err) {
                       sizeof on); /* who is gone leaves its seat */
     auto_free struct client_of_port *k = mem_zalloc(sizeof *k);
     if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
-    if (!k || !k->pipe) return err_set(err, -ENOMEM, "take a client");
+    if (!k || !k->pipe) return err_set(err, -ENOMEM, "accept a connection");
     k->port = p;
     k->came_ms = clock_mono_ms();
     list_add_tail(&p->clients, &steal_ptr(&k)->link);
@@ -220,8 +222,9 @@ static void on_coming(uv_poll_t *h, int status, int events) {
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
     if (!uv_is_active((uv_handle_t *) &p->look))
         (void) uv_timer_start(&p->look, on_look, LOOK_MS, LOOK_MS);
-    if ((fd < 0 ? err_set(&err, -errno, "take a client") : add_client(p, fd, &err)) == 0) return;
-    log_warn("docker.port", "err=\"%s\" next=\"the next one in a second\"", err.text);
+    if ((fd < 0 ? err_set(&err, -errno, "accept a connection") : add_client(p, fd, &err)) == 0)
+        return;
+    log_warn("docker.port", "err=\"%s\" next=\"accept again in 1 s\"", err.text);
     (void) uv_poll_stop(h);
 }
 
@@ -230,7 +233,8 @@ static void on_coming(uv_poll_t *h, int status, int events) {
 static int set_up(struct docker_port *p, const char *wish, struct err *err) {
     uint16_t port;
     const char *names = listen_read_wish(wish, &port);
-    if (!names) return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS is PORT[,NAME...], as 2376");
+    if (!names)
+        return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS must be PORT[,NAME...], for example 2376");
     int r = docker_face_init(&p->face, "ORLOP_DOCKER_TLS", names, err);
     if (r < 0) return r;
     p->listener = listen_everywhere(port);
@@ -251,7 +255,8 @@ struct docker_port *docker_port_open(struct sched *s, const char *wish) {
     struct docker_port *p = mem_zalloc(sizeof *p);
     if (p) *p = (struct docker_port){.sched = s, .listener = -1, .handles = 2};
     if (!p || set_up(p, wish, &err) < 0) {
-        log_error("docker.port", "err=\"%s\" next=\"without it\"", p ? err.text : "no memory");
+        log_error("docker.port", "err=\"%s\" next=\"continue without this port\"",
+                  p ? err.text : "out of memory");
         port_free(p);
         return NULL;
     }

@@ -102,7 +102,7 @@ static int add_preempted(struct dry *y, const struct task *t) {
     c->service = t->service->name;
     c->node = t->node->name;
     c->text = describe_printf(&y->d, "for %s; it %s%s", preemption_left_for(t),
-                              goes_on ? "goes on on node " : "waits for room",
+                              goes_on ? "moves to node " : "waits for capacity",
                               goes_on ? next->node->name : "");
     y->m.changes[y->m.n_changes++] = c;
     return c->name && c->text ? 0 : -ENOMEM;
@@ -189,12 +189,12 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     char key[TENANT_FULL_MAX];
     const char *app = entry_of(s, stream, (const void *) req, &apply, &e, key);
     if (!app) {
-        bus_fail(stream, -EINVAL, "the request says nothing");
+        bus_fail(stream, -EINVAL, "the dry run request is empty");
         return;
     }
     int64_t began_ns = clock_mono_ns();
     if (tenant_len(app) && !has_turn(&s->dry_runs, app, began_ns)) {
-        bus_fail(stream, -EAGAIN, "there was a dry run just now: ask again");
+        bus_fail(stream, -EAGAIN, "dry runs are rate limited; retry");
         return;
     }
     struct err why = {0};
@@ -203,7 +203,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     int r = applies ? tenants_isolate(&s->state, apply.app, &why) : 0;
     if (!r) r = apply_admits(&s->state, e.what_case, write_of(&e), &why);
     if (r < 0) {
-        bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory" : why.text);
+        bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
         return;
     }
     r = foresee(&s->state, sched_now_ms(s), &e, app, &copy, &why);
@@ -218,7 +218,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     if (r == 0)
         bus_answer_pb(stream, &y.m.base);
     else
-        bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory for the answer" : why.text);
+        bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
     arena_fini(&y.d.arena);
     state_fini(&copy);
     if (tenant_len(app)) took_turn(&s->dry_runs, app, began_ns);

@@ -108,8 +108,8 @@ static int check_share(const struct sched *s, const char *app, struct err *why) 
     }
     if (own < shares_one(API_EVENTS_MAX) && all < shares_all(API_EVENTS_MAX)) return 0;
     return err_say(why, -EBUSY,
-                   "%zu clients of tenant %.*s read events already; one has room for %zu, all for "
-                   "%zu",
+                   "%zu clients of tenant %.*s are already reading events; the limit is %zu per "
+                   "tenant, %zu for all tenants",
                    own, (int) tenant_len(app) - 1, app, shares_one(API_EVENTS_MAX),
                    shares_all(API_EVENTS_MAX));
 }
@@ -125,7 +125,7 @@ void api__events(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     }
     struct follow *f = mem_zalloc(sizeof *f);
     if (!f) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *f = (struct follow){.sched = s, .stream = stream, .follow = r->follow};

@@ -32,12 +32,12 @@ static int resolve(const struct state *s, const Orlop__ExecRequest *r, const str
     *ret = svc ? told_container(svc, r->slot) : api__container(s, r->app, name);
     if (!*ret && !svc) return names_unknown(s, r->app, name, err);
     if (*ret && r->slot && (*ret)->slot != r->slot)
-        return err_say(err, -ENOENT, "%s is one container: it has no replica %u", name, r->slot);
+        return err_say(err, -ENOENT, "%s is a single container and has no replica %u", name,
+                       r->slot);
     if (*ret && (*ret)->status.state == ORLOP__TASK_STATE__RUNNING) return 0;
     struct schedule schedule;
     if (svc && jobs_schedule(svc, &schedule))
-        return err_say(err, -ENOENT, "%s is a job: name one of its runs, as `orlop ps` lists them",
-                       name);
+        return err_say(err, -ENOENT, "%s is a job; specify one of its runs from `orlop ps`", name);
     if (svc && r->slot)
         return err_say(err, -ENOENT, "%s-%s-%u is not running", tenant_bare(r->app), name, r->slot);
     return err_say(err, -ENOENT,
@@ -49,7 +49,8 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     struct err err = {0};
     const struct task *t;
     if (r->privileged && tenant_len(r->app)) {
-        bus_fail(stream, -EPERM, "a tenant must not have a privileged exec: it leads to the node");
+        bus_fail(stream, -EPERM,
+                 "tenants cannot use privileged exec, because it gives access to the node");
         return;
     }
     if (resolve(&s->state, r, &t, &err) < 0) {
@@ -57,7 +58,7 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
         return;
     }
     if (rule_paused(t)) {
-        bus_fail(stream, -EBUSY, "service %s is paused: `orlop unpause %s` lets it go on",
+        bus_fail(stream, -EBUSY, "service %s is paused; resume it with `orlop unpause %s`",
                  t->service->name, t->service->name);
         return;
     }

@@ -81,16 +81,17 @@ static void on_client_writable(void *ctx, struct bus_stream *stream) {
 }
 
 static void on_client_slow(uv_timer_t *t) {
-    bus_fail(((struct gathering *) t->data)->g.client, -ETIMEDOUT, "the answer is read too slowly");
+    bus_fail(((struct gathering *) t->data)->g.client, -ETIMEDOUT,
+             "the client is reading the response too slowly");
 }
 
 static void complete(struct gathering *x) {
     x->complete = true;
     ensure(uv_timer_start(&x->timer, on_client_slow, GATHER_READ_MS, 0) == 0);
     if (x->g.arena.over)
-        bus_fail(x->g.client, -E2BIG, "this is too much for one answer: ask node by node");
+        bus_fail(x->g.client, -E2BIG, "the response is too large; query one node at a time");
     else if (x->g.arena.exhausted)
-        bus_fail(x->g.client, -EAGAIN, "there is no memory for the answer now: ask again");
+        bus_fail(x->g.client, -EAGAIN, "out of memory for the response; retry");
     else
         on_client_writable(x, NULL);
 }
@@ -166,7 +167,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
     of = sched_payer(s, of);
     if (!share_is_free(&s->gatherings, of, GATHERINGS_MAX / 2, shares_one(GATHERINGS_MAX)) ||
         !has_bytes(s, of, s->for_onlooker)) {
-        bus_fail(stream, -EAGAIN, "too many figures are asked for at once: ask again");
+        bus_fail(stream, -EAGAIN, "too many concurrent metrics requests; retry");
         return NULL;
     }
     struct gathering *x = mem_zalloc(sizeof *x);
@@ -181,7 +182,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
         bus_stream_accept(stream, &client, x);
         if ((x->g.ctx = arena_alloc(&x->g.arena, ops->size))) return &x->g;
     }
-    bus_fail(stream, -ENOMEM, "no memory");
+    bus_fail(stream, -ENOMEM, "out of memory");
     return NULL;
 }
 

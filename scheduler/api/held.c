@@ -16,14 +16,13 @@ int held_enter(struct sched *s, struct held_place *p, const char *app, struct er
         own += *other->tenant && tenant_same(other->tenant, p->tenant);
     }
     if (all >= API_HELD_MAX)
-        return err_say(why, -EAGAIN, "%zu requests wait for news already: ask again", all);
+        return err_say(why, -EAGAIN, "too many open watches (%zu); retry", all);
     if (*p->tenant && (own >= shares_one(API_HELD_MAX) || tenants >= shares_all(API_HELD_MAX)))
-        return err_say(
-            why, -EAGAIN,
-            "%zu requests of tenant %.*s wait for news already; one has room for %zu, all "
-            "for %zu: ask again",
-            own, (int) tenant_len(app) - 1, app, shares_one(API_HELD_MAX),
-            shares_all(API_HELD_MAX));
+        return err_say(why, -EAGAIN,
+                       "too many open watches (%zu) for tenant %.*s; the limit is %zu per tenant, "
+                       "%zu for all tenants; retry",
+                       own, (int) tenant_len(app) - 1, app, shares_one(API_HELD_MAX),
+                       shares_all(API_HELD_MAX));
     list_add_tail(&s->held, &p->link);
     return 0;
 }

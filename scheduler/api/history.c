@@ -84,15 +84,15 @@ static int check_history(const struct state *s, const Orlop__UsageHistoryRequest
                          struct err *why) {
     bool machines = q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES;
     if ((unsigned) q->by > ORLOP__USAGE_HISTORY_REQUEST__BY__NODES)
-        return err_say(why, -EINVAL, "`by` is none that this version knows");
+        return err_say(why, -EINVAL, "unsupported value of `by`");
     if (tenant_len(q->app) && (machines || *q->node))
-        return err_say(why, -EPERM, "nodes are of the whole cluster, not of a tenant");
+        return err_say(why, -EPERM, "node metrics are not available to tenants");
     if (machines && (*q->app || *q->service || q->slot))
-        return err_say(why, -EINVAL, "the figures of nodes are of no app");
+        return err_say(why, -EINVAL, "node metrics cannot be filtered by app, service or replica");
     if (strlen(q->service) > CHECK_NAME_MAX)
-        return err_say(why, -ENOENT, "there is no service of so long a name");
+        return err_say(why, -ENOENT, "no such service: the name is too long");
     if (*q->node && !state_node(s, q->node))
-        return err_say(why, -ENOENT, "there is no node %.64s", q->node);
+        return err_say(why, -ENOENT, "no such node: %.64s", q->node);
     return 0;
 }
 

@@ -111,9 +111,9 @@ static void on_worker_asks(void *ctx, struct bus_conn *c, struct bus_stream *str
     bool borne = method == ORLOP__METHOD__FOR_BEARER;
     if (!borne && method != ORLOP__METHOD__TOKEN_SHOW && method != ORLOP__METHOD__TOKEN_EXCHANGE &&
         method != ORLOP__METHOD__TOKEN_END)
-        bus_fail(stream, -ENOKEY, "this needs a token");
+        bus_fail(stream, -ENOKEY, "an API token is required");
     else if (borne && add_lease(p, stream, body, len) < 0)
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
         api_conn_ops.request(p->sched, c, stream, method, body, len);
 }
@@ -136,7 +136,7 @@ static int open_desk(struct http_port *p, const char *dir, const int *listener, 
 }
 
 static void log_trouble(const struct err *err) {
-    log_error("http.port", "err=\"%s\" next=\"without it\"", err->text);
+    log_error("http.port", "err=\"%s\" next=\"continue without this port\"", err->text);
 }
 
 /* --- plain, on this machine ------------------------------------------------------------------ */
@@ -165,12 +165,13 @@ static int listen_plain(struct http_port *p, struct err *err) {
     uint16_t port = 0;
     if (!str_empty(wish) && str_eq(wish, "off")) return 0;
     if (!str_empty(wish)) rest = listen_read_wish(wish, &port);
-    if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP is a port of 127.0.0.1, or off");
+    if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP must be a port number or 'off'");
     int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "create %s", dir);
     int fd = port ? listen_on_loopback(port) : listen_as_before(dir, &port);
     if (fd == -EADDRINUSE && str_empty(wish))
-        return err_say(err, fd, "ports %d to %d of 127.0.0.1 are taken: set ORLOP_HTTP to another",
+        return err_say(err, fd,
+                       "ports %d to %d on 127.0.0.1 are in use; set ORLOP_HTTP to a free port",
                        HTTP_PORT_LOWEST, HTTP_PORT_USUAL);
     if (fd < 0) return err_set(err, fd, "listen on 127.0.0.1:%u", port);
     r = open_desk(p, dir, &fd, &p->plain, err);
@@ -258,7 +259,7 @@ static int update_given(struct http_port *p, struct err *err) {
     int r = read_given(p, &next, err);
     if (r < 0 && !p->face.tls.listen) return r;
     if (r < 0) {
-        log_warn("http.port", "err=\"%s\" next=\"the certificate of before\"", err->text);
+        log_warn("http.port", "err=\"%s\" next=\"keep the previous certificate\"", err->text);
         return 0;
     }
     tls_contexts_fini(&p->face.tls);
@@ -296,7 +297,7 @@ static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
                       sizeof on); /* who is gone leaves its place */
     auto_free struct tls_client *k = mem_zalloc(sizeof *k);
     if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
-    if (!k || !k->pipe) return err_set(err, -ENOMEM, "take a client");
+    if (!k || !k->pipe) return err_set(err, -ENOMEM, "accept a connection");
     k->port = p;
     k->came_ms = clock_mono_ms();
     list_add_tail(&p->shaking, &steal_ptr(&k)->link);
@@ -312,9 +313,9 @@ static void on_tls_coming(uv_poll_t *h, int status, int events) {
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
     keep_watch(p);
-    if ((fd < 0 ? err_set(&err, -errno, "take a client") : add_tls_client(p, fd, &err)) == 0)
+    if ((fd < 0 ? err_set(&err, -errno, "accept a connection") : add_tls_client(p, fd, &err)) == 0)
         return;
-    log_warn("http.port", "err=\"%s\" next=\"the next one in a second\"", err.text);
+    log_warn("http.port", "err=\"%s\" next=\"accept again in 1 s\"", err.text);
     (void) uv_poll_stop(h);
 }
 
@@ -326,7 +327,7 @@ static int choose_certificate(struct http_port *p, const char *names, struct err
         snprintf(p->tls_name, sizeof p->tls_name, "%.*s", (int) strcspn(names + 1, ","), names + 1);
     if (r < 0 || (str_empty(cert) && str_empty(key))) return r;
     if (str_empty(cert) || str_empty(key))
-        return err_say(err, -EINVAL, "ORLOP_HTTPS_CERT and ORLOP_HTTPS_KEY go together");
+        return err_say(err, -EINVAL, "ORLOP_HTTPS_CERT and ORLOP_HTTPS_KEY must be set together");
     p->cert_file = cert;
     p->key_file = key;
     return update_given(p, err);
@@ -336,11 +337,12 @@ static int listen_secure(struct http_port *p, const char *wish, struct err *err)
     char dir[PATHS_FULL_MAX];
     uint16_t port;
     const char *names = listen_read_wish(wish, &port);
-    if (!names) return err_say(err, -EINVAL, "ORLOP_HTTPS is PORT[,NAME...], as 7443");
+    if (!names)
+        return err_say(err, -EINVAL, "ORLOP_HTTPS must be PORT[,NAME...], for example 7443");
     int r = choose_certificate(p, names, err);
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "https", dir), 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "create %s", dir);
     auto_fd int fd = listen_everywhere(port);
     if (fd < 0) return err_set(err, fd, "listen on port %u", port);
     r = open_desk(p, dir, NULL, &p->secure, err);
@@ -389,7 +391,7 @@ void http_port_answer(struct sched *s, struct bus_stream *stream, const Protobuf
     struct http_port *p = s->http;
     (void) req;
     if (!p) {
-        bus_fail(stream, -EAGAIN, "the scheduler is ending");
+        bus_fail(stream, -EAGAIN, "the scheduler is shutting down");
         return;
     }
     open_plain(p);
@@ -399,7 +401,7 @@ void http_port_answer(struct sched *s, struct bus_stream *stream, const Protobuf
     m.tls_name = p->tls_name;
     m.trouble = p->secure_trouble.text;
     if (p->secure && !signs)
-        m.trouble = (char *) (uintptr_t) "HTTPS has no certificate before 'orlop init'";
+        m.trouble = (char *) (uintptr_t) "HTTPS has no certificate; run 'orlop init' first";
     if (p->plain_trouble.code) m.trouble = p->plain_trouble.text;
     bus_answer_pb(stream, &m.base);
 }

@@ -115,8 +115,8 @@ static int check_one(void *ctx, const Orlop__Service *d, const char *image, cons
     const struct check *c = ctx;
     if (map_get(&c->may, digest)) return 0;
     return err_say(why, -EPERM,
-                   "service %s: no registry has given tenant %s image %.200s: `orlop up` asks for "
-                   "it, with the tenant's own login",
+                   "service %s: tenant %s has no verified access to image %.200s; `orlop up` "
+                   "verifies it with the tenant's registry credentials",
                    d->name, c->tenant, image);
 }
 
@@ -126,7 +126,7 @@ int image_given_check(const struct sched *s, const Orlop__App *app, char *const 
     struct check c = {.tenant = app->tenant};
     if (!t) return 0; /* of nobody: the log says so */
     int r = collect(s, t, &c.may);
-    r = r < 0 ? err_say(why, r, "no memory")
+    r = r < 0 ? err_say(why, r, "out of memory")
               : tenants_images(app, only, n_only, check_one, &c, why);
     map_fini(&c.may);
     return r;

@@ -126,7 +126,7 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const char *node
                     const ProtobufCMessage *req, const char *name, const char *tenant) {
     struct arrival *w = mem_alloc(sizeof *w);
     if (!w) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *w = (struct arrival){.sched = s, .method = method, .full = *name ? full_name(name) : NULL};
@@ -341,7 +341,7 @@ static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, u
     }
     if (w && w->req && (w->name || !name)) return w;
     waiting_free(w);
-    bus_fail(stream, -ENOMEM, "no memory");
+    bus_fail(stream, -ENOMEM, "out of memory");
     return NULL;
 }
 
@@ -356,11 +356,10 @@ static void on_found(void *ctx, struct bus_stream *stream, const struct route_re
     struct waiting *w = ctx;
     const char *node = found->node;
     if (stream && tells_password(w, node))
-        bus_fail(
-            stream, -EPERM,
-            "only %s has it, and is no scheduler's machine, so it is not told your login: 'orlop "
-            "image save' and 'orlop image import' bring the image here",
-            node);
+        bus_fail(stream, -EPERM,
+                 "the image is only on worker node %s, which is not trusted with your registry "
+                 "credentials; copy it here with 'orlop image save' and 'orlop image import'",
+                 node);
     else if (stream && node && w->kind && !route_trusts(w->sched, node))
         w->kind->plain(w->sched, stream, node, w->req);
     else if (stream)

@@ -31,7 +31,7 @@ static bool has_failed(struct saving *x, struct bus_stream *stream, const struct
     if (stream && r->node) return false;
     if (stream)
         bus_fail(stream, r->err.code && r->err.code != -EBUSY ? r->err.code : -EAGAIN,
-                 "image %s is checked and saved by node %s: %s", x->name, x->node,
+                 "cannot verify and save image %s on node %s: %s", x->name, x->node,
                  r->err.code ? r->err.text : "it is not connected");
     saving_free(x);
     return true;
@@ -63,8 +63,7 @@ static void on_resolved(void *ctx, struct bus_stream *stream, const struct route
     if (m->all_platforms && !route_trusts(x->sched, r->node) &&
         image_names_entry(x->sched, x->name, &x->arena, &name) && str_eq(name.node, r->node)) {
         bus_fail(stream, -ENOTSUP,
-                 "only %s has all platforms of %s, and is no scheduler's machine: pull it on one "
-                 "that is",
+                 "only worker node %s has all platforms of %s; pull the image on a scheduler node",
                  r->node, x->name);
         saving_free(x);
         return;
@@ -106,7 +105,8 @@ void image_save_checked(struct sched *s, struct bus_stream *stream, const char *
     }
     if (!trusted) {
         bus_fail(stream, -EAGAIN,
-                 "what %s has is checked and saved by a scheduler's node, and none is connected",
+                 "images from worker node %s must be verified on a scheduler node, and none is "
+                 "connected",
                  plain);
         return;
     }
@@ -121,6 +121,6 @@ void image_save_checked(struct sched *s, struct bus_stream *stream, const char *
         go_on(x, stream);
         return;
     }
-    bus_fail(stream, -ENOMEM, "no memory");
+    bus_fail(stream, -ENOMEM, "out of memory");
     saving_free(x);
 }

@@ -20,7 +20,7 @@ bool job_words_status(struct arena *a, const struct service *svc, Orlop__Service
         snprintf(text, sizeof text, "next run at %s", at);
     else
         snprintf(text, sizeof text, "its schedule %s",
-                 svc->job.stopped ? "is stopped" : "is about to begin");
+                 svc->job.stopped ? "is stopped" : "is starting");
     out->settled &= svc->job.stopped || svc->job.last_s;
     out->schedule = arena_strdup(a, text);
     return out->schedule != NULL;

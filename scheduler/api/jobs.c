@@ -124,7 +124,7 @@ void api__job_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
         if (a->spec->has_jobs && names_app(r->app, a->name)) ok = add_jobs(&d, a, r->service, &m);
     }
     if (!ok)
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else if (*r->service && !m.n_jobs)
         bus_fail(stream, -ENOENT, "app %.64s has no service %.64s with a schedule",
                  tenant_bare(r->app), r->service);

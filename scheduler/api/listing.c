@@ -208,5 +208,5 @@ void api__container_list(struct sched *s, struct bus_stream *stream,
     if (all && whole)
         answer_whole(s, stream, all, n, r->without_values);
     else if (!all || begin(s, stream, all, n, r->without_values) < 0)
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
 }

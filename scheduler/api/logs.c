@@ -125,8 +125,8 @@ static void drop(struct logs *l) {
     }
     if (l->client)
         bus_fail(l->client, -EBUSY,
-                 "the logs are read too slowly: there is room for %d MiB that wait to be read, and "
-                 "others read logs too",
+                 "the client is reading logs too slowly: the %d MiB buffer shared by all log "
+                 "readers is full",
                  API_LOGS_BYTES >> 20);
 }
 
@@ -168,16 +168,15 @@ static struct logs *slowest(const struct sched *s) {
 static int check_share(const struct sched *s, const char *app, struct err *why) {
     size_t own, all;
     if (s->n_log_readers >= API_LOGS_MAX)
-        return err_say(why, -EBUSY,
-                       "%d clients read logs already, which is as many as there may be",
+        return err_say(why, -EBUSY, "too many clients are reading logs (limit %d); retry later",
                        API_LOGS_MAX);
     if (!tenant_len(app)) return 0;
     (void) group_holds(s, app, &own);
     (void) group_holds(s, NULL, &all);
     if (own >= shares_one(API_LOGS_MAX) || all >= shares_all(API_LOGS_MAX))
         return err_say(why, -EBUSY,
-                       "%zu clients of tenant %.*s read logs already; one has room for %zu, all "
-                       "for %zu",
+                       "%zu clients of tenant %.*s are already reading logs; the limit is %zu per "
+                       "tenant, %zu for all tenants",
                        own, (int) tenant_len(app) - 1, app, shares_one(API_LOGS_MAX),
                        shares_all(API_LOGS_MAX));
     return 0;
@@ -371,7 +370,7 @@ static void note_absent(struct logs *l, const struct node *n) {
     (void) !map_set(&l->absent, n->name, l); /* else it is done again */
     if (name_absent(l, n, names, sizeof names))
         (void) err_say(&l->failed, -EHOSTDOWN,
-                       "node %s is not connected: its lines of %s are missing", n->name, names);
+                       "node %s is not connected: its logs of %s are missing", n->name, names);
 }
 
 /* Who follows goes on with the others. Once for each time that it is down; when the client takes nothing now,
@@ -381,7 +380,7 @@ static void tell_absent(struct logs *l, const struct node *n) {
     Orlop__LogBatch m = ORLOP__LOG_BATCH__INIT;
     if (n->up) (void) map_del(&l->absent, n->name);
     if (n->up || map_get(&l->absent, n->name) || !name_absent(l, n, names, sizeof names)) return;
-    snprintf(text, sizeof text, "node %s is down: its lines of %s are missing until it is back",
+    snprintf(text, sizeof text, "node %s is down: its logs of %s are missing until it is back",
              n->name, names);
     m.notes = notes;
     m.n_notes = 1;
@@ -625,7 +624,7 @@ static void turn(struct sched_waiter *w) {
     forget_gone(l);
     int r = open_sources(l);
     if (r < 0)
-        bus_fail(l->client, r, "no memory for the logs of new tasks");
+        bus_fail(l->client, r, "out of memory");
     else
         merge(l, false);
 }
@@ -650,7 +649,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     struct err why = {0};
     bool in_app = true;
     if (!r->n_services && !state_app(&s->state, r->app))
-        err_say(&why, -ENOENT, "there is no app %s", tenant_bare(r->app));
+        err_say(&why, -ENOENT, "no such app: %s", tenant_bare(r->app));
     for (size_t i = 0; i < r->n_services && !why.code; i++) {
         in_app = in_app && names_has_log(&s->state, r->app, r->services[i], true);
         if (!in_app && !names_has_log(&s->state, r->app, r->services[i], false))
@@ -671,7 +670,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     if (!l || !l->req || uv_timer_init(s->loop, &l->timer) < 0) {
         if (l) arena_fini(&l->arena);
         mem_free(l);
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     l->in_app = in_app;
@@ -691,7 +690,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     if (!e) e = know_read(l, r);
     if (!e) e = open_sources(l);
     if (e == -E2BIG)
-        bus_fail(stream, e, "a request has at most %d names", API_TENANT_NAMES_MAX);
+        bus_fail(stream, e, "a request can contain at most %d names", API_TENANT_NAMES_MAX);
     else if (e < 0)
         bus_fail(stream, e, "the logs cannot be read now");
     else

@@ -41,7 +41,7 @@ static void open_session(struct sched *s, struct bus_stream *stream, const Proto
 static void not_here(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     (void) s;
     (void) req;
-    bus_fail(stream, -ENOSYS, "no scheduler answers this method");
+    bus_fail(stream, -ENOSYS, "schedulers do not serve this method");
 }
 
 /* Method, least role, effect, tenants, who answers, how a node is waited for; request, handler; what follows, answer.

@@ -258,7 +258,7 @@ static void send_text(struct gather *g) {
         if (!r && piece.len) r = bus_send(g->client, piece.data, piece.len);
     }
     if (r < 0)
-        bus_fail(g->client, r, "the answer cannot be sent");
+        bus_fail(g->client, r, "cannot send the response");
     else if (!more)
         bus_end(g->client);
     buf_fini(&piece);
@@ -283,11 +283,11 @@ static void fill_scrape(struct gather *g, const Orlop__MetricsRequest *q) {
 
 static int check_scrape(const struct sched *s, const Orlop__MetricsRequest *q, struct err *why) {
     if (*q->node && q->cluster)
-        return err_say(why, -EINVAL, "`node` and `cluster` are two parts: ask for one of them");
+        return err_say(why, -EINVAL, "`node` and `cluster` are mutually exclusive");
     if (!s->ready && (*q->node || *q->tenant))
-        return err_say(why, -EAGAIN, "no scheduler leads now: ask again");
+        return err_say(why, -EAGAIN, "the cluster has no leader; retry");
     if (*q->node && !*q->tenant && !state_node(&s->state, q->node))
-        return err_say(why, -ENOENT, "there is no node %.64s", q->node);
+        return err_say(why, -ENOENT, "no such node: %.64s", q->node);
     return 0;
 }
 

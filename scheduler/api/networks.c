@@ -27,8 +27,7 @@ void api__network_remove(struct sched *s, struct bus_stream *stream, const Proto
 void api__pools(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__PoolsRequest *r = (const void *) req;
     if (s->state.rules < RULES_POOLS_SET)
-        bus_fail(stream, -ENOTSUP,
-                 "not every scheduler knows other pools yet: upgrade them all first");
+        bus_fail(stream, -ENOTSUP, "cannot change the address pools; upgrade all schedulers first");
     else
         api__write(s, stream, ORLOP__ENTRY__WHAT_POOLS_SET, req, r->request);
 }
@@ -124,7 +123,7 @@ void api__network_list(struct sched *s, struct bus_stream *stream, const Protobu
     }
     if (ok) qsort(m.networks, m.n_networks, sizeof *m.networks, by_name);
     if (!ok)
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else if (*r->name && !m.n_networks)
         bus_fail(stream, -ENOENT, "network %.200s not found", r->name);
     else

@@ -43,7 +43,7 @@ static void explain_stay(const struct state *s, const struct task *t, struct map
     if (stay_ties(t, what))
         err_say(ret, -EBUSY, "%s stays: %s is here%s", name, what, move_hint(t, hint));
     else if (next != t && rule_final(next))
-        err_say(ret, -EBUSY, "%s stays: its successor has failed%s%s", name,
+        err_say(ret, -EBUSY, "%s stays: its replacement has failed%s%s", name,
                 *next->status.reason ? ": " : "", next->status.reason);
     else if ((next == t && plan_moves_to(s, t, &why) < 0) ||
              is_drain_blocked(t->service, moving, &why))
@@ -72,9 +72,9 @@ static int add_stays(const struct state *s, const struct node *n, struct arena *
 static const char *network_of(const struct sched *s, const struct node *n) {
     if (map_len(&s->state.nodes) < 2) return "";
     if (!n->inventory->address && !n->inventory->address6.len)
-        return "out of reach of other nodes: it does not know by which address they reach it";
+        return "unreachable from other nodes: it has no known address";
     if (!n->inventory->wireguard_key.len) return "not encrypted: its kernel has no WireGuard";
-    return "encrypted by WireGuard, to nodes that have it, too";
+    return "encrypted by WireGuard, to nodes that support it";
 }
 
 static int add_notes(const struct state *s, const struct node *n, struct arena *a,
@@ -148,7 +148,7 @@ void api__node_rebalance(struct sched *s, struct bus_stream *stream, const Proto
     struct arena a;
     arena_init(&a, API_BUDGET_BYTES);
     if (rebalance_find(&s->state, &a, &r.moves, &r.n_moves) < 0) {
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     } else if (r.dry_run) {
         Orlop__NodeRebalanceAnswer m = ORLOP__NODE_REBALANCE_ANSWER__INIT;
         m.moves = r.moves;
@@ -182,7 +182,7 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
         m.nodes[m.n_nodes] = &infos[m.n_nodes];
     }
     if (r < 0)
-        bus_fail(stream, r, "no memory for the answer");
+        bus_fail(stream, r, "out of memory");
     else
         bus_answer_pb(stream, &m.base);
     arena_fini(&a);
@@ -208,7 +208,7 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     const Orlop__NodeInspectRequest *r = (const void *) req;
     const struct node *n = state_node(&s->state, r->node);
     if (!n) {
-        bus_fail(stream, -ENOENT, "there is no node %s", r->node);
+        bus_fail(stream, -ENOENT, "no such node: %s", r->node);
         return;
     }
     Orlop__NodeInfo info;
@@ -217,7 +217,7 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     store_look(s->store, &v);
     arena_init(&a, API_BUDGET_BYTES);
     if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(n, &a, &info) < 0)
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
         bus_answer_pb(stream, &info.base);
     arena_fini(&a);

@@ -232,7 +232,7 @@ static void serve_reader(void *ctx, struct bus_stream *stream) {
     while (!e && (!r->greeted || r->read != b->last)) e = send_rows(r);
     if (!e && !r->follow) dismiss(r);
     if (e == -EAGAIN && b->last - r->read > OVERVIEW_GONE_MAX && b->n_gone > OVERVIEW_GONE_MAX)
-        bus_fail(stream, -EAGAIN, "the overview is read too slowly: ask again");
+        bus_fail(stream, -EAGAIN, "the client is reading the overview too slowly; retry");
     if (e < 0 && e != -EAGAIN && e != -EPIPE) bus_fail(stream, e, "the overview cannot be sent");
 }
 
@@ -253,7 +253,7 @@ static void refresh(struct overview *o) {
     list_each_safe (it, &o->readers) {
         struct overview_reader *r = list_entry(it, struct overview_reader, link);
         if (e < 0)
-            bus_fail(r->stream, e, "no memory for the overview");
+            bus_fail(r->stream, e, "out of memory");
         else if (api__leads(o->sched, r->stream))
             serve_reader(r, r->stream);
     }
@@ -324,7 +324,7 @@ void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     if (!o) {
         if (r) held_leave(&r->place);
         mem_free(r);
-        bus_fail(stream, e ? e : -ENOMEM, "%s", why.code ? why.text : "no memory");
+        bus_fail(stream, e ? e : -ENOMEM, "%s", why.code ? why.text : "out of memory");
         return;
     }
     r->of = o;

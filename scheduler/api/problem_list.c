@@ -163,7 +163,7 @@ void api__cluster_status(struct sched *s, struct bus_stream *stream, const Proto
     if (s->ready) (void) refresh_apps(s, q->tenant, 0); /* the background scan covers the rest */
     fill_counts(s, q->tenant, &m);
     if (fill_problems(s, q->tenant, &m) < 0)
-        bus_fail(stream, -ENOMEM, "no memory for the response");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
         bus_answer_pb(stream, &m.base);
     mem_free(m.problems);

@@ -58,12 +58,12 @@ int requests_admit(struct sched *s, const struct scope *q, bool changes, struct 
     struct asker *a = find(s, q->tenant);
     uint32_t limit = requests_limit(t), cost = cost_of(q, changes, limit);
     int64_t now = clock_mono_ns();
-    if (!a) return err_say(why, -EAGAIN, "no memory");
+    if (!a) return err_say(why, -EAGAIN, "out of memory");
     if (!shares_ask(&a->share, limit, cost, now)) {
         tell(s, a, t->name, limit);
         return err_say(why, -EAGAIN,
-                       "tenant %s has asked more than its %u requests a second, of which a change "
-                       "takes %d, and each %d KiB one more: ask again",
+                       "tenant %s exceeded its rate limit of %u requests a second (a write counts "
+                       "as %d, each %d KiB as one more); retry",
                        t->name, limit, REQUESTS_OF_A_CHANGE, REQUESTS_BYTES >> 10);
     }
     (void) shares_count(&a->share, cost, now);
@@ -77,8 +77,7 @@ int requests_begin(struct sched *s, const struct scope *q, struct times_work *w,
     if (wait_ms)
         return err_say(
             why, -EAGAIN,
-            "the requests of tenant %s have had their share of the scheduler's time: ask "
-            "again in %ld s",
+            "requests of tenant %s exceeded their share of scheduler CPU time; retry in %ld s",
             q->tenant, (long) ((wait_ms + 999) / 1000));
     times_begin(w, of);
     return 0;

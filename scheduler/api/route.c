@@ -96,7 +96,7 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
                      down);
         else
             bus_fail(stream, n ? unheard(s, n, method) : -ENOENT,
-                     n ? "node %s is not connected: is its agent running?" : "there is no node %s",
+                     n ? "node %s is not connected: is its agent running?" : "no such node: %s",
                      node);
         return NULL;
     }
@@ -114,7 +114,7 @@ static struct bus_stream *join(struct sched *s, struct bus_stream *stream, const
     if (!node) return NULL;
     int r = bus_request_pb(agents_conn(s->agents, node), method, req, &nobody, NULL, &out);
     if (r < 0) {
-        bus_fail(stream, r, "the node takes no more streams now");
+        bus_fail(stream, r, "too many open requests to the node; retry");
         return NULL;
     }
     bus_stream_accept(stream, &nobody, NULL);
@@ -294,7 +294,7 @@ static void wait_for_others(struct round *r) {
     const struct node *n = r->all && is_absent(r->err.code) ? is_awaited(r->sched) : NULL;
     if (n)
         (void) err_say(&r->err, -EAGAIN,
-                       "no node that is connected has it, and %s is not back yet: try again soon",
+                       "not found on any connected node, and %s has not reconnected yet; retry",
                        n->name);
 }
 
@@ -308,9 +308,10 @@ static void tell_silent(struct round *r) {
     if (r->left_out.code && others.code == -ENOENT)
         (void) err_say(&r->err, others.code, "%s; %s", others.text, r->left_out.text);
     if (r->silent && !others.code && !r->answers)
-        (void) err_say(&r->err, -ENOTCONN, "node %s does not answer", r->silent);
+        (void) err_say(&r->err, -ENOTCONN, "node %s is not responding", r->silent);
     if (r->silent && others.code == -ENOENT)
-        (void) err_say(&r->err, others.code, "%s; node %s does not answer", others.text, r->silent);
+        (void) err_say(&r->err, others.code, "%s; node %s is not responding", others.text,
+                       r->silent);
 }
 
 /* Each row may get the name of its node. */
@@ -341,15 +342,14 @@ static int merge_parts(struct round *r) {
         else
             note_error_of(
                 &(struct ask){.round = r, .node = p->node, .plain = true},
-                &(struct err){.code = -EFBIG, .text = "its part is too large for one list"});
+                &(struct err){.code = -EFBIG, .text = "its response is too large to list"});
     }
     return e;
 }
 
 static void answer(struct round *r, struct bus_stream *client) {
     char **left_out = text_of(r->sum, "left_out");
-    if (merge_parts(r) < 0)
-        (void) err_say(&r->err, -ENOMEM, "no memory for the answers of all nodes");
+    if (merge_parts(r) < 0) (void) err_say(&r->err, -ENOMEM, "out of memory");
     if (left_out) *left_out = r->left_out.text;
     tell_silent(r);
     bool failed = r->err.code && (!is_absent(r->err.code) || !r->answers);
@@ -361,7 +361,7 @@ static void answer(struct round *r, struct bus_stream *client) {
     if (failed)
         bus_fail(client, r->err.code, "%s", r->err.text);
     else if (e < 0)
-        bus_fail(client, e, "no memory for the answer");
+        bus_fail(client, e, "out of memory");
     else
         bus_answer_pb(client, r->sum);
 }
@@ -393,16 +393,16 @@ static int admit_answer(const struct ask *a, const uint8_t *body, size_t len, st
     struct round *r = a->round;
     struct map *all = &r->sched->rounds_bytes;
     struct kept *k = arena_alloc(&r->arena, sizeof *k);
-    if (!k) return err_say(why, -ENOMEM, "no memory for its answer");
+    if (!k) return err_say(why, -ENOMEM, "out of memory");
     snprintf(k->key, sizeof k->key, "%.*s/%.*s", TENANT_NAME_MAX, r->share.app, CHECK_NAME_MAX,
              a->node);
     uintptr_t before = (uintptr_t) map_get(all, k->key);
     if (before >= PLAIN_BUDGET_BYTES)
-        return err_say(why, -EAGAIN, "too much of its answers is kept now: ask again");
+        return err_say(why, -EAGAIN, "too many of its responses are buffered; retry");
     k->bytes = bytes_when_read(r, body, len);
-    if (!k->bytes) return err_say(why, -EBADMSG, "its answer cannot be read");
+    if (!k->bytes) return err_say(why, -EBADMSG, "malformed response");
     if (map_set(all, k->key, (void *) (before + k->bytes)) < 0)
-        return err_say(why, -ENOMEM, "no memory for its answer");
+        return err_say(why, -ENOMEM, "out of memory");
     k->next = r->kept;
     r->kept = k;
     return 0;
@@ -419,7 +419,7 @@ static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     int e = one ? 0 : -ENOMEM;
     if (one && r->kind->counts && !r->kind->counts(r->sched, r->req, one, a->node)) {
         struct err none = {0};
-        (void) err_say(&none, -ENOENT, "what %s says of it is not what the cluster knows", a->node);
+        (void) err_say(&none, -ENOENT, "the response of %s contradicts the cluster state", a->node);
         note_error(r, &none);
         return;
     }
@@ -435,7 +435,7 @@ static void take_answer(struct ask *a, const uint8_t *body, size_t len) {
     r->answers++;
     if (!r->by || (!a->plain && !route_trusts(r->sched, r->by))) r->by = a->node;
     if (!e && r->kind->done) r->kind->done(r->sched, r->req, one, a->node);
-    if (e) (void) err_say(&r->err, e, "no memory for the answers of all nodes");
+    if (e) (void) err_say(&r->err, e, "out of memory");
     if (r->kind->first || e) {
         r->err = e ? r->err : (struct err){0};
         serve(r);
@@ -467,7 +467,7 @@ static void look_for_silent(uv_timer_t *t) {
         if (quick)
             r->silent = a->node;
         else if (!a->answered)
-            note_error_of(a, &(struct err){.code = -ETIMEDOUT, .text = "it does not answer"});
+            note_error_of(a, &(struct err){.code = -ETIMEDOUT, .text = "not responding"});
         bus_cancel(a->stream);
     }
 }
@@ -563,9 +563,10 @@ static bool admits(const struct sched *s, struct bus_stream *stream, const Proto
                    const char *of, bool is_list) {
     size_t most = is_list ? ROUTE_TENANT_LIST_BYTES : ROUTE_TENANT_BYTES;
     if (protobuf_c_message_get_packed_size(req) > most)
-        bus_fail(stream, -E2BIG, "what a tenant asks of all nodes has at most %zu KiB", most >> 10);
+        bus_fail(stream, -E2BIG, "a tenant's request to all nodes is limited to %zu KiB",
+                 most >> 10);
     else if (is_list && !share_is_free(&s->rounds, of, ROUTE_LISTS_MAX, ROUTE_LISTS_OF_ONE))
-        bus_fail(stream, -EAGAIN, "too many lists of all nodes are asked for at once: ask again");
+        bus_fail(stream, -EAGAIN, "too many concurrent cluster-wide list requests; retry");
     else
         return true;
     return false;
@@ -578,7 +579,7 @@ static bool admits_onlooker(const struct round *how, struct bus_stream *stream,
     size_t most = quick ? ROUTE_ONLOOKERS_QUICK : ROUTE_ONLOOKERS_SLOW;
     snprintf(ret, TENANT_NAME_MAX, "%s", quick ? "quick" : "slow");
     if (share_count(&how->sched->rounds, ret).app < most) return true;
-    bus_fail(stream, -EAGAIN, "viewers and containers ask all nodes too much at once: ask again");
+    bus_fail(stream, -EAGAIN, "too many cluster-wide requests from viewers and containers; retry");
     return false;
 }
 
@@ -604,7 +605,7 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     if (!r || prepare(r, req, only, here) < 0) {
         if (r) arena_fini(&r->arena);
         mem_free(r);
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
         if (how->then) how->then(how->ctx, NULL, &(struct route_result){0});
         return;
     }

@@ -27,9 +27,9 @@ enum { ROUTE_MOMENT_MAX = 32, GIVEN_WARN_S = 14 * 86400 };
 static const char *proxy_trouble(struct describe *d, const char *node) {
     const struct node *n = state_node(d->s, node);
     const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, node) : NULL;
-    if (!n) return "there is no such node any more";
+    if (!n) return "the node was removed";
     if (!n->up) return "the node is down";
-    if (n->inventory->rules < RULES_ROUTES) return "its Orlop is too old for routes";
+    if (n->inventory->rules < RULES_ROUTES) return "its Orlop version is too old for routes";
     if (p && *p->fault) return p->fault;
     if (!p || !p->idx) return "it has not started yet";
     const Orlop__Routing *r = routing_settings(d->s)->routing;
@@ -88,16 +88,16 @@ static char *acme_trouble(struct describe *d, Orlop__RouteInfo *m) {
     if (!how) return NULL;
     if (!*routing_settings(d->s)->routing->acme_server)
         return describe_printf(d,
-                               "%s, and there is no ACME server to ask: `orlop route set --acme "
-                               "letsencrypt` names one; or give it a `certificate`",
+                               "%s, and no ACME server is configured; run `orlop route set --acme "
+                               "letsencrypt`, or set the route's `certificate`",
                                how);
     if (c && c->refusals)
         return describe_printf(d,
-                               "%s, and the last try to get one has failed: %s; the next is at %s, "
-                               "or at once after `orlop route retry`",
+                               "%s, and the last ACME order failed: %s; next attempt at %s, or run "
+                               "`orlop route retry`",
                                how, c->last->refusal,
                                moment_text(routing_due_ms(d->s, m->route->host) / 1000, next));
-    return valid ? NULL : describe_printf(d, "%s: the ACME server is being asked for one", how);
+    return valid ? NULL : describe_printf(d, "%s: requesting one from the ACME server", how);
 }
 
 static bool gets_requests(const struct serving *v, const struct task *t) {
@@ -137,9 +137,10 @@ static bool is_walled_in(const struct service *svc) {
 static char *route_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
     const char *tenant = svc->app->spec->app->tenant;
     if (!routes_is_allowed(d->s, tenant, r->host))
-        return describe_printf(d, "tenant %s does not have that host any more", tenant);
+        return describe_printf(d, "tenant %s may no longer use that host name", tenant);
     if (!routing_settings(d->s)->routing->n_nodes)
-        return describe_printf(d, "no node serves routes: `orlop route set --node NAME` names one");
+        return describe_printf(d,
+                               "no node serves routes: `orlop route set --node NAME` selects one");
     if (is_walled_in(svc)) return describe_printf(d, "all networks of the service are internal");
     return some_proxy_serves(d) ? NULL : describe_printf(d, "no proxy serves it");
 }
@@ -181,7 +182,7 @@ static void add_proxy_lines(struct describe *d, struct route_lines *l, bool of_t
         if (!trouble) continue;
         l->trouble = true;
         l->v[l->n++] = describe_printf(d, "the proxy on node %s: %s", r->nodes[i],
-                                       of_tenant ? "it is not well" : trouble);
+                                       of_tenant ? "it is unhealthy" : trouble);
     }
 }
 
@@ -197,8 +198,8 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
     if (def->n_routes) add_proxy_lines(d, ret, *svc->app->spec->app->tenant);
     /* Labels that nobody serves are as they always were. */
     if (*def->unread_labels) {
-        ret->v[ret->n++] =
-            describe_printf(d, "its labels for Traefik give it no route: %s", def->unread_labels);
+        ret->v[ret->n++] = describe_printf(d, "cannot convert its Traefik labels to a route: %s",
+                                           def->unread_labels);
         ret->trouble |= proxies > 0;
     }
     for (size_t i = 0; i < def->n_routes; i++) {
@@ -207,7 +208,7 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
         ret->trouble |= *m->trouble && (proxies || !m->route->of_labels);
         ret->v[ret->n++] = *m->trouble
                                ? describe_printf(d, "%s: %s", m->url, m->trouble)
-                               : describe_printf(d, "%s leads to port %u", m->url, m->route->port);
+                               : describe_printf(d, "%s routes to port %u", m->url, m->route->port);
     }
     return !d->arena.exhausted;
 }
@@ -282,7 +283,7 @@ void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufC
         (tenant_len(r->app) || list_proxies(&l.d, &l.m)))
         bus_answer_pb(stream, &l.m.base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&l.d.arena);
 }
 

@@ -23,14 +23,15 @@ static int tenant_of(const struct sched *s, const struct bus_peer *peer, const c
         peer->bears ? identities_bearer(&s->state, peer->key, 0) : NULL;
     *ret = token ? token->tenant : row && !peer->bears ? row->tenant : "";
     if (!of_tenant || **ret) return 0;
-    return err_say(why, s->ready ? -EKEYREVOKED : -EAGAIN, "%s is not known here", peer->name);
+    return err_say(why, s->ready ? -EKEYREVOKED : -EAGAIN, "%s is not known to this scheduler",
+                   peer->name);
 }
 
 static int unwrap(struct arena *a, struct scope *ret, struct err *why) {
     const Orlop__ForTenant *m =
         arena_unpack(a, &orlop__for_tenant__descriptor, ret->body, ret->len);
     if (!m || !*m->tenant || strlen(m->tenant) >= sizeof ret->tenant)
-        return err_say(why, -EBADMSG, "the request does not decode");
+        return err_say(why, -EBADMSG, "malformed request");
     snprintf(ret->tenant, sizeof ret->tenant, "%s", m->tenant);
     ret->own = m->own;
     ret->method = m->method;
@@ -48,7 +49,7 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
     /* Whose word it is that the tenant itself asks, can use up its shares. */
     if (peer->role != ROLE_SCHEDULER && peer->role != ROLE_NONE) ret->own = false;
     if (*own && *ret->tenant && !str_eq(own, ret->tenant))
-        return err_say(why, -ESRCH, "there is no tenant %s", ret->tenant);
+        return err_say(why, -ESRCH, "no such tenant: %s", ret->tenant);
     if (*own) {
         snprintf(ret->tenant, sizeof ret->tenant, "%s", own);
         ret->own = true;
@@ -58,12 +59,13 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
     if (may == TENANTS_IGNORED) *ret->tenant = 0;
     if (!*ret->tenant) return 0;
     if (s->ready && !tenants_find(&s->state, ret->tenant))
-        return err_say(why, -ESRCH, "there is no tenant %s", ret->tenant);
+        return err_say(why, -ESRCH, "no such tenant: %s", ret->tenant);
     if (may == TENANTS_MAY || (!*own && may == TENANTS_BY_ADMIN)) return 0;
-    return err_say(why, -EPERM,
-                   *own ? "this is for the cluster's administrators; you are in as one of tenant %s"
-                        : "this is of the whole cluster, not of tenant %s: leave out --tenant",
-                   ret->tenant);
+    return err_say(
+        why, -EPERM,
+        *own ? "this operation is for the cluster's administrators; you are a user of tenant %s"
+             : "this operation applies to the whole cluster, not to tenant %s; omit --tenant",
+        ret->tenant);
 }
 
 /* --- the request ----------------------------------------------------------------------------- */
@@ -92,15 +94,17 @@ static int check_counts(const Orlop__App *app, struct err *why) {
     if (app->n_services <= CHECK_SERVICES_MAX && most <= LIMIT_SERVICE_MOUNTS &&
         all <= CHECK_TENANT_MENTIONS)
         return 0;
-    return err_say(why, -EINVAL,
-                   "an app of tenant %s has at most %d services, with %d mounts each and %d in all",
-                   app->tenant, CHECK_SERVICES_MAX, LIMIT_SERVICE_MOUNTS, CHECK_TENANT_MENTIONS);
+    return err_say(
+        why, -EINVAL,
+        "an app of tenant %s can have at most %d services, with %d mounts each and %d in total",
+        app->tenant, CHECK_SERVICES_MAX, LIMIT_SERVICE_MOUNTS, CHECK_TENANT_MENTIONS);
 }
 
 static int fill_manifest(const char *tenant, Orlop__App *app, struct arena *a, struct err *why) {
     if (!app) return 0; /* whoever has it says so */
     if (*app->tenant && !str_eq(app->tenant, tenant))
-        return err_say(why, -EPERM, "the app names tenant %.64s, and you do not act for it",
+        return err_say(why, -EPERM,
+                       "the app belongs to tenant %.64s, but the request is not for that tenant",
                        app->tenant);
     app->tenant = arena_strdup(a, tenant);
     if (!app->tenant) return -ENOMEM;
@@ -121,9 +125,10 @@ static int fill(const char *tenant, ProtobufCMessage *req, struct arena *a, stru
         return fill_run(tenant, (void *) req, a, why);
     char **whose = text(req, "tenant"), **app = text(req, "app");
     if (*tenant && !whose && !app && !is_nobodys(req)) /* it would reach what is another's */
-        return err_say(why, -EPERM, "this is of the whole cluster, not of tenant %s", tenant);
+        return err_say(why, -EPERM, "this operation applies to the whole cluster, not to tenant %s",
+                       tenant);
     if (app && strlen(*app) >= TENANT_FULL_MAX) /* who waits for news of it is kept with it */
-        return err_say(why, -ENOENT, "there is no app of so long a name");
+        return err_say(why, -ENOENT, "no such app: the name is too long");
     if (whose && !(*whose = arena_strdup(a, tenant))) return -ENOMEM;
     if (app && *tenant && !(*app = arena_strdup(a, tenant_full(tenant, *app, full))))
         return -ENOMEM;

@@ -16,7 +16,7 @@ static const Orlop__Snap *snapshot_named(const struct sched *s, struct bus_strea
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m =
         strchr(name, '@') ? NULL : snaps_find(&s->state, tenant_full(tenant, name, key));
-    if (!m) bus_fail(stream, -ENOENT, "there is no snapshot %.160s", name);
+    if (!m) bus_fail(stream, -ENOENT, "no such snapshot: %.160s", name);
     return m;
 }
 
@@ -81,7 +81,7 @@ void api__snapshot_copy(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__SnapCopyRequest *r = (const void *) req;
     const Orlop__Snap *m = snapshot_named(s, stream, r->tenant, r->name);
     if (m && !snap_copy_is_target(r->to))
-        bus_fail(stream, -EINVAL, "a copy goes to a node, or to " SNAP_COPY_STORE "SECRET");
+        bus_fail(stream, -EINVAL, "the destination must be a node or " SNAP_COPY_STORE "SECRET");
     else if (m)
         copying_begin(s->snapshots, m, r->to, stream);
 }

@@ -36,10 +36,10 @@ static const Orlop__Snap *find_snapshot(const struct state *s, const char *app, 
     const Orlop__Snap *m = strchr(name, '@') ? NULL : snaps_find(s, tenant_beside(app, name, key));
     if (m && names_app(app, m->app)) return m;
     if (m)
-        err_say(why, -ENOENT, "snapshot %s is of app %s, not of %s", name, tenant_bare(m->app),
+        err_say(why, -ENOENT, "snapshot %s belongs to app %s, not to %s", name, tenant_bare(m->app),
                 tenant_bare(app));
     else
-        err_say(why, -ENOENT, "there is no snapshot %.160s", name);
+        err_say(why, -ENOENT, "no such snapshot: %.160s", name);
     return NULL;
 }
 
@@ -50,7 +50,7 @@ void api__snapshot_create(struct sched *s, struct bus_stream *stream, const Prot
     struct create_order o = {
         .services = &service, .name = r->name, .id = id_of_request(r->request), .stream = stream};
     int e = o.id ? choice_subject(&s->state, r->app, r->subject, &o.app, &service, &o.slot, &why)
-                 : err_say(&why, -EINVAL, "the request has no id of its client");
+                 : err_say(&why, -EINVAL, "missing or invalid request ID");
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
         return;
@@ -71,7 +71,7 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
     for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));)
         if (names_app(r->app, m->app))
             LISTS_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, false));
-    if (a.exhausted) err_say(&why, -ENOMEM, "no memory for the answer");
+    if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
     if (why.code)
         bus_fail(stream, why.code, "%s", why.text);
     else
@@ -95,7 +95,7 @@ static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const char *node = w->fills[i]->node;
         if (map_get(&asked, node)) continue;
-        if (map_set(&asked, node, s) < 0) sched_die("no memory");
+        if (map_set(&asked, node, s) < 0) sched_die("out of memory");
         r = sweeps_admit(s->snapshots, node, w->app, why);
     }
     map_fini(&asked);
@@ -116,7 +116,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     begin.undo = r->undo;
     begin.accept = r->accept;
     if (r->undo + r->accept + (*r->snapshot != 0) != 1) {
-        err_say(&why, -EINVAL, "a rollback has a snapshot, or is undone, or is accepted");
+        err_say(&why, -EINVAL, "a rollback needs exactly one of --snapshot, --undo and --accept");
     } else if (*r->snapshot && !is_answered(&s->state, r->request)) {
         const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
         if (m && rollback_plan(&a, &s->state, m, &begin, &why) == 0 &&

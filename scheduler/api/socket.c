@@ -13,7 +13,7 @@
 #include "runtime/base/str.h"
 #include "scheduler/state/rules.h"
 
-static const char ended[] = "the container that asks has ended, or has no docker.sock";
+static const char ended[] = "the calling container has exited, or has no docker.sock";
 
 /* --- who has the right ----------------------------------------------------------------------- */
 
@@ -54,7 +54,7 @@ static void grant_free(void *ctx) {
 
 static int grant(struct sched *s, struct bus_stream *stream, const char *task, struct err *why) {
     struct grant *g = mem_zalloc(sizeof *g);
-    if (!g) return err_say(why, -ENOMEM, "no memory");
+    if (!g) return err_say(why, -ENOMEM, "out of memory");
     *g = (struct grant){.waiter.turn = grant_turn, .state = &s->state, .stream = stream};
     snprintf(g->task, sizeof g->task, "%s", task);
     sched_add_waiter(s, &g->waiter);
@@ -68,18 +68,19 @@ static int check_method(const struct task *t, const struct method *m, struct err
     Orlop__Service__DockerApi has = t->def->def->docker_api;
     const char *app = t->service->app->name;
     if (m->need != NEED_READ && m->need != NEED_WRITE)
-        return err_say(why, -EPERM, "this is not for containers");
+        return err_say(why, -EPERM, "containers cannot call this method");
     if (has == ORLOP__SERVICE__DOCKER_API__APP && !socket__app_may(m->number))
         return err_say(why, -EPERM,
-                       "service %s has `docker_api: app`: it may look at the containers of app %s, "
-                       "start, stop, scale and enter them, and nothing else",
+                       "service %s has `docker_api: app`: it may only inspect, start, stop, scale "
+                       "and exec into the containers of app %s",
                        t->service->name, tenant_bare(app));
     if (has != ORLOP__SERVICE__DOCKER_API__APP && has != ORLOP__SERVICE__DOCKER_API__ALL &&
         m->need != NEED_READ)
-        return err_say(why, -EPERM, "service %s has `docker_api: read`: it may only look",
+        return err_say(why, -EPERM, "service %s has `docker_api: read`: access is read-only",
                        t->service->name);
     if (tenant_len(app) && m->tenants != TENANTS_MAY)
-        return err_say(why, -EPERM, "this is of the whole cluster, not of tenant %.*s",
+        return err_say(why, -EPERM,
+                       "this operation applies to the whole cluster, not to tenant %.*s",
                        (int) tenant_len(app) - 1, app);
     return 0;
 }
@@ -94,7 +95,7 @@ static void answer_none(struct sched *s, struct bus_stream *stream, const Protob
 static void answer_absent(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     (void) s;
     (void) req;
-    bus_fail(stream, -ENOENT, "there is none of this name");
+    bus_fail(stream, -ENOENT, "no such object");
 }
 
 const struct method *socket_unseen(uint32_t method) {
@@ -126,14 +127,14 @@ static int find_method(const struct sched *s, const struct task *t, struct scope
     if (!sees_values && q->method == ORLOP__METHOD__APP_SPEC)
         q->method = ORLOP__METHOD__APP_OUTLINE;
     const struct method *m = method_find(s->methods, q->method);
-    if (!m) return err_say(why, -ENOSYS, "the scheduler does not know method %u", q->method);
+    if (!m) return err_say(why, -ENOSYS, "the scheduler does not support method %u", q->method);
     int r = check_method(t, m, why);
     if (r < 0 && (*ret = socket_unseen(q->method))) {
         *why = (struct err){0};
         return 0;
     }
     if (r == 0 && !sees_values && (r = blank_mark(a, m->request, q)) < 0)
-        return err_say(why, r, "the request does not decode");
+        return err_say(why, r, "malformed request");
     *ret = m;
     return r;
 }
@@ -142,16 +143,16 @@ int socket_let_in(struct sched *s, struct bus_stream *stream, const struct bus_p
                   struct scope *q, struct arena *a, const struct method **ret, struct err *why) {
     int r = roles_check(s, peer, NEED_NODE, why);
     if (r < 0) return r;
-    if (!s->ready) return err_say(why, -EAGAIN, "another scheduler leads now: ask again");
+    if (!s->ready) return err_say(why, -EAGAIN, "the leader has changed; retry");
     const Orlop__ForTask *m = arena_unpack(a, &orlop__for_task__descriptor, q->body, q->len);
-    if (!m) return err_say(why, -EBADMSG, "the request does not decode");
+    if (!m) return err_say(why, -EBADMSG, "malformed request");
     const struct task *t = holder(&s->state, m->task);
     if (!t || !roles_speaks_for(peer, t->node->name)) return err_say(why, -EPERM, "%s", ended);
     /* Its machine was demoted, or given it by older rules. */
     if (t->def->for_managers && roles_check(s, peer, NEED_WRITE, NULL) < 0)
         return err_say(why, -EPERM,
-                       "service %s has `docker_api: all`, and node %s is no scheduler: the "
-                       "constraint `node.id == %s` allows that",
+                       "service %s has `docker_api: all`, but %s is a worker node; add the "
+                       "constraint `node.id == %s` to allow that",
                        t->service->name, t->node->name, t->node->name);
     const char *app = t->service->app->name;
     *q = (struct scope){

@@ -39,7 +39,7 @@ static const char *own_way_out(const Orlop__App *app, const Orlop__Service *d) {
     const char *what = check_opens_node(d);
     if (what) return what;
     if (docker_socket_wanted(d) && d->docker_api != ORLOP__SERVICE__DOCKER_API__APP)
-        return "a docker.sock that shows more";
+        return "a docker.sock with wider access";
     return has_outside_volume(app, d) ? "a volume that is not the app's own" : NULL;
 }
 
@@ -77,7 +77,8 @@ static int check_no_way_out(const struct asker *k, const Orlop__App *app, const 
                             struct err *why) {
     const char *what = way_out(app, d);
     if (!what) return 0;
-    return err_say(why, -EPERM, "service %s has `docker_api: app`, and %s leads out of it: by %s",
+    return err_say(why, -EPERM,
+                   "service %s has `docker_api: app`, but %s has access outside the app through %s",
                    k->own->service->name, d->name, what);
 }
 
@@ -94,18 +95,18 @@ static bool is_own(const struct asker *k, const struct task *t) {
 }
 
 static int absent(const struct asker *k, const char *name) {
-    return err_say(k->why, -ENOENT, "there is no container %.64s", name);
+    return err_say(k->why, -ENOENT, "no such container: %.64s", name);
 }
 
 static int set_text(const struct asker *k, char **field, const char *text) {
     *field = arena_strdup(k->arena, text);
-    return *field ? 0 : err_say(k->why, -ENOMEM, "no memory");
+    return *field ? 0 : err_say(k->why, -ENOMEM, "out of memory");
 }
 
 /* *APP, which may say none, is its own. */
 static int own_app(const struct asker *k, char **app) {
     if (*tenant_bare(*app) && !str_eq(*app, k->app))
-        return err_say(k->why, -ENOENT, "there is no app %.64s", tenant_bare(*app));
+        return err_say(k->why, -ENOENT, "no such app: %.64s", tenant_bare(*app));
     *app = k->app;
     return 0;
 }
@@ -132,8 +133,8 @@ static int own_container(const struct asker *k, char **app, char **task) {
                                     : check_no_way_out(k, t->spec->app, t->def->def, k->why);
     if (r == 0 && t != k->own && sees_way_out(t))
         r = err_say(k->why, -EPERM,
-                    "service %s has `docker_api: app`, and %s leads out of it: by a container "
-                    "that shares its PID namespace",
+                    "service %s has `docker_api: app`, but %s has access outside the app through a "
+                    "container that shares its PID namespace",
                     k->own->service->name, t->service->name);
     if (r == 0) r = own_app(k, app);
     return r < 0 ? r : set_text(k, task, t->id);
@@ -209,7 +210,8 @@ static int show_usage(const struct asker *k, void *req) {
 static int change_life(const struct asker *k, void *req) {
     Orlop__AppLifeRequest *r = req;
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME)
-        return err_say(k->why, -EPERM, "service %s has `docker_api: app`: it gives no names",
+        return err_say(k->why, -EPERM,
+                       "service %s has `docker_api: app`: it cannot rename containers",
                        k->own->service->name);
     return own_app(k, &r->app); /* its names are looked for there alone */
 }
@@ -230,7 +232,7 @@ static int exec(const struct asker *k, void *req) {
     Orlop__ExecRequest *r = req;
     if (r->privileged)
         return err_say(k->why, -EPERM,
-                       "service %s has `docker_api: app`: a privileged exec leads to the node",
+                       "service %s has `docker_api: app`: privileged exec is not allowed",
                        k->own->service->name);
     return own_container(k, &r->app, &r->task);
 }

@@ -245,7 +245,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__AppSta
     size_t len = strlen(r->app) + 1;
     struct held *h = mem_zalloc(sizeof *h + len);
     if (!h) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     struct err why = {0};

@@ -346,7 +346,7 @@ void api__image_prune(struct sched *s, struct bus_stream *stream, const Protobuf
     struct arena a;
     arena_init(&a, API_BUDGET_BYTES);
     if (api__images_to_keep(&a, s, &q) < 0)
-        bus_fail(stream, -ENOMEM, "no memory for the list of images that apps name");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
         route_all(s, stream, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &kind);
     arena_fini(&a);
@@ -399,7 +399,7 @@ void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufC
                                            .sift = sift_usage};
     const Orlop__TaskUsageRequest *r = (const void *) req;
     if (*r->tenant && !are_own(&s->state, r)) {
-        bus_fail(stream, -ENOENT, "one of these containers is not there");
+        bus_fail(stream, -ENOENT, "one of the requested containers does not exist");
         return;
     }
     route_all(s, stream, ORLOP__METHOD__TASK_USAGE, req, &kind);
@@ -559,7 +559,7 @@ static bool give_up(struct sched *s, struct bus_stream *stream, const ProtobufCM
     e.volume = r->name;
     if (!g || sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, on_given_up, g) < 0) {
         mem_free(g);
-        bus_fail(stream, -EAGAIN, "the scheduler cannot take this now: nothing was done");
+        bus_fail(stream, -EAGAIN, "the scheduler cannot accept changes now; nothing was changed");
         return true;
     }
     *g = (struct giving_up){.sched = s, .stream = stream, .proposed = true};
@@ -621,7 +621,7 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
     if (swaps_check_volume(&s->state, r.name, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else if (user)
-        bus_fail(stream, -EBUSY, "volume %s is kept: app %s uses it", tenant_bare(r.name),
+        bus_fail(stream, -EBUSY, "cannot remove volume %s: app %s uses it", tenant_bare(r.name),
                  tenant_bare(user->name));
     else if (down)
         bus_fail(stream, -EHOSTDOWN,
@@ -630,7 +630,8 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
                  tenant_bare(r.name), down->name, down->name);
     else if (busy)
         bus_fail(stream, -EBUSY,
-                 "volume %s is used by a task of node %s; --node removes another node's",
+                 "volume %s is in use by a container on node %s; use --node to remove it from "
+                 "another node",
                  tenant_bare(r.name), busy->name);
     else if (*r.node)
         route_some(s, stream, r.node, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);

@@ -106,7 +106,7 @@ void api__tenant_list(struct sched *s, struct bus_stream *stream, const Protobuf
     const char *only = *r->name ? r->name : r->tenant;
     bool others = *r->tenant && !str_eq(only, r->tenant);
     if (*only && (others || !tenants_find(&s->state, only))) {
-        bus_fail(stream, -ENOENT, "there is no tenant %.64s", only);
+        bus_fail(stream, -ENOENT, "no such tenant: %.64s", only);
         return;
     }
     arena_init(&a, API_BUDGET_BYTES);
@@ -120,6 +120,6 @@ void api__tenant_list(struct sched *s, struct bus_stream *stream, const Protobuf
     if (ok)
         bus_answer_pb(stream, &m.base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
 }

@@ -65,6 +65,6 @@ void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     if (ok)
         bus_answer_pb(stream, &m.base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
 }

@@ -28,9 +28,9 @@ bool told_down(const struct node *n, int64_t now_ms, char ret[static TOLD_TEXT_M
     *ret = 0;
     if (n->up) return false;
     if (n->returning_idx)
-        snprintf(ret, TOLD_TEXT_MAX, "%s is coming back", n->name);
+        snprintf(ret, TOLD_TEXT_MAX, "%s is reconnecting", n->name);
     else if (n->down_ms && now_ms >= n->down_ms)
-        snprintf(ret, TOLD_TEXT_MAX, "%s is down since %s", n->name,
+        snprintf(ret, TOLD_TEXT_MAX, "%s has been down for %s", n->name,
                  span(now_ms - n->down_ms, since));
     else
         snprintf(ret, TOLD_TEXT_MAX, "%s is down", n->name);
@@ -46,7 +46,7 @@ bool told_unknown(const struct task *t, int64_t now_ms, char ret[static TOLD_TEX
     *ret = 0;
     if (t->node && !rule_final(t) && told_down(t->node, now_ms, ret)) return true;
     if (!t->node || !told_of_backup(t)) return false;
-    snprintf(ret, TOLD_TEXT_MAX, "%s has not been heard since the restore", t->node->name);
+    snprintf(ret, TOLD_TEXT_MAX, "%s has not reported since the restore", t->node->name);
     return true;
 }
 
@@ -84,11 +84,10 @@ bool told_silent_on(const struct task *t, uint32_t port, int64_t now_ms,
     if (now_ms - t->ready_ms < (n || loopback ? TOLD_ELSEWHERE_MS : TOLD_NOWHERE_MS)) return false;
     state_task_name(t, name);
     if (loopback)
-        snprintf(
-            ret, TOLD_TEXT_MAX,
-            "%s listens on %u on its own loopback alone, where nobody else reaches it: it is to "
-            "listen on 0.0.0.0",
-            name, port);
+        snprintf(ret, TOLD_TEXT_MAX,
+                 "%s listens on %u only on its loopback interface, which is unreachable from "
+                 "outside; make it listen on 0.0.0.0",
+                 name, port);
     else
         snprintf(ret, TOLD_TEXT_MAX, "nothing listens on %u in %s%s%s", port, name,
                  n ? "; it listens on " : "", heard);
@@ -102,11 +101,11 @@ bool told_silent(const struct task *t, int64_t now_ms, char ret[static TOLD_TEXT
 const char *told_deaf(const struct task *t, char ret[static TOLD_TEXT_MAX]) {
     char heard[LIMIT_STATUS_PORTS * 8];
     size_t n = list_heard(t, heard, sizeof heard);
-    int len = snprintf(ret, TOLD_TEXT_MAX, "nothing listens on port %u of the new one yet%s%s",
+    int len = snprintf(ret, TOLD_TEXT_MAX, "nothing listens on port %u of the new replica yet%s%s",
                        t->more->silent_ports[0], n ? "; it listens on " : "", heard);
     if (update_is_silent(t))
         snprintf(ret + len, TOLD_TEXT_MAX - (size_t) len,
-                 "; its update fails if that stays so for %d s", UPDATE_SILENT_MS / 1000);
+                 "; the update fails if this lasts for %d s", UPDATE_SILENT_MS / 1000);
     return ret;
 }
 
@@ -147,6 +146,6 @@ const char *told_role(const struct task *t) {
     if (!other) return "";
     if (t->want != ORLOP__WANT__WANT_RUN) return "leaves";
     return rule_newest(t->service->app->state, t->service, t->slot) != t
-               ? "serves until its successor does"
-               : "to follow the one that serves";
+               ? "serving until its replacement is ready"
+               : "replacing the serving container";
 }

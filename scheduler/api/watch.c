@@ -41,7 +41,7 @@ static void answer(struct sched *s, struct bus_stream *stream, const char *app, 
                    bool without_values) {
     const struct task *t = api__spoken_of(&s->state, app, name);
     if (!t) {
-        bus_fail(stream, -ENOENT, "there is no task %s", name);
+        bus_fail(stream, -ENOENT, "no such container: %s", name);
         return;
     }
     struct describe d;
@@ -59,7 +59,7 @@ static void answer(struct sched *s, struct bus_stream *stream, const char *app, 
     if (m.info && m.spec)
         bus_answer_pb(stream, &m.base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&d.arena);
 }
 
@@ -101,7 +101,7 @@ static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskIn
     size_t len = strlen(r->task) + 1, app_len = strlen(r->app) + 1;
     struct held *h = mem_zalloc(sizeof *h + len + app_len);
     if (!h) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     struct err why = {0};

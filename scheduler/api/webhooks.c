@@ -22,7 +22,7 @@ void api__webhook_add(struct sched *s, struct bus_stream *stream, const Protobuf
     const Orlop__WebhookAddRequest *r = (const void *) req;
     for (size_t i = 0; r->webhook && i < r->webhook->n_kinds; i++) {
         if (means_a_kind(r->webhook->kinds[i])) continue;
-        bus_fail(stream, -EINVAL, "no event is of the kind %.64s: `orlop help events` lists them",
+        bus_fail(stream, -EINVAL, "unknown event kind '%.64s'; see `orlop help events`",
                  r->webhook->kinds[i]);
         return;
     }

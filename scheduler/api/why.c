@@ -51,7 +51,7 @@ struct why {
 };
 
 static void say(struct why *w, char *line) {
-    static char more[] = "there is more: `orlop why SERVICE` tells it of one service";
+    static char more[] = "output truncated; run `orlop why SERVICE` for a single service";
     if (!line || w->n == LINES_MAX) return;
     w->lines[w->n] = w->n == LINES_MAX - 1 ? more : line;
     w->n++;
@@ -83,11 +83,11 @@ static void explain_restarts(struct why *w, const struct task *t, const char *na
 static void explain_next(struct why *w, const struct task *t, const char *name) {
     if (t->want != ORLOP__WANT__WANT_RUN || !rule_current(t)) return;
     int64_t left_ms = t->ended_ms + rule_backoff_ms(t) - w->d.now_ms;
-    say(w, describe_printf(&w->d,
-                           "%s: that was attempt %u; the next one follows in %lld s, also after "
-                           "`orlop up` has given up waiting",
-                           name, t->tries + 1,
-                           (long long) (left_ms > 0 ? (left_ms + 999) / 1000 : 0)));
+    say(w,
+        describe_printf(
+            &w->d,
+            "%s: that was attempt %u; retrying in %lld s, even if `orlop up` has stopped waiting",
+            name, t->tries + 1, (long long) (left_ms > 0 ? (left_ms + 999) / 1000 : 0)));
 }
 
 /* A policy that says "again" is not why: its node saw at the start that it will not get better by
@@ -109,7 +109,7 @@ static bool explain_stopped(struct why *w, const struct service *svc, uint32_t s
                    t->more->orders.kill ? "killed by `orlop kill`" : "stopped by `orlop stop`",
                    svc->name));
     else
-        say(w, describe_printf(&w->d, "%s-%s-%u: removed by `orlop rm`; `orlop up` makes it anew",
+        say(w, describe_printf(&w->d, "%s-%s-%u: removed by `orlop rm`; `orlop up` recreates it",
                                tenant_bare(svc->app->name), svc->name, slot));
     return true;
 }
@@ -118,7 +118,7 @@ static bool explain_stopped(struct why *w, const struct service *svc, uint32_t s
 static void explain_preempted(struct why *w, const struct task *t, const char *name) {
     const struct task *victim = preemption_left_for(t) || !t->older ? t : t->older;
     if (preemption_left_for(victim) && victim->node)
-        say(w, describe_printf(&w->d, "%s: had to leave node %s for %s", name, victim->node->name,
+        say(w, describe_printf(&w->d, "%s: evicted from node %s for %s", name, victim->node->name,
                                preemption_left_for(victim)));
 }
 
@@ -139,9 +139,9 @@ static void explain_lost_disk(struct why *w, const struct task *t, const char *n
     if (map_len(&w->d.s->nodes) < 2 || spec_is_global(t->def)) return;
     if (!stay_ties(t, what) || !str_starts(what, "volume ")) return;
     say(w, describe_printf(&w->d,
-                           "%s: it waits for that node. If its disk is lost: `orlop app rollback "
-                           "--snapshot NAME` brings back a copy that is elsewhere; after `orlop "
-                           "node rm --force %s` the volume begins empty",
+                           "%s: waiting for that node. If its disk is lost, `orlop app rollback "
+                           "--snapshot NAME` restores a copy stored elsewhere, or `orlop node rm "
+                           "--force %s` starts with an empty volume",
                            name, t->node->name));
 }
 
@@ -177,9 +177,9 @@ static void explain_task(struct why *w, const struct task *t) {
     if (t->status.state == ORLOP__TASK_STATE__FAILED && !rule_replaceable(t))
         say(w, describe_printf(&w->d, "%s: %s", name,
                                ended_by_policy(t)
-                                   ? "its restart policy says not to start it again"
-                                   : "such a start is not tried again, whatever its restart policy "
-                                     "says: correct it, then `orlop up` or `orlop restart`"));
+                                   ? "its restart policy does not allow a restart"
+                                   : "this start failure is not retried under any restart policy; "
+                                     "fix it, then run `orlop up` or `orlop restart`"));
 }
 
 static void explain_service(struct why *w, const struct service *svc, unsigned depth);
@@ -218,7 +218,8 @@ static void explain_lost(struct why *w, const struct service *svc, unsigned dept
         const struct service *d = map_get(&svc->app->services, wanted->def->depends_on[i]->service);
         if (!d || !is_away(w, d)) continue;
         explain_service(w, d, depth + 1);
-        say(w, describe_printf(&w->d, "%s depends on %s, which does not run", svc->name, d->name));
+        say(w,
+            describe_printf(&w->d, "%s depends on %s, which is not running", svc->name, d->name));
         w->healthy = false;
     }
 }
@@ -231,7 +232,7 @@ static void explain_outdated(struct why *w, const struct service *svc, uint32_t 
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (!how->start_first || !rule_lives(t) || rule_current(t) || rule_is_left(t)) continue;
-        if (update_can_overlap(t, &why)) order = "each when its new one has stood";
+        if (update_can_overlap(t, &why)) order = "each once its replacement is stable";
     }
     say(w, describe_printf(&w->d,
                            "%s: %u replica%s of an older revision to be replaced, %u at a time, %s",
@@ -305,8 +306,8 @@ static void explain_own(struct why *w, const struct service *svc) {
         snprintf(older, sizeof older, "; %u of an older revision serve%s until then",
                  st->older_ready, st->older_ready == 1 ? "s" : "");
     if (st->ended)
-        say(w, describe_printf(&w->d, "%s: ended with 0, %u of %u run", svc->name, st->ready,
-                               st->replicas));
+        say(w, describe_printf(&w->d, "%s: exited with code 0, %u of %u running", svc->name,
+                               st->ready, st->replicas));
     else
         say(w, describe_printf(&w->d, "%s: %u of %u replicas are ready%s", svc->name, st->ready,
                                st->replicas, older));
@@ -330,11 +331,12 @@ static void explain_job(struct why *w, const struct service *job) {
         say(w, describe_printf(&w->d, "%s: %s (%llu skipped in all)", job->name, m->skipped_why,
                                (unsigned long long) m->skipped));
     if (m && m->stopped)
-        say(w, describe_printf(&w->d, "%s: its schedule is stopped; `orlop start %s` lets it go on",
-                               job->name, job->name));
+        say(w,
+            describe_printf(&w->d, "%s: its schedule is stopped; resume it with `orlop start %s`",
+                            job->name, job->name));
     else if (m)
-        say(w, describe_printf(&w->d, "%s: runs by \"%s\" (%s)%s%s", job->name, m->schedule,
-                               m->timezone, *m->next ? ", next at " : "", m->next));
+        say(w, describe_printf(&w->d, "%s: runs on schedule \"%s\" (%s)%s%s", job->name,
+                               m->schedule, m->timezone, *m->next ? ", next at " : "", m->next));
 }
 
 static void explain_scale(struct why *w, const struct service *svc) {
@@ -435,13 +437,13 @@ static void explain_swap(struct why *w, const struct app *a) {
     const char *app = tenant_bare(a->name), *waiting = swapper_waiting(w->snapshots, a->name);
     if (!swap) return;
     if (swap->phase == ORLOP__SWAP__PHASE__FAILED && w->d.now_ms - swap->since_unix_ms < LIMIT_MS)
-        say(w, describe_printf(&w->d, "%s: its last %s was given up: %s", app,
-                               snaps_swap_word(swap), swap->text));
+        say(w, describe_printf(&w->d, "%s: its last %s was aborted: %s", app, snaps_swap_word(swap),
+                               swap->text));
     if (snaps_swap_is_over(swap)) return;
     if (swap->phase != ORLOP__SWAP__PHASE__STARTING)
         say(w, describe_printf(&w->d, "%s: its %s %s%s%s", app, snaps_swap_word(swap),
-                               swap->back ? "is being undone" : "is under way",
-                               *waiting ? ", and " : "", waiting));
+                               swap->back ? "is being undone" : "is in progress",
+                               *waiting ? ", " : "", waiting));
     else if (!w->healthy && !swap->back)
         say(w, describe_printf(
                    &w->d,
@@ -515,7 +517,7 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
 static void explain_limit(struct why *w, const struct events *e, const char *app) {
     const char *text = events_limit(e, app, w->d.now_ms - LIMIT_MS);
     if (text)
-        say(w, describe_printf(&w->d, "tenant %.*s has lately reached its limit of %s",
+        say(w, describe_printf(&w->d, "tenant %.*s recently reached its limit of %s",
                                (int) tenant_len(app) - 1, app, text));
 }
 
@@ -533,7 +535,7 @@ void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage
         m.n_logs = w.n_logs;
         bus_answer_pb(stream, &m.base);
     } else if (!*r->subject) {
-        bus_fail(stream, -ENOENT, "there is no app %s", tenant_bare(r->app));
+        bus_fail(stream, -ENOENT, "no such app: %s", tenant_bare(r->app));
     } else {
         struct err why;
         (void) names_unknown(&s->state, r->app, r->subject, &why);

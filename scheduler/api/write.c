@@ -38,13 +38,13 @@ static void write_closed(void *ctx, struct bus_stream *stream, const struct err 
 static void answer(struct write_call *w) {
     const struct client *c = state_client(&w->sched->state, w->client);
     if (!c || c->number != w->number) {
-        bus_fail(w->stream, -ESTALE, "the client has sent a newer request meanwhile");
+        bus_fail(w->stream, -ESTALE, "superseded by a newer request from the same client");
     } else if (c->err.code) {
         bus_fail(w->stream, c->err.code, "%s", c->err.text);
     } else if (!*w->app || !w->amend(&w->sched->state, w->app, c, w->stream)) {
         int r = bus_send(w->stream, c->answer, c->answer_len);
         if (r < 0)
-            bus_fail(w->stream, r, "the answer cannot be sent");
+            bus_fail(w->stream, r, "cannot send the response");
         else
             bus_end(w->stream);
     }
@@ -69,8 +69,8 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
         answer(w);
     else if (w->stream && status == -ENOSPC)
         bus_fail(w->stream, status,
-                 "the disk with the scheduler's log is full: nothing was done. Stops and removals "
-                 "still work; `orlop system df` shows what uses the space");
+                 "the disk with the scheduler's log is full; nothing was changed. Stops and "
+                 "removals still work; `orlop system df` shows what uses the space");
     else if (w->stream) /* it is done once, whoever is asked again */
         bus_fail(w->stream, -EAGAIN, UNSURE_TEXT);
     times_end(w->sched, &work, TIMES_REQUESTS);
@@ -86,14 +86,13 @@ static int propose(struct write_call *w, Orlop__Entry__WhatCase what, const Prot
     e.app_apply = (void *) (uintptr_t) req; /* all members of the union are pointers to messages */
     const char *tenant = apply_tenant_of(&e, buf);
     /* An entry names its tenant by name alone, and the backup may have another one of that name, or none. */
-    if (*tenant && s->restoring)
-        return err_say(why, -EAGAIN, "a backup is being restored: ask again");
+    if (*tenant && s->restoring) return err_say(why, -EAGAIN, "a backup is being restored; retry");
     if (!times_depart(s, tenant_full(tenant, "", w->whose)))
-        return err_say(why, -EAGAIN, "%d changes of tenant %s are on their way already: ask again",
+        return err_say(why, -EAGAIN, "%d changes of tenant %s are already in progress; retry",
                        TIMES_CHANGES_MAX, tenant);
     int r = apply_admits(&s->state, what, req, why);
     if (!r && (r = sched_propose(s, list, 1, write_applied, w)) < 0)
-        (void) err_say(why, r, "the scheduler cannot take this now: nothing was done");
+        (void) err_say(why, r, "the scheduler cannot accept changes now; nothing was changed");
     w->proposed = r == 0;
     if (r < 0) times_arrived(s, w->whose);
     return r;
@@ -103,12 +102,12 @@ static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__What
                   const ProtobufCMessage *req, const Orlop__RequestId *id, write_amend amend) {
     static const struct bus_stream_ops ops = {.closed = write_closed};
     if (!id || id->client.len != 16 || id->number == 0 || plan_is_client(id->client.data)) {
-        bus_fail(stream, -EINVAL, "the request has no id of its client");
+        bus_fail(stream, -EINVAL, "missing or invalid request ID");
         return;
     }
     struct write_call *w = mem_zalloc(sizeof *w);
     if (!w) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *w = (struct write_call){.sched = s, .stream = stream, .number = id->number, .amend = amend};
@@ -123,7 +122,7 @@ static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__What
     }
     struct err why = {0};
     int r = propose(w, what, req, &why);
-    if (r < 0) bus_fail(stream, r, "%s", r == -ENOMEM ? "no memory" : why.text);
+    if (r < 0) bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
 }
 
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,

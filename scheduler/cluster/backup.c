@@ -70,7 +70,7 @@ void cluster_backup(struct sched *s, struct bus_stream *stream, const ProtobufCM
     int r = b ? make(&s->state, b) : -ENOMEM;
     if (r < 0) {
         mem_free(b);
-        bus_fail(stream, r, "no memory for a backup");
+        bus_fail(stream, r, "out of memory");
         return;
     }
     bus_stream_accept(stream, &ops, b);
@@ -104,7 +104,7 @@ static void restore_closed(void *ctx, struct bus_stream *stream, const struct er
 static void restore_data(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
     struct restore *r = ctx;
     if (buf_add(&r->data, data, len) < 0)
-        bus_fail(stream, -EFBIG, "no backup is larger than %d MiB", BACKUP_MAX >> 20);
+        bus_fail(stream, -EFBIG, "the backup exceeds the limit of %d MiB", BACKUP_MAX >> 20);
 }
 
 static void restore_applied(void *ctx, int status, uint64_t idx) {
@@ -121,18 +121,18 @@ static void restore_applied(void *ctx, int status, uint64_t idx) {
         bus_answer_pb(r->stream, &m.base);
     else if (r->stream)
         bus_fail(r->stream, status < 0 ? status : -EBADMSG,
-                 status < 0 ? "it is not known whether the backup was restored: look at 'orlop app "
-                              "ls', and ask again"
-                            : "the backup cannot be used: nothing was changed");
+                 status < 0
+                     ? "the result of the restore is unknown; check 'orlop app ls', then retry"
+                     : "the backup cannot be used: nothing was changed");
     restore_free(r);
 }
 
 int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret, struct err *why) {
     struct snapshot_frame frame;
     if (len < sizeof head || memcmp(p, head, sizeof head - 3) != 0)
-        return err_say(why, -EINVAL, "this is no backup of orlop");
+        return err_say(why, -EINVAL, "the file is not an Orlop backup");
     if (memcmp(p, head, sizeof head) != 0)
-        return err_say(why, -EINVAL, "this backup is of a newer version of orlop");
+        return err_say(why, -EINVAL, "the backup was written by a newer version of Orlop");
     if (snapshot_frame_check(p + sizeof head, len - sizeof head, &frame) < 0)
         return err_say(why, -EBADMSG, "the backup is damaged: its checksum or length is wrong");
     ret->data = (uint8_t *) (uintptr_t) p + sizeof head + sizeof frame;
@@ -167,7 +167,7 @@ static void restore_end(void *ctx, struct bus_stream *stream) {
     c = sched_propose_one(r->sched, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_applied, r);
     r->proposed = c == 0;
     r->sched->restoring += r->proposed;
-    if (c < 0) bus_fail(stream, c, "the scheduler cannot take this now: nothing was done");
+    if (c < 0) bus_fail(stream, c, "the scheduler cannot accept changes now; nothing was changed");
 }
 
 void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -177,14 +177,14 @@ void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufC
     size_t apps = map_len(&s->state.apps);
     if (apps && !q->force) {
         bus_fail(stream, -EEXIST,
-                 "there %s %zu app%s here, which a restore would replace: 'orlop restore --force' "
-                 "does so",
+                 "there %s %zu app%s here, which a restore would replace; use 'orlop restore "
+                 "--force' to proceed",
                  apps == 1 ? "is" : "are", apps, apps == 1 ? "" : "s");
         return;
     }
     struct restore *r = mem_zalloc(sizeof *r);
     if (!r) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *r = (struct restore){.sched = s, .stream = stream, .force = q->force};

@@ -54,7 +54,7 @@ void book_save(const struct cluster *c) {
     arena_init(&a, BOOK_BUDGET);
     const Orlop__Members *m = book_members(c, &a);
     if (!m || members_save(c->dir, m, &err) < 0)
-        log_warn("cluster.members", "error=\"%s\"", m ? err.text : "no memory");
+        log_warn("cluster.members", "error=\"%s\"", m ? err.text : "out of memory");
     arena_fini(&a);
 }
 

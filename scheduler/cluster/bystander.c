@@ -38,7 +38,7 @@ static void name_schedulers(const char *dir, struct buf *out) {
     if (members_load(dir, &a, &m, NULL) < 0) m = NULL;
     for (size_t i = 0; m && i < m->n_members; i++)
         buf_printf(out, "%s%s (%s)", i ? ", " : "", m->members[i]->node, m->members[i]->address);
-    if (out->len == 0) buf_puts(out, "nobody knows which");
+    if (out->len == 0) buf_puts(out, "none known");
     arena_fini(&a);
 }
 
@@ -49,10 +49,10 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     (void) c, (void) method, (void) body, (void) len;
     buf_init(&names, ERR_TEXT_MAX);
     name_schedulers(b->dir, &names);
-    bus_fail(
-        stream, -ENOTCONN,
-        "this machine is a node of a cluster. Ask there, or from here with 'orlop context': %s",
-        buf_str(&names));
+    bus_fail(stream, -ENOTCONN,
+             "this is a worker node; run the command on a scheduler, or connect to one with 'orlop "
+             "context': %s",
+             buf_str(&names));
     buf_fini(&names);
 }
 

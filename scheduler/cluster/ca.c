@@ -89,7 +89,7 @@ static void answer_cluster(struct sched *s, struct bus_stream *stream, bool was_
         m.n_members = members->n_members;
         bus_answer_pb(stream, &m.base);
     } else {
-        bus_fail(stream, r, "%s", err.text[0] ? err.text : "no memory for the answer");
+        bus_fail(stream, r, "%s", err.text[0] ? err.text : "out of memory");
     }
     arena_fini(&a);
 }
@@ -99,8 +99,7 @@ void ca_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
     if (identities_ca(&s->state))
         answer_cluster(s, stream, true);
     else
-        bus_fail(stream, -ENOENT,
-                 "this machine is no cluster that others can join: 'orlop init' makes it one");
+        bus_fail(stream, -ENOENT, "the cluster is not initialized; run 'orlop init' first");
 }
 
 /* --- a new CA -------------------------------------------------------------------------------- */
@@ -197,7 +196,7 @@ static int sign_own(const struct cluster *c, const Orlop__StoredPrincipal *self,
 static int write_files(struct init_call *c, struct err *err) {
     const struct cluster *cluster = c->sched->cluster;
     const Orlop__StoredPrincipal *self = identities_find(&c->sched->state, c->node);
-    if (!self) return err_say(err, -EIO, "%s is not in the log", c->node);
+    if (!self) return err_say(err, -EIO, "%s is missing from the cluster state", c->node);
     int r = save_members(c, cluster->dir, err);
     return r < 0 ? r : sign_own(cluster, self, err);
 }
@@ -231,7 +230,7 @@ static void init_applied(void *ctx, int status, uint64_t idx) {
     else if (status == 0)
         go_on(c);
     else if (c->stream)
-        bus_fail(c->stream, status, "this cannot be written now: ask again");
+        bus_fail(c->stream, status, "cannot write to the Raft log now; retry");
     init_free(c);
 }
 
@@ -247,7 +246,7 @@ static int propose_init(struct init_call *c, struct err *err) {
     Orlop__Entry *list[] = {&entries[0], &entries[1]};
     int r = new_ca_init(&ca, NULL, sched_now_ms(s), err);
     if (!r && getrandom(&self.id, sizeof self.id, 0) != sizeof self.id)
-        r = err_set(err, -EIO, "make a number");
+        r = err_set(err, -EIO, "generate a random ID");
     self.name = c->node;
     self.role = (char *) (uintptr_t) role_name(ROLE_SCHEDULER);
     self.key = (ProtobufCBinaryData){sizeof no_key, no_key};
@@ -261,7 +260,8 @@ static int propose_init(struct init_call *c, struct err *err) {
     if (!r) {
         r = sched_propose(s, list, 2, init_applied, c);
         c->proposed = r == 0;
-        if (r < 0) (void) err_say(err, r, "the scheduler cannot take this now: nothing was done");
+        if (r < 0)
+            (void) err_say(err, r, "the scheduler cannot accept changes now; nothing was changed");
     }
     new_ca_fini(&ca);
     return r;
@@ -283,7 +283,8 @@ static int propose_address(struct init_call *c, struct err *err) {
     e.member = &m;
     int r = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_MEMBER, &e, init_applied, c);
     c->proposed = r == 0;
-    return r < 0 ? err_say(err, r, "the scheduler cannot take this now: nothing was done") : 0;
+    return r < 0 ? err_say(err, r, "the scheduler cannot accept changes now; nothing was changed")
+                 : 0;
 }
 
 void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -296,7 +297,7 @@ void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
     }
     struct init_call *c = mem_zalloc(sizeof *c);
     if (!c) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     c->sched = s;
@@ -359,7 +360,7 @@ static void renew_own(struct cluster *c, const Orlop__StoredPrincipal *self) {
     if (!r) ca_hang_up_unknown(c);
     if (!r) c->renewed = true;
     if (r < 0)
-        log_warn("identity.renew", "error=\"%s\" next=\"again in a minute\"", err.text);
+        log_warn("identity.renew", "error=\"%s\" next=\"retry in a minute\"", err.text);
     else
         log_info("identity.renewed", "ca=\"%s\"", identity_info(c->identity)->issuer);
 }
@@ -434,7 +435,7 @@ static void rotate_applied(void *ctx, int status, uint64_t idx) {
     if (c->stream && status == 0)
         answer_cluster(c->sched, c->stream, false);
     else if (c->stream)
-        bus_fail(c->stream, status, "this cannot be written now: see 'orlop ca ls'");
+        bus_fail(c->stream, status, "cannot write to the Raft log now; check 'orlop ca ls'");
     rotate_free(c);
 }
 
@@ -448,7 +449,8 @@ static int propose_rotation(struct rotate_call *c, struct err *err) {
     if (!r) {
         r = sched_propose_one(s, ORLOP__ENTRY__WHAT_CA, &e, rotate_applied, c);
         c->proposed = r == 0;
-        if (r < 0) (void) err_say(err, r, "the scheduler cannot take this now: nothing was done");
+        if (r < 0)
+            (void) err_say(err, r, "the scheduler cannot accept changes now; nothing was changed");
     }
     new_ca_fini(&ca);
     return r;
@@ -464,7 +466,7 @@ void ca_rotate(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     }
     struct rotate_call *c = mem_zalloc(sizeof *c);
     if (!c) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *c = (struct rotate_call){.sched = s, .stream = stream};

@@ -74,7 +74,7 @@ static int expect_key(const struct cluster *c, struct err *err) {
 int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct cluster **ret,
                 struct err *err) {
     struct cluster *c = mem_zalloc(sizeof *c);
-    if (!c) return err_set(err, -ENOMEM, "look at the cluster");
+    if (!c) return err_set(err, -ENOMEM, "load the cluster membership");
     c->sched = s;
     c->ops = &ops;
     c->port_ops = port_ops;
@@ -139,7 +139,7 @@ void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     else if (m && m->id == open->from)
         store_accept(c->sched->store, m->id, stream);
     else if (open->from < c->sched->state.next_member)
-        bus_fail(stream, -EKEYREVOKED, "%s is no scheduler of this cluster any more", name);
+        bus_fail(stream, -EKEYREVOKED, "%s is no longer a scheduler of this cluster", name);
     else
-        bus_fail(stream, -EAGAIN, "%s is not known here yet", name);
+        bus_fail(stream, -EAGAIN, "%s is not known to this scheduler yet", name);
 }

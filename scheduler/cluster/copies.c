@@ -108,7 +108,7 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     c->refused++;
     if (str_eq(c->to, c->had)) *c->had = 0;
     if (err->code == -ENOSYS)
-        snprintf(c->why, sizeof c->why, "%s can keep a copy when it is upgraded", c->to);
+        snprintf(c->why, sizeof c->why, "%s must be upgraded to store a copy", c->to);
     else
         snprintf(c->why, sizeof c->why, "%s", err->text);
     log_warn("image.copy", "image=%s to=%s err=\"%s\"", c->digest, c->to, err->text);
@@ -228,7 +228,7 @@ static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
         return;
     }
     if (c->stream && now_ms - c->asked_ms > COPIES_ANSWER_MS) /* others wait for its place */
-        bus_fail(c->stream, -ETIMEDOUT, "%s has not made a copy in time", c->to);
+        bus_fail(c->stream, -ETIMEDOUT, "the copy to %s timed out", c->to);
     if (!c->on && c->state == KEPT) become(c, WANTED, now_ms); /* nothing keeps a prune from it */
     if (!c->on) return;                                        /* it may be on its way to another */
     if (*c->holder && !str_eq(c->holder, c->on->name)) memcpy(c->had, c->holder, sizeof c->had);
@@ -300,12 +300,12 @@ bool copies_lack(struct copies *c, const struct service *svc, const char *digest
         runs_beside(svc, digest, row->holder))
         return false;
     int n = snprintf(text, ERR_TEXT_MAX,
-                     "its image is on %s alone, and no registry has it: ", row->holder);
+                     "its image is only on %s, and no registry has it: ", row->holder);
     size_t room = ERR_TEXT_MAX - (size_t) n;
     if (*row->why)
         snprintf(text + n, room, "%s", row->why);
     else if (*row->to)
-        snprintf(text + n, room, "%s is to get a copy", row->to);
+        snprintf(text + n, room, "a copy to %s is pending", row->to);
     else
         snprintf(text + n, room, "no other node can keep a copy");
     return true;

@@ -40,7 +40,7 @@ static void pass_on(struct bus_stream *from, struct bus_conn *node, const char *
     bus_stream_accept(from, &nobody, NULL);
     int r = bus_request_pb(node, ORLOP__METHOD__IMAGE_FETCH, &ref.base, &nobody, NULL, &out);
     if (r < 0) {
-        bus_fail(from, -EAGAIN, "the node that has the image takes no more streams now");
+        bus_fail(from, -EAGAIN, "too many open requests to the node that has the image; retry");
         return;
     }
     bus_relay(from, out);
@@ -88,7 +88,7 @@ static bool on_found(void *ctx, const char *node) {
 
 static void fail(struct bus_stream *stream, const char *digest) {
     bus_stream_accept(stream, &nobody, NULL);
-    bus_fail(stream, -ENOENT, "no machine that is up has image %s", digest);
+    bus_fail(stream, -ENOENT, "no available node has image %s", digest);
 }
 
 static void on_over(void *ctx) {
@@ -110,7 +110,7 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
     static const struct find_ops find_ops = {on_found, on_over};
     const Orlop__ImageRef *ref = (const void *) req;
     if (!needs_image_there(s, bus_stream_conn(stream), ref->name)) {
-        bus_fail(stream, -EPERM, "nothing on that node needs image %s", ref->name);
+        bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", ref->name);
         return;
     }
     struct bus_conn *node = runs_somewhere(s, ref->name, stream);
@@ -120,12 +120,13 @@ void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const Proto
     }
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     if (*peer.name && count_searches(s, peer.name) >= FIND_OF_ONE_MAX) {
-        bus_fail(stream, -EAGAIN, "%d images are looked for already: ask again", FIND_OF_ONE_MAX);
+        bus_fail(stream, -EAGAIN, "%d image searches are already in progress; retry",
+                 FIND_OF_ONE_MAX);
         return;
     }
     struct search *q = strlen(ref->name) < FIND_DIGEST_MAX ? mem_zalloc(sizeof *q) : NULL;
     if (!q) {
-        bus_fail(stream, -EINVAL, "that is no digest of an image");
+        bus_fail(stream, -EINVAL, "invalid image digest");
         return;
     }
     q->sched = s;

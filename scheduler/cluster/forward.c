@@ -18,18 +18,20 @@ static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
         heard += v->members[i].role == STORE_VOTER && v->members[i].heard;
     }
     if (c->removed)
-        bus_fail(stream, -EKEYREVOKED,
-                 "this machine is no scheduler of its cluster any more: 'orlop join --again' "
-                 "lets it in");
+        bus_fail(
+            stream, -EKEYREVOKED,
+            "this node is no longer a scheduler of its cluster; rejoin with 'orlop join --again'");
     else if (voters < 2 || !c->identity)
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
     else if (!cluster_is_headless(v))
-        bus_fail(stream, -EAGAIN, "no scheduler leads yet: %u of %u are there and elect one", heard,
+        bus_fail(stream, -EAGAIN,
+                 "the cluster has no leader yet: %u of %u schedulers are electing one", heard,
                  voters);
     else
         bus_fail(stream, -EAGAIN,
-                 "no scheduler leads: %u of %u are heard, %u are needed. What runs goes on; start "
-                 "the others, or see 'orlop recover' when they are lost",
+                 "the cluster has no leader: %u of %u schedulers are reachable, %u are needed. "
+                 "Containers keep running; start the other schedulers, or see 'orlop recover' if "
+                 "they are lost",
                  heard, voters, voters / 2 + 1);
 }
 
@@ -77,7 +79,7 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
     if (c->sched->store) store_look(c->sched->store, &v);
     /* It would be the second time: who asked us took us for the leader. */
     if (bus_conn_peer(bus_stream_conn(stream)).role == ROLE_SCHEDULER) {
-        bus_fail(stream, -EAGAIN, "this scheduler does not lead");
+        bus_fail(stream, -EAGAIN, "this scheduler is not the leader");
         return;
     }
     struct bus_conn *leader = v.leader && v.leader != v.self ? peers_conn(c, v.leader) : NULL;
@@ -88,7 +90,7 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
     if (!has_room(leader, bus_stream_conn(stream)) ||
         !may_pass(c, bus_stream_conn(stream), method, body, len) ||
         bus_request(leader, method, body, len, &nobody, NULL, &out) < 0) {
-        bus_fail(stream, -EAGAIN, "the scheduler that leads takes no more requests now");
+        bus_fail(stream, -EAGAIN, "cannot forward more requests to the leader now; retry");
         return;
     }
     bus_stream_accept(stream, &nobody, NULL);

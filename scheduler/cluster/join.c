@@ -81,7 +81,7 @@ static void welcome(struct join_call *c, const Orlop__StoredPrincipal *p) {
     arena_init(&a, 1 << 20);
     auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
     m.members = (Orlop__Members *) (uintptr_t) book_members(s->cluster, &a);
-    int r = cas && m.members ? 0 : err_set(&err, -ENOMEM, "answer a join");
+    int r = cas && m.members ? 0 : err_set(&err, -ENOMEM, "respond to a join request");
     if (!r) r = sign_issue(&s->state, p, c->request, &cert, &err);
     if (!r && role_of_name(p->role) == ROLE_SCHEDULER) {
         r = seal_key(s->seal, key, &err);
@@ -111,7 +111,7 @@ static void join_applied(void *ctx, int status, uint64_t idx) {
     (void) idx;
     c->proposed = false;
     if (c->stream && status < 0)
-        bus_fail(c->stream, -EAGAIN, "this cannot be written now: ask again");
+        bus_fail(c->stream, -EAGAIN, "cannot write to the Raft log now; retry");
     else if (c->stream)
         try_join(c);
     join_free(c);
@@ -146,8 +146,9 @@ static int may_repeat(const Orlop__StoredPrincipal *p, const Orlop__StoredToken 
                       struct err *why) {
     if (role_of_name(p->role) != ROLE_SCHEDULER || role_of_name(t->role) == ROLE_SCHEDULER)
         return 0;
-    return err_say(why, -EACCES,
-                   "this machine has begun to join as a scheduler, and this token is for none");
+    return err_say(
+        why, -EACCES,
+        "this node started joining as a scheduler, but the token is not a scheduler token");
 }
 
 /* The key is in the log: by this request, or by one that was cut short, whose token may be used up. Else it is
@@ -166,9 +167,9 @@ static void try_join(struct join_call *c) {
     }
     if (!r) r = identities_have_room(s, t->tenant, &err);
     if (!r && ++c->tries > TRIES_MAX)
-        r = err_say(&err, -EAGAIN, "others join at the same time, or there is no room: ask again");
+        r = err_say(&err, -EAGAIN, "too many concurrent joins, or the cluster is full; retry");
     if (!r && (r = propose(c)) < 0)
-        (void) err_say(&err, r, "the scheduler cannot take this now: nothing was done");
+        (void) err_say(&err, r, "the scheduler cannot accept changes now; nothing was changed");
     if (r < 0) bus_fail(c->stream, r, "%s", err.text);
 }
 
@@ -206,7 +207,7 @@ void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     struct err err = {0};
     struct join_call *c = mem_zalloc(sizeof *c);
     if (!c) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *c = (struct join_call){.sched = s, .stream = stream, .keeps_key = q->keeps_key};
@@ -214,7 +215,7 @@ void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     snprintf(c->wanted, sizeof c->wanted, "%s", q->name);
     snprintf(c->request, sizeof c->request, "%s", q->request);
     if (q->secret.len != TOKEN_SECRET_LEN) {
-        bus_fail(stream, -EINVAL, "a token's secret has %d bytes", TOKEN_SECRET_LEN);
+        bus_fail(stream, -EINVAL, "invalid token: the secret must be %d bytes", TOKEN_SECRET_LEN);
         return;
     }
     /* First what is cheap. One that was used may be that of a join that was cut short. */
@@ -223,7 +224,7 @@ void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     if (!t)
         bus_fail(stream, r, "%s", err.text);
     else if (!has_turn(s, t, r < 0))
-        bus_fail(stream, -EAGAIN, "many ask to join with such a token now: ask again");
+        bus_fail(stream, -EAGAIN, "too many join requests with this kind of token; retry");
     else if (cert_request_key(c->request, c->key, &err) < 0)
         bus_fail(stream, -EBADMSG, "%s", err.text);
     else

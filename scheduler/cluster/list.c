@@ -40,7 +40,7 @@ void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     if (s->store) store_look(s->store, &v);
     m.note = (char *) (uintptr_t) cluster_note(&v, text, sizeof text);
     if (fill(s->cluster, &v, &a, &m) < 0)
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
         bus_answer_pb(stream, &m.base);
     arena_fini(&a);
@@ -78,7 +78,7 @@ static void removal_applied(void *ctx, int status, uint64_t idx) {
     if (r->stream && status < 0)
         bus_fail(r->stream, -EAGAIN, UNSURE_TEXT);
     else if (r->stream && state_member(&r->sched->state, r->id))
-        bus_fail(r->stream, -EBUSY, "it is the only scheduler: let another one join first");
+        bus_fail(r->stream, -EBUSY, "cannot remove the only scheduler; add another one first");
     else if (r->stream)
         bus_answer_pb(r->stream, &m.base);
     removal_free(r);
@@ -89,12 +89,12 @@ void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCM
     const Orlop__MemberRemoveRequest *q = (const void *) req;
     const struct member *old = state_member_on(&s->state, q->node);
     if (!old) {
-        bus_fail(stream, -ENOENT, "%s is no scheduler", q->node);
+        bus_fail(stream, -ENOENT, "%s is not a scheduler", q->node);
         return;
     }
     struct removal *r = mem_zalloc(sizeof *r);
     if (!r) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *r = (struct removal){.sched = s, .stream = stream, .id = old->id};
@@ -105,5 +105,5 @@ void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCM
     e.member = &m;
     e.remove = true;
     r->proposed = sched_propose_one(s, ORLOP__ENTRY__WHAT_MEMBER, &e, removal_applied, r) == 0;
-    if (!r->proposed) bus_fail(stream, -EAGAIN, "the scheduler cannot take this now");
+    if (!r->proposed) bus_fail(stream, -EAGAIN, "the scheduler cannot accept changes now");
 }

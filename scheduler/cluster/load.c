@@ -37,7 +37,7 @@ static int open_port(struct cluster *c, struct err *err) {
     struct host_ip ip;
     host_of(self->address, host, &colon);
     if (*colon && str_to_u32(colon + 1, 65535, &port) < 0)
-        return err_say(err, -EINVAL, "%s is no address of a scheduler", self->address);
+        return err_say(err, -EINVAL, "invalid scheduler address '%s'", self->address);
     bool v6 = host_to_ip(host, &ip) && host_is_v6(&ip);
     snprintf(url, sizeof url, "tls://%s:%u", v6 ? "[::]" : "0.0.0.0", port);
     return bus_listen(c->sched->bus, url, c->port_ops, c->sched, &c->listener, err);

@@ -60,7 +60,7 @@ static struct step next_step(const struct state *s, const struct store_view *v) 
 
 static void on_step(void *ctx, int status) {
     struct cluster *c = ctx;
-    if (status < 0) log_info("cluster.change", "error=%d next=\"it is tried again\"", status);
+    if (status < 0) log_info("cluster.change", "error=%d next=\"retry\"", status);
     if (status == 0) members_turn(c);
 }
 
@@ -83,7 +83,7 @@ static void on_proposed(void *ctx, int status, uint64_t idx) {
     struct cluster *c = ctx;
     (void) idx;
     c->proposing = false;
-    if (status < 0) log_info("cluster.members", "error=%d next=\"it is tried again\"", status);
+    if (status < 0) log_info("cluster.members", "error=%d next=\"retry\"", status);
 }
 
 /* `orlop init` has made us the first scheduler of a cluster that others can join. */
@@ -152,7 +152,8 @@ static void hello_applied(void *ctx, int status, uint64_t idx) {
         welcome(h->cluster, h->stream, m);
     else if (h->stream)
         bus_fail(h->stream, status < 0 ? -EAGAIN : -EKEYREVOKED,
-                 status < 0 ? "ask again" : "%s was removed, or there are too many schedulers",
+                 status < 0 ? "cannot update the member list now; retry"
+                            : "%s was removed, or there are too many schedulers",
                  h->node);
     hello_free(h);
 }
@@ -164,7 +165,7 @@ static void propose_hello(struct cluster *c, struct bus_stream *stream, const ch
     Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
     struct hello *h = mem_zalloc(sizeof *h);
     if (!h) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *h = (struct hello){.cluster = c, .stream = stream};
@@ -176,7 +177,7 @@ static void propose_hello(struct cluster *c, struct bus_stream *stream, const ch
     e.member = &member;
     int r = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_MEMBER, &e, hello_applied, h);
     h->proposed = r == 0;
-    if (r < 0) bus_fail(stream, -EAGAIN, "the scheduler cannot take this now");
+    if (r < 0) bus_fail(stream, -EAGAIN, "the scheduler cannot accept changes now");
 }
 
 /* Who has moved is to be found before a leader can write it down: it may be needed for one. */
@@ -206,22 +207,22 @@ void members_hello(struct sched *sched, struct bus_stream *stream, const Protobu
     struct bus_peer who = bus_conn_peer(bus_stream_conn(stream));
     if (m->id && answers_elsewhere(c, who.name, m->address)) {
         bus_fail(stream, -EEXIST,
-                 "another machine is %s: one that was copied from it must join as one of its own "
-                 "(orlop join --again)",
+                 "another node is already named %s; a cloned machine must join with its own "
+                 "identity (orlop join --again)",
                  who.name);
         return;
     }
     note_address(c, who.name, m);
     const struct state *s = &c->sched->state;
     if (m->id && s->n_members && m->id < s->next_member && !state_member(s, m->id)) {
-        bus_fail(stream, -EKEYREVOKED, "%s is no scheduler of this cluster any more", who.name);
+        bus_fail(stream, -EKEYREVOKED, "%s is no longer a scheduler of this cluster", who.name);
         return;
     }
     const struct member *known = state_member_on(s, who.name);
     if (known && known->id == m->id && str_eq(known->address, m->address))
         welcome(c, stream, known);
     else if (!c->sched->ready || s->n_members == 0) /* our own row is the first */
-        bus_fail(stream, -EAGAIN, "this scheduler does not lead");
+        bus_fail(stream, -EAGAIN, "this scheduler is not the leader");
     else
         propose_hello(c, stream, who.name, m);
 }
@@ -267,8 +268,8 @@ static void stand_back(struct cluster *c, const char *why) {
     if (!c->sched->store || c->removed) return;
     store_look(c->sched->store, &v);
     log_error("cluster.removed", "why=\"%s\" next=\"%s\"", why,
-              is_led(&v) ? "there is a leader here: nothing"
-                         : "this scheduler takes no part any more");
+              is_led(&v) ? "ignore it, as this scheduler has a leader"
+                         : "this scheduler stops participating");
     if (is_led(&v)) return;
     c->removed = true;
     store_retire(c->sched->store);

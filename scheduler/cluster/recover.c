@@ -36,22 +36,24 @@ static void list_unnamed(const struct cluster *c, const Orlop__MemberRecoverRequ
 
 static int check(const struct cluster *c, const struct store_view *v,
                  const Orlop__MemberRecoverRequest *q, struct err *why) {
-    if (v->n < 2) return err_say(why, -EINVAL, "there is no other scheduler: nothing is lost");
+    if (v->n < 2) return err_say(why, -EINVAL, "nothing to recover: this is the only scheduler");
     if (v->leader)
-        return err_say(why, -EINVAL, "a scheduler leads: 'orlop node ls' shows who is there");
+        return err_say(why, -EINVAL,
+                       "nothing to recover: the cluster has a leader; see 'orlop node ls'");
     for (size_t i = 0; i < c->n_book; i++)
         if (c->book[i].id != v->self && is_heard(v, c->book[i].id))
-            return err_say(why, -EBUSY, "%s is heard, so it is not lost: end it for good first",
+            return err_say(why, -EBUSY,
+                           "scheduler %s is still reachable; shut it down permanently first",
                            c->book[i].node);
     for (size_t i = 0; i < q->n_lost; i++)
         if (!book_find(c, 0, q->lost[i]) || str_eq(q->lost[i], book_name(c)))
-            return err_say(why, -ENOENT, "%s is no other scheduler", q->lost[i]);
+            return err_say(why, -ENOENT, "%s is not one of the other schedulers", q->lost[i]);
     struct buf names;
     buf_init(&names, ERR_TEXT_MAX);
     list_unnamed(c, q, &names);
     int r = names.len ? err_say(why, -EINVAL,
-                                "this gives up %s for good: name each with --lost if none of them "
-                                "ever comes back",
+                                "this permanently removes %s; if none of them will return, confirm "
+                                "each with --lost",
                                 buf_str(&names))
                       : 0;
     buf_fini(&names);
@@ -66,14 +68,14 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
     int r = check(s->cluster, &v, (const void *) req, &why);
     if (r == 0 && bus_conn_peer(bus_stream_conn(stream)).uid == (uid_t) -1)
         r = err_say(&why, -EPERM,
-                    "a scheduler that hears no others does not know who was removed meanwhile: run "
-                    "'orlop recover' on its machine");
+                    "a scheduler without a quorum cannot check for revoked certificates; run "
+                    "'orlop recover' on its node");
     if (r == 0) r = store_recover(s->store, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
         return;
     }
-    log_warn("cluster.recover", "next=\"the next start is of a cluster of one\"");
+    log_warn("cluster.recover", "next=\"restart as the only scheduler\"");
     bus_answer_pb(stream, &m.base);
     (void) raise(SIGTERM); /* the end in order; the anchor starts the next one */
 }

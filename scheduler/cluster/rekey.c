@@ -28,7 +28,7 @@ static void propose_name(struct cluster *c) {
     e.log_key = (ProtobufCBinaryData){sizeof name, name};
     e.log_key_of = c->rekey.ca;
     int r = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CA, &e, NULL, NULL);
-    if (r < 0) log_debug("log.key", "error=%d next=\"it is tried again\"", r);
+    if (r < 0) log_debug("log.key", "error=%d next=\"retry\"", r);
 }
 
 static void on_told(void *ctx, struct bus_stream *stream, const struct err *err) {
@@ -36,8 +36,7 @@ static void on_told(void *ctx, struct bus_stream *stream, const struct err *err)
     (void) stream;
     if (err->code) c->rekey.failed = true;
     if (err->code && err->code != c->rekey.told) {
-        log_warn("log.key", "error=\"%s\" next=\"the present one stays; it is tried again\"",
-                 err->text);
+        log_warn("log.key", "error=\"%s\" next=\"keep the current key and retry\"", err->text);
         c->rekey.told = err->code;
     }
     if (--c->rekey.open || c->closing) return;
@@ -67,7 +66,7 @@ static const Orlop__StoredPrincipal *next_other(const struct cluster *c, size_t 
 /* One for each CA, however often it is tried. */
 static int make_key(struct cluster *c, const char *ca, struct err *err) {
     if (!str_eq(c->rekey.ca, ca) && getrandom(c->rekey.key, SEAL_KEY_LEN, 0) != SEAL_KEY_LEN)
-        return err_set(err, -EIO, "make a key");
+        return err_set(err, -EIO, "generate a key");
     snprintf(c->rekey.ca, sizeof c->rekey.ca, "%s", ca);
     return seal_add(c->sched->seal, c->rekey.key, err);
 }
@@ -108,7 +107,7 @@ void rekey_turn(struct cluster *c) {
     if (!ca->new_log_key || !c->sched->ready || c->rekey.open || !are_there(c)) return;
     r = make_key(c, ca->name, &err);
     if (r < 0)
-        log_warn("log.key", "error=\"%s\" next=\"the present one stays\"", err.text);
+        log_warn("log.key", "error=\"%s\" next=\"keep the current key\"", err.text);
     else
         tell_all(c);
 }
@@ -124,7 +123,7 @@ void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     if (!r)
         r = m->key.len == SEAL_KEY_LEN && s->seal ? seal_add(s->seal, m->key.data, &err) : -EINVAL;
     if (r < 0)
-        bus_fail(stream, r, "%s", err.code ? err.text : "a key has 32 bytes");
+        bus_fail(stream, r, "%s", err.code ? err.text : "the key must be 32 bytes");
     else
         bus_answer_pb(stream, &yes.base);
 }

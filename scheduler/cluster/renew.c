@@ -124,9 +124,10 @@ static int check_request(const Orlop__StoredPrincipal *p, const char *request, s
     if (!p->only_key.len) return 0;
     int r = cert_request_key(request, key, why);
     if (r < 0 || identities_has_key(p, key)) return r;
-    return err_say(why, -EPERM,
-                   "%s keeps its key: an older release of Orlop cannot renew its certificate",
-                   p->name);
+    return err_say(
+        why, -EPERM,
+        "%s cannot change its key, so an older release of Orlop cannot renew its certificate",
+        p->name);
 }
 
 /* REQUEST "": none is asked for. */
@@ -176,7 +177,7 @@ static void noted(struct renewal *c, int status) {
     const Orlop__StoredPrincipal *p = identities_find(&c->sched->state, c->name);
     c->asked = false;
     if (c->stream && status < 0)
-        bus_fail(c->stream, -EAGAIN, "no certificate can be given now: ask again");
+        bus_fail(c->stream, -EAGAIN, "cannot issue a certificate now; retry");
     else if (c->stream && (!p || p->id != c->id))
         bus_fail(c->stream, -EKEYREVOKED, "%s was removed from this cluster", c->name);
     else if (c->stream)
@@ -202,7 +203,7 @@ static void answer_later(struct sched *s, struct bus_stream *stream,
     static const struct bus_stream_ops there = {.closed = noted_there};
     struct renewal *c = mem_zalloc(sizeof *c);
     if (!c) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     c->sched = s;
@@ -213,7 +214,7 @@ static void answer_later(struct sched *s, struct bus_stream *stream,
     bus_stream_accept(stream, &ops, c);
     int r = s->ready ? propose(s, p, n, noted_here, c) : tell_leader(s, p, n, &there, c);
     c->asked = r == 0;
-    if (r < 0) bus_fail(stream, -EAGAIN, "no scheduler leads yet: ask again");
+    if (r < 0) bus_fail(stream, -EAGAIN, "the cluster has no leader yet; retry");
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
@@ -226,8 +227,8 @@ static void take_note(struct sched *s, struct bus_stream *stream, const struct b
     const Orlop__StoredPrincipal *p = identities_find(&s->state, q->name);
     int r = roles_check(s, peer, NEED_PEER, &why);
     if (!r && (*q->request || n.n_keys > KEYS_SAID_MAX))
-        r = err_say(&why, -EPERM, "a certificate is for who asks for it alone");
-    if (!r && !s->ready) r = err_say(&why, -EAGAIN, "this scheduler does not lead");
+        r = err_say(&why, -EPERM, "a member can only renew its own certificate");
+    if (!r && !s->ready) r = err_say(&why, -EAGAIN, "this scheduler is not the leader");
     if (!r && !p) r = err_say(&why, -EKEYREVOKED, "%s was removed from this cluster", q->name);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
@@ -246,7 +247,8 @@ static int check_pace(struct sched *s, const Orlop__StoredPrincipal *p, struct e
     char who[CERT_NAME_MAX + TENANT_NAME_MAX];
     snprintf(who, sizeof who, "%s %s", p->tenant, *p->tenant ? "" : p->name);
     if (pace_admits(&s->cluster->renewals, who, clock_mono_ns())) return 0;
-    return err_say(why, -EBUSY, "many certificates are renewed now: the present one stays");
+    return err_say(why, -EBUSY,
+                   "too many certificate renewals; the current certificate stays in use");
 }
 
 void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

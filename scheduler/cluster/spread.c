@@ -168,7 +168,7 @@ static void tell(struct taker *t, uint32_t port) {
     m.address = address;
     m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
     t->told = true;
-    if (bus_send_pb(t->stream, &m.base) < 0) bus_fail(t->stream, -ENOMEM, "no memory");
+    if (bus_send_pb(t->stream, &m.base) < 0) bus_fail(t->stream, -ENOMEM, "out of memory");
 }
 
 /* ---- to the node that has it ---- */
@@ -184,7 +184,7 @@ static void on_ready(void *ctx, struct bus_stream *stream, const uint8_t *body, 
     if (m && m->port <= UINT16_MAX && !t->told)
         tell(t, m->port);
     else
-        bus_fail(stream, -EBADMSG, "the answer is malformed");
+        bus_fail(stream, -EBADMSG, "malformed response");
     arena_fini(&a);
 }
 
@@ -210,7 +210,7 @@ static void on_offer_closed(void *ctx, struct bus_stream *stream, const struct e
 
 static void on_offer_silent(uv_timer_t *timer) {
     struct taker *t = timer->data;
-    if (t->offer && !t->told) bus_fail(t->offer, -ETIMEDOUT, "no answer");
+    if (t->offer && !t->told) bus_fail(t->offer, -ETIMEDOUT, "no response");
 }
 
 static int offer(struct taker *t, struct bus_conn *node) {
@@ -251,7 +251,7 @@ static void on_nobody(void *ctx) {
     i->find = NULL;
     list_each (it, &i->takers) {
         struct taker *t = list_entry(it, struct taker, link);
-        if (!t->from) refuse(t, -ENOENT, "no machine that is up has image");
+        if (!t->from) refuse(t, -ENOENT, "no available node has image");
     }
 }
 
@@ -261,7 +261,7 @@ static int ask_all(struct spread_image *i) {
 }
 
 static void look_for_it(struct taker *t) {
-    if (ask_all(t->image) < 0) refuse(t, -ENOENT, "no machine that is up has image");
+    if (ask_all(t->image) < 0) refuse(t, -ENOENT, "no available node has image");
 }
 
 /* One that is known has not given it, and may never do so: who only keeps a copy is not known until he is asked. */
@@ -280,18 +280,18 @@ static void serve(struct taker *t) {
            !(conn = agents_conn(i->sched->agents, from->node)))
         holders_drop(from);
     if (busy) {
-        refuse(t, -EAGAIN, "it is given to others now, by all that have image");
+        refuse(t, -EAGAIN, "no source node is free to send image");
     } else if (!from) {
         look_for_it(t);
     } else if (!(self = holders_add(&i->holders, t->node))) {
-        refuse(t, -ENOMEM, "no memory to look for image");
+        refuse(t, -ENOMEM, "out of memory while locating image");
     } else {
         if (from->failed) look_for_others(i);
         assign(t, from, self);
         if (from->by_scheduler)
             tell(t, 0);
         else if (offer(t, conn) < 0)
-            refuse(t, -EAGAIN, "no more streams now to who has image");
+            refuse(t, -EAGAIN, "too many open requests to the node that has image");
     }
 }
 
@@ -329,21 +329,21 @@ void spread_request(struct sched *s, struct bus_stream *stream, const ProtobufCM
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     forget_old(s->cluster);
     if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= HOLDERS_NODE_MAX) {
-        bus_fail(stream, -EAGAIN, "another scheduler leads now: ask again");
+        bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
     }
     if (!needs_image(s, m->node, m->digest)) {
-        bus_fail(stream, -EPERM, "nothing on that node needs image %s", m->digest);
+        bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", m->digest);
         return;
     }
     struct spread_image *i = image_of(s, m->digest);
     if (i && has_place_already(i, m)) {
-        bus_fail(stream, -EAGAIN, "image %s is on its way to that node already", i->digest);
+        bus_fail(stream, -EAGAIN, "image %s is already being sent to that node", i->digest);
         return;
     }
     struct taker *t = i ? mem_zalloc(sizeof *t) : NULL;
     if (!t) {
-        bus_fail(stream, -EINVAL, "that is no digest of an image");
+        bus_fail(stream, -EINVAL, "invalid image digest");
         return;
     }
     t->image = i;

@@ -22,20 +22,21 @@ const char *cluster_note(const struct store_view *v, char *buf, size_t size) {
     *buf = 0;
     if (cluster_is_headless(v))
         snprintf(buf, size,
-                 "no scheduler leads: %u of %u are heard, %u are needed. This was so when one did; "
-                 "what runs goes on",
+                 "the cluster has no leader: %u of %u schedulers are reachable, %u are needed. "
+                 "This is the last known state; containers keep running",
                  count_votes(v, true), voters, voters / 2 + 1);
     else if (voters == 2)
         snprintf(buf, size,
-                 "2 schedulers vote: when either is lost, nothing can be changed; "
-                 "with a third one, one may be lost");
+                 "2 schedulers vote: losing either one blocks all changes; add a third to tolerate "
+                 "one failure");
     else if (voters % 2 == 0 && voters)
-        snprintf(buf, size, "%u schedulers vote: they survive the loss of %u, as %u would", voters,
+        snprintf(buf, size,
+                 "%u schedulers vote: they tolerate the loss of %u, the same as %u would", voters,
                  voters / 2 - 1, voters - 1);
     else if (learners)
         snprintf(buf, size,
-                 "%u scheduler%s no vote yet: votes are given two at a time, "
-                 "because an even number of them survives no more losses",
+                 "%u scheduler%s no vote yet: voters are added in pairs, because an even number "
+                 "adds no fault tolerance",
                  learners, learners == 1 ? " has" : "s have");
     return buf;
 }

@@ -90,5 +90,5 @@ void group_let_in(const struct paths *p) {
     paths_run(p, "api.sock", path);
     if (chown(p->run, (uid_t) -1, (gid_t) gid) < 0 || chmod(p->run, 0710) < 0 ||
         chown(path, (uid_t) -1, (gid_t) gid) < 0 || chmod(path, 0660) < 0)
-        log_warn("api.group", "error=\"%s\" next=\"root alone uses %s\"", err_text(errno), path);
+        log_warn("api.group", "error=\"%s\" next=\"only root can use %s\"", err_text(errno), path);
 }

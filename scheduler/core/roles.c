@@ -39,17 +39,18 @@ int roles_find(const struct sched *s, const struct bus_peer *p, const Orlop__Sto
                struct err *why) {
     const Orlop__StoredPrincipal *row = identities_row(&s->state, p->name);
     if ((!row && !s->ready) || is_successor(s, p, row))
-        return err_say(why, -EAGAIN, "%s is not known here yet", p->name);
+        return err_say(why, -EAGAIN, "%s is not known to this scheduler yet", p->name);
     if (!row || row->removed_unix_ms || row->id != p->id)
         return err_say(why, -EKEYREVOKED,
-                       "%s was removed from this cluster; a new token lets it in again",
-                       *p->name ? p->name : "who has no certificate");
+                       "%s was removed from this cluster; rejoin with a new token",
+                       *p->name ? p->name : "a client without a certificate");
     if (identities_knows_keys(row) && !identities_has_key(row, p->key))
         return s->ready ? err_say(why, -EKEYREVOKED,
-                                  "the certificate of %s is none that this cluster has given it; a "
-                                  "new token lets it in again",
+                                  "the certificate of %s was not issued by this cluster; rejoin "
+                                  "with a new token",
                                   p->name)
-                        : err_say(why, -EAGAIN, "%s has a key that is not known here yet", p->name);
+                        : err_say(why, -EAGAIN, "the key of %s is not known to this scheduler yet",
+                                  p->name);
     *ret = row;
     return 0;
 }
@@ -100,12 +101,12 @@ int roles_check(const struct sched *s, const struct bus_peer *p, enum roles_need
     if (p->role == ROLE_NONE)
         return err_say(
             why, -EPERM,
-            "only who has joined this cluster may ask, root, or a member of the group orlop");
+            "access requires a cluster certificate, root, or membership of the group orlop");
     enum role role = p->role;
     int r = p->bears ? 0 : check_row(s, p, need, &role, why); /* its token was just looked up */
     if (r < 0 || role_has(role, need)) return r;
     if (need == NEED_PEER && p->role == ROLE_SCHEDULER)
-        return err_say(why, -EKEYREVOKED, "%s is no scheduler any more", p->name);
+        return err_say(why, -EKEYREVOKED, "%s is no longer a scheduler", p->name);
     return err_say(why, -EPERM, "%s has the role %s; this needs %s", p->name, role_name(role),
                    wanted(need));
 }

@@ -32,7 +32,7 @@ int64_t sched_now_ms(struct sched *s) {
 int sched__seal(struct sched *s, uint8_t **data, size_t *len) {
     struct err err = {0};
     int r = s->seal ? seal_close(s->seal, data, len, &err) : 0;
-    if (r < 0) log_warn("log.seal", "error=\"%s\" next=\"it is written as it is\"", err.text);
+    if (r < 0) log_warn("log.seal", "error=\"%s\" next=\"write it unencrypted\"", err.text);
     return r == -ENOMEM ? r : 0;
 }
 
@@ -72,7 +72,7 @@ struct app_work *sched__work_of(struct sched *s, const char *app) {
     struct app_work *w = map_get(&s->apps, app);
     if (w) return w;
     w = mem_zalloc(sizeof *w);
-    if (!w || map_set(&s->apps, app, w) < 0) sched_die("no memory");
+    if (!w || map_set(&s->apps, app, w) < 0) sched_die("out of memory");
     w->wake_ms = INT64_MAX;
     return w;
 }

@@ -48,11 +48,11 @@ static struct row *row_of(struct sched *s, const char *tenant) {
 
 static void tell(struct sched *s, struct row *r, const char *tenant, enum times_kind kind) {
     static const char *const texts[TIMES__COUNT] = {
-        [TIMES_REQUESTS] = "the scheduler's time: its requests have had their share",
-        [TIMES_WAITERS] =
-            "the scheduler's time: who follows its logs or waits for news hears later",
-        [TIMES_PLANS] = "the scheduler's time: its containers are placed and replaced later",
-        [TIMES_SWAPS] = "the scheduler's time: its rollbacks, clones and moves go on later",
+        [TIMES_REQUESTS] = "scheduler CPU time: its requests are throttled",
+        [TIMES_WAITERS] = "scheduler CPU time: its log streams and watches are delayed",
+        [TIMES_PLANS] =
+            "scheduler CPU time: placement and replacement of its containers are delayed",
+        [TIMES_SWAPS] = "scheduler CPU time: its rollbacks, clones and moves are delayed",
     };
     int64_t now = clock_mono_ms();
     if (r->told_ms && now - r->told_ms < TELL_MS) return;

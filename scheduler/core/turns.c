@@ -61,7 +61,7 @@ static void plan_one(struct sched *s, struct plan *p, const char *name, struct a
     size_t before = p->n;
     p->wake_ms = INT64_MAX;
     times_begin(&work, name);
-    if (a && plan_app(p, a) < 0) sched_die("no memory for a plan");
+    if (a && plan_app(p, a) < 0) sched_die("out of memory for a plan");
     times_end(s, &work, TIMES_PLANS);
     w->dirty = p->full;
     w->planned = p->n > before;

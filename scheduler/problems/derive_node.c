@@ -11,10 +11,10 @@ enum {
 void problems_derive_schedulers(const struct problem_sink *to,
                                 const struct scheduler_facts *facts) {
     if (!facts->has_leader)
-        problem_report(
-            to, (struct finding){.kind = PROBLEM_NO_LEADER},
-            "no scheduler leads (%u of %u are reachable): nothing can be changed or rescheduled",
-            facts->n - facts->n_down, facts->n);
+        problem_report(to, (struct finding){.kind = PROBLEM_NO_LEADER},
+                       "the cluster has no leader (%u of %u schedulers are reachable): nothing can "
+                       "be changed or rescheduled",
+                       facts->n - facts->n_down, facts->n);
     struct finding f = {.kind = PROBLEM_SCHEDULER_DOWN,
                         .delay_ms = facts->has_leader ? RECONNECT_MS : 0};
     for (uint32_t i = 0; i < facts->n_down; i++) {

@@ -61,7 +61,7 @@ static struct problem_table *live_table(struct sched *s) {
     problem_table_clear(&p->live);
     for (const struct problem *old; (old = problem_table_next(&p->journal.logged, &at));) {
         struct problem *copy = problem_table_put(&p->live, &old->m);
-        if (!copy) sched_die("no memory for the problem list");
+        if (!copy) sched_die("out of memory for the problem list");
         copy->resolve_ms = clock_mono_ms() + TAKEOVER_MS;
     }
     resolve_deleted_apps(s, &p->live);
@@ -81,7 +81,7 @@ void problems_observe(struct sched *s, const struct change *c) {
     }
     if (c->kind == CHANGE_JOURNAL &&
         journal_apply(&s->problems->journal, c->journal, s->state.now_ms) < 0)
-        sched_die("no memory for the journal");
+        sched_die("out of memory for the journal");
     if (!s->ready) return;
     if (c->kind == CHANGE_APP_DELETED) resolve_app(live_table(s), c->app->name);
     if (c->kind == CHANGE_RESTORED) resolve_deleted_apps(s, live_table(s));
@@ -89,7 +89,7 @@ void problems_observe(struct sched *s, const struct change *c) {
 
 static void add_finding(void *table, const Orlop__Problem *m, int64_t delay_ms) {
     if (problem_table_add(table, m, delay_ms, clock_mono_ms()) < 0)
-        sched_die("no memory for the problem list");
+        sched_die("out of memory for the problem list");
 }
 
 void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
@@ -149,7 +149,7 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
 void problems_refresh_app(struct sched *s, const struct app *a, const struct app_facts *facts) {
     const struct problem_sink to = {add_finding, live_table(s), sched_now_ms(s)};
     if (problems_derive_app(&to, a, facts) < 0)
-        log_warn("problems.derive", "app=%s error=\"no memory\"", a->name);
+        log_warn("problems.derive", "app=%s error=\"out of memory\"", a->name);
     else
         problem_table_end_pass(to.ctx, a->name, clock_mono_ms());
 }

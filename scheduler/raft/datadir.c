@@ -52,7 +52,7 @@ static int make_new(int dirfd, const char *dir, struct err *err) {
 
 int datadir_open(const char *dir, bool *ret_bootstrap, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
-    if (r < 0) return err_set(err, r, "make %s", dir);
+    if (r < 0) return err_set(err, r, "create %s", dir);
     auto_fd int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "open %s", dir);
     auto_free char *text = NULL;
@@ -62,7 +62,7 @@ int datadir_open(const char *dir, bool *ret_bootstrap, struct err *err) {
         return steal_fd(&fd);
     }
     if (r == 0 && !str_eq(text, MARKER_NEW))
-        return err_say(err, -EBADMSG, "%s/" MARKER " is damaged: it should say 'ready'", dir);
+        return err_say(err, -EBADMSG, "%s/" MARKER " is damaged: expected 'ready'", dir);
     if (r < 0 && r != -ENOENT) return err_set(err, r, "read %s/" MARKER, dir);
     /* Who wrote the marker may have been killed before its name was on the disk, where no other file may be first. */
     if (r == 0 && fsync(fd) < 0) return err_set(err, -errno, "sync %s", dir);
@@ -87,7 +87,7 @@ int datadir_member(int dirfd, struct datadir_member *ret, struct err *err) {
     ret->no_entry = text[0] == '+';
     text[strcspn(text, "\n")] = 0;
     if (str_to_u64(text + ret->no_entry, UINT64_MAX, &ret->id) == 0 && ret->id) return 0;
-    return err_say(err, -EBADMSG, MEMBER " is damaged: it should have the member's number");
+    return err_say(err, -EBADMSG, MEMBER " is damaged: expected a Raft member ID");
 }
 
 int datadir_set_member(int dirfd, const struct datadir_member *m, struct err *err) {

@@ -210,7 +210,7 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *data, s
         if (r == 0) return;
         if (r < 0) {
             log_warn("raft.message", "member=%lu error=%d", (unsigned long) i->peer->id, r);
-            bus_fail(stream, r, "a message of Raft is malformed");
+            bus_fail(stream, r, "malformed Raft message");
             return;
         }
         i->peer->heard_ms = clock_mono_ms();
@@ -244,7 +244,7 @@ void links_accept(struct links *l, uint64_t from, struct bus_stream *stream) {
     struct peer *p = find_or_make(l, from);
     struct inlet *i = p && p->n_inlets < LINKS_INLETS ? mem_zalloc(sizeof *i) : NULL;
     if (!i) {
-        bus_fail(stream, -EBUSY, "too many streams of Raft from member %lu", (unsigned long) from);
+        bus_fail(stream, -EBUSY, "too many Raft streams from member %lu", (unsigned long) from);
         return;
     }
     i->peer = p;

@@ -110,7 +110,7 @@ static void tell_saved(struct raftio *io) {
         end_save(io, 0);
     } else if (io->status < 0) {
         if (!io->save_ms)
-            log_warn("log.snapshot", "err=\"%s\" next=\"again each second\"", io->err.text);
+            log_warn("log.snapshot", "err=\"%s\" next=\"retry every second\"", io->err.text);
         io->save_ms = clock_mono_ms() + ROOM_MS;
     }
 }
@@ -356,7 +356,7 @@ int raftio_open(struct raftio *io, uv_loop_t *loop, int dirfd, struct strv *said
     if (r == 0) return 0;
     raftlog_found_fini(&io->found);
     raftlog_close(&io->log);
-    return err_set(err, r, "begin the log's thread");
+    return err_set(err, r, "start the Raft log thread");
 }
 
 void raftio_close(struct raftio *io, void (*closed)(void *ctx), void *ctx) {

@@ -96,8 +96,8 @@ static int load_record(void *ctx, const uint8_t *data, size_t len, struct err *e
             : kind == RECORD_ENTRIES ? load_entries(x, data, len)
                                      : -EBADMSG;
     x->at += storelog_size(len);
-    return r == -EBADMSG ? err_say(err, r, "it does not follow what is before it")
-           : r < 0       ? err_set(err, r, "read it")
+    return r == -EBADMSG ? err_say(err, r, "the record is malformed or out of sequence")
+           : r < 0       ? err_set(err, r, "read the record")
                          : 0;
 }
 
@@ -108,13 +108,13 @@ static int go_back(struct raftlog *l, struct raftlog_found *f, const char *name,
     int r = f->n && f->start <= l->before.index + 1 ? 0 : -EBADMSG;
     if (r == 0 && l->before.index) r = raftlog_read(l->dirfd, &l->before, &f->state);
     if (r < 0)
-        return err_say(err, -EBADMSG, "%s is damaged or gone: checksum or length is wrong", name);
+        return err_say(err, -EBADMSG, "%s is damaged or missing: checksum or length is wrong",
+                       name);
     snprintf(aside, sizeof aside, "damaged-%s", name);
     if (renameat(l->dirfd, name, l->dirfd, aside) < 0 && errno != ENOENT)
-        return err_set(err, -errno, "put %s aside", name);
-    auto_free char *text =
-        mem_printf("%s is damaged or gone: the log goes on from what is older (kept aside as %s)",
-                   name, aside);
+        return err_set(err, -errno, "rename %s", name);
+    auto_free char *text = mem_printf(
+        "%s is damaged or missing: recovering from older data (renamed to %s)", name, aside);
     r = text ? strv_add(said, text) : -ENOMEM;
     raft_free(l->newest.conf.base);
     l->newest = l->before;
@@ -145,10 +145,9 @@ static int check_ends(const struct raftlog *l, struct raftlog_found *f, struct e
 
 static int say_torn(const struct raftlog *l, uint64_t torn, struct strv *said) {
     auto_free char *text =
-        torn ? mem_printf(
-                   "%s: the last write was cut short by a power loss or a kill, and is undone "
-                   "(%" PRIu64 " bytes behind byte %" PRIu64 "; they were never acknowledged)",
-                   raftlog_name, torn, l->file.end)
+        torn ? mem_printf("%s: discarded the last write, which was cut short by a power loss or a "
+                          "kill (%" PRIu64 " bytes at offset %" PRIu64 ", never acknowledged)",
+                          raftlog_name, torn, l->file.end)
              : NULL;
     return torn ? text ? strv_add(said, text) : -ENOMEM : 0;
 }

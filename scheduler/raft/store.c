@@ -12,8 +12,7 @@
 #include "store_internal.h"
 
 void store__fail(const char *why) {
-    log_error("log.write",
-              "error=\"%s\" next=\"the process ends, the next one reads what is there\"", why);
+    log_error("log.write", "error=\"%s\" next=\"exit, and reload the log at the next start\"", why);
     _exit(EXIT_FAILURE);
 }
 
@@ -27,7 +26,7 @@ static int append(struct raft_io *io, struct raft_io_append *req, const struct r
                   unsigned n, raft_io_append_cb cb) {
     struct store *s = container_of(io, struct store, io);
     if (conf_note_entries(&s->confs, s->disk.next, entries, n) < 0)
-        store__fail("the members cannot be noted");
+        store__fail("cannot record the Raft configuration");
     return raftio_append(&s->disk, req, entries, n, cb);
 }
 
@@ -35,7 +34,7 @@ static int put_snapshot(struct raft_io *io, unsigned trailing, struct raft_io_sn
                         const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb) {
     struct store *s = container_of(io, struct store, io);
     if (trailing == 0 && conf_note_snapshot(&s->confs, snapshot) < 0)
-        store__fail("the members cannot be noted");
+        store__fail("cannot record the Raft configuration");
     conf_forget_before(&s->confs, snapshot->index);
     struct raft_snapshot right = *snapshot;
     ensure(s->confs.n);
@@ -180,7 +179,7 @@ static int load(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_
     r = *snapshot ? conf_note_snapshot(&s->confs, *snapshot) : 0;
     if (r == 0 && *n > old)
         r = conf_note_entries(&s->confs, *start + old, *entries + old, *n - old);
-    if (r < 0) store__fail("the members cannot be noted");
+    if (r < 0) store__fail("cannot record the Raft configuration");
     if (leads_learners(s)) (void) store__set_term(io, s->term.now.term + 1);
     *term = s->term.now.term;
     *vote = s->term.now.vote;

@@ -62,7 +62,7 @@ static int go_on_alone(struct store *s, struct strv *said, struct err *err) {
     e.term = s->term.now.term;
     raft_configuration_init(&conf);
     if (conf_add(&conf, s->id, RAFT_VOTER) != 0 || raft_configuration_encode(&conf, &e.buf) != 0)
-        r = err_set(err, -ENOMEM, "go on alone");
+        r = err_set(err, -ENOMEM, "recover as the only member");
     if (r == 0) r = raftlog_add(&log, log.next, &e, 1, err);
     if (r == 0) r = raftlog_sync(&log, err);
     raft_configuration_close(&conf);
@@ -90,7 +90,7 @@ static int check_found(const struct store *s, struct err *err) {
     if (last > s->term.now.term)
         return err_say(
             err, -EBADMSG,
-            "term-1 and term-2 are of another log: their term is older than the entries");
+            "term-1 and term-2 belong to another log: their term is older than the entries");
     return 0;
 }
 
@@ -138,6 +138,6 @@ int store_join(const char *dir, uint64_t id, struct err *err) {
     bool fresh;
     auto_fd int dirfd = datadir_open(dir, &fresh, err);
     if (dirfd < 0) return dirfd;
-    if (!fresh) return err_say(err, -EEXIST, "%s has a log already", dir);
+    if (!fresh) return err_say(err, -EEXIST, "%s already contains a Raft log", dir);
     return datadir_set_member(dirfd, &(struct datadir_member){id, true}, err);
 }

@@ -105,7 +105,7 @@ static void take_members(struct store *s) {
     if (raft->state != RAFT_FOLLOWER || !s->confs.n) return;
     if (!s->confs.changed && !raft->configuration_uncommitted_index) return;
     if (conf_copy(&conf_at(&s->confs, UINT64_MAX)->conf, &conf) < 0)
-        store__fail("the members cannot be noted");
+        store__fail("cannot record the Raft configuration");
     raft_configuration_close(&raft->configuration);
     raft->configuration = conf;
     raft->configuration_uncommitted_index = 0;

@@ -36,7 +36,7 @@ int term_make(int dirfd, const struct term *t, struct err *err) {
 
 static int load(void *ctx, const uint8_t *data, size_t len, struct err *err) {
     struct term *t = ctx;
-    if (len != sizeof *t) return err_say(err, -EBADMSG, "it is no term");
+    if (len != sizeof *t) return err_say(err, -EBADMSG, "invalid term record");
     memcpy(t, data, sizeof *t);
     return 0;
 }
@@ -45,11 +45,11 @@ static int open_one(struct storelog *file, int dirfd, const char *name, struct t
                     struct err *err) {
     uint64_t torn;
     if (faccessat(dirfd, name, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_say(err, errno == ENOENT ? -EBADMSG : -errno, "%s is gone", name);
+        return err_say(err, errno == ENOENT ? -EBADMSG : -errno, "%s is missing", name);
     int r = storelog_open(file, dirfd, name, load, ret, &torn, err);
     if (r < 0 || file->end) return r;
     storelog_close(file);
-    return err_say(err, -EBADMSG, "%s is damaged: there is nothing in it", name);
+    return err_say(err, -EBADMSG, "%s is damaged: it has no records", name);
 }
 
 /* They differ when a change of both was cut short. */
@@ -59,7 +59,7 @@ static bool is_newer(const struct term *a, const struct term *b) {
 
 static int write_anew(struct term_files *f, size_t i, int dirfd, const struct err *why,
                       struct strv *said, struct err *err) {
-    auto_free char *text = mem_printf("%s: written anew from the other one", why->text);
+    auto_free char *text = mem_printf("%s: restored from the other copy", why->text);
     if (!text || strv_add(said, text) < 0) return err_set(err, -ENOMEM, "write %s", names[i]);
     f->file[i] = (struct storelog){.dirfd = dirfd, .fd = -1, .name = names[i]};
     return begin_anew(&f->file[i], &f->now, err);

@@ -69,8 +69,8 @@ void address_check(struct session *s) {
     if (v6) inv->address6.len = 0;
     if (v4 || v6)
         log_warn("session.address",
-                 "node=\"%s\" what=\"it says that it has the address of %s\" next=\"others do not "
-                 "reach its containers\"",
+                 "node=\"%s\" what=\"it claims the address of %s\" next=\"its containers are "
+                 "unreachable from other nodes\"",
                  s->hello->node, v4 ? v4->name : v6->name);
 }
 
@@ -79,7 +79,7 @@ void address_check_again(struct agents *a, const char *node) {
     struct session *s = n ? session_of(a, n) : NULL;
     if (!s) return;
     if (s->stage > SESSION_REGISTER) { /* it was welcomed with what the state had before */
-        session_fail(s, -EAGAIN, "an earlier Hello of this node has come in between");
+        session_fail(s, -EAGAIN, "an earlier registration of this node was applied late");
         return;
     }
     const Orlop__Inventory *inv = n->inventory;

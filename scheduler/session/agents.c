@@ -94,7 +94,7 @@ static size_t count_silent(struct agents *a, int64_t now) {
 static void tell_hold(struct agents *a, size_t silent) {
     char text[EVENTS_TEXT_MAX];
     snprintf(text, sizeof text,
-             "%zu of %zu nodes are silent at once: for %d s nothing of theirs runs elsewhere",
+             "%zu of %zu nodes stopped responding at once: rescheduling is delayed for %d s",
              silent, map_len(&a->sched->state.nodes), AGENTS_HOLD_MS / 1000);
     log_warn("node.silent", "text=\"%s\"", text);
     struct change c = {
@@ -122,9 +122,9 @@ static void look_at_leases(struct agents *a, int64_t now) {
         if (!g) continue;
         bool stuck = is_stuck(a, g, now);
         if (now > lease_end(a, g) && !held)
-            propose_down(a, g, g->seen ? "no heartbeat for 5 s" : "it has not come back");
+            propose_down(a, g, g->seen ? "no heartbeat for 5 s" : "it has not reconnected");
         else if (stuck)
-            propose_down(a, g, "view: it has not applied what is 30 s old");
+            propose_down(a, g, "view: it is 30 s behind in applying updates");
     }
 }
 
@@ -174,7 +174,7 @@ int agents_new(struct sched *sched, struct agents **ret) {
 void agents_close(struct agents *a) {
     a->closing = true;
     list_each_safe (it, &a->sessions)
-        session_fail(list_entry(it, struct session, link), -ESHUTDOWN, "the scheduler ends");
+        session_fail(list_entry(it, struct session, link), -ESHUTDOWN, "scheduler shutdown");
     uv_close((uv_handle_t *) &a->tick, NULL);
     uv_close((uv_handle_t *) &a->rounds, NULL);
 }

@@ -30,10 +30,9 @@ static void check_hostname(const struct state *s, const struct node *n, struct a
     if (strcasecmp(n->inventory->hostname, said->hostname) == 0) return;
     const struct node *other = other_called(s, n, said->hostname);
     if (!other) return;
-    log_warn(
-        "session.claim",
-        "node=\"%s\" what=\"it says that it has the host name of %s\" next=\"it keeps its own\"",
-        n->name, other->name);
+    log_warn("session.claim",
+             "node=\"%s\" what=\"it claims the host name of %s\" next=\"it keeps its own\"",
+             n->name, other->name);
     char *own = arena_strdup(a, n->inventory->hostname);
     if (own)
         said->hostname = own;
@@ -56,8 +55,8 @@ static void check_size(const struct node *n, Orlop__Inventory *said) {
     /* A little more memory is the kernel's doing, from one boot to the next. */
     if ((memory && said->memory_bytes / 9 * 8 > memory) || (cpu && said->cpu_millis > cpu))
         log_warn("session.claim",
-                 "node=\"%s\" what=\"it says that it has grown\" next=\"containers are spread as "
-                 "before, until it starts while it is cordoned\"",
+                 "node=\"%s\" what=\"it reports more CPU or memory\" next=\"spreading uses the old "
+                 "size until it restarts while cordoned\"",
                  n->name);
 }
 
@@ -87,9 +86,9 @@ int claims_check_key(const struct state *s, const char *node, const Orlop__Inven
         const struct node *other = value;
         if (has_key(other, said))
             return err_say(why, -EEXIST,
-                           "this machine has the WireGuard key of node %s: if it was that node, "
-                           "remove it by 'orlop node rm'; else remove cluster/wireguard.key from "
-                           "this machine's state, and restart its agent",
+                           "this node has the WireGuard key of node %s: if it replaces that node, "
+                           "run 'orlop node rm'; otherwise delete cluster/wireguard.key from its "
+                           "state directory and restart its agent",
                            other->name);
     }
     return 0;

@@ -52,7 +52,7 @@ static void register_applied(void *ctx, int status, uint64_t idx) {
     if (status < 0)
         session_fail(s, status, "the node cannot be registered now");
     else if (!n || memcmp(n->store, s->hello->store.data, 16) != 0)
-        session_fail(s, -EEXIST, "a node of this name is up with another store");
+        session_fail(s, -EEXIST, "a node of this name is up with another state directory");
     else
         welcome(s);
     session_unref(s);
@@ -63,7 +63,7 @@ static int become(struct session *s) {
     struct agent *g = agents__agent(s->agents, s->hello->node);
     if (!g) return -ENOMEM;
     if (g->session && g->session != s)
-        session_fail(g->session, -ECONNRESET, "a newer session of this node");
+        session_fail(g->session, -ECONNRESET, "replaced by a newer session of this node");
     s->agent = g;
     g->session = s;
     g->heard_ms = clock_mono_ms();
@@ -101,7 +101,7 @@ static void raised(void *ctx, int status, uint64_t idx) {
         session_fail_all(a);
         agents__renew_all(a);
     } else {
-        session_fail(s, status, "the incarnation cannot be raised now");
+        session_fail(s, status, "cannot advance the cluster state's incarnation now");
     }
     session_unref(s);
 }
@@ -113,12 +113,14 @@ static void raise_inc(struct session *s) {
     uint64_t from = s->agents->sched->state.inc, more = s->hello->acked->inc - from;
     const struct agent *g = map_get(&s->agents->by_node, s->hello->node);
     if (g && g->raised_after == s->agents->sched->restores) { /* others want to rest */
-        session_fail(s, -ESTALE, "this node has had the incarnation raised already");
+        session_fail(s, -ESTALE,
+                     "the cluster state's incarnation was already advanced for this node");
         return;
     }
     if (more >= RAISE_MAX) {
-        session_fail(s, -ESTALE,
-                     "this node knows an incarnation that no backup can be so far behind");
+        session_fail(
+            s, -ESTALE,
+            "this node's state is too far ahead of the cluster's to be explained by a restore");
         return;
     }
     for (uint64_t i = 0; i <= more; i++) {
@@ -133,7 +135,7 @@ static void raise_inc(struct session *s) {
              (unsigned long) (from + 1 + more));
     int r = sched_propose(s->agents->sched, list, more + 1, raised, s);
     if (r < 0)
-        session_fail(s, r, "the incarnation cannot be raised now");
+        session_fail(s, r, "cannot advance the cluster state's incarnation now");
     else
         s->refs++;
 }
@@ -150,7 +152,7 @@ static int check_claims(struct session *s, struct err *why) {
     claims_check(st, node, !plain, &s->hello_arena, said);
     if (!plain) return 0;
     if (claims_know_addresses(st, node, bus_conn_peer_ip(c).v4, &s->hello_arena, said) < 0)
-        return err_say(why, -ENOMEM, "no memory for the node");
+        return err_say(why, -ENOMEM, "out of memory");
     return claims_check_key(st, node, said, why);
 }
 
@@ -165,8 +167,8 @@ static void start(struct session *s) {
     }
     if (other_is_up(s)) {
         session_fail(s, -EEXIST,
-                     "another machine of this name is up: one that was copied from it must "
-                     "join as one of its own (orlop join --again)");
+                     "another node of this name is up; a cloned machine must join with its own "
+                     "identity (orlop join --again)");
         return;
     }
     if (knows_more(s)) {
@@ -178,7 +180,7 @@ static void start(struct session *s) {
         return;
     }
     if (become(s) < 0) {
-        session_fail(s, -ENOMEM, "no memory for the node");
+        session_fail(s, -ENOMEM, "out of memory");
         return;
     }
     /* A Raft of one keeps its term over a restart: the idx of our start is what is unique. */
@@ -219,18 +221,18 @@ static size_t count_waiting(const struct agents *a, const char *node) {
 void session_hello(struct session *s, const Orlop__Hello *h) {
     struct err err = {0};
     if (s->stage != SESSION_HELLO || s->hello) {
-        session_fail(s, -EPROTO, "a second Hello");
+        session_fail(s, -EPROTO, "duplicate Hello message");
         return;
     }
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
     int r = check_hello(h, &err);
     if (!r && !roles_speaks_for(&peer, h->node))
-        r = err_say(&err, -EPERM, "%s says that it is %s", peer.name, h->node);
+        r = err_say(&err, -EPERM, "%s claims to be %s", peer.name, h->node);
     if (!r && count_waiting(s->agents, h->node) >= WAITING_MAX)
-        r = err_say(&err, -EBUSY, "node %s has %d sessions here already", h->node, WAITING_MAX);
+        r = err_say(&err, -EBUSY, "node %s already has %d waiting sessions", h->node, WAITING_MAX);
     if (!r) s->hello = arena_copy(&s->hello_arena, &h->base);
     if (r < 0 || !s->hello) {
-        session_fail(s, r < 0 ? r : -ENOMEM, r < 0 ? err.text : "no memory");
+        session_fail(s, r < 0 ? r : -ENOMEM, r < 0 ? err.text : "out of memory");
         return;
     }
     struct agent *g = agents__agent(s->agents, h->node);

@@ -66,7 +66,7 @@ void session_fail(struct session *s, int code, const char *why) {
 
 void session_fail_all(struct agents *a) {
     list_each_safe (it, &a->sessions)
-        session_fail(list_entry(it, struct session, link), -EAGAIN, "another scheduler leads");
+        session_fail(list_entry(it, struct session, link), -EAGAIN, "the leader has changed");
 }
 
 bool session_over(const struct session *s) {
@@ -106,7 +106,7 @@ void session_send(struct session *s, Orlop__AgentDown *m) {
     size_t len = orlop__agent_down__get_packed_size(m);
     struct view_part *p = mem_alloc(sizeof *p + len);
     if (!p) {
-        session_fail(s, -ENOMEM, "no memory for a message to the node");
+        session_fail(s, -ENOMEM, "out of memory");
         return;
     }
     list_init(&p->link);
@@ -165,7 +165,7 @@ void session_push(struct session *s) {
         e = view_build(&r, &s->out, &any);
     }
     if (e < 0) {
-        session_fail(s, e, "no memory for the node's view");
+        session_fail(s, e, "out of memory");
         return;
     }
     s->want_full = false;
@@ -181,8 +181,8 @@ void session_push(struct session *s) {
 bool session_affords(struct session *s, enum agents_share what, size_t len) {
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
     if (agents_afford(s->agents, &peer, what, len)) return true;
-    if (s->agent) log_warn("session.too_much", "node=\"%s\" next=\"a new one\"", s->agent->name);
-    session_fail(s, -EBUSY, "this node says more than its share");
+    if (s->agent) log_warn("session.too_much", "node=\"%s\" next=\"reconnect\"", s->agent->name);
+    session_fail(s, -EBUSY, "this node exceeded its message rate limit");
     return false;
 }
 
@@ -197,7 +197,7 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, s
     if (m)
         s->said(s, m);
     else
-        session_fail(s, -EBADMSG, "a message that does not decode");
+        session_fail(s, -EBADMSG, "malformed message");
     arena_fini(&a);
 }
 
@@ -228,7 +228,7 @@ void session_new(struct agents *a, struct bus_stream *stream, session_said_cb sa
     struct session *s = mem_zalloc(sizeof *s);
     if (!s || a->closing) {
         mem_free(s);
-        bus_fail(stream, -ENOMEM, "no session now");
+        bus_fail(stream, -ENOMEM, "the scheduler cannot accept a session now");
         return;
     }
     s->agents = a;

@@ -41,7 +41,7 @@ struct sync_call {
 static void sync_applied(void *ctx, int status, uint64_t idx) {
     struct sync_call *c = ctx;
     struct session *s = c->session;
-    if (!session_over(s) && status < 0) session_fail(s, status, "the report cannot be taken now");
+    if (!session_over(s) && status < 0) session_fail(s, status, "cannot store the report now");
     if (!session_over(s)) {
         s->stage = SESSION_SYNCED;
         s->sync_idx = idx;
@@ -121,13 +121,13 @@ static int propose_sync(struct session *s, const Orlop__Report *report) {
 void session_report(struct session *s, const Orlop__Report *report) {
     struct err err = {0};
     if (s->stage != SESSION_WELCOMED) {
-        session_fail(s, -EPROTO, "a Report without a Welcome");
+        session_fail(s, -EPROTO, "Report message received before Welcome");
         return;
     }
     int r = check_statuses(report->tasks, report->n_tasks, &err);
     if (!r) r = propose_sync(s, report);
     if (r < 0)
-        session_fail(s, r, err.code ? err.text : "the report cannot be taken now");
+        session_fail(s, r, err.code ? err.text : "cannot store the report now");
     else
         s->stage = SESSION_SYNCING;
 }
@@ -144,7 +144,7 @@ static void refused(struct session *s, const struct session_batch *b, int status
     int r = status == -ENOSPC || status == -EAGAIN ? 0 : status;
     for (size_t i = 0; i < b->n && !r; i++)
         if (!map_get(&s->pending.index, b->list[i]->task)) r = batch_add(&s->pending, b->list[i]);
-    if (r < 0) session_fail(s, r, "statuses cannot be taken now");
+    if (r < 0) session_fail(s, r, "cannot store task statuses now");
 }
 
 static void status_applied(void *ctx, int status, uint64_t idx) {
@@ -167,7 +167,7 @@ void session_flush(struct session *s) {
         return;
     struct status_call *c = mem_zalloc(sizeof *c);
     if (!c) {
-        session_fail(s, -ENOMEM, "no memory for statuses");
+        session_fail(s, -ENOMEM, "out of memory");
         return;
     }
     c->session = s;
@@ -184,7 +184,7 @@ void session_flush(struct session *s) {
     if (r < 0) {
         session_batch_fini(&c->batch);
         mem_free(c);
-        session_fail(s, r, "statuses cannot be taken now");
+        session_fail(s, r, "cannot store task statuses now");
         return;
     }
     s->refs++;

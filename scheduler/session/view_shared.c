@@ -10,7 +10,7 @@
 #include "serving.h"
 
 enum { BYTES_MAX = 64 << 20, LOG_SLACK_BYTES = 256, ENDPOINT_BYTES = 20, PLACE_BITS = 27 };
-_Static_assert(BYTES_MAX < 1 << PLACE_BITS, "a place is the number of a log, and a byte of it");
+_Static_assert(BYTES_MAX < 1 << PLACE_BITS, "a position holds a log number and a byte offset");
 
 /* --- endpoints ------------------------------------------------------------------------------- */
 

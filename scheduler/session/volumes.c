@@ -11,7 +11,7 @@
 
 enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
 _Static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,
-               "all that may be lost fit into one proposal");
+               "all lost volumes fit into one proposal");
 
 static void found_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;

@@ -53,11 +53,11 @@ static void explain(const struct service *svc, const struct task *t, struct err 
     const struct state *s = svc->app->state;
     if (!t) {
         (void) err_say(why, -ECANCELED, "its update fails: %s",
-                       svc->update.reason ? svc->update.reason : "it does not get ready");
+                       svc->update.reason ? svc->update.reason : "it does not become ready");
         return;
     }
     int r = t->node ? plan_moves_to(s, t, why) : plan_waiting(s, t, UINT64_MAX, why);
-    if (r == 0) (void) err_say(why, -EAGAIN, "it waits for others");
+    if (r == 0) (void) err_say(why, -EAGAIN, "waiting for other replicas");
     if (t->node)
         (void) err_wrap(why, -EAGAIN, t->node->up ? "it cannot leave %s" : "%s is down",
                         t->node->name);

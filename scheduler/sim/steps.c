@@ -97,8 +97,8 @@ static int each_node(struct simulation *m, const Orlop__SimWhich *w,
         r = act(m, n, why);
     }
     if (r || found) return r;
-    return *w->node ? err_say(why, -ENOENT, "there is no node %s", w->node)
-                    : err_say(why, -ENOENT, "no node has %s", w->constraint);
+    return *w->node ? err_say(why, -ENOENT, "no such node: %s", w->node)
+                    : err_say(why, -ENOENT, "no node matches %s", w->constraint);
 }
 
 /* --- apps ------------------------------------------------------------------------------------ */
@@ -129,7 +129,7 @@ static int up(struct simulation *m, Orlop__App *app, struct arena *a, struct err
 
 static int down(struct simulation *m, char *app, struct err *why) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
-    if (!state_app(&m->state, app)) return err_say(why, -ENOENT, "there is no app %s", app);
+    if (!state_app(&m->state, app)) return err_say(why, -ENOENT, "no such app: %s", app);
     q.app = app;
     return sim__write(m, ORLOP__ENTRY__WHAT_APP_REMOVE, &q.base, &q.request, why);
 }
@@ -141,7 +141,7 @@ static int scale(struct simulation *m, Orlop__AppScaleRequest *q, struct err *wh
 static int times(struct simulation *m, const Orlop__SimTimes *t, struct arena *a, struct err *why) {
     Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
     const struct app *app = state_app(&m->state, t->app);
-    if (!app) return err_say(why, -ENOENT, "there is no app %s", t->app);
+    if (!app) return err_say(why, -ENOENT, "no such app: %s", t->app);
     size_t n = app->spec->app->n_services;
     Orlop__ScaleTo *to = arena_alloc(a, n * sizeof *to);
     q.app = t->app;

@@ -55,7 +55,7 @@ static int order_node(struct bringing *b, const char *node, Orlop__PackOrder *or
     struct bus_conn *c = agents_conn(b->sched->agents, node);
     if (!c || bus_request_pb(c, ORLOP__PACK_METHOD__NODE_PACK, &order->base, ops, b, ret) < 0) {
         *ret = NULL;
-        return err_say(&b->failure, -EAGAIN, "node %s cannot be asked now", node);
+        return err_say(&b->failure, -EAGAIN, "cannot send a request to node %s now", node);
     }
     b->streams++;
     return 0;
@@ -66,8 +66,8 @@ static const struct bus_stream_ops bring_ops = {.closed = on_bring_closed};
 
 static int begin_relay(struct bringing *b, const char *why) {
     Orlop__PackOrder send = b->order, receive = b->order;
-    log_info("snapshot.bring", "node=%s from=%s err=\"%s\" next=\"by the scheduler\"", b->o.node,
-             b->source, why);
+    log_info("snapshot.bring", "node=%s from=%s err=\"%s\" next=\"relay through the scheduler\"",
+             b->o.node, b->source, why);
     drop_streams(b);
     b->relayed = true;
     send.kind = ORLOP__PACK_ORDER__KIND__SEND;
@@ -135,7 +135,7 @@ static int begin_turn(struct bringing *b) {
     }
     b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
-        return err_set(&b->failure, -errno, "a ticket");
+        return err_set(&b->failure, -errno, "generate a transfer ticket");
     return order_node(b, b->source, &b->order, &ops, &b->giving);
 }
 

@@ -64,12 +64,12 @@ static int add_volume(struct choice *c, const struct service *svc, const struct 
     const struct task *t = swaps_placed(svc, slot);
     const struct node *n = home ? state_node(s, home) : t ? t->node : NULL;
     if (v->n_options)
-        choice_note(c, "volume %s, whose files lie where its driver_opts say", tenant_bare(name));
+        choice_note(c, "volume %s, which driver_opts stores elsewhere", tenant_bare(name));
     if (v->n_options || !n || map_get(&c->volumes, stay_copy(name, n->name, key))) return 0;
     if (map_set(&c->volumes, key, c) < 0) return -ENOMEM;
     const struct app *other = volname_user(s, name, svc->app);
     if (other)
-        choice_note(c, "volume %s, which app %s has, too", tenant_bare(name),
+        choice_note(c, "volume %s, which app %s also uses", tenant_bare(name),
                     tenant_bare(other->name));
     if (other) return 0;
     if (!n->up) return refuse_down(n, "volume", tenant_bare(name), why);
@@ -93,7 +93,7 @@ static int add_mounts(struct choice *c, const struct service *svc, const struct 
             choice_note(c, "%s: the tmpfs at %s", svc->name, m->target);
         else if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket &&
                  !docker_socket_is(def->def, m))
-            choice_note(c, "%s: the node's folder at %s", svc->name, m->target);
+            choice_note(c, "%s: the bind mount at %s", svc->name, m->target);
         else if (*m->of_service && !is_chosen(c, m->of_service, 1))
             choice_note(c, "%s: the volume of %s at %s", svc->name, m->of_service, m->target);
     }
@@ -106,7 +106,7 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
                      struct err *why) {
     char name[STATE_NAME_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
-    const char *what = c->memory ? "the memory and the own files" : "the own files";
+    const char *what = c->memory ? "the memory and the writable layer" : "the writable layer";
     state_task_name(t, name);
     if (!t->node->up && swaps_has_anonymous(t))
         return refuse_down(t->node, "anonymous volumes of", name, why);
@@ -118,7 +118,7 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     int r = add_place(c, t->node, place, t->id);
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!str_eq(t->def->hash, def->hash)) {
-        choice_note(c, "%s of %s, which is still as revision %llu has it", what, name,
+        choice_note(c, "%s of %s, which is still at revision %llu", what, name,
                     (unsigned long long) t->spec->revision);
         return r;
     }
@@ -131,7 +131,7 @@ static int check_size(const struct choice *c, struct err *why) {
     if (c->n_places <= SNAPS_PARTS_MAX) return 0;
     return err_say(why, -E2BIG,
                    "a snapshot has at most %d parts, %s for each container and one for each "
-                   "volume: take services one by one",
+                   "volume; snapshot the services separately",
                    SNAPS_PARTS_MAX, c->memory ? "three" : "two");
 }
 
@@ -240,7 +240,7 @@ int choice_check(const struct choice *c, const struct state *s, struct err *why)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (!map_get(&c->tasks, t->id) && must_stand_still(c, t))
-                return err_say(why, -EBUSY, "%s has started meanwhile: try again",
+                return err_say(why, -EBUSY, "%s started during the snapshot; retry",
                                state_task_name(t, name));
         }
     return r;
@@ -258,13 +258,13 @@ int choice_subject(const struct state *s, const char *app, const char *subject,
            : strchr(subject, '@') ? NULL
                                   : state_app(s, tenant_beside(app, subject, full));
     if (*ret) return 0;
-    if (!*subject) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(app));
+    if (!*subject) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(app));
     const struct task *t = names_task(s, app, subject);
-    if (!t) return err_say(why, -ENOENT, "there is no app, service or container %.100s", subject);
+    if (!t) return err_say(why, -ENOENT, "no such app, service or container: %.100s", subject);
     if (t->service->oneoff || !spec_find(t->service->app->spec, t->service->name) ||
         t->slot > rule_replicas(t->service))
-        return err_say(why, -EINVAL, "%s is no replica of a service, and could not be brought back",
-                       subject);
+        return err_say(why, -EINVAL,
+                       "%s is not a replica of a service, so it could not be restored", subject);
     *ret = t->service->app;
     *ret_service = t->service->name;
     *ret_slot = rule_replicas(t->service) > 1 ? t->slot : 0;

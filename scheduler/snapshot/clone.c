@@ -56,7 +56,7 @@ static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
                                        p->nodes, p->n_nodes, why);
     int r = landing_node(c->s, target_node(c, def, p->node), &n, why);
     if (r < 0)
-        return err_wrap(why, r, "the place of %s, unless --node says another", def->def->name);
+        return err_wrap(why, r, "cannot place %s (--node selects another node)", def->def->name);
     Orlop__SwapFill *f = *ret = lists_new(c->arena, &orlop__swap_fill__descriptor);
     if (!f || !(f->place = arena_copy(c->arena, &p->place->base))) return -ENOMEM;
     f->node = n->name;
@@ -72,7 +72,7 @@ static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
 
 static int check_name_is_free(const struct cloning *c, const char *volume, struct err *why) {
     if (!stay_node(c->s, volume) && !volname_user(c->s, volume, NULL)) return 0;
-    return err_say(why, -EEXIST, "there is a volume %s already, which the clone would replace",
+    return err_say(why, -EEXIST, "volume %s already exists, and the clone would overwrite it",
                    tenant_bare(volume));
 }
 
@@ -97,8 +97,8 @@ static int clone_volume(struct cloning *c, const struct spec_service *def, const
     if (r < 0 || v->n_options || c->swap->n_fills > had) return r;
     if (!old->external && !volname_user(c->s, was, state_app(c->s, c->snap->app))) return 0;
     return err_say(why, -EINVAL,
-                   "volume %s is in no snapshot, as another app has it too, or it has options: "
-                   "the clone would have no files there",
+                   "cannot clone volume %s: snapshots exclude volumes that are shared with another "
+                   "app or have driver options",
                    tenant_bare(was));
 }
 
@@ -106,8 +106,8 @@ static int clone_volume(struct cloning *c, const struct spec_service *def, const
 
 static int check_node_takes(const struct node *n, const struct spec_service *def, struct err *why) {
     if (n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return rule_allows(n, def, why);
-    return err_say(why, -ENOSPC, "node %s takes nothing new: `orlop node activate %s`", n->name,
-                   n->name);
+    return err_say(why, -ENOSPC, "node %s is cordoned or draining; run `orlop node activate %s`",
+                   n->name, n->name);
 }
 
 /* MORE: replicas of DEF that N gets before this one. WAS: where the original is. */
@@ -123,20 +123,20 @@ static int check_clone_lands(struct cloning *c, const struct spec_service *def,
     if (r < 0) return r;
     if (rule_has_host_port(def)) most = 1;
     if (most && more >= most)
-        return err_say(why, -ENOSPC, "a node takes at most %u of the replicas of %s", most, name);
+        return err_say(why, -ENOSPC, "a node can run at most %u of the replicas of %s", most, name);
     return landing_take(c->arena, &c->taken, n, def, why);
 }
 
 static int clone_files(struct cloning *c, const struct spec_service *def, const Orlop__SnapPart *p,
                        struct err *why) {
-    static const char anew[] = "a clone starts from the files: it gets no memory of the snapshot";
+    static const char anew[] = "a clone starts from the snapshot's files; memory is not restored";
     Orlop__SwapFill *f = NULL;
     if (snap_is_memory(p->place)) { /* two would have the same keys and random numbers */
         LISTS_ADD_WORD(c->arena, c->swap, notes, anew);
         return 0;
     }
     if (p->place->machine != microvm_wanted(def->def))
-        return err_say(why, -EINVAL, "%s has another isolation now than its files are for",
+        return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
                        def->def->name);
     int r = add_clone_fill(c, p, def, &f, why);
     if (f && def->def->resources &&
@@ -229,7 +229,7 @@ static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why)
     q.app = manifest;
     q.tenant = manifest->tenant;
     if (leftovers_visible_app(c->s, c->swap->app))
-        return err_say(why, -EEXIST, "there is an app %s already", manifest->name);
+        return err_say(why, -EEXIST, "app %s already exists", manifest->name);
     int r = *c->asked->node ? landing_node(c->s, c->asked->node, &n, why) : 0;
     if (!r) r = tenants_isolate(c->s, manifest, why);
     if (!r) r = apply_admits_app(c->s, &q, why);
@@ -265,7 +265,8 @@ int clone_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                const Orlop__AppCloneRequest *q, Orlop__SwapBeginRequest *ret, struct err *why) {
     struct cloning c = {.arena = a, .s = s, .snap = m, .asked = q};
     if (m->n_services)
-        return err_say(why, -EINVAL, "snapshot %s has only a part of app %s, and a clone needs all",
+        return err_say(why, -EINVAL,
+                       "snapshot %s covers only part of app %s; a clone needs the whole app",
                        m->name, tenant_bare(m->app));
     return plan_clone_of(&c, snaps_manifest(s, m->manifest), ret, why);
 }
@@ -295,7 +296,7 @@ int clone_foresee(struct arena *a, const struct state *s, const Orlop__AppCloneR
     const struct app *app = state_app(s, q->app);
     struct choice choice;
     struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
-    if (!app) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(q->app));
+    if (!app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
     int r = choice_make(&choice, app, NULL, 0, 0, why);
     if (!r) foresee_parts(&choice);
     if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");

@@ -68,7 +68,7 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
             return err_say(why, -EINVAL,
                            "%s may write to %s %.100s, and its clone would write to the same "
                            "files: mount it read-only, or use a plain volume",
-                           d->name, is_bind ? "the node's" : "volume", common);
+                           d->name, is_bind ? "host path" : "volume", common);
         note_change(c, "%s reads the same files at %s as the original", d->name, m->target);
     }
     return 0;
@@ -77,14 +77,13 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
 static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct err *why) {
     if (str_eq(d->network_mode, "host"))
         return err_say(why, -EINVAL,
-                       "%s is in its node's network, where its clone would want the same ports",
-                       d->name);
+                       "%s uses the host network, so its clone's ports would conflict", d->name);
     if (join_any_container(d))
-        return err_say(why, -EINVAL, "%s runs inside a container of another app", d->name);
+        return err_say(why, -EINVAL, "%s shares a namespace with another app's container", d->name);
     for (size_t i = 0; i < d->n_devices; i++)
         if (!stay_is_common_device(d->devices[i]->source))
-            return err_say(why, -EINVAL, "%s has device %.100s, of which there is no clone",
-                           d->name, d->devices[i]->source);
+            return err_say(why, -EINVAL, "%s uses device %.100s, which cannot be cloned", d->name,
+                           d->devices[i]->source);
     return check_mounts(c, d, why);
 }
 
@@ -113,7 +112,7 @@ static bool drop_traefik(Orlop__KeyValue **labels, size_t *n) {
 static void drop_routes(struct renaming *c, Orlop__Service *d) {
     bool had = drop_traefik(d->labels, &d->n_labels);
     had |= drop_traefik(d->service_labels, &d->n_service_labels);
-    if (had || d->n_routes) note_change(c, "%s has no routes: they lead to the original", d->name);
+    if (had || d->n_routes) note_change(c, "%s has no routes: the original keeps them", d->name);
     d->n_routes = 0;
     d->unread_labels = dropped;
 }
@@ -140,7 +139,7 @@ static void rename_service(struct renaming *c, Orlop__Service *d) {
     if (*d->container_name) rename_container(c, d);
     for (size_t i = 0; i < d->n_networks; i++) {
         Orlop__ServiceNetwork *n = d->networks[i];
-        if (*n->ipv4_address || *n->mac_address) note_change(c, "%s has other addresses", d->name);
+        if (*n->ipv4_address || *n->mac_address) note_change(c, "%s gets new addresses", d->name);
         n->ipv4_address = n->mac_address = dropped;
     }
     if (d->snapshot && (*d->snapshot->schedule || d->snapshot->n_copies)) {
@@ -148,7 +147,7 @@ static void rename_service(struct renaming *c, Orlop__Service *d) {
         orlop__snapshot_policy__init(d->snapshot);
         d->snapshot->before = was.before;
         d->snapshot->after = was.after;
-        note_change(c, "%s has no schedule of snapshots, and no copies of them", d->name);
+        note_change(c, "%s does not inherit scheduled snapshots or their copies", d->name);
     }
 }
 
@@ -160,7 +159,7 @@ static int rename_services(struct renaming *c, struct err *why) {
     for (size_t i = 0; i < had; i++) {
         Orlop__Service *d = app->services[i];
         if (d->schedule) {
-            note_change(c, "%s is left out: it is a job with a schedule", d->name);
+            note_change(c, "%s is left out: it is a scheduled job", d->name);
             continue;
         }
         int r = check_is_apart(c, d, why);
@@ -168,7 +167,7 @@ static int rename_services(struct renaming *c, struct err *why) {
         rename_service(c, d);
         app->services[app->n_services++] = d;
     }
-    return app->n_services ? 0 : err_say(why, -EINVAL, "the app has only jobs with schedules");
+    return app->n_services ? 0 : err_say(why, -EINVAL, "the app has only scheduled jobs");
 }
 
 /* --- networks and volumes -------------------------------------------------------------------- */
@@ -176,9 +175,8 @@ static int rename_services(struct renaming *c, struct err *why) {
 /* In a network that others have, too, it would answer to the original's names, and use the original's neighbours. */
 static void rename_network(struct renaming *c, Orlop__Network *n) {
     if (n->external)
-        note_change(c, "it has a network of its own in the place of %s, without the other apps",
-                    n->name);
-    if (*n->subnet) note_change(c, "network %s has another subnet than %s", n->key, n->subnet);
+        note_change(c, "the clone uses a private network instead of external network %s", n->name);
+    if (*n->subnet) note_change(c, "network %s gets a new subnet instead of %s", n->key, n->subnet);
     n->name = behind_app_name(c, '_', n->key);
     n->external = false;
     n->subnet = n->gateway = n->ip_range = dropped;
@@ -191,7 +189,7 @@ static void rename_volume(struct renaming *c, Orlop__Volume *v, const char *orig
     size_t len = strlen(original);
     bool was_own = str_starts(was, original) && was[len] == '_';
     v->name = behind_app_name(c, '_', !strstr(was, "{{") ? v->key : was_own ? was + len + 1 : was);
-    if (!was_own) note_change(c, "it has volume %s in the place of %s", v->name, was);
+    if (!was_own) note_change(c, "the clone uses volume %s instead of %s", v->name, was);
     v->external = false;
 }
 
@@ -200,8 +198,8 @@ int clone_app(struct arena *a, Orlop__App *app, char *name, Orlop__Swap *swap, s
     const char *original = app->name;
     if (!check_is_app_name(name))
         return err_say(why, -EINVAL,
-                       "app name \"%.80s\": lower-case letters, digits, - and _, at most %d, and "
-                       "not - or _ first",
+                       "invalid app name \"%.80s\": use at most %d lower-case letters, digits, - "
+                       "and _, starting with a letter or digit",
                        name, CHECK_NAME_MAX);
     app->name = name;
     int r = rename_services(&c, why);

@@ -64,7 +64,7 @@ static void tell_copy_failed(const struct snap_copy *c, const Orlop__Snap *m,
                              const struct err *why) {
     struct sched *s = c->x->sched;
     char text[3 * ERR_TEXT_MAX];
-    snprintf(text, sizeof text, "the copy of %.160s to %.160s: %s", m->name, c->to, why->text);
+    snprintf(text, sizeof text, "cannot copy %.160s to %.160s: %s", m->name, c->to, why->text);
     log_warn("snapshot.copy", "app=%s error=\"%s\"", m->app, text);
     events_note(s->events, &(struct change){.kind = CHANGE_SNAP_FAILED,
                                             .time_ms = sched_now_ms(s),
@@ -100,7 +100,7 @@ static void on_copy_applied(void *ctx, int status, uint64_t idx) {
     struct err why = {0};
     (void) idx;
     err_say(&why, status < 0 ? -EAGAIN : -ENOENT, "%s",
-            status < 0 ? "the copy could not be noted" : "the snapshot or the node was removed");
+            status < 0 ? "cannot record the copy" : "the snapshot or the node was removed");
     end_copy(ctx, &why);
 }
 
@@ -115,7 +115,7 @@ static int note_copy(struct snap_copy *c, struct err *why) {
     if (s->ready && s->started_idx + s->restores == c->lead &&
         sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_COPY, &e, on_copy_applied, c) == 0)
         return 0;
-    return err_say(why, -EAGAIN, "the copy could not be noted");
+    return err_say(why, -EAGAIN, "cannot record the copy");
 }
 
 /* ---- to a store ---- */
@@ -134,7 +134,8 @@ static int find_bucket(const struct snap_copy *c, const Orlop__Snap *m, struct a
     const struct stored_content *secret = contents_find(&c->x->sched->state, "", false, name);
     char url[1024];
     if (!secret)
-        return err_say(why, -ENOENT, "there is no secret %s: `orlop secret create` makes it", name);
+        return err_say(why, -ENOENT, "no such secret: %s; create it with `orlop secret create`",
+                       name);
     int r = snap_bucket_parse(a, secret->m->data.data, secret->m->data.len, ret, why);
     if (r < 0) return err_wrap(why, r, "secret %s", name);
     snprintf(url, sizeof url, "%s/%.*s%s%s.%016llx.snapshot", ret->url,
@@ -151,7 +152,7 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
     Orlop__SnapFileHead head;
     Orlop__Bucket bucket;
     uint8_t key[SNAP_FILE_KEY_BYTES];
-    if (getrandom(key, sizeof key, 0) < 0) return err_set(why, -errno, "a key");
+    if (getrandom(key, sizeof key, 0) < 0) return err_set(why, -errno, "generate a key");
     int r = find_bucket(c, m, a, &bucket, why);
     if (r == 0) r = snap_file_make(a, &s->state, s->seal, m, key, &head, why);
     if (r < 0) return r;
@@ -170,7 +171,7 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, c, &c->ship) == 0)
         return 0;
     c->ship = NULL;
-    return err_say(why, -EAGAIN, "node %s cannot be asked now", c->node);
+    return err_say(why, -EAGAIN, "cannot send a request to node %s now", c->node);
 }
 
 /* ---- to a node ---- */
@@ -205,7 +206,7 @@ static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err 
         return err_say(
             why, -EHOSTDOWN,
             "no node that is up has all the files, and no scheduler's node is up to collect them");
-    if (!n) return err_say(why, -ENOENT, "there is no node %s", c->to);
+    if (!n) return err_say(why, -ENOENT, "no such node: %s", c->to);
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", c->to);
     auto_free struct bring_tree *trees = mem_array(m->n_parts + 1, sizeof *trees);
     if (!trees) return err_set(why, -ENOMEM, "snapshot");
@@ -240,7 +241,7 @@ static void on_copier_gone(void *ctx, struct bus_stream *stream, const struct er
     (void) stream;
     (void) err;
     c->client = NULL;
-    call_off_copy(c, -ECANCELED, "it was called off");
+    call_off_copy(c, -ECANCELED, "cancelled by the client");
 }
 
 void copying_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
@@ -253,11 +254,11 @@ void copying_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
     if (stream && has_copy(&x->sched->state, m, to) && import_answer(x->sched, stream, key, m->id))
         return;
     if (c && *c->node) {
-        if (stream) bus_fail(stream, -EBUSY, "snapshot %s is on its way there", m->name);
+        if (stream) bus_fail(stream, -EBUSY, "snapshot %s is already being copied there", m->name);
         return;
     }
     if (!c && (!(c = mem_zalloc(sizeof *c)) || map_set(&x->copies, name, c) < 0))
-        sched_die("no memory");
+        sched_die("out of memory");
     *c = (struct snap_copy){.x = x,
                             .id = m->id,
                             .lead = x->sched->started_idx + x->sched->restores,
@@ -303,7 +304,7 @@ static bool has_turn(const struct snap_copy *c, int64_t mono_ms) {
 /* So many of APP are under way, with MORE. */
 static size_t count_copies(struct map *apps, const char *app, size_t more) {
     uintptr_t n = (uintptr_t) map_get(apps, app) + more;
-    if (more && map_set(apps, app, (void *) n) < 0) sched_die("no memory");
+    if (more && map_set(apps, app, (void *) n) < 0) sched_die("out of memory");
     return n;
 }
 
@@ -339,7 +340,7 @@ void copying_end(struct snapshots *x) {
     for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
         struct snap_copy *c = value;
         if (*c->node)
-            call_off_copy(c, -EAGAIN, "another scheduler leads: ask again");
+            call_off_copy(c, -EAGAIN, "the leader has changed; retry");
         else
             forget_copy(c);
     }

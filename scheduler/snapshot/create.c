@@ -59,7 +59,7 @@ static bool answer_with_row(struct sched *s, struct bus_stream *stream, const ch
     if (info)
         bus_answer_pb(stream, &info->base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
     return true;
 }
@@ -87,7 +87,7 @@ static int check_entry(const struct state *s, const Orlop__EntrySnapAdd *e, uint
     char key[TENANT_FULL_MAX];
     int r = snaps_check(e->snap, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
-        r = err_say(why, -EEXIST, "there is a snapshot %s already", e->snap->name);
+        r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);
     return r < 0 ? r : snaps_room_check(s, e, ret_room, why);
 }
 
@@ -96,7 +96,7 @@ static void on_row_applied(void *ctx, int status, uint64_t idx) {
     struct err why = {0};
     (void) idx;
     if (status == -ENOSPC)
-        err_say(&why, status, "the disk with the scheduler's log is full: nothing was kept");
+        err_say(&why, status, "the disk with the scheduler's log is full; no snapshot was saved");
     else if (status < 0 || check_entry(&c->x->sched->state, &c->entry, NULL, &why) == 0)
         err_say(&why, -EAGAIN, UNSURE_TEXT);
     end_creation(c, &why);
@@ -108,10 +108,11 @@ static void on_taken(void *ctx, const struct err *err) {
     struct err why = *err;
     c->taking = NULL;
     if (!s->ready || s->started_idx + s->restores != c->lead)
-        err_say(&why, -EAGAIN, "another scheduler leads: nothing was kept");
+        err_say(&why, -EAGAIN, "the leader has changed; no snapshot was saved");
     if (!why.code && check_entry(&s->state, &c->entry, NULL, &why) == 0) {
         int r = sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_ADD, &c->entry, on_row_applied, c);
-        if (r < 0) err_say(&why, r, "the scheduler cannot take this now: nothing was kept");
+        if (r < 0)
+            err_say(&why, r, "the scheduler cannot accept changes now; no snapshot was saved");
     }
     if (why.code) end_creation(c, &why);
 }
@@ -132,7 +133,7 @@ static void on_client_gone(void *ctx, struct bus_stream *stream, const struct er
     if (c->over)
         free_creation(c);
     else
-        call_off(c, -ECANCELED, "it was called off");
+        call_off(c, -ECANCELED, "cancelled by the client");
 }
 
 /* Who has asked for one sees that it does not end; of a schedule's nobody would hear. */
@@ -144,7 +145,7 @@ void creations_tick(struct snapshots *x, int64_t mono_ms) {
         if (!c->taking || c->stream) continue;
         c->had_turn = mono_ms - c->began_ms >= CREATE_TURN_MS;
         if (mono_ms - c->began_ms < CREATE_SCHEDULED_HOURS * INT64_C(3600000)) continue;
-        snprintf(text, sizeof text, "node %s has not done its part in %d hours: nothing was kept",
+        snprintf(text, sizeof text, "node %s timed out after %d hours; no snapshot was saved",
                  taking_awaits(c->taking), CREATE_SCHEDULED_HOURS);
         call_off(c, -ETIMEDOUT, text);
     }
@@ -153,7 +154,7 @@ void creations_tick(struct snapshots *x, int64_t mono_ms) {
 void creations_end(struct snapshots *x) {
     void *c;
     for (size_t i = 0; map_next(&x->creations, &i, NULL, &c);)
-        call_off(c, -EAGAIN, "another scheduler leads: nothing was kept");
+        call_off(c, -EAGAIN, "the leader has changed; no snapshot was saved");
 }
 
 /* --- the beginning --------------------------------------------------------------------------- */
@@ -191,7 +192,8 @@ static bool find_place(struct creation *c, const char *app) {
         const char *node = taking_awaits(old->taking);
         if (!*node || map_get(&c->choice.nodes, node)) continue;
         snprintf(text, sizeof text,
-                 "node %s has not done its part in %d minutes, and others wait: nothing was kept",
+                 "node %s timed out after %d minutes with other snapshots waiting; no snapshot was "
+                 "saved",
                  node, CREATE_TURN_MS / 60000);
         call_off(old, -ETIMEDOUT, text);
         return true;
@@ -255,13 +257,12 @@ static int begin_creation(struct creation *c, const struct create_order *o, stru
     if (!r) r = fill_entry(c, o, why);
     if (!r) r = check_entry(&s->state, &c->entry, &room_bytes, why);
     if (!r && !map_len(&c->choice.nodes))
-        r = err_say(
-            why, -ENODATA,
-            "there is nothing to keep yet: no node that is up has a container or a volume of it");
+        r = err_say(why, -ENODATA,
+                    "nothing to snapshot: no available node has any of its containers or volumes");
     for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, NULL);)
         r = sweeps_admit(c->x, node, o->app->name, why);
     if (!r) r = taking_begin(s, &c->choice, room_bytes, on_taken, c, &c->taking, why);
-    if (!r && map_set(&c->x->creations, o->app->name, c) < 0) sched_die("no memory");
+    if (!r && map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");
     return r;
 }
 

@@ -71,9 +71,9 @@ static int unseal_head(struct arena *a, struct seal *seal, const Orlop__SnapFile
     size_t len = 0;
     int r = seal_open(seal, head->sealed.data, head->sealed.len, &plain, &len, NULL);
     if (r == -ENOKEY)
-        return err_say(why, -EPERM, "the file is of another cluster: %s",
-                       head->content ? "an administrator who trusts it says --foreign"
-                                     : "--keys names a copy of that one's keys");
+        return err_say(why, -EPERM, "the file is from another cluster: %s",
+                       head->content ? "an administrator who trusts it can use --foreign"
+                                     : "pass a copy of that cluster's keys with --keys");
     *ret = plain ? arena_unpack(a, &orlop__snap_file_content__descriptor, plain, len) : NULL;
     if (*ret && (!head->content || packs_as(&head->content->base, plain, len))) return 0;
     return err_say(why, -EPERM, "the file was changed since it was written");
@@ -84,7 +84,7 @@ int snap_file_open(struct arena *a, struct seal *seal, const Orlop__SnapFileHead
     const Orlop__SnapFileContent *c = head ? head->content : NULL;
     int r = head && seal ? unseal_head(a, seal, head, &c, why) : 0;
     if (r < 0) return r;
-    if (head && !c) return err_say(why, -EPERM, "the file is encrypted: --keys names the keys");
+    if (head && !c) return err_say(why, -EPERM, "the file is encrypted; pass its keys with --keys");
     if (!c || !str_eq(c->kind, file_kind) || snaps_check(c->snap, NULL) < 0 ||
         (c->key.len && c->key.len != SNAP_FILE_KEY_BYTES))
         return err_say(why, -EBADMSG, "the file is damaged");
@@ -123,7 +123,7 @@ static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why
         p->volume =
             arena_strdup(w->arena, tenant_beside(w->app->name, tenant_bare(p->volume), name));
         if (volname_in(w->app->spec, name)) return 1;
-        return err_say(why, -ENOENT, "the file has volume %s, and app %s has none of that name",
+        return err_say(why, -ENOENT, "the file has volume %s, which app %s does not define",
                        tenant_bare(name), tenant_bare(w->app->name));
     }
     if (snap_is_memory(p)) { /* it would say how a container is run */
@@ -131,10 +131,11 @@ static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why
         return 0;
     }
     if (!def)
-        return err_say(why, -ENOENT, "the file has service %s, and app %s has none of that name",
+        return err_say(why, -ENOENT, "the file has service %s, which app %s does not define",
                        p->service, tenant_bare(w->app->name));
     if (p->machine != microvm_wanted(def->def))
-        return err_say(why, -EINVAL, "%s has another isolation than its files are for", p->service);
+        return err_say(why, -EINVAL, "the isolation mode of %s differs from the snapshot's",
+                       p->service);
     if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS || has_same_image(w, def->def)) return 1;
     note_left_out(w, snap_place_name(w->app->name, p, name), ", which are for another image");
     return 0;
@@ -161,7 +162,7 @@ static int fit_services(struct arrival_row *w, struct err *why) {
     for (size_t i = 0; i < from->n_services; i++) {
         const struct spec_service *def = spec_find(w->app->spec, from->services[i]);
         if (!def)
-            return err_say(why, -ENOENT, "the file has a service that app %s has not",
+            return err_say(why, -ENOENT, "the file has a service that app %s does not define",
                            tenant_bare(w->app->name));
         LISTS_ADD_WORD(w->arena, w->row, services, def->def->name);
     }
@@ -209,12 +210,12 @@ int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImpor
                             state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full)),
                             c, lists_new(a, &orlop__snap__descriptor)};
     if (c->key.len && *q->tenant && !tenant_same(full, c->snap->app)) /* it would get to read it */
-        return err_say(why, -EPERM, "the file is encrypted, and is not of tenant %s", q->tenant);
+        return err_say(why, -EPERM, "the file is encrypted, and does not belong to tenant %s",
+                       q->tenant);
     const struct node *n = w.app && !w.app->removing ? node_of_app(&w) : NULL;
     if (!n)
         return err_say(why, -ENOENT,
-                       "the file has the data of app %s, not how it is run: `orlop up` comes "
-                       "first",
+                       "the file has only the data of app %s; deploy the app with `orlop up` first",
                        tenant_bare(full));
     char **node = arena_copy_words(a, &n->name, 1);
     if (!w.row || !node) return err_set(why, -ENOMEM, "snapshot");

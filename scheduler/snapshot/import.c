@@ -37,7 +37,7 @@ bool import_answer(struct sched *s, struct bus_stream *stream, const char *key, 
     if (info)
         bus_answer_pb(stream, &info->base);
     else
-        bus_fail(stream, -ENOMEM, "no memory for the answer");
+        bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
     return true;
 }
@@ -53,7 +53,7 @@ static int check_import(const struct snap_import *m, struct err *why) {
     const struct state *s = &m->x->sched->state;
     int r = snaps_check(m->entry.snap, why);
     if (r == 0 && snaps_find(s, m->key))
-        r = err_say(why, -EEXIST, "there is a snapshot %s already: --name gives it another",
+        r = err_say(why, -EEXIST, "snapshot %s already exists; choose another name with --name",
                     m->entry.snap->name);
     return r < 0 ? r : snaps_room_check(s, &m->entry, NULL, why);
 }
@@ -83,10 +83,11 @@ static void on_pack_closed(void *ctx, struct bus_stream *stream, const struct er
     m->pack = NULL;
     if (m->client) bus_consumed(m->client, m->waiting.len);
     if (!why.code && (!s->ready || s->started_idx + s->restores != m->lead))
-        err_say(&why, -EAGAIN, "another scheduler leads: nothing was kept");
+        err_say(&why, -EAGAIN, "the leader has changed; no snapshot was saved");
     if (!why.code && check_import(m, &why) == 0) {
         int r = sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_ADD, &m->entry, on_import_applied, m);
-        if (r < 0) err_say(&why, r, "the scheduler cannot take this now: nothing was kept");
+        if (r < 0)
+            err_say(&why, r, "the scheduler cannot accept changes now; no snapshot was saved");
     }
     m->proposing = !why.code;
     if (why.code) end_import(m, &why);
@@ -99,7 +100,7 @@ static void pass_on_bytes(void *ctx, struct bus_stream *stream) {
     while (m->pack && sent < m->waiting.len) {
         size_t n = m->waiting.len - sent < IMPORT_PIECE ? m->waiting.len - sent : IMPORT_PIECE;
         int r = bus_send(m->pack, m->waiting.data + sent, n);
-        if (r == -ENOMEM) bus_fail(m->pack, r, "no memory for the snapshot");
+        if (r == -ENOMEM) bus_fail(m->pack, r, "out of memory");
         if (r < 0) break;
         sent += n;
     }
@@ -112,7 +113,7 @@ static void on_import_data(void *ctx, struct bus_stream *stream, const uint8_t *
     struct snap_import *m = ctx;
     if (!m->pack || !len) return;
     if (buf_add(&m->waiting, body, len) < 0) {
-        bus_fail(m->pack, -ENOMEM, "no memory for the snapshot");
+        bus_fail(m->pack, -ENOMEM, "out of memory");
         return;
     }
     bus_stream_hold(stream);
@@ -152,7 +153,7 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, m, &m->pack) == 0)
         return 0;
     m->pack = NULL;
-    return err_say(why, -EHOSTDOWN, "node %s cannot be asked now", m->node);
+    return err_say(why, -EHOSTDOWN, "cannot send a request to node %s now", m->node);
 }
 
 static int begin_import(struct snap_import *m, const Orlop__SnapImportRequest *q, bool foreign,
@@ -177,7 +178,7 @@ void import_snapshot(struct snapshots *x, struct bus_stream *stream,
     struct err why = {0};
     struct snap_import *m = mem_alloc(sizeof *m);
     if (!m) {
-        bus_fail(stream, -ENOMEM, "no memory");
+        bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
     *m = (struct snap_import){.x = x,

@@ -8,7 +8,7 @@
 int landing_node(const struct state *s, const char *name, const struct node **ret,
                  struct err *why) {
     const struct node *n = *ret = state_node(s, name);
-    if (!n) return err_say(why, -ENOENT, "there is no node %.100s", name);
+    if (!n) return err_say(why, -ENOENT, "no such node: %.100s", name);
     return n->up ? 0 : err_say(why, -EHOSTDOWN, "node %s is down", name);
 }
 

@@ -115,18 +115,18 @@ static int move_volume(struct moving *m, const Orlop__Volume *v, const char *nam
     if (!from || from == m->to || stay_is_remote(v) || map_get(&m->volumes, name)) return 0;
     const struct app *other = volname_user(m->s, name, m->app);
     if (v->n_options)
-        return err_say(why, -EINVAL,
-                       "volume %s cannot move: its files lie where its driver_opts say",
+        return err_say(why, -EINVAL, "volume %s cannot move: driver_opts stores it elsewhere",
                        tenant_bare(name));
     if (other)
-        return err_say(why, -EBUSY, "volume %s cannot move: app %s has it, too", tenant_bare(name),
+        return err_say(why, -EBUSY, "volume %s cannot move: app %s also uses it", tenant_bare(name),
                        tenant_bare(other->name));
     if (!from->up)
         return err_say(why, -EHOSTDOWN, "node %s is down, and has volume %s", from->name,
                        tenant_bare(name));
     if (m->to->mode != ORLOP__NODE_MODE__NODE_ACTIVE) /* also where no container goes along */
-        return err_say(why, -ENOSPC, "node %s takes nothing new: `orlop node activate %s`",
-                       m->to->name, m->to->name);
+        return err_say(why, -ENOSPC,
+                       "node %s is cordoned or draining; run `orlop node activate %s`", m->to->name,
+                       m->to->name);
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
     place.volume = (char *) (uintptr_t) name;
@@ -202,11 +202,12 @@ static int check_may_leave(const struct moving *m, const struct spec_service *de
                            struct err *why) {
     char what[STAY_TEXT_MAX];
     if (spec_is_global(def))
-        return err_say(why, -EINVAL, "%s is global: each node has its own", def->def->name);
+        return err_say(why, -EINVAL, "%s is global and cannot move", def->def->name);
     if (stay_is_bound(def->def, what))
         return err_say(why, -EINVAL, "%s cannot move: %s stays on its node", def->def->name, what);
     if (join_any_container(def->def))
-        return err_say(why, -EINVAL, "%s cannot move: it runs inside a container of another app",
+        return err_say(why, -EINVAL,
+                       "%s cannot move: it shares a namespace with another app's container",
                        def->def->name);
     return rule_allows(m->to, def, why);
 }
@@ -220,11 +221,11 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
     if (!r) r = move_volumes(m, svc, def->def, why);
     if (!r && starts) r = move_containers(m, svc, def, why);
     if (r < 0 && r != -ENOMEM && !is_asked)
-        return err_wrap(why, r, "%s would have to go along with %s", svc->name, asked);
+        return err_wrap(why, r, "%s would have to move with %s", svc->name, asked);
     if (!r) r = take_along(m, map_get(&m->leaned, svc->name));
     snprintf(note, sizeof note,
-             starts ? "%s goes along: it shares a volume or a namespace"
-                    : "%s does not run now, and will follow its volumes",
+             starts ? "%s also moves: it shares a volume or a namespace"
+                    : "%s is not running, and will follow its volumes",
              svc->name);
     if (!is_asked && m->swap->n_notes < MOVE_NOTES_MAX)
         LISTS_ADD_WORD(m->arena, m->swap, notes, note);
@@ -253,7 +254,7 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
               Orlop__SwapBeginRequest *ret, struct err *why) {
     struct moving m = {.arena = a, .s = s, .app = state_app(s, q->app)};
     const struct service *svc = state_service(s, q->app, q->service);
-    if (!m.app) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(q->app));
+    if (!m.app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
     if (!svc || svc->oneoff || !rule_wanted(svc))
         return err_say(why, -ENOENT, "app %s has no service %.100s", tenant_bare(q->app),
                        q->service);
@@ -276,7 +277,8 @@ const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
     const char *app = t->service->app->name;
     size_t n =
         tenant_len(app); /* without --tenant, an app of that name would be the reader's own */
-    snprintf(buf, MOVE_HINT_MAX, "; `orlop %s%.*s%smove -p %.64s %.64s NODE` takes it along",
+    snprintf(buf, MOVE_HINT_MAX,
+             "; `orlop %s%.*s%smove -p %.64s %.64s NODE` moves it with its data",
              n ? "--tenant " : "", n ? (int) n - 1 : 0, app, n ? " " : "", tenant_bare(app),
              t->service->name);
     return buf;

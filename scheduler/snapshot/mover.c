@@ -97,14 +97,14 @@ static const char *task_of_fill(const struct mover *m, const Orlop__SwapFill *f,
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) {
         const struct app *other = volname_user(s, p->volume, state_app(s, m->swap->app));
         if (!other) return "";
-        err_say(why, -ESTALE, "app %s has volume %s now, too", tenant_bare(other->name),
+        err_say(why, -ESTALE, "app %s now also uses volume %s", tenant_bare(other->name),
                 tenant_bare(p->volume));
         return NULL;
     }
     const struct service *svc = state_service(s, m->swap->app, p->service);
     const struct task *t = svc ? swaps_placed(svc, p->slot) : NULL;
     if (t && str_eq(t->node->name, f->node)) return t->id;
-    err_say(why, -ESTALE, "a container of %s has left node %s meanwhile", p->service, f->node);
+    err_say(why, -ESTALE, "a container of %s left node %s during the move", p->service, f->node);
     return NULL;
 }
 
@@ -115,13 +115,13 @@ static int choose_source(struct mover *m, const Orlop__SwapFill *f, struct err *
     Orlop__CaptureRequest *q = map_get(&c->nodes, f->node);
     if (!q) q = lists_new(&c->arena, &orlop__capture_request__descriptor);
     Orlop__CapturePlace *p = lists_new(&c->arena, &orlop__capture_place__descriptor);
-    if (!q || !p || map_set(&c->nodes, f->node, q) < 0) sched_die("no memory");
+    if (!q || !p || map_set(&c->nodes, f->node, q) < 0) sched_die("out of memory");
     q->app = m->swap->app;
     q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
     p->place = f->place;
     p->task = arena_strdup(&c->arena, task);
     LISTS_ADD(&c->arena, q, places, p);
-    if (c->arena.exhausted) sched_die("no memory");
+    if (c->arena.exhausted) sched_die("out of memory");
     return 0;
 }
 
@@ -186,16 +186,16 @@ struct mover *mover_begin(struct snapshots *x, const Orlop__Swap *w) {
         w->n_fills < 2)
         return NULL;
     struct mover *m = mem_zalloc(sizeof *m);
-    if (!m) sched_die("no memory");
+    if (!m) sched_die("out of memory");
     m->x = x;
     m->last_round_ms = INT32_MAX;
     m->is_last = w->phase == ORLOP__SWAP__PHASE__STOPPING;
     arena_init(&m->arena, LISTS_BUDGET_BYTES);
     arena_init(&m->choice.arena, LISTS_BUDGET_BYTES);
-    if (!(m->swap = arena_copy(&m->arena, &w->base))) sched_die("no memory");
+    if (!(m->swap = arena_copy(&m->arena, &w->base))) sched_die("out of memory");
     for (size_t i = 0; i < w->n_fills; i++) {
         if (map_get(&m->held, w->fills[i]->node)) continue;
-        if (map_set(&m->held, w->fills[i]->node, m) < 0) sched_die("no memory");
+        if (map_set(&m->held, w->fills[i]->node, m) < 0) sched_die("out of memory");
         sweeps_hold(x, w->fills[i]->node, w->app);
     }
     if (!m->is_last) send_next_image(m);
@@ -217,14 +217,14 @@ const Orlop__Swap *mover_look(struct mover *m, const Orlop__Swap *w, struct err 
     struct sched *s = m->x->sched;
     if (failed->code || check_nodes_are_up(m, failed) < 0) return NULL;
     if (m->has_trees && m->image)
-        err_say(waiting, -EAGAIN, "waits for node %s to get the images", w->fills[1]->node);
+        err_say(waiting, -EAGAIN, "waiting for node %s to fetch the images", w->fills[1]->node);
     if (m->has_trees) return m->swap;
     if (w->phase == ORLOP__SWAP__PHASE__STOPPING &&
         swaps_may_go_on(&s->state, w, sched_now_ms(s), waiting) < 0)
         return NULL;
     if (!m->taking && m->tries < MOVER_TRIES && clock_mono_ms() >= m->not_before_ms) begin_round(m);
     if (m->tries >= MOVER_TRIES) *failed = m->said;
-    err_say(waiting, -EAGAIN, "waits for node %s to read the files%s%s", w->fills[0]->node,
+    err_say(waiting, -EAGAIN, "waiting for node %s to read the files%s%s", w->fills[0]->node,
             m->said.code ? ": " : "", m->said.text);
     return NULL;
 }

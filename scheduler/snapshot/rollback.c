@@ -52,9 +52,10 @@ static int refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struc
     bool is_lost = true;
     for (size_t i = 0; i < p->n_nodes; i++) is_lost &= snaps_is_former_disk(p->nodes[i]);
     if (is_lost)
-        return err_say(why, -EHOSTDOWN,
-                       "the snapshot has lost %.120s: node %s has another disk now, or was removed",
-                       snap_place_name(b->snap->app, p->place, name), p->node);
+        return err_say(
+            why, -EHOSTDOWN,
+            "the snapshot has lost %.120s: node %s was removed, or its disk was replaced",
+            snap_place_name(b->snap->app, p->place, name), p->node);
     snap_place_name(b->snap->app, p->place, name);
     if (snap_holder(b->s, p, NULL)) /* a global service's part can only return to its own node */
         return err_say(why, -EHOSTDOWN, "cannot restore %.120s while node %s is not up", name,
@@ -78,7 +79,7 @@ static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err 
                       *holder = snap_holder(b->s, p, state_node(b->s, p->node));
     const struct app *other = volname_user(b->s, name, b->app);
     if (other)
-        return err_say(why, -EBUSY, "app %s has volume %s now", tenant_bare(other->name),
+        return err_say(why, -EBUSY, "app %s now uses volume %s", tenant_bare(other->name),
                        tenant_bare(name));
     if (!holder || (is_on_each_node(b, p) && !(home && home->up))) return refuse_away(b, p, why);
     Orlop__SwapFill *f = add_fill(b, p->place, home && home->up ? home : holder, p);
@@ -160,7 +161,7 @@ static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct e
     const struct node *n = node_for_container(b, p, def);
     if (!n && !is_root) return refuse_away(b, p, why);
     if (!n) {
-        snprintf(note, sizeof note, "%s do not come back: no node that is up has them",
+        snprintf(note, sizeof note, "%s cannot be restored: no available node has them",
                  snap_place_name(b->snap->app, p->place, name));
         if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
         return 0;
@@ -168,7 +169,7 @@ static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct e
     Orlop__SwapFill *f = add_fill(b, p->place, n, p);
     if (!f) return -ENOMEM;
     if (f->place->machine != microvm_wanted(def->def))
-        return err_say(why, -EINVAL, "%s has another isolation now than its files are for",
+        return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
                        def->def->name);
     if (def->def->resources && (is_root || tenant_len(b->snap->app)))
         f->limit_bytes = def->def->resources->root_bytes;
@@ -195,11 +196,11 @@ static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
     bool gone = taker_has_gone(p);
     if (is_there && (p->place->machine || (str_eq(n->name, p->node) && !gone)))
         return add_fill(b, p->place, n, p) ? 0 : -ENOMEM;
-    snprintf(note, sizeof note, "%s does not come back: %s%s",
+    snprintf(note, sizeof note, "%s is not restored: %s%s",
              snap_place_name(b->snap->app, p->place, name),
-             !is_there ? "no node that is up has it, or its files"
-             : gone    ? "it was good only on the former disk of node "
-                       : "it is good only on node ",
+             !is_there ? "no available node has it, or its files"
+             : gone    ? "it needs the former disk of node "
+                       : "it is valid only on node ",
              is_there ? p->node : "");
     if (b->swap->n_notes < ROLLBACK_NOTES_MAX) LISTS_ADD_WORD(b->arena, b->swap, notes, note);
     return 0;
@@ -340,12 +341,11 @@ static void tell_memory(struct arena *a, const Orlop__Swap *w, const struct task
                  "run it",
                  name, t->node->name, files->name);
     else if (t->more->resumed)
-        snprintf(text, sizeof text, "%s goes on from its memory", name);
+        snprintf(text, sizeof text, "%s resumed from saved memory", name);
     else if (*t->more->not_resumed)
-        snprintf(text, sizeof text, "%s has started anew, from its files: %s", name,
-                 t->more->not_resumed);
+        snprintf(text, sizeof text, "%s restarted from its files: %s", name, t->more->not_resumed);
     else if (rule_started(t) && is_brought_memory(w, t))
-        snprintf(text, sizeof text, "it is not known whether %s goes on from its memory", name);
+        snprintf(text, sizeof text, "it is not known whether %s resumed from saved memory", name);
     else
         return;
     LISTS_ADD_WORD(a, ret, memories, text);

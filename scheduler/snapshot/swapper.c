@@ -62,13 +62,13 @@ static void leave_phase(struct swap_phase *p) {
 
 static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swap *w) {
     struct swap_phase *p = mem_zalloc(sizeof *p);
-    if (!p || map_set(&x->swaps, w->app, p) < 0) sched_die("no memory");
+    if (!p || map_set(&x->swaps, w->app, p) < 0) sched_die("out of memory");
     *p = (struct swap_phase){.x = x, .id = w->id, .phase = w->phase, .back = w->back};
     p->mover = mover_begin(x, w);
     for (size_t i = 0; w->phase != ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         if (map_get(&p->nodes, w->fills[i]->node)) continue;
         struct swap_node *n = mem_zalloc(sizeof *n);
-        if (!n || map_set(&p->nodes, w->fills[i]->node, n) < 0) sched_die("no memory");
+        if (!n || map_set(&p->nodes, w->fills[i]->node, n) < 0) sched_die("out of memory");
         *n = (struct swap_node){.phase = p,
                                 .done = w->phase == ORLOP__SWAP__PHASE__STOPPING && !p->mover};
     }
@@ -130,7 +130,7 @@ static bool bring_fills(struct swap_node *n, const Orlop__Swap *w, const char *n
     if (n->has_trees || n->bringing) return n->has_trees;
     auto_free struct bring_tree *trees = mem_array(w->n_fills + 1, sizeof *trees);
     struct bring_order o = {w->app, node, trees, 0, on_trees_brought, n};
-    if (!trees) sched_die("no memory");
+    if (!trees) sched_die("out of memory");
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (str_eq(f->node, node))
@@ -155,9 +155,10 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
     if (conn && !n->stream && clock_mono_ms() >= n->not_before_ms &&
         (w->phase == ORLOP__SWAP__PHASE__SWAPPING || bring_fills(n, w, name))) {
         int r = ask_node(n, w, name, conn);
-        if (r < 0) err_set(&n->said, r, "it cannot be asked");
+        if (r < 0) err_set(&n->said, r, "send the request");
     }
-    err_say(&p->waiting, -EAGAIN, "waits for node %s%s%s", name, !conn || n->said.code ? ": " : "",
+    err_say(&p->waiting, -EAGAIN, "waiting for node %s%s%s", name,
+            !conn || n->said.code ? ": " : "",
             !conn          ? "it is not connected"
             : n->said.code ? n->said.text
                            : "");

@@ -41,7 +41,7 @@ static struct node_sweep *sweep_of(struct snapshots *x, const char *node) {
     struct node_sweep *w = map_get(&x->sweeps, node);
     if (w) return w;
     w = mem_zalloc(sizeof *w + len);
-    if (!w || map_set(&x->sweeps, node, w) < 0) sched_die("no memory");
+    if (!w || map_set(&x->sweeps, node, w) < 0) sched_die("out of memory");
     memcpy(w->node, node, len);
     return w;
 }
@@ -54,7 +54,7 @@ static const char *tenant_of_app(const char *app, char buf[static TENANT_FULL_MA
 static struct store_sweep *store_sweep_named(struct node_sweep *w, const char *tenant) {
     struct store_sweep *t = map_get(&w->stores, tenant);
     if (!t && (!(t = mem_zalloc(sizeof *t)) || map_set(&w->stores, tenant, t) < 0))
-        sched_die("no memory");
+        sched_die("out of memory");
     return t;
 }
 
@@ -78,9 +78,7 @@ int sweeps_admit(struct snapshots *x, const char *node, const char *app, struct 
     struct store_sweep *t = store_sweep_of(w, app);
     if (!w->due && !w->asked && !w->goes_on && !t->left_out) return 0;
     if (t->begun == SWEEPS_BEGUN_MAX)
-        return err_say(
-            why, -EBUSY,
-            "a node has still to clear away what earlier snapshots have left: try again");
+        return err_say(why, -EBUSY, "a node is still cleaning up after earlier snapshots; retry");
     t->begun++;
     return 0;
 }

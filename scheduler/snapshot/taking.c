@@ -71,10 +71,10 @@ static int take_tree(const struct taking_leg *leg, Orlop__SnapPlace *place,
     struct choice *c = leg->taking->choice;
     char name[TENANT_FULL_MAX];
     if (tree->elsewhere)
-        choice_note(c, "volume %s, whose files lie where its options say",
+        choice_note(c, "volume %s, which driver options store elsewhere",
                     tenant_bare(place->volume));
     if (!*tree->tree && snap_is_memory(place))
-        choice_note(c, "%s, which did not run", snap_place_name(c->snap.app, place, name));
+        choice_note(c, "%s, which was not running", snap_place_name(c->snap.app, place, name));
     if (!*tree->tree) return 0;
     if (!snaps_is_tree(tree->tree) || (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
         return -EBADMSG;
@@ -118,7 +118,7 @@ static void on_leg_news(void *ctx, struct bus_stream *stream, const uint8_t *bod
     arena_init(&a, TAKING_NEWS_BYTES);
     int r = take_news(leg, arena_unpack(&a, &orlop__capture_news__descriptor, body, len));
     arena_fini(&a);
-    if (r < 0) err_set(&err, r, "the answer of node %s is of no use", leg->node);
+    if (r < 0) err_set(&err, r, "invalid response from node %s", leg->node);
     if (!r && ++t->n_heard < t->n_legs) return;
     if (r < 0 || t->awaited == ORLOP__CAPTURE_NEWS__STEP__SEALED || order_all(t, &err) < 0)
         end_taking(t, &err);
@@ -131,9 +131,9 @@ static void on_leg_closed(void *ctx, struct bus_stream *stream, const struct err
     (void) stream;
     leg->stream = NULL;
     if (t->choice && leg->step != ORLOP__CAPTURE_NEWS__STEP__SEALED) {
-        if (why.code == -ENOSYS) err_say(&why, -ENOTSUP, "it is of a release without snapshots");
+        if (why.code == -ENOSYS) err_say(&why, -ENOTSUP, "its release does not support snapshots");
         if (!why.code || why.code == -ECONNRESET)
-            err_say(&why, -EHOSTDOWN, "it has gone, and nothing was kept");
+            err_say(&why, -EHOSTDOWN, "connection lost; nothing was saved");
         if (map_len(&t->sched->state.nodes) > 1 || why.code == -EHOSTDOWN)
             err_wrap(&why, why.code, "node %s", leg->node);
         end_taking(t, &why);
@@ -158,7 +158,7 @@ static int open_leg(struct taking *t, const char *node, Orlop__CaptureRequest *q
     if (!conn) return err_say(why, -EAGAIN, "node %s is not connected", node);
     int r = bus_request_pb(conn, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base, &ops, leg,
                            &leg->stream);
-    if (r < 0) return err_set(why, r, "ask node %s", node);
+    if (r < 0) return err_set(why, r, "send a request to node %s", node);
     bus_stream_urgent(leg->stream);
     t->n_open++;
     return 0;

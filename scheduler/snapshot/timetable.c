@@ -104,7 +104,7 @@ static void look_at_schedules(struct snapshots *x, const struct app *a) {
         snprintf(key, sizeof key, "%s %s", a->name, schedule_of(def));
         struct series *e = map_get(&x->tried, key);
         if (!e && (!(e = mem_zalloc(sizeof *e)) || map_set(&x->tried, key, e) < 0))
-            sched_die("no memory");
+            sched_die("out of memory");
         if (!e->seen) look_if_due(x, a, def->snapshot, e, key);
         e->seen = true;
     }

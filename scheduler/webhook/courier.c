@@ -41,7 +41,7 @@ static void forget_letter(struct courier *c, struct list *link) {
 }
 
 static void note_result(struct courier *c, const struct webhook_result *r, bool given_up) {
-    const char *end = given_up ? "; given up" : "";
+    const char *end = given_up ? "; dropped" : "";
     c->last_ms = clock_unix_ms();
     c->last_ok = letter_is_taken(r);
     if (r->status)
@@ -72,7 +72,7 @@ static void conclude(struct courier *c, const struct webhook_result *r) {
 }
 
 static void on_heard(void *ctx, const struct webhook_result *r) {
-    static const struct webhook_result ended = {.err.text = "orlop-fetch has ended without a word"};
+    static const struct webhook_result ended = {.err.text = "orlop-fetch exited without a result"};
     struct courier *c = ctx;
     if (c->posted)
         conclude(c, r ? r : &ended);
@@ -92,7 +92,7 @@ static int post_first(struct courier *c, struct err *err) {
 
 static void on_due(uv_timer_t *t) {
     struct courier *c = t->data;
-    struct webhook_result failed = {.err.text = "orlop-fetch says nothing"};
+    struct webhook_result failed = {.err.text = "orlop-fetch timed out"};
     if (!c->waiting) {
         sender_end(steal_ptr(&c->sender));
     } else if (c->posted || post_first(c, &failed.err) < 0) {

@@ -30,7 +30,7 @@ static void follow_state(struct couriers *c) {
     for (size_t i = 0; map_next(&s->webhooks, &i, &name, NULL);) {
         if (map_get(&c->all, name)) continue;
         one = courier_new(c->sched->loop, webhooks_find(s, name));
-        if (!one || map_set(&c->all, name, one) < 0) sched_die("no memory for a webhook");
+        if (!one || map_set(&c->all, name, one) < 0) sched_die("out of memory");
     }
 }
 

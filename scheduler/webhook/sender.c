@@ -86,5 +86,5 @@ int sender_start(uv_loop_t *loop, sender_heard heard, void *ctx, struct sender *
 
 int sender_post(struct sender *s, const struct webhook_post *post, struct err *err) {
     if (send(s->control, post, sizeof *post, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) return 0;
-    return err_set(err, -errno, "speak to orlop-fetch");
+    return err_set(err, -errno, "send a request to orlop-fetch");
 }

@@ -154,10 +154,8 @@ static int check_snapshots(struct verify *v) {
             return 0;
         }
         if (r != -EBADMSG) return err_set(v->err, r, "read %s", p->name);
-        r = say(v,
-                "%s is damaged (%s): kept aside as damaged-%s, the log goes on from what is "
-                "older",
-                p->name, why, p->name);
+        r = say(v, "%s is damaged (%s): renamed to damaged-%s, recovering from older data", p->name,
+                why, p->name);
         if (r == 0) r = put_snapshot_aside(v, p);
         if (r < 0) return err_set(v->err, r, "check %s", p->name);
     }
@@ -174,8 +172,8 @@ static int scan(struct verify *v, const struct piece *p, struct segment *ret) {
 }
 
 static int refuse_at(struct verify *v, const struct piece *p, const struct segment *s) {
-    return err_say(v->err, -EBADMSG, "%s is %s at byte %zu, behind %" PRIu64 " whole entries",
-                   p->name, s->end == SEGMENT_CUT ? "cut off" : "damaged", s->used, s->entries);
+    return err_say(v->err, -EBADMSG, "%s is %s at byte %zu, after %" PRIu64 " complete entries",
+                   p->name, s->end == SEGMENT_CUT ? "truncated" : "damaged", s->used, s->entries);
 }
 
 /* A damaged segment that the snapshot has all of is not needed, nor is what is before it. */
@@ -183,8 +181,7 @@ static int put_closed_aside(struct verify *v, size_t i) {
     int r = 0;
     for (size_t k = 0; r == 0 && k <= i; k++) r = strv_add(&v->aside, v->closed.v[k].name);
     if (r == 0)
-        r = say(v,
-                "%s is damaged, but the snapshot has all that is in it: kept aside as damaged-%s",
+        r = say(v, "%s is damaged, but the Raft snapshot covers its entries: renamed to damaged-%s",
                 v->closed.v[i].name, v->closed.v[i].name);
     v->next_idx = 0;
     v->closed_from = i + 1;
@@ -209,15 +206,15 @@ static int check_closed(struct verify *v, size_t i) {
     uint64_t expected = v->next_idx ? v->next_idx : v->snapshot_idx + 1;
     if (first > expected) return refuse_gap(v, expected, first - 1);
     if (v->next_idx && first < expected)
-        return err_say(v->err, -EBADMSG, "%s has entries that other files have, too", p->name);
+        return err_say(v->err, -EBADMSG, "%s overlaps other log segments", p->name);
     v->next_idx = last + 1;
     return 0;
 }
 
 static int say_torn(struct verify *v, const struct piece *p, const struct segment *s) {
     return say(v,
-               "%s: the last write was cut short by a power loss or a kill, and is undone (%zu "
-               "bytes behind byte %zu; they were never acknowledged)",
+               "%s: discarded the last write, which was cut short by a power loss or a kill (%zu "
+               "bytes at offset %zu, never acknowledged)",
                p->name, s->behind, s->used);
 }
 
@@ -232,13 +229,13 @@ static int check_open(struct verify *v, size_t i, const char **unfinished) {
     if (s.end == SEGMENT_CUT || s.end == SEGMENT_DAMAGED) return refuse_at(v, p, &s);
     bool used = s.entries || s.behind;
     if (used && *unfinished)
-        return err_say(v->err, -EBADMSG, "%s is cut off or damaged: the entries of %s follow it",
+        return err_say(v->err, -EBADMSG, "%s is truncated or damaged: the entries of %s follow it",
                        *unfinished, p->name);
     if (s.end == SEGMENT_TORN) r = say_torn(v, p, &s);
     if (s.end == SEGMENT_EXACT)
         r = say(v,
-                "%s ends right behind its entry %" PRIu64 ": its closing was interrupted, or "
-                "what was behind is lost",
+                "%s ends right after its entry %" PRIu64
+                ": closing it was interrupted, or later entries are lost",
                 p->name, s.entries);
     if (!s.entries || s.end == SEGMENT_TORN) *unfinished = p->name;
     return r < 0 ? err_set(v->err, r, "check %s", p->name) : 0;
@@ -285,7 +282,7 @@ static int carry_segment(struct verify *v, const struct piece *p, struct carryin
     size_t size = 0;
     int r = fd_read_file(v->dirfd, p->name, FILE_BYTES_MAX, &data, &size);
     if (r == 0) r = segment_each((const uint8_t *) data, size, carry_entry, c);
-    return r < 0 ? err_set(v->err, r, "carry %s over", p->name) : 0;
+    return r < 0 ? err_set(v->err, r, "convert %s", p->name) : 0;
 }
 
 /* The same file by its new name: there may be no room for a second one. */
@@ -304,7 +301,7 @@ static int carry_snapshot(struct verify *v, struct carrying *c) {
     if (r == 0 && unlinkat(v->dirfd, name, 0) < 0 && errno != ENOENT) r = -errno;
     if (r == 0 && linkat(v->dirfd, p->name, v->dirfd, name, 0) < 0) r = -errno;
     if (r == 0 && fsync(v->dirfd) < 0) r = -errno;
-    return r < 0 ? err_set(v->err, r, "carry %s over", p->name) : 0;
+    return r < 0 ? err_set(v->err, r, "convert %s", p->name) : 0;
 }
 
 /* The index of the first entry in the segments from FIRST on. */
@@ -322,7 +319,7 @@ static int carry_all(struct verify *v, bool may_be_empty) {
     for (size_t i = first; r == 0 && i < v->closed.n; i++)
         r = carry_segment(v, &v->closed.v[i], &c);
     for (size_t i = 0; r == 0 && i < v->open.n; i++) r = carry_segment(v, &v->open.v[i], &c);
-    if (r == 0 && (r = end_record(&c)) < 0) r = err_set(v->err, r, "carry the log over");
+    if (r == 0 && (r = end_record(&c)) < 0) r = err_set(v->err, r, "convert the Raft log");
     if (r == 0 && !c.file.len && !may_be_empty)
         r = err_say(
             v->err, -EBADMSG,
@@ -340,7 +337,7 @@ static int put_aside(struct verify *v) {
         char name[NAME_SIZE + 32];
         snprintf(name, sizeof name, "damaged-%s", v->aside.v[i]);
         if (renameat(v->dirfd, v->aside.v[i], v->dirfd, name) < 0)
-            return err_set(v->err, -errno, "put %s aside", v->aside.v[i]);
+            return err_set(v->err, -errno, "rename %s", v->aside.v[i]);
     }
     return 0;
 }

@@ -77,12 +77,12 @@ int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err) 
     if (have_theirs < 0 && have_theirs != -EBADMSG)
         return err_set(err, have_theirs, "read metadata1 and metadata2");
     if (have_ours != 1 && have_theirs != 1)
-        return err_say(err, -EBADMSG, "both %s and raft's metadata are damaged or gone", file_name);
+        return err_say(err, -EBADMSG, "both %s and raft's metadata are damaged or missing",
+                       file_name);
     *ret = have_ours == 1 ? ours : theirs;
     if (have_ours < 0)
-        r = strv_add(said, "orlop-term was damaged: term and vote are those of raft's metadata");
+        r = strv_add(said, "orlop-term was damaged: using the term and vote from raft's metadata");
     else if (have_ours == 1 && (have_theirs != 1 || memcmp(&ours, &theirs, sizeof ours) != 0))
-        r = strv_add(said,
-                     "metadata1 and metadata2 do not say what orlop-term says: that one counts");
+        r = strv_add(said, "metadata1 and metadata2 disagree with orlop-term: using orlop-term");
     return r < 0 ? err_set(err, r, "read term and vote") : 0;
 }
