@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/certificates.h - the leader gets certificates for routes from the ACME server, and renews them.
- *
- * Role     each second it asks state/routing.h what is due, has an `orlop-fetch acme` order that (proto/acme.h), and proposes
- *          certificate or refusal. Nobody is told of a challenge: each proxy can answer any.
- * Thread   [loop].
- * Owns     that process, which is ended when this scheduler leads no more.
- * Limits   one order at a time, ACME_ORDER_MS each.
- */
+/* Obtains and renews ACME certificates for routes, on the leader. Every second it checks what is due
+ * (state/routing.h), runs `orlop-fetch acme` (proto/acme.h) and proposes the certificate or error. Challenges are
+ * stateless, so any proxy can respond. One order runs at a time, for up to ACME_ORDER_MS, and is killed if
+ * leadership is lost. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CERTIFICATES_H
 #define ORLOP_SCHEDULER_CERTIFICATES_H
 
@@ -18,7 +14,7 @@ struct certificate_order;
 struct certificates {
     struct sched *sched;
     uv_timer_t timer;
-    struct certificate_order *order; /* NULL: none is under way */
+    struct certificate_order *order; /* NULL: none in progress */
     bool proposing;
     char turn[TENANT_NAME_MAX]; /* of routing_next_due */
 };

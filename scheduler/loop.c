@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Proposals, applied entries, plans.
- *
- *   store applies a batch -> state changes -> observer: events, dirty apps -> turn (once per loop
- * turn): sessions get their deltas, waiters look again, dirty apps are planned -> proposal -> ...
- *
- * One plan is in the log at a time: the next one starts from its result. */
+/* The main loop. Applying a batch changes the state, which emits events and marks apps dirty. Once per iteration,
+ * sessions then get their deltas, waiters run, and dirty apps are planned. Only one plan is in flight, so each
+ * starts from the result of the last. */
 #include "loop.h"
 
 #include <errno.h>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Order of start: lock (one scheduler for a run directory) -> who we are in the cluster -> log and
- * snapshot into the state -> api.sock. Order of end: another leads, sessions and api.sock, then the
- * log, then the loop runs out. */
+/* Startup: lock the run directory, load the identity, replay the Raft snapshot and log, open api.sock. Shutdown:
+ * transfer leadership, close the sessions and api.sock, close the log, drain the loop. */
 #include "main.h"
 
 #include <errno.h>

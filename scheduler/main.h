@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/main.h - `orlop scheduler --run-dir DIR --state-dir DIR`. */
+/* `orlop scheduler --run-dir DIR --state-dir DIR`. */
 #ifndef ORLOP_SCHEDULER_MAIN_H
 #define ORLOP_SCHEDULER_MAIN_H
 

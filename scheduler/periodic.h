@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/periodic.h - what the leader does because time has passed: jobs that are due, steps of services that scale, snapshots.
- *
- * Role     just after each full second of the wall clock it asks plan/due.h and plan/scaling.h, and proposes what they say.
- *          No timer is set for a far moment: so a clock that jumps, or a machine that has slept, is noticed within a second.
- * Thread   [loop].
- * Limits   one proposal in the log at a time; a tenant's part counts as time for its plans (core/times.h), and an app of a
- *          tenant gets PERIODIC_TENANT_RUNS runs a second.
- */
+/* The leader's periodic work: scheduled jobs (plan/due.h), autoscaling (plan/scaling.h) and snapshots. It runs just
+ * after each wall clock second, so clock jumps and suspends are noticed promptly. Loop thread only.
+ * One proposal is in flight at a time. Tenants are charged planning time (core/times.h), and each of their apps
+ * starts at most PERIODIC_TENANT_RUNS runs a second. */
 #ifndef ORLOP_SCHEDULER_PERIODIC_H
 #define ORLOP_SCHEDULER_PERIODIC_H
 
@@ -21,9 +17,9 @@ struct periodic {
     struct measure measure;
     struct snapshots snapshots;
     uv_timer_t timer;
-    size_t from;          /* the place among the apps where the last plan was full; 0: it was not */
-    uint64_t started_idx; /* the scheduler's, at the last look */
-    int64_t patient_until_ms; /* with nodes that it has not heard since; monotonic */
+    size_t from;              /* app position at which the last plan filled up, or 0 */
+    uint64_t started_idx;     /* the scheduler's, at the last tick */
+    int64_t patient_until_ms; /* monotonic; grace period for nodes to reconnect */
     int64_t clock_offset_ms;  /* the scheduler's, at the last tick */
     bool proposing;
 };
@@ -31,6 +27,6 @@ struct periodic {
 void periodic_start(struct periodic *x, struct sched *s);
 void periodic_plan(struct periodic *x, struct plan *p); /* adds what is due now */
 void periodic_close(struct periodic *x);
-void periodic_fini(struct periodic *x); /* after the loop has run out */
+void periodic_fini(struct periodic *x); /* after the loop has exited */
 
 #endif

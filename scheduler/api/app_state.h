@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/app_state.h - the state of an app in one word, as `app ls` shows it.
- *
- * Thread   [loop]. Pure.
- */
+/* An app's state in one word, as `app ls` shows it. No I/O. */
 #ifndef ORLOP_SCHEDULER_APP_STATE_H
 #define ORLOP_SCHEDULER_APP_STATE_H
 
 #include "describe.h"
 
-/* "running", "stopped" (by people, and nothing else of it runs), "degraded" (a service or its update has failed,
- * or is blocked), "deploying", "removing" */
+/* "running", "stopped" (by a user, with nothing left running), "degraded" (a service or its update has failed or is
+ * blocked), "deploying" or "removing". */
 const char *describe_app_state(struct describe *d, const struct app *a);
 
 #endif

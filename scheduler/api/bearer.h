@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/bearer.h - who asks with a token of the HTTP API: FOR_BEARER.
- *
- * Role     the worker that reads HTTP has no rights. It sends the client's token with each request, and the scheduler that
- *          answers looks it up: so role, tenant and removal hold as they do for certificates.
- * Thread   [loop].
- */
+/* Bearer token authentication for the HTTP API (FOR_BEARER). The HTTP worker is unprivileged and passes the client's
+ * token with each request. The responding scheduler looks it up, so roles, tenants and revocation work as for
+ * certificates. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_API_BEARER_H
 #define ORLOP_SCHEDULER_API_BEARER_H
 
@@ -14,8 +11,7 @@ enum { BEARER_SESSION_DAYS = 7 };
 
 #define BEARER_UNKNOWN "invalid token: it was removed, has expired, or is mistyped"
 
-/* Q is taken out of FOR_BEARER, and *PEER becomes who has the token. -ENOKEY: there is no such token here, and *PEER has
- * its hash alone. */
+/* Unwraps Q and sets *PEER to the token's identity. -ENOKEY: the token is unknown here; *PEER has only its hash. */
 must_use int bearer_unwrap(struct sched *s, struct arena *a, struct bus_peer *peer, struct scope *q,
                            struct err *why);
 

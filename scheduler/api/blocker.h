@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/blocker.h - tells blocked work from slow work.
- *
- * Role     a blocker is a condition that the cluster cannot lift by itself: a node that is down, missing capacity, a full
- *          disk, a paused container, a failed dependency. Its text has the cause, the node and the command that resolves
- *          it. Clients stop waiting when one persists (cli/link/wait.h).
- * Thread   [loop]. Pure. Results are in the arena and never NULL: "" means no blocker, or no memory.
- */
+/* Distinguishes blocked work from slow work. A blocker is a condition that the cluster cannot resolve itself: a node
+ * that is down, missing capacity, a full disk, a paused container or a failed dependency. Its text names the cause,
+ * the node and the remedy. Clients stop waiting when one persists (cli/link/wait.h).
+ * No I/O. Results are in the arena and never NULL; "" means no blocker, or out of memory. */
 #ifndef ORLOP_SCHEDULER_BLOCKER_H
 #define ORLOP_SCHEDULER_BLOCKER_H
 

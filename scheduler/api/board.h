@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/board.h - rows that are packed once, and read by many, each from where it has got to. Pure.
- *
- * Role     a row is an Overview with one thing in it; packed messages in a row are one message with all of them. Rows are
- *          kept in the order of their last change, so a reader is one number, and a slow one skips what was overtaken.
- *          In a pass all that there is is put or kept; the rest is gone then, which is a row, too, until all have read it.
- * Thread   one owner.
- */
+/* A change feed whose rows are encoded once and shared by many readers. A row is an Overview with one object;
+ * concatenated rows form one valid message. Rows are ordered by last change, so a reader's position is one number
+ * and slow readers skip superseded versions.
+ * Each pass puts or keeps every existing object. The others become tombstones until all readers have seen them. No
+ * I/O; not thread-safe. */
 #ifndef ORLOP_SCHEDULER_API_BOARD_H
 #define ORLOP_SCHEDULER_API_BOARD_H
 
@@ -34,14 +32,14 @@ struct board {
 void board_init(struct board *b);
 void board_fini(struct board *b);
 
-/* True: the row was put with this MARK, and stays as it is. */
+/* Keeps the row and returns true if it was last put with the same MARK. */
 bool board_keep(struct board *b, enum board_kind kind, const char *key, uint64_t mark);
-/* It is a change if its bytes are others. -ENOMEM. */
+/* Stores ROW; it counts as a change only if its encoding differs. -ENOMEM. */
 must_use int board_put(struct board *b, enum board_kind kind, const char *key, uint64_t mark,
                        const Orlop__Overview *row);
-/* READ: the change up to which all have read. -ENOMEM. */
+/* READ is the position of the slowest reader. -ENOMEM. */
 must_use int board_end_pass(struct board *b, uint64_t read);
-/* Adds the rows behind the change READ, until TO has MOST bytes; answers how far that is. */
+/* Appends the rows after position READ until TO has MOST bytes. Returns the new position. */
 uint64_t board_read(const struct board *b, uint64_t read, size_t most, struct buf *to);
 
 #endif

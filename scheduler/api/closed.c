@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The app runs, and yet who asks one of its published ports gets no answer, or somebody else's: a firewall of
- * the node closes it to other machines, or a program of a machine has it there. */
+/* Warnings about published ports that a node's firewall blocks or a host process occupies. */
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>

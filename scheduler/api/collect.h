@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/collect.h - garbage collection on a node whose disk is nearly full.
- *
- * Role     the leader starts it, because only the state knows which images a revision or a snapshot needs.
- *          The node removes its build cache, then unused images that have no name or came from a registry.
- * Thread   [loop].
- */
+/* Garbage collection on a node whose disk is nearly full. The leader starts it, because only the state knows which
+ * images a revision or a snapshot needs. The node removes its build cache, then unused images that have no name or
+ * came from a registry. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_API_COLLECT_H
 #define ORLOP_SCHEDULER_API_COLLECT_H
 

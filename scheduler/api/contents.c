@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Secrets and configs in the store. What is in them is never answered. */
+/* Handlers for secrets and configs. Responses never contain their data. */
 #include <errno.h>
 #include <openssl/crypto.h>
 

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop cp`, `export`, `commit` and `watch`: files of a container, whether it runs or not.
- *
- *     runs, or has run ---------------------------------------------------------------> its node
- *     has never run --TaskPlace--> it has a node --that one has heard of it--> its node
- *
- * What the client sends meanwhile is kept: no more than a stream's credit. */
+/* Access to a container's files for `orlop cp`, `export`, `commit` and `watch`. The request is forwarded to the
+ * container's node. A container that has never run is first assigned one (TaskPlace). Until that node acknowledges,
+ * the client's input is buffered, up to the stream's flow control window. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/describe.h - tasks and services as people are told of them.
- *
- * Role     fills the answers' messages. Pure: of the state and what agents.h says of
- *          acknowledgements. Pointers into the state are borrowed, the rest is in the arena: pack
- *          before the next apply.
- * Thread   [loop].
- */
+/* Builds the task and service status in API responses, from the state and the agents' acknowledgements. Results live
+ * in the arena and borrow from the state, so encode them before the next entry is applied. No I/O; loop thread only. */
 #ifndef ORLOP_SCHEDULER_DESCRIBE_H
 #define ORLOP_SCHEDULER_DESCRIBE_H
 
@@ -19,17 +14,17 @@
 
 struct describe {
     const struct state *s;
-    struct cluster *cluster;     /* NULL: nothing is told of copies of images */
-    const struct agents *agents; /* NULL: nothing is told of their firewalls */
+    struct cluster *cluster;     /* NULL: omit notes on image copies */
+    const struct agents *agents; /* NULL: omit notes on firewalls */
     uint64_t acked_idx;
-    int64_t now_ms;      /* as entries have it */
+    int64_t now_ms;      /* cluster time */
     bool without_values; /* blank.h */
     bool last_good;      /* AppStatusRequest.last_good */
     struct arena arena;
     const struct spec_service
-        *waiting_def; /* what the last PENDING task was told is for all of its spec */
+        *waiting_def; /* WAITING caches the reason for PENDING tasks of this spec */
     struct err waiting;
-    const struct spec_service *open_def; /* the last one whose gate was open */
+    const struct spec_service *open_def; /* the last spec whose depends_on was met */
     struct gate_memo gates;
     size_t repeated_bytes; /* describe_repeats */
     size_t search_steps;   /* describe_may_search */
@@ -38,18 +33,18 @@ struct describe {
 enum { DESCRIBE_BUDGET_BYTES = 64 << 20, DESCRIBE_SEARCH_STEPS = 2 << 20 };
 
 struct sched;
-/* End it with arena_fini. */
+/* Release D->arena with arena_fini. */
 void describe_init(struct describe *d, struct sched *s);
 
-/* A task repeats so much of its definition. False: all together are more than an answer has room for, and just to measure
- * that one would keep the loop. */
+/* Counts BYTES that a task repeats from its definition. False: the total exceeds the response limit; even computing
+ * the encoded size would stall the loop. */
 static inline bool describe_repeats(struct describe *d, size_t bytes) {
     d->repeated_bytes += bytes;
     return d->repeated_bytes <= BUS_FRAME_MAX;
 }
 
-/* To say where T can run may take a look at each node and each task, and a tenant chooses for how many that is asked. False:
- * this answer, whose count is *STEPS, has had its part. */
+/* Explaining T's placement may scan all nodes and tasks, so tenants have a budget per response, counted in *STEPS.
+ * False: it is used up. */
 static inline bool describe_may_search(const struct task *t, size_t *steps) {
     const struct app *a = t->service->app;
     if (!tenant_len(a->name)) return true;
@@ -58,7 +53,7 @@ static inline bool describe_may_search(const struct task *t, size_t *steps) {
     return true;
 }
 
-/* Why something has returned NULL. */
+/* Fails STREAM with the reason why a describe function returned NULL. */
 static inline void describe_fail(struct describe *d, struct bus_stream *stream) {
     if (describe_repeats(d, 0))
         bus_fail(stream, -ENOMEM, "out of memory");
@@ -71,23 +66,23 @@ static inline void describe_fail(struct describe *d, struct bus_stream *stream) 
 /* SVC is judged by a revision that still waits for its depends_on. */
 bool describe_is_gated(const struct describe *d, const struct service *svc);
 
-/* NULL: describe_fail. */
+/* On NULL, call describe_fail. */
 Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t);
-/* TASKS: with those it has (ended ones too). */
+/* TASKS: include its tasks, also finished ones. */
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks);
-/* What went wrong with its update, and what runs now; "" = nothing did. */
+/* Describes a failed update and what runs now; "" if it has not failed. */
 char *describe_update(struct describe *d, const struct service *svc);
-/* A sentence; NULL: that TCP port of NODE is open, as far as is known. */
+/* Returns a warning if NODE's firewall is known to block that TCP port, else NULL. */
 char *describe_closed_port(struct describe *d, const char *node, uint32_t port);
-/* Add a sentence to NOTES for each published port that is closed to other machines; there is room for
- * as many as it has. False: no memory. */
+/* Appends a warning for each published port that a firewall blocks. NOTES needs one free element per port. False:
+ * out of memory. */
 bool describe_closed_ports(struct describe *d, const struct service *svc, char **notes,
                            size_t *n_notes);
-/* The same for each that is a program's on some machine. */
+/* The same for ports that a host process occupies on some node. */
 bool describe_taken_ports(struct describe *d, const struct service *svc, char **notes,
                           size_t *n_notes);
 
-/* Why a task is not running well, as one sentence; "" = it is. In ERR's text. */
+/* Sets RET's text to the reason why T is not healthy; "" if it is. */
 void describe_trouble(struct describe *d, const struct task *t, struct err *ret);
 char *describe_printf(struct describe *d, const char *fmt, ...)
     printf_like(2, 3); /* in the arena */

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/docker_port.h - Docker's API on a TCP port, for people with a certificate of the cluster.
- *
- * Role     TLS ends here, HTTP is not read here: each certificate has a desk (proto/bus/desk.h), whose worker asks as that
- *          member. So role, tenant and removal hold as on the cluster's own port.
- * Thread   [loop].
- * Limits   DOCKER_PORT_STRANGERS handshakes, shared by address, each for DOCKER_PORT_SHAKE_MS;
- *          DOCKER_PORT_MEMBERS certificates at a time, half of them tenants' and DOCKER_PORT_OF_TENANT one tenant's;
- *          DOCKER_PORT_CLIENTS connections of each.
- */
+/* Serves the Docker API on a TCP port to users with a cluster certificate. Terminates TLS but parses no HTTP: each
+ * certificate gets a socket-activated worker (proto/bus/desk.h) with that identity, so authorization is the same as
+ * on the cluster port. Loop thread only.
+ * Limits: DOCKER_PORT_STRANGERS handshakes, shared by address, of DOCKER_PORT_SHAKE_MS each; DOCKER_PORT_MEMBERS
+ * active certificates (half for tenants, DOCKER_PORT_OF_TENANT per tenant), with DOCKER_PORT_CLIENTS connections
+ * each. */
 #ifndef ORLOP_SCHEDULER_API_DOCKER_PORT_H
 #define ORLOP_SCHEDULER_API_DOCKER_PORT_H
 
@@ -23,8 +20,8 @@ enum {
 
 struct docker_port;
 
-/* WISH: "PORT[,NAME...]", with more names and addresses by which clients know this machine. NULL: there is no wish, or it
- * has logged why not; the scheduler goes on without. */
+/* WISH is "PORT[,NAME...]", with extra names for the server certificate. Returns NULL if it is unset, or after
+ * logging a non-fatal error. */
 struct docker_port *docker_port_open(struct sched *s, const char *wish);
 void docker_port_close(struct docker_port *p); /* NULL allowed; before the bus */
 

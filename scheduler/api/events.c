@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* EVENTS: what is kept, then, on follow, what comes. A reader that is too slow for it is told of the gap. */
+/* EVENTS: sends stored events, then follows new ones if requested. A slow reader gets a gap event. */
 #include "scheduler/core/events.h"
 
 #include <errno.h>

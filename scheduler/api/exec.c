@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop exec`, `attach` and `port-forward`: which container is meant, and on which node it is. */
+/* `orlop exec`, `attach` and `port-forward`: resolves the container and forwards to its node. */
 #include <errno.h>
 
 #include "handlers.h"

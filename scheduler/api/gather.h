@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/gather.h - figures from many nodes, in time.
- *
- * Role     unlike route.h, no node fails or delays the whole: one that is away, silent or of an older release is told as
- *          missing.
- * Thread   [loop].
- * Owns     itself and its arena, until the client's stream is over.
- * Limits   GATHER_AT_ONCE nodes at a time, each for GATHER_NODE_MS, all within GATHER_ALL_MS; then the client has
- *          GATHER_READ_MS to take its answer. GATHERINGS_MAX at a time with GATHERINGS_BYTES, of which tenants have shares.
- */
+/* Collects metrics from many nodes within a deadline. Unlike with route.h, a node that is down, slow or too old is
+ * only reported as missing. A gather frees itself and its arena when the client's stream closes. Loop thread only.
+ * It queries GATHER_AT_ONCE nodes at a time, for GATHER_NODE_MS each and GATHER_ALL_MS in total; the client then has
+ * GATHER_READ_MS to read. GATHERINGS_MAX and GATHERINGS_BYTES limit all gathers together, with shares for tenants. */
 #ifndef ORLOP_SCHEDULER_API_GATHER_H
 #define ORLOP_SCHEDULER_API_GATHER_H
 
@@ -30,7 +25,7 @@ struct gather_ops {
     size_t size; /* of `ctx` */
     /* Once for each node. M is borrowed; NULL: it is missing. */
     void (*heard)(struct gather *g, const char *node, const void *m);
-    /* When all have been heard, and again whenever the client takes more. */
+    /* Called after the last node, and whenever the client's stream becomes writable. */
     void (*answer)(struct gather *g);
     void (*fini)(struct gather *g); /* NULL allowed */
 };
@@ -42,12 +37,12 @@ struct gather {
     void *ctx; /* zeroed, in the arena */
 };
 
-/* OF: "<tenant>@...", or what is of none. NULL: STREAM was told why. */
+/* OF is "<tenant>@...", or a name without a tenant. NULL: STREAM has been failed. */
 struct gather *gather_open(struct sched *s, struct bus_stream *stream, const char *of,
                            const struct gather_ops *ops);
-/* NODE is to be asked. Without memory the arena is exhausted. */
+/* Adds NODE to the targets. An allocation failure marks the arena exhausted. */
 void gather_add(struct gather *g, const char *node);
-/* Ask them. REQ lives as long as G. An arena that is exhausted at the end fails the client. */
+/* Sends REQ, which must outlive G. The client gets an error if the arena ends up exhausted. */
 void gather_ask(struct gather *g, uint32_t method, const ProtobufCMessage *req,
                 const ProtobufCMessageDescriptor *answer);
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/handlers.h - the handlers of this folder, for the rows of methods.c (`method_handler`).
- *
- * Thread   [loop].
- */
+/* Request handlers (`method_handler`) for the table in methods.c. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_API_HANDLERS_H
 #define ORLOP_SCHEDULER_API_HANDLERS_H
 
@@ -58,9 +55,9 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
 void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
-/* What NAME means to who is at APP: while a container is replaced, its name is that of two. */
+/* Resolves the container NAME relative to APP. During a replacement, two tasks share a name. */
 const struct task *api__container(const struct state *s, const char *app, const char *name);
-/* The same for who wants to hear of it: the newest one, but not an end while another of its name runs. */
+/* The same for status queries: picks the newest task, but prefers a running one to a finished one. */
 const struct task *api__spoken_of(const struct state *s, const char *app, const char *name);
 void api__image_import(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__image_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
@@ -96,7 +93,7 @@ void api__principal_remove(struct sched *s, struct bus_stream *stream, const Pro
 
 void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
-/* Parts of answers, for more than one handler. NULL, -ENOMEM. ID has room for TOKEN_ID_MAX. */
+/* Response builders shared by handlers. They fail with NULL or -ENOMEM. ID holds TOKEN_ID_MAX bytes. */
 struct describe;
 Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a);
 must_use int api__node_info(const struct sched *s, const struct store_view *v, const struct node *n,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* USAGE_HISTORY: the sum of what the nodes remember. All are asked, since a replica may have been anywhere. */
+/* USAGE_HISTORY: sums the history of all nodes, since a replica may have run on any of them. */
 #include <errno.h>
 
 #include "gather.h"

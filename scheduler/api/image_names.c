@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The way of a request by name:
- *
- *   the machine that gave the name is there ──────────────────────────► asked, that one first
- *   it is away ──► IMAGE_NAME to all: who has the image gives it the name ──► asked
- *
- * and of IMAGE_RESOLVE, when nobody has the name:
- *
- *   the node that gave the name was lost during the request ──► IMAGE_NAME, and once more
- *   an app has it, and the name is not known here: of an older release ──► IMAGE_NAME, and once more
- *   nobody has the image either ──► where it was, or ENOENT
- */
+/* A request by name goes first to the node that tagged the image. If that node is unavailable, IMAGE_NAME first tags
+ * the image on all nodes that have it.
+ * When no node knows the name, IMAGE_RESOLVE sends IMAGE_NAME and retries once if the tagging node was lost during
+ * the request, or if an app from an older release uses the name. If no node has the image either, it reports the
+ * last known location or ENOENT. */
 #include "image_names.h"
 
 #include <errno.h>

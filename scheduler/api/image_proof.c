@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The scheduler has no parser of JSON, and needs none here: a manifest is looked at only when its hash is right. */
+/* No JSON parser is needed: a manifest is only scanned after its hash has been verified. */
 #include "image_proof.h"
 
 #include <openssl/evp.h>

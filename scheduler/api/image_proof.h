@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/image_proof.h - is this the config of the image with that digest? Pure. */
+/* Verifies an image config against the image's digest. No I/O. */
 #ifndef ORLOP_SCHEDULER_API_IMAGE_PROOF_H
 #define ORLOP_SCHEDULER_API_IMAGE_PROOF_H
 

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/jobs.h - JOB_RUN, JOB_LIST; and the same list for `why`.
- *
- * Thread   [loop].
- */
+/* Describes jobs and their runs, for JOB_LIST and `why`. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_API_JOBS_H
 #define ORLOP_SCHEDULER_API_JOBS_H
 
 #include "describe.h"
 
-/* In D's arena; NULL: no memory. */
+/* In D's arena; NULL: out of memory. */
 Orlop__JobInfo *describe_job(struct describe *d, const struct service *job);
 Orlop__JobRun *describe_run(struct describe *d, const struct service *run);
 

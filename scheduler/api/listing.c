@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* TASK_LIST with `containers`. Thousands are told in pieces, no faster than they are taken: the client works on one while the
- * next is made, and no memory for all of them is touched. Meanwhile only their ids are kept, and each is told as it is when
- * its turn comes. */
+/* TASK_LIST with `containers`. Long lists are streamed in chunks at the client's pace, to bound memory. Only the IDs
+ * are kept; each container is described when its chunk is sent. */
 #include <errno.h>
 #include <stdlib.h>
 

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* LOGS: app and services -> tasks -> one stream for each node that has some -> one stream to the
- * client.
- *
- * Each node's stream is in order of time; lines of several nodes are merged by time. A node that is
- * silent holds the others up for MERGE_MS when following, and until it speaks or ends otherwise.
- * Credit: a node's batch is acknowledged when its last line went to the client, so a slow client
- * stops the nodes and costs at most a window for each of them here. If all of them together hold
- * more than API_LOGS_BYTES of memory, the slowest are ended with a sentence. Follow:
- * tasks that appear later, or whose node came back, get a stream of their own. End: when all nodes
- * have ended (not following), or the app is gone. Freed when every stream and the timer are
- * closed. Who asks again, because another scheduler leads, says what it has read of each task. */
+/* LOGS: opens a stream to each node with matching tasks, and merges their lines by time. An idle node delays the
+ * others for MERGE_MS when following, otherwise until it sends or ends.
+ * A node's batch is acknowledged once its last line has been sent, so a slow client buffers at most one window per
+ * node. Above API_LOGS_BYTES in total, the slowest clients get an error.
+ * When following, new tasks and reconnected nodes get new streams. The request ends when all nodes have finished
+ * (unless following) or the app is removed, and is freed once its streams and timer are closed. After a leader
+ * change, the client resumes with its position in each task's log. */
 #include <errno.h>
 #include <stdio.h>
 

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/method.h - what a method of the API is: one row of methods.c.
- *
- * Role     a list of what is allowed: a method without a row is refused. No column has a default; 0 means "not said", and
- *          tests/unit/scheduler/test_methods.c refuses it.
- * Thread   [any]. Pure.
- * See      README.md of scheduler: how to add a method
- */
+/* The definition of an API method: one row of the allowlist in methods.c. No column has a default;
+ * tests/unit/scheduler/test_methods.c rejects 0. The scheduler's README explains how to add a method. */
 #ifndef ORLOP_SCHEDULER_API_METHOD_H
 #define ORLOP_SCHEDULER_API_METHOD_H
 
@@ -13,36 +8,36 @@
 #include "scheduler/core/roles.h"
 
 enum method_effect {
-    /* It answers from the state, or looks names up there: the leader first asks a majority whether it still leads, so that
-     * nobody reads the past. What the client sends behind the request is not kept meanwhile. */
+    /* A linearizable read of the state: the leader first confirms its leadership with a quorum. Data that the client
+     * sends after the request is not buffered meanwhile. */
     METHOD_READS = 1,
-    /* It changes nothing, and is answered at once: from what nodes have, or from what this scheduler has seen. */
+    /* A read without that confirmation, of node data or this scheduler's local data. */
     METHOD_LOOKS,
-    /* It may change something, by the log or on a node, and counts for several of a tenant's requests (requests.h). */
+    /* May change the state or a node. Counts as several requests in a tenant's rate limit (requests.h). */
     METHOD_WRITES,
 };
 
 enum method_tenants {
-    TENANTS_NEVER = 1, /* it is about the whole cluster */
-    TENANTS_MAY,       /* a tenant's people, and administrators for it: of what the tenant has */
-    TENANTS_BY_ADMIN,  /* administrators for a tenant, but not its own people */
-    TENANTS_IGNORED,   /* it is about who asks, of whatever tenant */
+    TENANTS_NEVER = 1, /* cluster-wide */
+    TENANTS_MAY,       /* the tenant's users, and administrators acting for it */
+    TENANTS_BY_ADMIN,  /* only administrators acting for a tenant */
+    TENANTS_IGNORED,   /* concerns the caller, regardless of tenant */
 };
 
 enum method_by {
-    BY_THIS = 1, /* the scheduler that is asked */
-    BY_LEADER,   /* the others pass it on */
-    BY_LEADER_OR_THIS, /* the same; while too few are heard for any to lead, from what this one knew last */
-    BY_NODE,           /* the leader's handler asks one node or all (route.h) */
-    BY_TRUSTED_NODE, /* it decides for others, or has a password: the client's own node, or one on a scheduler's machine */
+    BY_THIS = 1,       /* the receiving scheduler */
+    BY_LEADER,         /* followers forward it */
+    BY_LEADER_OR_THIS, /* the same, but served from local state without a quorum */
+    BY_NODE,           /* the leader forwards it to one node or all (route.h) */
+    BY_TRUSTED_NODE, /* affects others or carries credentials: the client's node or a scheduler node */
 };
 
-/* How a node is waited for. */
+/* Timeout class of the request to a node. */
 enum method_node {
-    NODE_NONE = 1, /* no node answers it */
-    NODE_QUICK,    /* from memory or a page of its disk: one that is silent for long is left out */
+    NODE_NONE = 1, /* no node is involved */
+    NODE_QUICK,    /* a cheap lookup; an unresponsive node is skipped */
     NODE_SLOW,     /* it may take minutes */
-    NODE_ONCE, /* the same, and its input may be a pipe: the client is not told to ask again for a node that is late */
+    NODE_ONCE,     /* slow, and its input may be a pipe, so the client must not retry */
 };
 
 /* REQ lives until the handler returns. The handler answers, fails or accepts STREAM. */
@@ -51,7 +46,7 @@ typedef void (*method_handler)(struct sched *s, struct bus_stream *stream,
 
 struct method {
     uint32_t number;
-    enum roles_need need; /* the least role */
+    enum roles_need need; /* required permission */
     enum method_effect effect;
     enum method_tenants tenants;
     enum method_by by;

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/methods.h - all methods of the API. Handlers, which the table knows, find it as `sched->methods`.
- *
- * Thread   [any].
- */
+/* The API method table. Handlers reach it through `sched->methods`. */
 #ifndef ORLOP_SCHEDULER_API_METHODS_H
 #define ORLOP_SCHEDULER_API_METHODS_H
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/metric_names.h - the tables of METRICS, and what their numbers are called. People's boards and rules count on
- * the names; those of containers and machines are cAdvisor's. [any] */
+/* Metric names and table layouts. Users' dashboards and alerts depend on the names; container and machine metrics
+ * follow cAdvisor. */
 #ifndef ORLOP_SCHEDULER_API_METRIC_NAMES_H
 #define ORLOP_SCHEDULER_API_METRIC_NAMES_H
 
@@ -12,7 +12,7 @@ enum metric_table {
     METRICS_OF_CLUSTER,
     METRICS_OF_BUILD,
     METRICS_OF_MEMBERS,
-    METRICS_OF_SCHEDULER, /* that answers */
+    METRICS_OF_SCHEDULER, /* the responding one */
     METRICS_OF_WEBHOOKS,
     METRICS_OF_SEVERITIES,
     METRICS_OF_PROBLEMS,
@@ -25,7 +25,7 @@ enum metric_table {
     METRICS__TABLES,
 };
 
-/* The places in their rows. */
+/* Column indexes. */
 enum { M_HAS_LEADER, M_TERM, M_APPLIED, M__CLUSTER };
 enum { M_HEARD, M_LEADS, M_VOTES, M__MEMBER };
 enum {

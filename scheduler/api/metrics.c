@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* METRICS: what this scheduler knows, then what the nodes count. Whose a container is, the state says and not its node. */
+/* METRICS: the scheduler's metrics, then the nodes'. Container ownership comes from the state, not from the node. */
 #include <errno.h>
 
 #include "describe.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Networks: made and removed by hand, and what all of them are. */
+/* Handlers that create, remove and list networks. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

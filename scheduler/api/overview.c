@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* OVERVIEW: apps, services, nodes and containers, and then what changes of them. However many read it, it is made once for
- * each tenant (board.h): after entries, and now and then for what is not in the log. After each pass it rests for many times
- * as long as that took, so a large cluster is told a little later, and does not keep the scheduler busy. */
+/* OVERVIEW: streams apps, services, nodes and containers, then their changes. It is built once per tenant for all
+ * readers (board.h): after log entries, and periodically for data outside the log. Each pass is followed by a pause
+ * many times its duration, which bounds CPU use on large clusters. */
 #include <errno.h>
 
 #include "board.h"

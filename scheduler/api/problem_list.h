@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/problem_list.h - keeps the problem list current, and serves it as CLUSTER_STATUS.
- *
- * Role     supplies problems/derive.h with the status that describe.h gives to all other requests.
- * Thread   [loop].
- * Limits   the background scan uses about 2 % of a core at most, so on a large cluster the list lags by some seconds.
- */
+/* Keeps the problem list current, and serves it as CLUSTER_STATUS. Supplies problems/derive.h with the status that
+ * describe.h gives to all other requests. Loop thread only. The background scan uses about 2 % of a core at most, so
+ * on a large cluster the list lags by some seconds. */
 #ifndef ORLOP_SCHEDULER_API_PROBLEM_LIST_H
 #define ORLOP_SCHEDULER_API_PROBLEM_LIST_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/routing.h - routes as people are told of them: `orlop route`, `up` and `why`. [loop] */
+/* Status of ingress routes, for `orlop route`, `up` and `why`. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_API_ROUTING_H
 #define ORLOP_SCHEDULER_API_ROUTING_H
 
@@ -8,20 +8,20 @@
 struct route_lines {
     char **v; /* in the arena */
     size_t n;
-    bool trouble; /* one of them is of something that is not as it was asked for */
+    bool trouble; /* at least one line reports a problem */
 };
 
-/* SERVING replicas get its requests. NULL: no memory. */
+/* SERVING is the number of replicas that receive requests. NULL: out of memory. */
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r, uint32_t serving);
-/* A sentence for each route of SVC, and for each proxy that does not serve. False: no memory. */
+/* One line for each route of SVC and each failing proxy. False: out of memory. */
 bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret);
-/* In seconds since 1970; 0: the route R of SVC has no certificate. */
+/* Expiry as Unix time; 0 if the route has no certificate. */
 int64_t describe_certificate_end(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r);
-/* Not all proxies know yet how SVC is now: a change of its routes replaces no container. */
+/* Whether a proxy has yet to apply SVC's routes. A route change replaces no container, so it is tracked separately. */
 bool describe_routes_lag(const struct describe *d, const struct service *svc);
-/* As describe_routes, behind the notes of OUT. */
+/* Like describe_routes, but appends to OUT's notes. */
 bool describe_route_notes(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out);
 
 #endif

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `docker_api: app`. Nothing is made by it, so there is nothing to ask of what is made. Handlers look names up among all that a
- * tenant has: here each is found in the app, or is not there, and becomes an id, which never comes to mean another's. */
+/* `docker_api: app`. This level cannot create objects. Handlers resolve names across a tenant, so each name is first
+ * resolved within the app here and replaced by an ID, which cannot later refer to another app's container. */
 #include <errno.h>
 
 #include "bus.pb-c.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* APP_STATUS: how an app is, at once, or held until there is something new to say. */
+/* APP_STATUS: responds immediately, or waits until the app's status changes. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Images, volumes and what containers take are of nodes: one list of what all have, one answer of
- * those that did it. */
+/* Handlers for images, volumes and resource usage. They fan out to the nodes and merge the responses. */
 #include <errno.h>
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/api/stores.h - what stores.c offers besides its request handlers. [loop] */
+/* What stores.c offers besides its request handlers. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_API_STORES_H
 #define ORLOP_SCHEDULER_API_STORES_H
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop tenant`: what tenants may have, and what their apps want of it. */
+/* `orlop tenant`: quotas and their usage. */
 #include "scheduler/state/tenants.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Tokens to join with, and the end of certificates, as people ask for them. */
+/* Handlers for tokens and certificate revocation. */
 #include <errno.h>
 
 #include "handlers.h"

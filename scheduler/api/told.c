@@ -144,7 +144,7 @@ const struct task *told_container(const struct service *svc, uint32_t slot) {
 const char *told_role(const struct task *t) {
     const struct task *other = rule_final(t) ? NULL : rule_beside(t->service, t->slot, t);
     if (!other) return "";
-    if (t->want != ORLOP__WANT__WANT_RUN) return "leaves";
+    if (t->want != ORLOP__WANT__WANT_RUN) return "stopping";
     return rule_newest(t->service->app->state, t->service, t->slot) != t
                ? "serving until its replacement is ready"
                : "replacing the serving container";

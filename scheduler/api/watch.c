@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* TASK_INSPECT: a container, at once, or held until it is at another step than the client has seen. */
+/* TASK_INSPECT: responds immediately, or waits until the container's state differs from what the client saw. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop webhook`. Neither the secret nor the whole address is ever answered. */
+/* `orlop webhook`. Responses never contain the secret or the full URL. */
 #include "scheduler/state/webhooks.h"
 
 #include <errno.h>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop why`: sentences, cause before effect. For a service: what its dependencies lack, then what
- * its own tasks lack. For a task: what it waits for or how it ended, in the agent's words down to
- * the system call. */
+/* `orlop why` lists causes before effects. For a service: problems of its dependencies, then of its tasks. For a
+ * task: what it waits for or how it exited, as reported by the agent. */
 #include <errno.h>
 #include <stdio.h>
 

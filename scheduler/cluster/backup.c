@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The whole state as a file and back: a line that says what it is, then the same bytes with the same
- * checksum as a snapshot of the log has. */
+/* Backup and restore of the cluster state. A backup is a header line followed by a checksummed Raft snapshot. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/book.h - who we are and who there is. The book of members is the replicated table; while the log has
- * none, as on a machine that has just joined, it is STATE/cluster/members, which follows the table.
- *
- * Thread   [loop].
- */
+/* The list of schedulers. It comes from the replicated state or, on a node that has just joined and has none, from
+ * the copy in STATE/cluster/members. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_BOOK_H
 #define ORLOP_SCHEDULER_CLUSTER_BOOK_H
 
@@ -13,11 +10,10 @@ const char *book_name(const struct cluster *c); /* of this node */
 const struct member *book_find(const struct cluster *c, uint64_t id, const char *node);
 bool book_is_joining(const struct cluster *c);
 void book_take(struct cluster *c, const Orlop__Members *m);
-/* All that is known of the schedulers: the table, or what the file says as long as the log has none. A's.
- * NULL: no memory. */
+/* Returns the list, allocated in A. NULL: out of memory. */
 must_use const Orlop__Members *book_members(const struct cluster *c, struct arena *a);
 
-/* STATE/cluster/members. What fails is logged: the book stays as it is. */
+/* Read and write STATE/cluster/members. Failures are logged and leave the list unchanged. */
 void book_load(struct cluster *c);
 void book_save(const struct cluster *c);
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/bystander.h - the scheduler's process on a machine that is only a node.
- *
- * Role     holds api.sock and says to whoever asks there who the schedulers are. No log, no state.
- * Thread   the caller's, until SIGTERM or SIGINT.
- */
+/* The scheduler process on a worker node: a stateless stub that listens on api.sock and refers clients to the real
+ * schedulers. Runs on the caller's thread until SIGTERM or SIGINT. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_BYSTANDER_H
 #define ORLOP_SCHEDULER_CLUSTER_BYSTANDER_H
 
@@ -12,7 +9,7 @@
 
 #include "runtime/base/paths.h"
 
-/* Does STATE/cluster say so? */
+/* Whether STATE/cluster identifies this node as a worker node. */
 bool bystander_is(const struct paths *paths);
 must_use int bystander_run(uv_loop_t *loop, const struct paths *paths, struct err *err);
 

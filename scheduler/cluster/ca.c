@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop init`: the CA and ourselves into the log, then our certificate into STATE/cluster, then the
- * port is opened. Cut short anywhere, the next one goes on from there. */
+/* `orlop init` logs the CA and this scheduler, writes its certificate to STATE/cluster, then opens the port. If
+ * interrupted, it resumes when run again. */
 #include "ca.h"
 
 #include <errno.h>

@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/ca.h - the cluster's CA. Its key is in the replicated state, so that every
- * scheduler can sign, also when the others are away.
- *
- * Thread   [loop].
- */
+/* The cluster CA. Its key is in the replicated state, so each scheduler can sign without the others. Loop thread
+ * only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_CA_H
 #define ORLOP_SCHEDULER_CLUSTER_CA_H
 
 #include "scheduler/core/sched.h"
 
-/* Our own certificate, signed by ourselves when it is old or another CA is there; as leader, the end of a
- * CA that nobody needs any more. After entries were applied, and each minute. */
+/* Renews this scheduler's certificate when it is old or the CA has changed. The leader also retires unused CAs. Call
+ * after entries are applied, and every minute. */
 void ca_turn(struct cluster *c);
 
-/* Whom a follower does not know may have just joined, or be forged with a CA that has gone: it must show its certificate anew. */
+/* Makes peers that a follower does not know authenticate again: they may be new, or forged with a retired CA. */
 void ca_hang_up_unknown(struct cluster *c);
 
-/* Of api/methods.c. */
+/* API handlers. */
 void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void ca_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void ca_rotate(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

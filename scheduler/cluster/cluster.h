@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/cluster.h - the other schedulers, as this one sees them.
- *
- * Role     opens the cluster's port when STATE/cluster says who we are, keeps a connection to each
- *          other scheduler, gives Raft its streams, and passes on to the leader what people ask us.
- *          As leader it makes Raft's members those of the replicated table, one change at a time.
- * Thread   [loop].
- * Limits   none of its own: nothing runs here in a cluster of one.
- * See      README.md
- */
+/* Connects this scheduler to the others. Opens the cluster port once STATE/cluster holds an identity, provides
+ * Raft's streams and forwards requests to the leader. The leader reconciles Raft's configuration with the replicated
+ * member list. Idle on a single node. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_H
 #define ORLOP_SCHEDULER_CLUSTER_H
 
@@ -15,25 +9,25 @@
 
 struct cluster;
 
-/* PORT_OPS, with S, serve those who come by the cluster's port. */
+/* PORT_OPS, with S as context, serves connections to the cluster port. */
 must_use int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct cluster **ret,
                          struct err *err);
 void cluster_close(struct cluster *c); /* before the bus */
-void cluster_free(struct cluster *c);  /* after the loop has run out; NULL allowed */
+void cluster_free(struct cluster *c);  /* after the loop has exited; NULL allowed */
 
-/* We have an identity as scheduler and no log: be given a number by those that are there, make DIR
- * the log of that member, then DONE (0), when the log may be opened. False: not so, open it now. */
+/* If this scheduler has an identity but no log: obtains a Raft ID from its peers, initializes DIR, and calls DONE
+ * when the log can be opened. Otherwise returns false. */
 bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), void *ctx);
 
-/* Pass the request on to the leader; or fail it with a sentence that says why nobody leads. */
+/* Forwards the request to the leader, or fails it with the reason why there is none. */
 void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
                      const uint8_t *body, size_t len);
-/* Nobody will lead soon: too few are heard. */
+/* There is no leader, and no quorum to elect one. */
 bool cluster_lacks_leader(const struct cluster *c);
-/* Who leads knows FOR_MEMBER: it is of no older release. */
+/* Whether the leader's release supports FOR_MEMBER. */
 bool cluster_leader_hears_askers(const struct cluster *c);
 
-/* RAFT: another scheduler opens its way to our log. */
+/* RAFT: accepts a Raft stream from another scheduler. */
 void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 /* MEMBER_LIST, MEMBER_REMOVE, of api/methods.c. */
 void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
@@ -43,24 +37,24 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
 void cluster_backup(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
-/* What the scheduler on NODE is (NodeInfo.scheduler); "" for none. */
+/* The Raft role of NODE's scheduler (NodeInfo.scheduler); "" for a worker node. */
 const char *cluster_role_on(const struct sched *s, const struct store_view *v, const char *node);
-/* The same, as Raft sees it. */
+/* Whether V has neither a leader nor a reachable quorum. */
 bool cluster_is_headless(const struct store_view *v);
-/* A sentence about who leads and what the number of votes means, in BUF; "" = all is well. */
+/* Writes a warning about quorum or fault tolerance to BUF; "" if there is none. */
 const char *cluster_note(const struct store_view *v, char *buf, size_t size);
 
 /* IMAGE_FETCH, of api/methods.c: from a node that has the image. */
 void cluster_fetch_image(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
-/* The image DIGEST of SVC is on one machine alone, and nobody else can give it: TEXT says so. */
+/* Whether SVC's image DIGEST exists on only one node and in no registry. TEXT gets the warning. */
 bool cluster_lacks_copy(struct cluster *c, const struct service *svc, const char *digest,
                         char text[static ERR_TEXT_MAX]);
 
-/* Let another one lead before we end; DONE at once when there is none. */
+/* Transfers leadership before shutdown. Calls DONE immediately if there is no candidate. */
 void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx);
 
-/* The snapshot inside the LEN bytes of a backup at P, or why they are none. */
+/* Validates the backup at P and returns the Raft snapshot inside it. */
 must_use int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret,
                                  struct err *why);
 

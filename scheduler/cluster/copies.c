@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A row for each image that came as a file and runs on one machine alone:
- *
- *   WANTED --> ASKED --> KEPT      until that node is away, or COPIES_SURE_MS are over
- *      ^         |
- *      +---------+ refused, or no answer: COPIES_AGAIN_MS later, by the next node
- */
+/* Each imported image in use on only one node goes from WANTED to ASKED to KEPT. KEPT lasts until the copy's node is
+ * unavailable or COPIES_SURE_MS pass. After a refusal or timeout, the next node is tried COPIES_AGAIN_MS later. */
 #include "copies.h"
 
 #include <errno.h>

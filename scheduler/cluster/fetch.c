@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A node lacks an image that a task of it needs: its request goes on to a node that has it.
- *
- *   a task runs from it somewhere ──► that node
- *   else: all others are asked, until one says that it has it (find.c)
- *   nobody ──► ENOENT
- *
- * All of its bytes pass through here: only where a node cannot get it from the other one itself (spread.c).
- */
+/* Relays an image through the scheduler when a direct transfer (spread.c) is impossible. The source is a node that
+ * runs the image, else one that find.c locates; without any, the result is ENOENT. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

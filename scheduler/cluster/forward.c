@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What people ask a scheduler that does not lead goes to the one that does, and its answers come back
- * by the same way: exec, logs and events too. */
+/* Proxies requests from a follower to the leader, including streams such as exec, logs and events. */
 #include <errno.h>
 
 #include "cluster.h"

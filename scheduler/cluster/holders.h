@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/holders.h - who has an image, who gets it now, and from whom the next one gets it.
- *
- * Role     pure. A node that gets an image gives it on while it comes: so of many that want it at once each has another
- *          one to itself, and the last has it little later than the first.
- * Thread   [loop].
- * Owns     a row for each node. Who keeps a pointer to one counts as a user of it.
- */
+/* Tracks the nodes that have or are receiving an image, and selects a source for the next one. A node serves an
+ * image while still receiving it, so concurrent transfers form a pipeline. Entries are reference-counted. No I/O;
+ * loop thread only. */
 #ifndef ORLOP_SCHEDULER_HOLDERS_H
 #define ORLOP_SCHEDULER_HOLDERS_H
 
@@ -17,21 +13,21 @@
 enum {
     HOLDERS_NODE_MAX = 65,
     HOLDERS_GIVES_MAX = 4,     /* at a time: AGENT_IMAGES_SENDINGS_MAX */
-    HOLDERS_CHAIN_MAX = 16,    /* each waits for the one before it */
-    HOLDERS_FAILED_MAX = 8,    /* more are as bad */
-    HOLDERS_REFUSED_MS = 1000, /* then it is asked again */
+    HOLDERS_CHAIN_MAX = 16,    /* maximum pipeline length */
+    HOLDERS_FAILED_MAX = 8,    /* cap on the failure count */
+    HOLDERS_REFUSED_MS = 1000, /* retry delay */
 };
 
 struct holder {
     struct list link;
     char node[HOLDERS_NODE_MAX];
-    struct holder *from; /* it gets it from there; NULL: it is there */
-    unsigned gives;      /* to so many, now */
+    struct holder *from; /* its source; NULL: it has the whole image */
+    unsigned gives;      /* active uploads */
     unsigned users;
-    int64_t not_before_ms; /* it has refused */
-    unsigned failed;       /* so many did not get it from there */
-    bool by_scheduler;     /* other nodes do not reach it */
-    bool gone;             /* ... it is not there any more */
+    int64_t not_before_ms; /* back-off after a refusal */
+    unsigned failed;       /* failed uploads */
+    bool by_scheduler;     /* reachable only through the scheduler */
+    bool gone;             /* dropped, but still referenced */
 };
 
 struct holders {
@@ -40,16 +36,16 @@ struct holders {
 
 void holders_init(struct holders *h);
 void holders_fini(struct holders *h);
-/* NODE has it, or is about to. A row that is there stays. NULL: no memory. */
+/* Adds NODE, or returns its existing entry. NULL: out of memory. */
 struct holder *holders_add(struct holders *h, const char *node);
-/* NODE has not got it, or not any more. */
+/* Records that the node does not have the image. */
 void holders_drop(struct holder *h);
 void holder_ref(struct holder *h);
 void holder_unref(struct holder *h);
-size_t holders_count(const struct holders *h); /* that have it, or are about to */
+size_t holders_count(const struct holders *h); /* including nodes still receiving */
 
-/* From whom NODE gets it: who has failed least, gives it to the fewest, and is next to one that has it. Nobody who
- * waits for NODE itself; NOT_FROM only if there is no other. NULL: there is none, or (*ret_busy) none that can now. */
+/* Selects NODE's source by fewest failures, fewest uploads, then shortest pipeline. Avoids cycles, and uses NOT_FROM
+ * only as a last resort. NULL: there is none, or (*ret_busy) all are busy. */
 struct holder *holders_choose(const struct holders *h, const char *node, const char *not_from,
                               int64_t now_ms, bool *ret_busy);
 

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/join.h - certificates for those who come with a token.
- *
- * Role     JOIN is answered by the leader, once the log has the new member.
- * Thread   [loop].
- * Limits   JOIN_NAMES_MAX names are tried; who has no valid token causes no write. A tenant's tokens, and each that
- *          is over, have a pace (pace.h).
- */
+/* Issues certificates in exchange for join tokens. The leader responds once the new member is in the log; an invalid
+ * token causes no write. Tenants' tokens and tokens that are no longer valid are rate limited (pace.h). Up to
+ * JOIN_NAMES_MAX names are tried. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_JOIN_H
 #define ORLOP_SCHEDULER_CLUSTER_JOIN_H
 
@@ -13,14 +9,12 @@
 
 enum { JOIN_NAMES_MAX = 1000 };
 
-/* Of api/methods.c. */
 void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
-/* BODY is a request to join with a token that no pace holds for. */
+/* Whether BODY is a join request whose token is exempt from rate limits. */
 bool join_is_invited(struct sched *s, const uint8_t *body, size_t len);
 
-/* The name that WANTED becomes: what a host's name may have, and not taken by anybody yet. False: there
- * is none left. */
+/* Derives a valid, unused host name from WANTED. False: all candidates are taken. */
 bool join_name(const struct state *s, const char *wanted, char ret[static CERT_NAME_MAX + 1]);
 
 #endif

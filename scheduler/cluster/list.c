@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The schedulers as people see them, and the end of one. */
+/* Handlers that list and remove schedulers. */
 #include <errno.h>
 
 #include "book.h"

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/load.h - take up who we are and who there is: identity, port, connections.
- *
- * Thread   [loop].
- */
+/* Loads this scheduler's identity and member list, and opens its port and connections. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_LOAD_H
 #define ORLOP_SCHEDULER_CLUSTER_LOAD_H
 
 #include "internal.h"
 
-/* STATE/cluster has changed: take up identity and address from there. Without one: nothing to do. */
+/* Reloads the identity and address from STATE/cluster. Does nothing without an identity. */
 must_use int cluster_load(struct cluster *c, struct err *err);
-/* The schedulers that the state has are those of the book from now on. */
+/* Updates the member list from the replicated state. */
 void cluster__follow_table(struct cluster *c);
 
 #endif

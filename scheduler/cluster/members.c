@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Raft's members follow the replicated table.
- *
- *   not in Raft --ADD--> new --LEARN--> learner --PROMOTE--> voter      in the table
- *   any of them --REMOVE-->                                             not in the table
- *
- * The leader takes one step at a time; the next turn, or the next beat, looks for the next one. What
- * fails is tried again. A leader that is to go lets another lead first, which takes it out. */
+/* A scheduler in the replicated member list is added to Raft, becomes a learner, then a voter. One that is not in
+ * the list is removed. The leader makes one change at a time and retries failures. A leader that is being removed
+ * transfers leadership first. */
 #include "members.h"
 
 #include <errno.h>

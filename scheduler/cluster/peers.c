@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A connection to each other scheduler. The bus dials for ever, but TCP's own patience is too long for
- * us: after a cut it tries again only after seconds. So what does not come up, or is silent, is begun
- * anew each second.
- * Requests have a second one: behind the megabytes that people may send, Raft would take us for silent. */
+/* TCP backs off for seconds after a partition, so connections that hang or go idle are redialled every second.
+ * Requests use a second connection, so that large uploads cannot delay Raft heartbeats. */
 #include "peers.h"
 
 #include <stdio.h>

@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/peers.h - the connections to each other scheduler.
- *
- * Thread   [loop].
- */
+/* Connections to the other schedulers. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_PEERS_H
 #define ORLOP_SCHEDULER_CLUSTER_PEERS_H
 
 #include "internal.h"
 
-void peers_sync(struct cluster *c); /* dial who is in the book, hang up on who is not */
-/* Another one leads now: what was passed on to the last one, and is not heard any more, is asked again. */
+void peers_sync(struct cluster *c); /* connects and disconnects to match the member list */
+/* After a leader change: makes clients retry requests forwarded to an unreachable former leader. */
 void peers_follow(struct cluster *c);
-void peers_connect(struct cluster *c); /* the log is open: those that are up are Raft's */
+void peers_connect(struct cluster *c); /* hands the connections to Raft once the log is open */
 void peers_close(struct cluster *c);
-/* For requests: it is not Raft's. NULL: it is not up. */
+/* The connection for non-Raft requests; NULL if it is down. */
 struct bus_conn *peers_conn(const struct cluster *c, uint64_t id);
 void peers_note_hears_askers(struct cluster *c, const struct bus_conn *conn);
 bool peers_hears_askers(const struct cluster *c, uint64_t id);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A majority is lost: one that has survived goes on alone. It must never be used while the others may
- * go on as well, so they are named by who asks, and none of them may be heard. */
+/* Recovery from quorum loss: one survivor continues as the only scheduler. To prevent split brain, the caller must
+ * name all others, and none of them may be reachable. */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* STATE/cluster/key changes with the CA, so that who was a scheduler reads no later copy of the log:
- *
- *   `ca rotate` ──► the leader makes a key ──► LOG_KEY to each other scheduler: to read with ──► all have it
- *               ──► EntryCa says its name ──► each seals with it from there on
- *
- * It is never in the log itself. While one of the schedulers is away the old key stays, and this is tried again. */
+/* STATE/cluster/key rotates with the CA, so that a former scheduler cannot read later copies of the log. The leader
+ * generates a key and sends it to each scheduler (LOG_KEY). Once all have it, an EntryCa names it, and all encrypt
+ * with it. The key itself is never logged. While a scheduler is unreachable, the old key stays and the leader
+ * retries. */
 #include "rekey.h"
 
 #include <errno.h>

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/rekey.h - another key for the log.
- *
- * Thread   [loop].
- */
+/* Rotates the Raft log's encryption key. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_REKEY_H
 #define ORLOP_SCHEDULER_CLUSTER_REKEY_H
 
 #include "internal.h"
 
-/* The next step towards another key of the log, after entries were applied and each minute. */
+/* Advances the rotation. Call after entries are applied, and every minute. */
 void rekey_turn(struct cluster *c);
 
-/* LOG_KEY: another scheduler's key, to read with. */
+/* LOG_KEY: stores a decryption key from another scheduler. */
 void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

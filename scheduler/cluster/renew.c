@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   RENEW, without a request     what there is; who asks says by the way which CA has signed its certificate
- *   RENEW, with one              its certificate; before that, of an older release, its new key into the log: else it
- *                                would come with a key that nobody knows
- *   RENEW, with a name           what another scheduler was told, or a key that it is about to sign: into the log */
+/* RENEW has three forms. Without a CSR, it returns the current CAs and records which one signed the caller's
+ * certificate. With a CSR, it issues a certificate, after logging the new key if the caller is an older release.
+ * With a name, it logs a CA or key on behalf of another scheduler. */
 #include "renew.h"
 
 #include <errno.h>

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A node wants an image:
- *
- *   IMAGE_SOURCE ──► a holder is chosen ──► IMAGE_OFFER to it ──► it is ready: the node is told, and is a holder itself
- *                      ▲    │                    └── refused, or silent: another one
- *                      │    └── none: all are asked who has it (find.c); all who want it wait for the answer
- *                      └────────┘  nobody: ENOENT
- *
- * Both streams stay open until the node has it. When one of them breaks, what is under way goes on: the two nodes know
- * each other. */
+/* On IMAGE_SOURCE, the leader selects a source node and sends it IMAGE_OFFER. Once the source is ready, the
+ * requesting node gets its address and becomes a source too. After a refusal or timeout, another source is tried. If
+ * none is known, all requesters wait for a search (find.c), which may end in ENOENT.
+ * Both streams stay open until the transfer completes, but the transfer survives their loss. */
 #include "spread.h"
 
 #include <errno.h>

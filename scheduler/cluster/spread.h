@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/spread.h - images go from node to node: who leads says who has what, and carries nothing.
- *
- * Role     answers IMAGE_SOURCE with a node that has the image or gets it, once that one expects who asks.
- * Thread   [loop].
- * Limits   what is known of an image is kept while nodes get it, and SPREAD_KEEP_MS. Nothing is stored: the next leader
- *          asks who has it, and what is under way goes on without one.
- */
+/* Coordinates peer-to-peer image distribution. The leader responds to IMAGE_SOURCE with a source node, and carries
+ * no image data. Sources are kept in memory until SPREAD_KEEP_MS after the last transfer. Running transfers survive
+ * a leader change. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SPREAD_H
 #define ORLOP_SCHEDULER_SPREAD_H
 

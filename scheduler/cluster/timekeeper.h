@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/cluster/timekeeper.h - the cluster's time follows a corrected clock.
- *
- * Role     the time in the log follows the leader's wall clock forward by itself. When it is ahead of that clock, the
- *          leader proposes an EntryClockSet, provided that most schedulers that are up agree with its clock.
- * Thread   [loop].
- * See      scheduler/state/clock_set.h; tests/integration/cluster_clock.sh
- */
+/* The cluster's time follows a corrected clock. The time in the log follows the leader's wall clock forward by
+ * itself. When it is ahead of that clock, the leader proposes an EntryClockSet, provided that most schedulers that
+ * are up agree with its clock. Loop thread only. See scheduler/state/clock_set.h; tests/integration/cluster_clock.sh */
 #ifndef ORLOP_SCHEDULER_CLUSTER_TIMEKEEPER_H
 #define ORLOP_SCHEDULER_CLUSTER_TIMEKEEPER_H
 

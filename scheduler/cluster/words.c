@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What people are told of the schedulers, wherever they ask. */
+/* Scheduler roles and quorum warnings for status output. */
 #include <stdio.h>
 
 #include "cluster.h"

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/core/events.h - what happened, for people: the last changes.
- *
- * Role     whoever causes many pushes out the oldest ones; a tenant that has its share (state/shares.h) its own, and so
- *          does a plain node that has half of them.
- * Thread   [loop].
- * Limits   EVENTS_MAX events; texts are cut at EVENTS_TEXT_MAX. Every scheduler derives most of them from the log;
- *          problems/journal.h replicates the others, and stores all of them in snapshots.
- */
+/* The buffer of recent events. It holds EVENTS_MAX, with texts truncated to EVENTS_TEXT_MAX, and evicts the oldest.
+ * A tenant at its share (state/shares.h), or a worker node with half of the buffer, evicts its own events.
+ * Every scheduler derives most events from the log; problems/journal.h replicates the others and stores all in Raft
+ * snapshots. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CORE_EVENTS_H
 #define ORLOP_SCHEDULER_CORE_EVENTS_H
 
@@ -20,9 +16,9 @@ struct events;
 must_use int events_new(struct events **ret);
 void events_free(struct events *e);
 void events_note(struct events *e, const struct change *c);
-/* Of what is said again and again: where there is no room, it pushes out an earlier one with its text, not others'. */
+/* For recurring events: when the buffer is full, evicts an earlier one with the same text. */
 void events_repeat(struct events *e, const struct change *c);
-/* What a node has done to the image or volume NAME, which is not in the log. OF as an app's name, or "". */
+/* Records a node's unlogged operation on the image or volume NAME. OF has the form of an app name, or is "". */
 void events_tell(struct events *e, const char *kind, int64_t time_ms, const char *of,
                  const char *name, const char *text);
 void events_problem(struct events *e, const Orlop__Problem *m, bool open, int64_t time_ms);
@@ -37,13 +33,13 @@ void events_import(struct events *e, const Orlop__JournalEvent *m);
 void events_clear(struct events *e); /* numbers keep rising */
 
 uint64_t events_next(const struct events *e); /* number of the next event */
-/* The first event from *NUMBER on that is still there, into OUT (strings borrowed until the next events_note), and
- * its number; false: there is none. */
+/* Returns the first retained event from *NUMBER on, and its number. OUT's strings are valid until the next
+ * events_note. False: there is none. */
 bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out);
-/* What the limit was that APP's tenant has reached since SINCE_MS; NULL: none. */
+/* Describes a limit that APP's tenant has reached since SINCE_MS; NULL: none. */
 const char *events_limit(const struct events *e, const char *app, int64_t since_ms);
 const char *events_kind(const struct change *c);
-/* All kinds that there are, from 0 on, with "" between them; NULL behind the last. */
+/* Enumerates the event kinds. Unused indexes yield "", and NULL marks the end. */
 const char *events_kind_at(size_t i);
 
 #endif

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/core/group.h - the group `orlop`: its members use this machine's api.sock without sudo.
- *
- * Role     whoever may start containers may start one that has the whole machine: being in it is as good as being
- *          root, as with Docker's group. Without the group there is root alone.
- * Thread   [loop]: reads /etc/group and /etc/passwd; groups from elsewhere (LDAP) do not count.
- */
+/* The Unix group `orlop`, whose members can use api.sock without sudo. Like Docker's group, it is equivalent to
+ * root. Only /etc/group and /etc/passwd are read, not LDAP. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CORE_GROUP_H
 #define ORLOP_SCHEDULER_CORE_GROUP_H
 
@@ -13,11 +9,11 @@
 
 #include "runtime/base/paths.h"
 
-/* RUN can be passed through, and api.sock used, by its members. */
+/* Gives the group access to api.sock, and search permission on RUN. */
 void group_let_in(const struct paths *p);
 bool group_has(uid_t uid);
 
-/* Of texts like /etc/group and /etc/passwd. -1: there is no such group. */
+/* Parse the contents of /etc/group and /etc/passwd. -1: no such group. */
 long group_parse_id(const char *group);
 bool group_parse_member(const char *group, const char *passwd, uid_t uid);
 

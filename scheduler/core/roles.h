@@ -1,34 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/core/roles.h - what a peer may ask, by the role in its certificate (README.md has the
- * table) and by the row that it has in the state: one that was removed has no role any more.
- *
- * Thread   [loop].
- */
+/* Role-based authorization, from a peer's certificate and its record in the state. A removed member has no role. See
+ * deploy/manual/security.md. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CORE_ROLES_H
 #define ORLOP_SCHEDULER_CORE_ROLES_H
 
 #include "sched.h"
 
-/* What a request needs. Root and our own user, on api.sock, have all but PEER. */
+/* Permissions. Root and the scheduler's own user, on api.sock, have all but NEED_PEER. */
 enum roles_need {
-    NEED_NOTHING = 1, /* it proves by itself that it may: a token, an old certificate */
-    NEED_NODE,        /* what a node's agent asks */
+    NEED_NOTHING = 1, /* the request authenticates itself: a token or an old certificate */
+    NEED_NODE,        /* agent requests */
     NEED_READ,
-    NEED_WRITE,  /* and what shows secrets */
-    NEED_TENANT, /* the same, of what one tenant has */
-    NEED_PEER,   /* what schedulers ask each other */
+    NEED_WRITE,  /* includes reading secrets */
+    NEED_TENANT, /* the same, within one tenant */
+    NEED_PEER,   /* requests between schedulers */
 };
 
-/* 0; -EPERM, -EKEYREVOKED, -EKEYEXPIRED; -EAGAIN: who asks is not known here yet. */
+/* Fails with -EPERM, -EKEYREVOKED, -EKEYEXPIRED, or -EAGAIN if this scheduler does not know the peer yet. */
 must_use int roles_check(const struct sched *s, const struct bus_peer *p, enum roles_need need,
                          struct err *why);
-/* The row of who is at the other end. -EKEYREVOKED: it was removed, or comes with a key that is not its own;
- * -EAGAIN: it is not known here yet. */
+/* Finds the peer's record. -EKEYREVOKED: it was removed, or has the wrong key; -EAGAIN: not known here yet. */
 must_use int roles_find(const struct sched *s, const struct bus_peer *p,
                         const Orlop__StoredPrincipal **ret, struct err *why);
-/* Its certificate counts, as far as is known here. */
+/* Whether the peer's certificate is valid according to the local state. */
 bool roles_is_member(const struct sched *s, const struct bus_peer *p);
-/* May it say that it is NODE? A node speaks for itself. */
+/* Whether the peer may act as NODE. */
 bool roles_speaks_for(const struct bus_peer *p, const char *node);
 
 #endif

@@ -1,39 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/core/times.h - how much of the loop's time has a tenant had?
- *
- * Role     everybody waits on the one loop, and what a request, a look or a plan costs depends on what the tenant has made.
- *          So it is measured, as processor time of the thread. A tenant has an eighth of the time for each kind, so that
- *          its plans never keep it from saying `down`. While all tenants together take more than three quarters, each has
- *          an equal part of that. Who may ask without limit has no limit here either.
- * Thread   [loop].
- * See      state/shares.h: the sum itself; turns.h and api/requests.h: who waits for it
- */
+/* Per-tenant budget of the loop thread's CPU time (the accounting is in state/shares.h). A tenant gets one eighth
+ * for each kind of work, so its planning cannot block its own `down`. While all tenants together use more than three
+ * quarters, they share that equally. Tenants without a request rate limit are exempt. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CORE_TIMES_H
 #define ORLOP_SCHEDULER_CORE_TIMES_H
 
 #include "sched.h"
 
 enum times_kind {
-    TIMES_REQUESTS, /* with what its changes take when they are applied */
-    TIMES_WAITERS,  /* who follows logs or events, or waits for news */
+    TIMES_REQUESTS, /* including applying their writes */
+    TIMES_WAITERS,  /* log and event followers, and watches */
     TIMES_PLANS,
-    TIMES_SWAPS, /* the looks at its rollbacks, clones and moves */
+    TIMES_SWAPS, /* rollbacks, clones and moves */
     TIMES__COUNT,
 };
 
-/* OF, in all of these: the full name of an app, or "<tenant>@". What is of no tenant is not measured, and never waits. */
+/* OF is always an app's full name or "<tenant>@". Work outside tenants is neither measured nor throttled. */
 
-/* 0: it may be done now. That it has to wait, an event says, once a minute. */
+/* Returns the required delay, or 0. Throttling emits an event at most once a minute. */
 int64_t times_wait_ms(struct sched *s, const char *of, enum times_kind kind);
 void times_take(struct sched *s, const char *of, enum times_kind kind, int64_t spent_ns);
 
-/* What a change takes is known when it has been applied, and all that are on their way are applied in one go: so they are few.
- * False: there are as many. After true, times_arrived. */
+/* Limits writes in flight, since their cost is only known once applied. False: at the limit. After true, call
+ * times_arrived. */
 enum { TIMES_CHANGES_MAX = 8 };
 must_use bool times_depart(struct sched *s, const char *of);
 void times_arrived(struct sched *s, const char *of);
 
-/* Around a piece of work, which may free OF. */
+/* Measures a piece of work, which may free OF. */
 struct times_work {
     char of[TENANT_NAME_MAX + 1];
     int64_t began_ns;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/core/urgency.h - which log entries may use the reserve of a full disk.
- *
- * Thread   [loop]. Pure.
- * See      tests/integration/disk_recovery.sh
- */
+/* Which log entries may use the reserve of a full disk. Loop thread only. No I/O. See
+ * tests/integration/disk_recovery.sh */
 #ifndef ORLOP_SCHEDULER_CORE_URGENCY_H
 #define ORLOP_SCHEDULER_CORE_URGENCY_H
 

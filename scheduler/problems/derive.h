@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/problems/derive.h - decides which problems exist now.
- *
- * Role     pure functions of the state and of the facts that the caller supplies. Each finding goes to a sink.
- * Thread   [loop].
- * See      README.md
- */
+/* Decides which problems exist now. Pure functions of the state and of the facts that the caller supplies. Each
+ * finding goes to a sink. Loop thread only. See README.md */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_DERIVE_H
 #define ORLOP_SCHEDULER_PROBLEMS_DERIVE_H
 
@@ -54,7 +50,7 @@ struct scheduler_facts {
     const char *down[STATE_MEMBERS_MAX];
 };
 
-/* What `ps`, `up` and `route ls` report, so that the problem list cannot contradict them. NULL: no memory. */
+/* What `ps`, `up` and `route ls` report, so that the problem list cannot contradict them. NULL: out of memory. */
 struct app_facts {
     const Orlop__ServiceStatus *(*service)(void *ctx, const struct service *svc);
     const Orlop__RouteInfo *(*route)(void *ctx, const struct service *svc, const Orlop__Route *r);

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/problems/journal.h - replicates open problems, and events that no log entry has caused.
- *
- * Role     packs and applies Journal messages. No I/O.
- * Thread   [loop].
- * Limits   an entry has at most JOURNAL_ENTRY_MAX events, opened problems and resolved problems each. A snapshot has
- *          the newest JOURNAL_SNAPSHOT_BYTES of events.
- */
+/* Replicates open problems, and events that no log entry has caused. Packs and applies Journal messages. No I/O.
+ * Loop thread only. An entry has at most JOURNAL_ENTRY_MAX events, opened problems and resolved problems each. A
+ * snapshot has the newest JOURNAL_SNAPSHOT_BYTES of events. */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
 #define ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
 

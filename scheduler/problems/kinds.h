@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/problems/kinds.h - the kinds of problems. Scripts and alert rules depend on their codes.
- *
- * Thread   [any]
- * See      deploy/manual/reference/problems.md
- */
+/* The kinds of problems. Scripts and alert rules depend on their codes. See deploy/manual/reference/problems.md */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_KINDS_H
 #define ORLOP_SCHEDULER_PROBLEMS_KINDS_H
 

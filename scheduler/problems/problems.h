@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/problems/problems.h - this scheduler's list of current problems.
- *
- * Role     connects the derivation, the table and the journal to the running scheduler. The leader derives the list.
- *          Another scheduler has the list from the log, and derives only what it knows about its peers.
- * Thread   [loop].
- * See      README.md
- */
+/* This scheduler's list of current problems. Connects the derivation, the table and the journal to the running
+ * scheduler. The leader derives the list. Another scheduler has the list from the log, and derives only what it
+ * knows about its peers. Loop thread only. See README.md */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_PROBLEMS_H
 #define ORLOP_SCHEDULER_PROBLEMS_PROBLEMS_H
 

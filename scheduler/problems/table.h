@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/problems/table.h - tracks problems over time.
- *
- *   found --lasts for its delay--> open --absent for PROBLEM_RESOLVE_MS--> resolved
- *
- * Role     problems are grouped by scope: the full name of an app, or "" for nodes and the cluster. One pass replaces
- *          the findings of one scope. Pure: the caller supplies the monotonic time.
- * Thread   one owner. A pointer to a problem is valid until the table changes.
- */
+/* Tracks problems over time. A finding opens once it has lasted for its delay, and resolves after PROBLEM_RESOLVE_MS
+ * of absence. Problems are grouped by scope: an app's full name, or "" for nodes and the cluster. One pass replaces
+ * the findings of one scope.
+ * The caller supplies the monotonic time. Not thread-safe. A pointer to a problem is valid until the table changes. */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_TABLE_H
 #define ORLOP_SCHEDULER_PROBLEMS_TABLE_H
 
@@ -50,7 +46,7 @@ must_use int problem_table_add(struct problem_table *t, const Orlop__Problem *m,
                                int64_t now_ms);
 void problem_table_end_pass(struct problem_table *t, const char *scope, int64_t now_ms);
 
-/* These two do not notify. The first stores M as open; NULL: no memory. */
+/* These two do not notify. The first stores M as open; NULL: out of memory. */
 must_use struct problem *problem_table_put(struct problem_table *t, const Orlop__Problem *m);
 void problem_table_remove(struct problem_table *t, const Orlop__Problem *m);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* {u8 1, u64 n, n times {u64 id, address and a 0, u8 role}, zeros up to a whole word}, lowest byte first. */
+/* Little-endian: {u8 1, u64 n, n times {u64 id, NUL-terminated address, u8 role}, zero padding to a word}. */
 #include "conf.h"
 
 #include <errno.h>

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/conf.h - who the members are: as C-Raft writes it, and at each index of the log.
- *
- * Role     C-Raft loses track of the members when an entry that changes them is truncated, loaded before it is
- *          committed, or stored in a batch; and it writes those of the wrong index into snapshots. So each such
- *          entry is noted on its way to the disk, and C-Raft is told from here.
- * Thread   [any]. Pure.
- */
+/* Raft membership configurations and their history by log index. C-Raft loses track of the configuration when a
+ * change is truncated, loaded uncommitted or stored in a batch, and writes the wrong one into snapshots. This module
+ * records each change as it is written, to correct C-Raft. No I/O. */
 #ifndef ORLOP_SCHEDULER_RAFT_CONF_H
 #define ORLOP_SCHEDULER_RAFT_CONF_H
 
@@ -14,10 +10,10 @@
 #include "libraft.h"
 #include "runtime/base/err.h"
 
-/* What raft_configuration_encode() has made, as *ret, which is the caller's. -EBADMSG, -ENOMEM. */
+/* Decodes the output of raft_configuration_encode(). The caller owns *ret. -EBADMSG, -ENOMEM. */
 must_use int conf_decode(const struct raft_buffer *from, struct raft_configuration *ret);
 
-/* C-Raft wants an address of each member: it is its number. */
+/* C-Raft requires an address per member; the member ID serves as one. */
 struct conf_address {
     char text[24];
 };
@@ -29,17 +25,17 @@ struct conf_change {
     struct raft_configuration conf;
 };
 struct conf_history {
-    struct conf_change *v; /* with rising indices; none before the last one that a snapshot has */
+    struct conf_change *v; /* by ascending index, from the latest snapshot's on */
     size_t n;
-    bool changed; /* the last one has, since the owner has reset this */
+    bool changed; /* the latest configuration changed; the owner resets this */
 };
 
-/* These take the place of what it has from FIRST on. -EBADMSG, -ENOMEM. */
+/* Replaces the history from index FIRST on. -EBADMSG, -ENOMEM. */
 must_use int conf_note_entries(struct conf_history *h, uint64_t first,
                                const struct raft_entry *entries, size_t n);
-/* This takes the place of all. -ENOMEM. */
+/* Replaces the whole history. -ENOMEM. */
 must_use int conf_note_snapshot(struct conf_history *h, const struct raft_snapshot *s);
-/* The members behind entry INDEX; NULL: there are none yet. */
+/* The configuration after entry INDEX; NULL if there is none yet. */
 const struct conf_change *conf_at(const struct conf_history *h, uint64_t index);
 void conf_forget_before(struct conf_history *h,
                         uint64_t index); /* what conf_at(INDEX) does not need */

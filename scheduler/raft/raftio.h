@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/raftio.h - the disk's part of C-Raft's `raft_io`.
- *
- * Role     takes C-Raft's requests in their order and gives them to one thread that owns the log (raftlog.h):
- *          entries that wait together are written together. A snapshot goes there in pieces, with entries in
- *          between; one for which the disk has no room waits until it has.
- * Thread   [loop]; callbacks come there, never within the call.
- * Fails    by FAILED, once: C-Raft is told nothing, and nothing may follow.
- */
+/* The storage half of C-Raft's `raft_io`. Passes requests in order to a worker thread that owns the log (raftlog.h),
+ * batching queued entries. Snapshots are written in chunks between entries, and wait if the disk is full. Callbacks
+ * are asynchronous, on the loop thread. A failure calls FAILED once, without notifying C-Raft; no calls may follow. */
 #ifndef ORLOP_SCHEDULER_RAFT_RAFTIO_H
 #define ORLOP_SCHEDULER_RAFT_RAFTIO_H
 
@@ -25,25 +20,25 @@ struct raftio {
     void (*failed)(void *ctx, const struct err *err);
     void *ctx;
     struct list queue;   /* requests */
-    struct list writing; /* entries that the thread has */
+    struct list writing; /* entries being written */
     struct raftio_request *reading;
-    struct raftio_request *saving; /* the snapshot, */
+    struct raftio_request *saving; /* the snapshot being saved */
     struct raftlog_save save;
-    unsigned save_behind;                   /* behind so many requests with entries, */
-    int64_t save_ms;                        /* not before that, as the disk is full */
-    uint64_t next;                          /* index of the next entry that is asked for */
-    uint64_t snapshot_index, snapshot_term; /* of the one that was asked for last, or found */
-    uint64_t read_term;                     /* of the one that was read last */
+    unsigned save_behind;                   /* append requests that precede it */
+    int64_t save_ms;                        /* retry time after a full disk */
+    uint64_t next;                          /* index of the next entry to append */
+    uint64_t snapshot_index, snapshot_term; /* last snapshot submitted or loaded */
+    uint64_t read_term;                     /* of the last snapshot read */
     uint64_t written_term; /* of the entry or snapshot that was written last; 0: there is none */
-    unsigned appends;      /* requests with entries that are not answered yet */
-    bool installing;       /* a leader's snapshot, likewise */
+    unsigned appends;      /* pending append requests */
+    bool installing;       /* a leader's snapshot is pending */
     bool busy, save_turn;
-    bool full;       /* no room is made ahead for a while */
+    bool full;       /* preallocation is suspended */
     int64_t full_ms; /* since then */
-    bool is_long;    /* the log: time for a snapshot */
-    bool goes_first; /* the thread does */
-    bool found_full; /* it does: the disk */
-    int job;         /* what it does */
+    bool is_long;    /* the log needs a snapshot */
+    bool goes_first; /* the thread's priority has been raised */
+    bool found_full; /* the thread found the disk full */
+    int job;         /* the thread's current job */
     struct err err;
     int status;
     void (*closed)(void *ctx);
@@ -54,7 +49,7 @@ struct raftio {
 must_use int raftio_open(struct raftio *io, uv_loop_t *loop, int dirfd, struct strv *said,
                          void (*failed)(void *ctx, const struct err *err), void *ctx,
                          struct err *err);
-/* What is in it; once. */
+/* Hands over the loaded contents. Call only once. */
 int raftio_load(struct raftio *io, struct raft_snapshot **snapshot, raft_index *start,
                 struct raft_entry **entries, size_t *n);
 int raftio_append(struct raftio *io, struct raft_io_append *req, const struct raft_entry *entries,
@@ -64,10 +59,10 @@ int raftio_truncate(struct raft_io *face, raft_index from);
 int raftio_put(struct raftio *io, unsigned trailing, struct raft_io_snapshot_put *req,
                const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb);
 int raftio_get(struct raft_io *face, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb);
-void raftio_tick(struct raftio *io); /* now and then */
-/* Before anything was asked for; also one that did not open. */
+void raftio_tick(struct raftio *io); /* call periodically */
+/* Closes IO before any request was made, or after a failed open. */
 void raftio_abandon(struct raftio *io);
-/* Entries that were asked for are written first; a snapshot is given up. */
+/* Writes pending entries first, and abandons a pending snapshot. */
 void raftio_close(struct raftio *io, void (*closed)(void *ctx), void *ctx);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a start reads: raftlog_load.c. */
+/* Writes the Raft log. raftlog_load.c reads it at startup. */
 #include "raftlog.h"
 
 #include <errno.h>

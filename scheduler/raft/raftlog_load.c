@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a start finds in `log`, and whether it fits together. */
+/* Loads and validates the Raft log at startup. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

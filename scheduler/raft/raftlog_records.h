@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/raftlog_records.h - what raftlog.c writes and raftlog_load.c reads. */
+/* The Raft log's record format. */
 #ifndef ORLOP_SCHEDULER_RAFT_RAFTLOG_RECORDS_H
 #define ORLOP_SCHEDULER_RAFT_RAFTLOG_RECORDS_H
 
@@ -9,7 +9,7 @@
 enum { RECORD_BASE = 1, RECORD_ENTRIES };
 
 struct base_head {
-    uint32_t kind, conf_len; /* CONF is behind it */
+    uint32_t kind, conf_len; /* the configuration follows */
     uint64_t index, term, conf_index;
 };
 
@@ -20,14 +20,14 @@ struct entries_head {
 
 struct entry_head {
     uint64_t term;
-    uint32_t type, len; /* as many bytes are behind it */
+    uint32_t type, len; /* LEN bytes follow */
 };
 
 #define raftlog_name "log"
 
 /* A record of the file begins at AT with entry FIRST. */
 must_use int raftlog_mark(struct raftlog *l, uint64_t first, uint64_t at);
-/* Delete snapshots that the log does not name, and what is left of one that was not finished. */
+/* Deletes unreferenced and incomplete snapshots. */
 void raftlog_sweep(const struct raftlog *l);
 
 #endif

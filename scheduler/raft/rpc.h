@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/rpc.h - Raft's messages as bytes (rpc.proto) and back.
- *
- * Role     what comes from a peer is bounded and checked here, once, before C-Raft sees it: it trusts
- *          counts, sizes and types.
- * Thread   [any]. Pure but for the heap; what C-Raft takes over is raft_malloc'ed.
- * Limits   RPC_HEAD_MAX, RPC_PAYLOAD_MAX a message; its buffer grows as bytes arrive, not by what
- *          they announce.
- * See      tests/fuzz/fuzz_raft_rpc.c
- */
+/* Encodes and decodes Raft messages (rpc.proto). Peer input is validated here, because C-Raft trusts counts, sizes
+ * and types. A message is limited by RPC_HEAD_MAX and RPC_PAYLOAD_MAX, and its buffer grows only as bytes arrive.
+ * Memory passed to C-Raft comes from raft_malloc. No I/O. */
 #ifndef ORLOP_SCHEDULER_RAFT_RPC_H
 #define ORLOP_SCHEDULER_RAFT_RPC_H
 
@@ -21,10 +15,10 @@ enum {
     RPC_HEAD_MAX = 1 << 20,
     RPC_ENTRIES_MAX = 1 << 16,
     RPC_SERVERS_MAX = 16,
-    RPC_PAYLOAD_MAX = 1 << 30, /* the largest snapshot that a start reads (raftlog.h) */
+    RPC_PAYLOAD_MAX = 1 << 30, /* the largest loadable snapshot (raftlog.h) */
 };
 
-/* C-Raft's types of message: the same numbers in all versions, under names of their own in each. */
+/* C-Raft's message types. Their names differ between versions, but the numbers do not. */
 #define RPC_APPEND 1
 #define RPC_APPENDED 2
 #define RPC_VOTE 3
@@ -34,15 +28,15 @@ enum {
 
 /* --- out */
 
-/* A message on its way. Entries and snapshot are borrowed until C-Raft's callback was called. */
+/* An outgoing message. Entries and snapshot are borrowed until C-Raft's callback has run. */
 struct rpc_out {
     uint8_t *head; /* with its prefix */
     size_t head_len;
     const struct raft_entry *entries;
     unsigned n_entries;
     struct raft_buffer snapshot;
-    size_t size;    /* of all */
-    unsigned piece; /* where rpc_read goes on: the head, then each entry or the snapshot */
+    size_t size;    /* total */
+    unsigned piece; /* read position: the header, then each entry or the snapshot */
     size_t at;
 };
 
@@ -67,19 +61,18 @@ struct rpc_in {
 
 void rpc_in_init(struct rpc_in *in);
 void rpc_in_fini(struct rpc_in *in); /* ready for the next message */
-/* Take from *DATA, *LEN. 1: a whole message, there may be more behind it; 0: all bytes were taken;
- * -EBADMSG, -EMSGSIZE, -ENOMEM: the stream is of no use any more. */
+/* Consumes input from *DATA, *LEN. 1: a message is complete, and input may remain; 0: more is needed. -EBADMSG,
+ * -EMSGSIZE, -ENOMEM: close the stream. */
 must_use int rpc_take(struct rpc_in *in, const uint8_t **data, size_t *len);
-/* The whole message for C-Raft, which takes over its memory; FROM's address is ADDRESS (borrowed).
- * -ENOMSG: it is one of ours, not of C-Raft. */
+/* Converts a complete message for C-Raft, which takes over its memory. ADDRESS is borrowed. -ENOMSG: it is an Orlop
+ * extension. */
 must_use int rpc_decode(struct rpc_in *in, uint64_t from, const char *address,
                         struct raft_message *ret);
-/* No entry is known to be committed that the message does not vouch for: one behind its last may be
- * another one here. C-Raft 0.15 takes all that it has for committed when a message has no entries, as
- * those of 0.22 often have; rpc_decode has done it. */
+/* Caps the commit index at the message's last entry, since later local entries may differ from the leader's.
+ * Otherwise C-Raft 0.15 commits them on an empty message, which 0.22 often sends. rpc_decode calls this. */
 void rpc_bound_commit(struct raft_append_entries *a);
 void rpc_drop_entries(struct raft_message *m); /* it is a heartbeat then */
-/* What rpc_decode gave, when C-Raft does not get it after all. */
+/* Frees a decoded message that was not passed to C-Raft. */
 void rpc_free(struct raft_message *m);
 
 #endif

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/snapshot_frame.h - a checksum and the index in front of a snapshot's bytes: on the disk,
- * on its way to another member, and in a backup.
- *
- * Thread   [any].
- */
+/* The header of a Raft snapshot, with checksum and index. Used on disk, in transfers and in backups. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_FRAME_H
 #define ORLOP_SCHEDULER_SNAPSHOT_FRAME_H
 
@@ -17,7 +13,7 @@ struct snapshot_frame {
     uint32_t version;
     uint64_t idx;
     uint64_t len;
-    uint64_t hash; /* FNV-1a of the bytes and of IDX: against damage, not against malice */
+    uint64_t hash; /* FNV-1a of the data and IDX; not cryptographic */
 };
 
 void snapshot_frame_fill(struct snapshot_frame *f, uint64_t idx, const uint8_t *data, size_t len);

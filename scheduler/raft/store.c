@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A store's life: it opens, looks at C-Raft once a loop turn, and closes. */
+/* Opens and closes the store, and polls C-Raft once per loop iteration. */
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>

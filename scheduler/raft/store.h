@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/store.h - the replicated log, and the one place that knows C-Raft.
- *
- * Role     proposals in, committed batches out, snapshots and compaction in between. A single
- *          machine is a Raft of one: same code, same durability (fsync before a proposal is
- *          acknowledged).
- * Thread   [loop].
- * Owns     STATE/raft. One batch is in flight at a time; what is proposed meanwhile is the next.
- * Fails    by ending the process: behind a write that the disk refused nothing can be trusted.
- * Limits   STORE_QUEUE_MAX proposals waiting (-EAGAIN above); STORE_RESERVE_BYTES free on the disk,
- *          else proposals are refused with -ENOSPC before Raft sees them.
- * See      tests/unit/store/test_store.c, test_store_members.c, tests/sim/raft
- */
+/* The replicated log in STATE/raft, and the only interface to C-Raft. Commits proposals, takes Raft snapshots and
+ * compacts. A single node is a one-member group, and also syncs before acknowledging. One batch is in flight at a
+ * time. A failed disk write exits the process. Loop thread only.
+ * Proposals fail with -EAGAIN when STORE_QUEUE_MAX are queued, and with -ENOSPC when less than STORE_RESERVE_BYTES
+ * is free. */
 #ifndef ORLOP_SCHEDULER_STORE_H
 #define ORLOP_SCHEDULER_STORE_H
 
@@ -29,9 +22,9 @@ enum {
     STORE_QUEUE_MAX = 4096,
     STORE_RESERVE_BYTES = DISK_FULL_BYTES,
     STORE_SNAPSHOT_ENTRIES = 2048,
-    STORE_REPLAY_MS = 10000, /* a snapshot also when fewer have taken so long to apply */
+    STORE_REPLAY_MS = 10000, /* total apply time that also triggers a snapshot */
     STORE_MEMBERS_MAX = 9,
-    STORE_SILENT_MS = 1500, /* a member that was not heard for so long is not there */
+    STORE_SILENT_MS = 1500, /* silence after which a member is unreachable */
 };
 
 struct store;
@@ -64,23 +57,20 @@ must_use int store_propose_vital(struct store *s, const uint8_t *data, size_t le
 bool store_reserve_is_low(const struct store *s);
 bool store_is_leader(const struct store *s);
 uint64_t store_last_applied(const struct store *s);
-/* Do we still lead? CB(0), never inside this call, once a quorum has said after it that it knows of no
- * newer term: a leader that has applied an entry of its own term has then all that was acknowledged
- * before the call, by whomever. One round of messages serves all who wait, and no disk is written.
- * CB(negative): not, or not any more. -EAGAIN: we do not lead; -ENOMEM: then CB is never called. */
+/* Confirms leadership for a linearizable read, without a disk write. CB runs asynchronously: with 0 once a quorum
+ * reports no newer term, else with a negative errno. A confirmed leader that has applied an entry of its own term
+ * has every write acknowledged before the call. On -EAGAIN (not the leader) or -ENOMEM, CB is not called. */
 must_use int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx);
 
-/* --- several members. They have numbers; who that is, and where, is the caller's. */
+/* --- membership. The caller maps member IDs to names and addresses. */
 
-/* Make DIR the log of member ID, which joins others and has nothing yet, before store_open.
- * -EEXIST: there is a log already. */
+/* Initializes DIR for the joining member ID, before store_open. -EEXIST: it already has a log. */
 must_use int store_join(const char *dir, uint64_t id, struct err *err);
-uint64_t store_id(const struct store *s); /* 1: who began alone */
+uint64_t store_id(const struct store *s); /* 1 for the founding member */
 
-/* The next start of this log is that of the only member, with all that is in it, whether a majority
- * has it or not. For when the others are lost for good. */
+/* Makes this the only member at the next start, keeping uncommitted entries too. For permanent quorum loss. */
 must_use int store_recover(struct store *s, struct err *err);
-/* This was such a start; true until store_recovered(s) has been called, also after another start. */
+/* True from that start until store_recovered, even across restarts. */
 bool store_is_recovering(const struct store *s);
 void store_recovered(struct store *s);
 
@@ -94,7 +84,7 @@ struct store_member {
     uint64_t id;
     enum store_role role;
     bool heard;        /* within STORE_SILENT_MS */
-    int64_t silent_ms; /* since it was heard last */
+    int64_t silent_ms; /* since its last message */
 };
 struct store_view {
     uint64_t self, leader, term; /* leader 0: none is known */
@@ -104,22 +94,22 @@ struct store_view {
 };
 void store_look(struct store *s, struct store_view *ret);
 
-/* The others have gone on without us: neither stand for election nor vote any more. */
+/* Stops campaigning and voting, after removal from the cluster. */
 void store_retire(struct store *s);
 
-/* One change of the members at a time, by the leader. CB(0): it is in the log of a quorum; -ETIMEDOUT:
- * the member did not catch up; -ECONNABORTED: unknown. -EAGAIN: we do not lead; -EBUSY: another
- * change is under way; -EINVAL: it is no such member. */
+/* The leader makes one membership change at a time. CB gets 0 (committed), -ETIMEDOUT (the member did not catch up)
+ * or -ECONNABORTED (unknown). Fails with -EAGAIN (not the leader), -EBUSY (change in progress) or -EINVAL (no such
+ * member). */
 enum store_change {
-    STORE_ADD = 1, /* becomes STORE_NEW: hears nothing yet */
+    STORE_ADD = 1, /* becomes STORE_NEW: receives nothing yet */
     STORE_LEARN,   /* gets the log, has no vote */
-    STORE_PROMOTE, /* has one, once it has caught up */
+    STORE_PROMOTE, /* becomes a voter once it has caught up */
     STORE_REMOVE,
 };
 typedef void (*store_change_cb)(void *ctx, int status);
 must_use int store_change(struct store *s, enum store_change what, uint64_t id, store_change_cb cb,
                           void *ctx);
-/* Let another voter lead. CB: one does, or an election's time is over. -ENOENT: there is none. */
+/* Transfers leadership. CB runs on success or after an election timeout. -ENOENT: no other voter. */
 must_use int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx);
 
 /* Waiting proposals get -ECONNABORTED; then DONE, and the store is freed. */

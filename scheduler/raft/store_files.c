@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a store keeps beside its entries (term, vote, whose log it is), and how a start finds or makes all of it. */
+/* Loads or creates the store's files: log, term, vote and member ID. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/store_internal.h - what store.c and store_*.c share. */
+/* What store.c and store_*.c share. */
 #ifndef ORLOP_SCHEDULER_RAFT_STORE_INTERNAL_H
 #define ORLOP_SCHEDULER_RAFT_STORE_INTERNAL_H
 
@@ -16,13 +16,12 @@
 enum {
     STORE__BATCH_MAX = 256,
     STORE__HEARTBEAT_MS = 50,
-    STORE__ELECTION_MS = 500, /* to twice of it */
+    STORE__ELECTION_MS = 500, /* randomized, up to twice this */
     STORE__ELECTION_MAX_MS = 8000,
-    /* A Raft of one has nobody to listen to, and each tick is a wake-up of an idle machine. */
+    /* A single member ticks slowly, to avoid waking an idle node. */
     STORE__ALONE_MS = 500,
-    STORE__VITAL_BYTES =
-        RAFTLOG_ROOM / 2,    /* of a full disk, on which the log has that room ahead */
-    STORE__ALIVE_TICKS = 10, /* so often each other member hears that we are here */
+    STORE__VITAL_BYTES = RAFTLOG_ROOM / 2, /* preallocated space usable on a full disk */
+    STORE__ALIVE_TICKS = 10,               /* keepalive interval */
 };
 
 struct proposal {
@@ -48,13 +47,13 @@ struct store {
     bool fresh;    /* a joined member that has stored nothing yet */
     bool no_entry; /* the same, of its log */
     bool recovering, retired;
-    bool hurry;        /* the log is long or slow: a snapshot behind the next entry */
-    int64_t replay_ns; /* what the entries since the last snapshot have taken */
+    bool hurry;        /* take a snapshot after the next entry */
+    int64_t replay_ns; /* apply time since the last snapshot */
     struct conf_history confs;
     struct raft_fsm fsm;
     struct raft_apply requests[STORE__BATCH_MAX];
     uv_idle_t pump;     /* active while something is queued and nothing in flight */
-    uv_check_t watch;   /* raft 0.15 tells nobody when leadership changes */
+    uv_check_t watch;   /* raft 0.15 has no callback for leader changes */
     struct list queue;  /* proposals not yet given to raft */
     struct list flight; /* given, not yet applied; in log order */
     size_t queued;
@@ -78,10 +77,10 @@ struct store {
     struct confirm confirm;
     uv_timer_t tick;
     unsigned ticks, pace_ms, election_ms;
-    int64_t led_ms; /* somebody led, or could not be elected */
+    int64_t led_ms; /* last time with a leader, or with no election possible */
     raft_io_tick_cb on_tick;
     struct raft_change change;
-    store_change_cb change_cb; /* not NULL: one is under way */
+    store_change_cb change_cb; /* not NULL: a change is in progress */
     void *change_ctx;
     struct raft_transfer transfer;
     void (*transfer_cb)(void *ctx);
@@ -97,8 +96,7 @@ struct store {
 };
 
 /* store.c */
-_Noreturn void
-store__fail(const char *why); /* a write has failed: nothing may follow, no answer either */
+_Noreturn void store__fail(const char *why); /* exits after a failed write */
 
 /* store_files.c */
 must_use int store__open_files(struct store *s, const char *dir, bool fresh, struct err *err);
@@ -108,7 +106,7 @@ void store__note_entries(struct store *s);
 
 /* store_propose.c */
 void store__init_proposals(struct store *s);
-void store__next_batch(struct store *s); /* once a loop turn */
+void store__next_batch(struct store *s); /* once per loop iteration */
 void store__abort_proposals(struct store *s, struct list *which);
 void store__wake(struct store *s); /* store__turn comes soon */
 
@@ -119,8 +117,8 @@ bool store__needs_full_peer(struct store *s);
 bool store__yield(struct store *s);
 void store__init_members(struct store *s);
 void store__set_times(struct store *s);
-void store__turn(struct store *s);   /* once a loop turn */
-void store__follow(struct store *s); /* we lead no more */
+void store__turn(struct store *s);   /* once per loop iteration */
+void store__follow(struct store *s); /* leadership was lost */
 void store__close_members(struct store *s);
 void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessage *m);
 
@@ -128,7 +126,7 @@ void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessag
 void store__deliver(void *ctx, uint64_t from, struct rpc_in *in);
 int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m,
                 raft_io_send_cb cb);
-void store__settle(struct store *s); /* behind all that C-Raft may have done as a follower */
+void store__settle(struct store *s);           /* call after C-Raft has run as a follower */
 bool store__is_writing(const struct store *s); /* a leader's entries or snapshot */
 
 #endif

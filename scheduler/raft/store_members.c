@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What a member has to do with the others: the pace of time, confirmations, membership.
- * Elections and what the log has are C-Raft's. */
+/* Raft timing, leadership confirmation and membership changes. C-Raft handles elections and replication. */
 #include <errno.h>
 #include <string.h>
 #include <sys/random.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Messages on their way into C-Raft and out of it, and what is put right there. The corrections are for faults of
- * 0.15 or 0.22: tests/sim/raft/guards says how soon each shows when it is taken out. */
+/* Passes messages to and from C-Raft, with workarounds for bugs in 0.15 and 0.22. tests/sim/raft/guards shows how
+ * soon each bug appears without its workaround. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* How a proposal travels: store_propose() queues it; the next loop turn puts all that is queued
- * into one raft_apply; when the disk has it, raft calls apply() once per proposal, in order, and
- * each proposal's callback runs right behind its apply. Only then is the next raft_apply made.
- *
- * Failure: a full disk is looked for before raft sees the batch, whose proposals are then refused.
- * After a write that failed all the same the process ends: nobody knows what of it is on the disk. The
- * next process reads what is really there; who had asked does not know, and asks again.
- *
- * An entry is {u64 length, bytes, zeros up to a whole word}: members of releases up to 0.2 refuse others,
- * as the disk code that they have loses them. */
+/* store_propose() queues a proposal, and the next loop iteration submits the queue in one raft_apply. On commit,
+ * each proposal is applied and its callback runs, in order. Only then is the next batch submitted.
+ * A full disk rejects the batch before Raft sees it. If a write still fails, its effect is unknown, so the process
+ * exits; the next one reloads the log, and clients retry.
+ * An entry is {u64 length, bytes, zero padding to a word}, as releases up to 0.2 require. */
 #include <errno.h>
 #include <string.h>
 

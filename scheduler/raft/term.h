@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/term.h - the newest term, and who got this member's vote in it.
- *
- * Role     `term-1` and `term-2`, each with a record (base/storelog.h) for each change, of which the last one
- *          counts; both have it before anything is said, so that one of them may be damaged. The loop writes
- *          them: they have nothing to do with the log's writes, nor wait for these.
- * Thread   [loop]; fsync.
- */
+/* Persists Raft's current term and vote. Each change is appended (base/storelog.h) to both `term-1` and `term-2`
+ * before any message is sent, so either file may be damaged. Writes and fsync run on the loop thread, independently
+ * of log writes. */
 #ifndef ORLOP_SCHEDULER_TERM_H
 #define ORLOP_SCHEDULER_TERM_H
 
@@ -26,11 +22,11 @@ struct term_files {
     struct term now;
 };
 
-/* Make both anew, with T in them. */
+/* Creates both files with T. */
 must_use int term_make(int dirfd, const struct term *t, struct err *err);
-/* One that is damaged or gone is written anew, with a sentence in SAID. -EBADMSG: both are. */
+/* Rewrites a damaged or missing file, with a warning in SAID. -EBADMSG: both are unusable. */
 must_use int term_open(struct term_files *f, int dirfd, struct strv *said, struct err *err);
-void term_close(struct term_files *f); /* also what was not opened, but is TERM_CLOSED */
+void term_close(struct term_files *f); /* also accepts TERM_CLOSED */
 must_use int term_save(struct term_files *f, const struct term *t, struct err *err);
 
 #define TERM_CLOSED ((struct term_files){.file = {{.fd = -1}, {.fd = -1}}})

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* In sync: what it has applied, and its heartbeats. */
+/* Handles acknowledgements and heartbeats of a synchronized session. */
 #include "beat.h"
 
 #include <errno.h>

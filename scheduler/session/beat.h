@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/beat.h - what a node has applied, and its heartbeats.
- *
- * Thread   [loop].
- */
+/* Handles a node's acknowledgements and heartbeats. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_BEAT_H
 #define ORLOP_SCHEDULER_SESSION_BEAT_H
 

@@ -1,29 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/claims.h - what a plain node says of itself, as far as it decides which containers and packets come to it.
- *
- * Role     whoever has taken it over would like those of others, with their secrets. What it said when it joined stands;
- *          of what it says later, another node's host name is not believed, and more memory or processors are room for
- *          what fits nowhere else but do not make it the emptiest. While an administrator has it cordoned or drained,
- *          its size is believed anew.
- * Thread   [loop]. Pure but for the log.
- */
+/* Validates a worker node's inventory, so that a compromised node cannot attract other nodes' containers, secrets or
+ * traffic. Values reported at join time are trusted. Later, another node's host name is ignored, and added memory or
+ * CPUs are used only for tasks that fit nowhere else. A new size is accepted while the node is cordoned or drained.
+ * Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_CLAIMS_H
 #define ORLOP_SCHEDULER_SESSION_CLAIMS_H
 
 #include "scheduler/state/state.h"
 
-/* SAID, of a Hello of NODE, is made fit for the log; A is its arena. TRUSTED: it is on a scheduler's
- * machine. */
+/* Sanitizes SAID, the inventory in NODE's Hello, which is allocated in A. TRUSTED: it is a scheduler node. */
 void claims_check(const struct state *s, const char *node, bool trusted, struct arena *a,
                   Orlop__Inventory *said);
-/* After that, for a plain node: SAID learns which addresses are known to be its own. They are those that it has joined
- * with, and those that it has come from, as now FROM (0: none of IPv4). -ENOMEM. */
+/* Then adds a worker node's verified addresses to SAID: those it joined with or has connected from, including FROM
+ * (0: not IPv4). -ENOMEM. */
 must_use int claims_know_addresses(const struct state *s, const char *node, uint32_t from,
                                    struct arena *a, Orlop__Inventory *said);
-/* The others of INV, which may be a stranger's, in A. -ENOMEM. */
+/* Returns INV's unverified addresses, in A. -ENOMEM. */
 must_use int claims_unproven(const Orlop__Inventory *inv, struct arena *a, uint32_t **ret,
                              size_t *ret_n);
-/* -EEXIST: SAID has the key of another node, be it up or down. All would send there what is for that one. */
+/* -EEXIST: SAID has the WireGuard key of another node, up or down, and would receive its traffic. */
 must_use int claims_check_key(const struct state *s, const char *node, const Orlop__Inventory *said,
                               struct err *why);
 

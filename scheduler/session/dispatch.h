@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/dispatch.h - which file takes which message of an agent.
- *
- * Thread   [loop].
- */
+/* Dispatches an agent's messages to their handlers. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_DISPATCH_H
 #define ORLOP_SCHEDULER_SESSION_DISPATCH_H
 

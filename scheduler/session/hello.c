@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Hello: who it is, and whether it may be that. Then the log has the node, and it is welcome. */
+/* Authenticates a Hello, registers the node in the log and sends Welcome. */
 #include "hello.h"
 
 #include <errno.h>

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/serving.h - which tasks of a service get its requests.
- *
- * Role     a function of the state alone: `view` tells nodes, by Endpoint.
- * Thread   [any]. Pure.
- */
+/* Decides which tasks of a service receive traffic. Pure functions of the state. */
 #ifndef ORLOP_SCHEDULER_SESSION_SERVING_H
 #define ORLOP_SCHEDULER_SESSION_SERVING_H
 
@@ -12,17 +8,16 @@
 /* What all tasks of a service have in common, as node N sees them. */
 struct serving {
     const struct node *node;
-    size_t least_silent; /* ports on which nothing listens yet in the best; SIZE_MAX: none serves */
+    size_t least_silent; /* fewest ports without a listener in any task; SIZE_MAX: none serves */
 };
 struct serving serving_of(const struct service *svc, const struct node *n);
 
-/* T, the last of its service, is on its way out, and answers until its process has ended. */
+/* T is its service's last task and is stopping, but serves until it exits. */
 bool serving_leaves(const struct serving *v, const struct task *t);
-/* New connections on NETWORK may go to T. Not while it does not listen and others do; and of two in
- * one slot to one alone. */
+/* Whether T gets new connections on NETWORK. Listening tasks are preferred, and only one task per slot qualifies. */
 bool serving_takes(const struct serving *v, const struct task *t, uint32_t network);
 
-/* T as an endpoint on NETWORK; its id is borrowed. False: it is none. */
+/* Fills RET, which borrows T's ID. False: T is not an endpoint on NETWORK. */
 bool serving_endpoint(const struct serving *v, const struct task *t, uint32_t network,
                       Orlop__Endpoint *ret);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What becomes of its tasks: all of them in the Report, then what changes. Each is in the log before the agent hears
- * that it may forget it. */
+/* A Report has the status of all tasks; later messages have changes. A status is acknowledged only once it is in the
+ * log. */
 #include "status.h"
 
 #include <errno.h>

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/status.h - what becomes of a node's tasks, into the log.
- *
- * Thread   [loop].
- */
+/* Writes the task statuses that a node reports to the log. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_STATUS_H
 #define ORLOP_SCHEDULER_SESSION_STATUS_H
 
 #include "session.h"
 
 void session_report(struct session *s, const Orlop__Report *report);
-void session_flush(struct session *s); /* the statuses that wait */
+void session_flush(struct session *s); /* proposes the pending statuses */
 void session_statuses(struct session *s, const Orlop__StatusBatch *b);
 
 #endif

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/up.h - when a node that is in sync counts as up again.
- *
- * Thread   [loop].
- */
+/* Marks a synchronized node as up. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_UP_H
 #define ORLOP_SCHEDULER_SESSION_UP_H
 
 #include "session.h"
 
-void session_propose_up(struct session *s); /* when it has applied all that it must know */
+void session_propose_up(struct session *s); /* once the node has applied the required state */
 
 #endif

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/view.h - what a node is sent: its tasks, and networks, services and facts of the
- * cluster.
- *
- * Role     full sets, and deltas made by comparing the idx of each object's last change with what
- *          the session was sent. One view per node, a prefix of the log.
- * Thread   [loop].
- * Limits   VIEW_PART_BYTES a message unless one object alone is larger; more: several, see
- *          Wanted.more.
- */
+/* Builds a node's view: its tasks, and the cluster's networks, services and completed one-shot services, as of one
+ * log index. A delta contains the objects that changed after the last index sent. Updates are split at
+ * VIEW_PART_BYTES, but never within an object (see Wanted.more). Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_VIEW_H
 #define ORLOP_SCHEDULER_SESSION_VIEW_H
 
@@ -24,7 +18,7 @@ struct view_part {
 /* What a session was sent. */
 struct view_sent {
     struct map facts;    /* "app/service" that is done */
-    struct index places; /* view id -> its place in the changes of that service's endpoints */
+    struct index places; /* view ID -> position in that service's endpoint change log */
 };
 
 static inline void view_sent_fini(struct view_sent *v) {
@@ -46,11 +40,11 @@ struct view_request {
 
 enum view_news {
     VIEW_NEWS_NONE,
-    VIEW_NEWS_OTHERS, /* what every node hears */
+    VIEW_NEWS_OTHERS, /* changes that all nodes receive */
     VIEW_NEWS_OWN,    /* of its tasks */
 };
 
-/* What there may be for NODE behind SINCE: what thousands of sessions ask after each entry. */
+/* The kind of changes for NODE after SINCE. Called for thousands of sessions after each entry. */
 enum view_news view_news(const struct state *s, const struct node *node, uint64_t since);
 
 /* Appends struct view_part to PARTS (initialised list). *ret_any: a delta without content makes no

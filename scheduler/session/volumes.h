@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/session/volumes.h - has a node the volumes that count as lost with its former disk?
- *
- * Role     the agent's store may be all that is new; the disk may be back; people may have copied the volumes; a backup
- *          may be older than the new disk. So the node is asked, once a session: not again and again, which would find a
- *          volume while it is being copied.
- * Thread   [loop].
- */
+/* Checks whether a node has volumes that were marked lost with its former disk. They may exist if only the agent's
+ * store is new, the disk is back, a user copied them, or an older backup was restored. The check runs once per
+ * session, since polling could find a half-copied volume. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_VOLUMES_H
 #define ORLOP_SCHEDULER_SESSION_VOLUMES_H
 
 #include "session.h"
 
-/* Of one that is in sync. What fails is done again by the next call. */
+/* For a synchronized session. The next call retries a failure. */
 void session_find_volumes(struct session *s);
 
 #endif

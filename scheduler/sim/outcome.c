@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* What has come of a step, and who is where. */
+/* Reports a simulation step's outcome and the resulting placement. */
 #include <errno.h>
 
 #include "scheduler/plan/plan.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* proto/simulator.h, as the scheduler has it. */
+/* Implements proto/simulator.h. */
 #include "simulator.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/sim/simulator.h - the planner for `orlop sim`. */
+/* The planner for `orlop sim`. */
 #ifndef ORLOP_SCHEDULER_SIM_SIMULATOR_H
 #define ORLOP_SCHEDULER_SIM_SIMULATOR_H
 

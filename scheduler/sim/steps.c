@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A step as the entries that a scheduler would write for it. */
+/* Translates simulation steps into log entries. */
 #include <errno.h>
 #include <stdio.h>
 

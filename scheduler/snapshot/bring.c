@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Turn by turn, each with all trees that one source has:
- *
- *   OFFER to the source ──► its port ──► FETCH to the node ──► the next turn
- *       └── it has no port ──────┬──────────┘ not reached
- *                                └► SEND and RECEIVE, joined here ──► the next turn
- * Only the receiver's word ends a turn well. */
+/* Each round transfers all trees that one source has: OFFER to the source returns a port, then FETCH goes to the
+ * receiver. If the source has no port or is unreachable, the leader relays between SEND and RECEIVE. Only the
+ * receiver can confirm success. */
 #include "bring.h"
 
 #include <errno.h>

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/bring.h - a node shall have these trees.
- *
- * Role     it gets what it lacks of them from nodes that have them: directly, by the port of images, or else through the
- *          leader. If one fails, the next is asked. Writes nothing to the log: who wants the trees kept holds the node's
- *          sweeps, or has a row that names them there.
- * Thread   [loop]. DONE is never called inside a call of this header.
- */
+/* Transfers snapshot file trees to a node, directly over the image port or through the leader, trying each source in
+ * turn. Nothing is logged, so the caller must suspend the node's garbage collection (sweeps_hold) or reference the
+ * trees in the state. DONE runs asynchronously, on the loop thread. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_BRING_H
 #define ORLOP_SCHEDULER_SNAPSHOT_BRING_H
 
@@ -17,7 +13,7 @@ struct bring_tree {
     const char *tree;  /* "": nothing */
     char *const *from; /* nodes that have it */
     size_t n_from;
-    uint64_t bytes; /* as its row says: one that has more is refused */
+    uint64_t bytes; /* recorded size; a larger tree is rejected */
 };
 
 struct bring_order {
@@ -25,14 +21,14 @@ struct bring_order {
     const char *node;
     const struct bring_tree *trees;
     size_t n_trees;
-    /* The last word. ERR->code 0: they are durable there. -EAGAIN, -EBUSY, -ECONNRESET, -ESHUTDOWN may pass. */
+    /* ERR->code 0: the trees are durable on the node. -EAGAIN, -EBUSY, -ECONNRESET and -ESHUTDOWN are transient. */
     void (*done)(void *ctx, const struct err *err);
     void *ctx;
 };
 
-/* O is copied. 1: the node is among those that have each, and there is nothing to do. 0: DONE will come. */
+/* Copies O. Returns 1 if the node already has all trees, or 0 if DONE will be called. */
 must_use int bring_begin(struct sched *s, const struct bring_order *o, struct bringing **ret,
                          struct err *why);
-void bring_cancel(struct bringing *b); /* before DONE, which does not come then; NULL allowed */
+void bring_cancel(struct bringing *b); /* only before DONE, which it suppresses; NULL allowed */
 
 #endif

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/clone_app.h - a manifest under another name, which has nothing in common with its original.
- *
- * Role     whatever two apps could meet in is renamed, dropped with a sentence, or refused.
- * Thread   [loop]. Pure.
- * See      deploy/manual/reference/clones.md
- */
+/* Rewrites a manifest for a clone. Anything that would conflict with the original app is renamed, dropped with a
+ * note, or rejected. No I/O. See deploy/manual/reference/clones.md. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_CLONE_APP_H
 #define ORLOP_SCHEDULER_SNAPSHOT_CLONE_APP_H
 
@@ -13,7 +9,7 @@
 
 enum { CLONE_NOTES_MAX = 32 };
 
-/* APP, which is in A, becomes the app NAME. Volumes keep their keys, and lose their tenant. Sentences go to the notes of SWAP. */
+/* Renames APP, allocated in A, to NAME. Volumes keep their keys and lose their tenant prefix. Notes go to SWAP. */
 must_use int clone_app(struct arena *a, Orlop__App *app, char *name, Orlop__Swap *swap,
                        struct err *why);
 

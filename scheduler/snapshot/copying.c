@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/*   all trees are brought to one node ──► [that ships them to the store] ──► EntrySnapCopy */
+/* Transfers all trees to one node, which uploads them if the target is an object store, then logs EntrySnapCopy. */
 #include "copying.h"
 
 #include <errno.h>

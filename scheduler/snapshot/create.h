@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/create.h - a snapshot from its choice to its row.
- *
- * Thread   [loop].
- * Limits   one of an app at a time; CREATE_AT_ONCE of all, of which tenants have their shares. A schedule's fails after
- *          CREATE_SCHEDULED_HOURS; after CREATE_TURN_MS already if one without the node that it waits for needs its place.
- */
+/* Creates a snapshot: selects, captures and logs it. One runs per app and CREATE_AT_ONCE in total, with shares for
+ * tenants. A scheduled one times out after CREATE_SCHEDULED_HOURS, or after CREATE_TURN_MS if a snapshot that does
+ * not involve the slow node needs its slot. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_CREATE_H
 #define ORLOP_SCHEDULER_SNAPSHOT_CREATE_H
 
@@ -18,16 +15,16 @@ struct create_order {
     size_t n_services;
     uint32_t slot;
     bool memory;
-    const char *name; /* "": made of the app and the time */
+    const char *name; /* "": generated from the app and the time */
     uint64_t id;
-    const Orlop__SnapshotPolicy *policy; /* whose schedule asks for it; NULL: somebody does */
-    struct bus_stream *stream;           /* of that one, who gets a SnapInfo and may call it off */
+    const Orlop__SnapshotPolicy *policy; /* NULL unless scheduled */
+    struct bus_stream *stream;           /* the client, which gets a SnapInfo and may cancel */
     int64_t elapsed_ms;                  /* with a policy: as for retention_choose */
 };
 
-/* One with that id is answered as it is. The failure of a schedule's is an event. O is borrowed until return. */
+/* Idempotent by ID. A scheduled snapshot's failure emits an event. O is borrowed until return. */
 void create_snapshot(struct snapshots *x, const struct create_order *o);
 void creations_tick(struct snapshots *x, int64_t mono_ms);
-void creations_end(struct snapshots *x); /* we lead no more */
+void creations_end(struct snapshots *x); /* on losing leadership */
 
 #endif

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/info.h - a snapshot as people see it.
- *
- * Thread   [loop]. Pure.
- */
+/* Describes snapshots and locates their parts. No I/O. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_INFO_H
 #define ORLOP_SCHEDULER_SNAPSHOT_INFO_H
 
 #include "scheduler/state/snaps.h"
 #include "snapshot_api.pb-c.h"
 
-/* In A, and borrowed from S. WHOLE: with its parts and images. NULL: no memory. */
+/* In A, and borrowed from S. WHOLE: with its parts and images. NULL: out of memory. */
 Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            bool whole);
 /* A node that is up and has the tree of P, if possible PREFERRED (may be NULL); NULL: there is none. */

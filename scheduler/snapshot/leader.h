@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/leader.h - what the leader has under way for snapshots; none of it is in the log.
- *
- * Thread   [loop].
- * See      agent/snapshot/README.md
- */
+/* The leader's in-memory state of running snapshot operations. Loop thread only. See agent/snapshot/README.md. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_LEADER_H
 #define ORLOP_SCHEDULER_SNAPSHOT_LEADER_H
 
@@ -15,8 +11,8 @@ struct snapshots {
     struct map creations; /* by app: create.c */
     struct map swaps;     /* by app: swapper.c */
     struct map sweeps;    /* by node: sweeps.c */
-    uint64_t swept_for;   /* the lead, or the restore, for which all nodes have been marked */
-    struct map copies;    /* by snapshot and place: copying.c */
+    uint64_t swept_for;   /* the leadership or restore for which all nodes were marked */
+    struct map copies;    /* by snapshot and destination: copying.c */
     struct map tried;     /* by app and schedule: timetable.c */
 };
 

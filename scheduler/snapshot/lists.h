@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/lists.h - messages and their lists, grown in an arena.
- *
- * Role     nobody looks at each step: without memory they are incomplete, and the arena is `exhausted`.
- */
+/* Builds protobuf messages and repeated fields in an arena. Allocation failures leave them incomplete; check the
+ * arena's `exhausted` flag once at the end. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_LISTS_H
 #define ORLOP_SCHEDULER_SNAPSHOT_LISTS_H
 
@@ -13,14 +11,14 @@
 
 enum { LISTS_BUDGET_BYTES = 256 << 20 };
 
-/* NULL: no memory. */
+/* NULL: out of memory. */
 static inline void *lists_new(struct arena *a, const ProtobufCMessageDescriptor *desc) {
     ProtobufCMessage *m = arena_alloc(a, desc->sizeof_message);
     if (m) protobuf_c_message_init(desc, m);
     return m;
 }
 
-/* V, a list of N pointers that only this has added to, with ITEM behind them unless that is NULL. */
+/* Appends ITEM, unless NULL, to V, an array of *N pointers that only this function has grown. */
 static inline void *lists_with(struct arena *a, void *v, size_t *n, const void *item) {
     const void **to = *n & (*n - 1) ? v : arena_alloc(a, (*n ? 2 * *n : 1) * sizeof *to);
     if (!to || !item) return v;
@@ -36,7 +34,7 @@ static inline bool lists_has(char *const *v, size_t n, const char *word) {
         if (str_eq(v[i], word)) return true;
     return false;
 }
-/* A copy of WORD, unless it is there. */
+/* Appends a copy of WORD unless it is already present. */
 #define LISTS_ADD_WORD(a, m, field, word)                                                          \
     (lists_has((m)->field, (m)->n_##field, (word))                                                 \
          ? (void) 0                                                                                \

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/move.h - the swap that takes a service to another node.
- *
- * Role     with it go the services of its app that share a volume or a namespace with it. Fills come in pairs, without
- *          trees (mover.h has them): a place where it is, then the same where it shall be. `only` names the services that
- *          start there; the others have ended, and are only held.
- * Thread   [loop]. Pure.
- */
+/* Plans the swap (swapper.h) that moves a service to another node, with the app's services that share a volume or
+ * namespace with it. Fills are source and destination pairs; mover.h adds their trees. `only` lists the services to
+ * start; the others have exited and are only held. No I/O. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_MOVE_H
 #define ORLOP_SCHEDULER_SNAPSHOT_MOVE_H
 
@@ -14,10 +10,10 @@
 
 enum { MOVE_HINT_MAX = 256 };
 
-/* `swap` of RET, without its id: in A, and borrowed from S. */
+/* Fills RET's `swap`, except its ID, in A and borrowing from S. */
 must_use int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRequest *q,
                        Orlop__SwapBeginRequest *ret, struct err *why);
-/* For the end of a sentence that says what ties T to its node; "": no move would help. */
+/* A message suffix that suggests `orlop move` for T; "" if a move would not help. */
 const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]);
 
 #endif

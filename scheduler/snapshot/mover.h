@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/mover.h - the trees of a move, which no snapshot has: captured round by round for the swapper.
- *
- * Role     in STAGING while the services run and nobody stands still, again while rounds get shorter; in STOPPING once more,
- *          when they have ended. After each round the swapper brings and stages the difference. The row learns the last
- *          trees with the step to the next phase; until then the nodes' sweeps are held.
- * Thread   [loop].
- * Limits   MOVER_ROUNDS_MAX rounds while they run. A capture that fails for a passing reason is tried MOVER_TRIES times.
- */
+/* Iterative pre-copy for a move. In STAGING it captures the running services' files without freezing, for up to
+ * MOVER_ROUNDS_MAX rounds while they get shorter. In STOPPING it captures once more after they exit. The swapper
+ * transfers and stages each difference. Garbage collection on the nodes is suspended until the next phase logs the
+ * final trees. Transient failures get MOVER_TRIES attempts. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_MOVER_H
 #define ORLOP_SCHEDULER_SNAPSHOT_MOVER_H
 
@@ -16,7 +12,7 @@ enum { MOVER_ROUNDS_MAX = 5, MOVER_TRIES = 40 };
 
 struct mover;
 
-/* For the phase that W is in. NULL: that needs none. */
+/* NULL if W's current phase needs no capture. */
 struct mover *mover_begin(struct snapshots *x, const Orlop__Swap *w);
 /* W with this round's trees, until mover_again. NULL: not yet, and WAITING or FAILED says why. */
 const Orlop__Swap *mover_look(struct mover *m, const Orlop__Swap *w, struct err *waiting,

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/rollback.h - the swap that takes an app back to a snapshot.
- *
- * Role     a volume comes back where it is now, and its containers with it; any other container where its files are.
- * Thread   [loop]. Pure.
- */
+/* Plans the swap (swapper.h) that restores an app from a snapshot. A volume and its containers are restored on the
+ * volume's current node, other containers on the node with their files. No I/O. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_ROLLBACK_H
 #define ORLOP_SCHEDULER_SNAPSHOT_ROLLBACK_H
 
 #include "scheduler/state/snaps.h"
 #include "snapshot_api.pb-c.h"
 
-/* `swap`, without its id, and `manifest` of RET: in A, and borrowed from S. Refuses what `up` of that revision would be refused for. */
+/* Fills RET's `swap` (except its ID) and `manifest`, in A and borrowing from S. Applies the admission checks of
+ * `up`. */
 must_use int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            Orlop__SwapBeginRequest *ret, struct err *why);
 
-/* Which containers go on from the memory that W has brought them, and why the others do not. The sentences are in A. */
+/* Reports which containers resumed from saved memory, and why others did not. The texts are in A. */
 void rollback_tell_memories(struct arena *a, const struct state *s, const Orlop__Swap *w,
                             Orlop__SwapStatusAnswer *ret);
 

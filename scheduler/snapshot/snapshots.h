@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/snapshots.h - the life of what the leader does for snapshots, for periodic.c.
- *
- * Thread   [loop].
- */
+/* Starts, ticks and stops the leader's snapshot work, for periodic.c. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_SNAPSHOTS_H
 #define ORLOP_SCHEDULER_SNAPSHOT_SNAPSHOTS_H
 
 #include "leader.h"
 
 void snapshots_start(struct snapshots *x, struct sched *s);
-/* Once a second. KNOWS_NODES: we lead, and each node has been heard or called down. */
+/* Call once a second. KNOWS_NODES: this is the leader, and every node has reported or is marked down. */
 void snapshots_tick(struct snapshots *x, bool knows_nodes);
-void snapshots_fini(struct snapshots *x); /* after the loop has run out */
+void snapshots_fini(struct snapshots *x); /* after the loop has exited */
 
 #endif

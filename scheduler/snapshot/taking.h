@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/taking.h - the nodes of a choice are led through one capture, step by step.
- *
- * Role     writes nothing to the log: who wants the trees kept holds the sweeps of these nodes until a row names them.
- * Thread   [loop]. DONE is never called inside a call of this header.
- * See      agent/snapshot/README.md
- */
+/* Coordinates one capture across the selected nodes (see agent/snapshot/README.md). Nothing is logged, so the caller
+ * must suspend garbage collection until the state references the trees. DONE runs asynchronously, on the loop
+ * thread. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_TAKING_H
 #define ORLOP_SCHEDULER_SNAPSHOT_TAKING_H
 
@@ -13,13 +10,14 @@
 
 struct taking;
 
-/* The last word. ERR->code 0: the choice's `snap` has its parts and its moment. */
+/* ERR->code 0: the selection's `snap` now has its parts and timestamp. */
 typedef void (*taking_done)(void *ctx, const struct err *err);
 
-/* C has nodes, and is borrowed until DONE or taking_cancel. ROOM_BYTES: UINT64_MAX, or what is left of a tenant's share. */
+/* C must have nodes, and is borrowed until DONE or taking_cancel. ROOM_BYTES: the tenant's remaining quota, or
+ * UINT64_MAX. */
 must_use int taking_begin(struct sched *s, struct choice *c, uint64_t room_bytes, taking_done done,
                           void *ctx, struct taking **ret, struct err *why);
-const char *taking_awaits(const struct taking *t); /* a node that has not done the present step */
-void taking_cancel(struct taking *t);              /* before DONE, which does not come then */
+const char *taking_awaits(const struct taking *t); /* a node that is still in the current step */
+void taking_cancel(struct taking *t);              /* only before DONE, which it suppresses */
 
 #endif

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/snapshot/timetable.h - snapshots that x-orlop.snapshot.schedule asks for.
- *
- * Role     the services of an app that have the same schedule are one series, taken at one moment. A moment counts that lies
- *          behind the series' newest snapshot, or without one behind the app's last change: so what was missed is made up for, once.
- * Thread   [loop].
- * Limits   one that fails is tried TIMETABLE_TRIES times, TIMETABLE_AGAIN_S apart.
- */
+/* Scheduled snapshots (x-orlop.snapshot.schedule). An app's services with the same schedule form a series and are
+ * captured together. A scheduled time is due if it is after the series' newest snapshot or, without one, the app's
+ * last change; so missed runs are caught up once. Each gets TIMETABLE_TRIES attempts, TIMETABLE_AGAIN_S apart. Loop
+ * thread only. */
 #ifndef ORLOP_SCHEDULER_SNAPSHOT_TIMETABLE_H
 #define ORLOP_SCHEDULER_SNAPSHOT_TIMETABLE_H
 
@@ -14,7 +11,7 @@
 enum { TIMETABLE_TRIES = 3, TIMETABLE_AGAIN_S = 60 };
 
 void timetable_tick(
-    struct snapshots *x); /* once a second, while we lead and have heard of the nodes */
+    struct snapshots *x); /* once a second on the leader, when node states are known */
 void timetable_fini(struct snapshots *x);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/webhook/letter.h - an event as Standard Webhooks has it, and what follows from an attempt. [any] Pure. */
+/* Webhook payloads in the Standard Webhooks format, their signatures and the retry policy. No I/O. */
 #ifndef ORLOP_SCHEDULER_WEBHOOK_LETTER_H
 #define ORLOP_SCHEDULER_WEBHOOK_LETTER_H
 
@@ -16,17 +16,17 @@ struct letter {
     char body[];
 };
 
-/* E has its app's full name. NULL: no memory. mem_free. */
+/* E has its app's full name. NULL: out of memory. mem_free. */
 struct letter *letter_new(const Orlop__Event *e, const char *id);
 
-/* One attempt, at NOW_S. False: no memory. */
+/* Builds the signed request for an attempt at NOW_S. False: out of memory. */
 must_use bool letter_post(const struct letter *l, const Orlop__StoredWebhook *to, int64_t now_s,
                           struct webhook_post *ret);
 
 static inline bool letter_is_taken(const struct webhook_result *r) {
     return r->status >= 200 && r->status < 300;
 }
-/* R is failure number TRIES: the pause before the next attempt; -1: there is none. */
+/* The back-off after failure number TRIES, with result R; -1: do not retry. */
 int64_t letter_pause_ms(unsigned tries, const struct webhook_result *r);
 
 #endif

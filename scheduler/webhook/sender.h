@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/webhook/sender.h - an `orlop-fetch webhook` at work, as the scheduler sees it (proto/webhook_protocol.h).
- *
- * Role     the scheduler itself never speaks with a receiver, and never waits for this process.
- * Thread   [loop].
- */
+/* Runs the `orlop-fetch webhook` helper (proto/webhook_protocol.h). The scheduler never contacts a receiver itself,
+ * and never blocks on the helper. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_WEBHOOK_SENDER_H
 #define ORLOP_SCHEDULER_WEBHOOK_SENDER_H
 
@@ -13,14 +10,14 @@
 
 struct sender;
 
-/* R NULL: the process has ended, or says nonsense. */
+/* R is NULL if the process exited or sent a malformed result. */
 typedef void (*sender_heard)(void *ctx, const struct webhook_result *r);
 
 must_use int sender_start(uv_loop_t *loop, sender_heard heard, void *ctx, struct sender **ret,
                           struct err *err);
 /* One at a time. */
 must_use int sender_post(struct sender *s, const struct webhook_post *post, struct err *err);
-/* Nothing is heard any more; it is freed when the process has gone. NULL allowed. */
+/* Stops callbacks, and frees S once the process has exited. NULL allowed. */
 void sender_end(struct sender *s);
 
 #endif

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Three passes: which files are there (collect), what is in each and do they fit together (check_*), and only
- * when all of it can be used: write it anew (carry_*). */
+/* Three passes: list the files (collect), validate them (check_*), and only then write the new log (carry_*). */
 #include "carry.h"
 
 #include <dirent.h>

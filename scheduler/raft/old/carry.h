@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/old/carry.h - a log that libraft has written, up to 0.2: read once, and written anew (raftlog.h).
- *
- * Role     reads all of it, whole or not at all. What a power loss cut short is left behind, a damaged file that
- *          others make up for is kept aside, each with a sentence; anything else refuses the start with file
- *          and offset. The old files stay as they are until the new ones are on the disk: who is killed
- *          in between begins again.
- * Thread   [loop], at start only.
- * Limits   a file that is gone is seen where its neighbours' names or the snapshot's index leave a
- *          gap; an open segment cut exactly behind a batch looks like one whose closing was
- *          interrupted: it is named, not refused.
- * See      tests/unit/store/test_carry.c
- */
+/* Converts a libraft log from releases up to 0.2 to the format of raftlog.h, at startup. Torn writes are discarded
+ * and redundant damaged files renamed, with warnings. Other damage fails with file and offset. The old files stay
+ * until the new ones are durable, so the conversion is crash-safe.
+ * A missing file is detected only if it leaves a gap in the indexes. An open segment truncated exactly after a batch
+ * looks like an interrupted close, and only causes a warning. */
 #ifndef ORLOP_SCHEDULER_CARRY_H
 #define ORLOP_SCHEDULER_CARRY_H
 
@@ -19,10 +12,10 @@
 #include "runtime/base/err.h"
 #include "runtime/base/str.h"
 
-/* MAY_BE_EMPTY: it is of a member that has got no entry yet. SAID: what was left behind or put aside, one sentence each, also on failure. -EBADMSG: refused; then
- * the directory is as it was. */
+/* MAY_BE_EMPTY: the member has received no entry yet. SAID collects warnings, also on failure. -EBADMSG: damaged;
+ * the directory is unchanged. */
 must_use int carry_over(int dirfd, bool may_be_empty, struct strv *said, struct err *err);
-/* Delete the old files; there is a new log. */
+/* Deletes the old files once the new log exists. */
 void carry_clean(int dirfd);
 
 #endif

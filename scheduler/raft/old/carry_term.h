@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/old/carry_term.h - term and vote of a log up to 0.2: in `orlop-term`, which has a checksum, and in
- * libraft's metadata1 and metadata2, which have none and were written behind it. */
+/* Reads the term and vote of releases up to 0.2: from the checksummed `orlop-term`, or from libraft's metadata1 and
+ * metadata2, which have no checksum and were written after it. */
 #ifndef ORLOP_SCHEDULER_CARRY_TERM_H
 #define ORLOP_SCHEDULER_CARRY_TERM_H
 
 #include "runtime/base/str.h"
 #include "scheduler/raft/term.h"
 
-/* What is not as it should be, though the other has it, is a sentence more in SAID. -EBADMSG: neither can be
- * believed. */
+/* Adds a warning to SAID if one source is damaged. -EBADMSG: both are. */
 must_use int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err);
 
 #endif

@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scheduler/raft/old/segment.h - the bytes of libraft's files, read as strictly as they were written.
- *
- * Role     says of a segment's bytes how far they are whole, and what lies behind: nothing, a write
- *          that a power loss cut short, or damage. raft 0.15 takes all three for the end of an open
- *          segment, and so loses what was acknowledged behind one flipped bit without a word.
- * Format   {u64 1}, then batches {u32 crc of the head, u32 crc of the data, head: u64 n, n times
- *          {u64 term, u8 type, 3 unused, u32 size}, data}. An open segment is zeros beforehand and
- *          is written front to back, one write at a time; sectors of 512 bytes are there or not.
- *          It has SEGMENT_BYTES, more only when its first batch does not fit into them.
- * Thread   [any]. Pure.
- * Limits   SEGMENT_BATCH_MAX entries a batch (store.c proposes 256).
- */
+/* Strict parser for libraft's segment files. It distinguishes a clean end, a torn write and corruption; raft 0.15
+ * treats all three as the end of an open segment, and silently loses acknowledged entries. No I/O.
+ * Format: {u64 1}, then batches {u32 header crc, u32 data crc, header: u64 n, n times {u64 term, u8 type, 3 unused,
+ * u32 size}, data}, with n up to SEGMENT_BATCH_MAX. An open segment is zero-filled and written sequentially, one
+ * write at a time, in atomic 512-byte sectors. Its size is SEGMENT_BYTES unless its first batch is larger. */
 #ifndef ORLOP_SCHEDULER_SEGMENT_H
 #define ORLOP_SCHEDULER_SEGMENT_H
 
@@ -23,9 +16,9 @@
 enum { SEGMENT_BATCH_MAX = 4096, SEGMENT_BYTES = 4 << 20 };
 
 enum segment_end {
-    SEGMENT_WHOLE = 1, /* only zeros behind the last batch, room for another one's begin */
-    SEGMENT_EXACT,     /* nothing behind the last batch, as of a closed segment, or fewer zeros */
-    SEGMENT_TORN,      /* the last batch lacks sectors, nothing whole is behind it */
+    SEGMENT_WHOLE = 1, /* zeros follow the last batch, enough to start another */
+    SEGMENT_EXACT,     /* fewer zeros or none follow, as in a closed segment */
+    SEGMENT_TORN,      /* the last batch lacks sectors, and no complete one follows */
     SEGMENT_CUT,       /* the file ends within a batch */
     SEGMENT_DAMAGED,   /* bytes that raft never wrote */
 };
@@ -34,7 +27,7 @@ struct segment {
     enum segment_end end;
     size_t size;
     uint64_t entries; /* in whole batches */
-    size_t used;      /* offset behind the last whole batch, where END begins */
+    size_t used;      /* offset after the last complete batch */
     size_t behind;    /* bytes from there to the last one that is not zero */
 };
 
@@ -46,11 +39,11 @@ struct segment_entry {
     const uint8_t *data;
     size_t len;
 };
-/* Each entry of the whole batches, in order; a negative return ends it with that. */
+/* Calls CB for each entry of the complete batches. Stops at a negative result and returns it. */
 must_use int segment_each(const uint8_t *data, size_t size,
                           int (*cb)(void *ctx, const struct segment_entry *e), void *ctx);
 
-uint32_t segment_crc(const uint8_t *data, size_t size); /* as raft sums */
+uint32_t segment_crc(const uint8_t *data, size_t size); /* libraft's checksum */
 
 /* A snapshot's .meta: {u64 1, u64 crc of the rest, u64 index, u64 length, configuration}. *ret_conf is
  * in DATA. */
